@@ -23,6 +23,7 @@ export type MesoErrorCode =
   | 'PORT_IN_USE'
   | 'ADDRESS_NOT_ALLOWED'
   | 'ADDRESS_MISSING' // the address is not assigned to this machine yet
+  | 'DEVICE_MISSING' // a driver has not set up its devices yet
   | 'WORK_DIR_LOCKED'
   | 'WORK_DIR_CORRUPT'
   | 'WORK_DIR_NEWER'
@@ -66,6 +67,7 @@ export const EXIT_STATUS_OF_ERROR: Readonly<Record<MesoErrorCode, number>> = {
   PORT_IN_USE: 1,
   ADDRESS_NOT_ALLOWED: 2,
   ADDRESS_MISSING: 1,
+  DEVICE_MISSING: 1,
   WORK_DIR_LOCKED: 1,
   WORK_DIR_CORRUPT: 1,
   WORK_DIR_NEWER: 1,

@@ -5,6 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MesoError } from '../../base/error.js';
+import { runCommand } from '../process/run-command.js';
 import { findDevice, type HostDevice } from './allowed-devices.js';
 
 export interface Gpu {
@@ -25,6 +26,8 @@ export interface NvidiaUnavailable {
   readonly remedy: string;
   /** False if the host has no GPUs, so there is nothing to fix. */
   readonly hasGpus: boolean;
+  /** Whether the driver may only need more time, as it does after a boot. */
+  readonly isTemporary?: boolean | undefined;
 }
 
 const GPUS = 'proc/driver/nvidia/gpus';
@@ -35,6 +38,15 @@ const NODES_REMEDY = 'run nvidia-modprobe -u -c 0, and start nvidia-persistenced
 /** The driver prints question marks as the UUID of an uninitialized or broken GPU, so it is not unique. */
 const INITIALIZE_REMEDY =
   'run nvidia-smi to initialize the GPU, and start nvidia-persistenced at boot; exclude a broken GPU with --nvidia-gpu-devices';
+/**
+ * The driver loads its modules and creates its nodes only on first use. nvidia-smi does that for the GPUs, and
+ * nvidia-modprobe for unified memory.
+ */
+const SETUP_COMMANDS = [
+  ['nvidia-smi', '-L'],
+  ['nvidia-modprobe', '-u', '-c', '0'],
+] as const;
+const SETUP_TIMEOUT_MS = 120_000;
 const VENDOR = '0x10de';
 const DISPLAY_CLASS = /^0x03/;
 
@@ -47,17 +59,18 @@ export function findNvidiaDriver(root = '/', indexes?: readonly number[]): Nvidi
   if (found.length === 0) return diagnoseMissingDriver(root);
   const invalidIndex = indexes?.find((index) => found[index] === undefined);
   if (invalidIndex !== undefined)
-    return unavailable(
-      `--nvidia-gpu-devices includes ${invalidIndex}, but the highest GPU index on this host is ${found.length - 1}`,
-      'nvidia-smi -L',
-    );
+    return {
+      missing: `--nvidia-gpu-devices includes ${invalidIndex}, but the highest GPU index on this host is ${found.length - 1}`,
+      remedy: 'nvidia-smi -L',
+      hasGpus: true,
+    };
   const chosen = indexes === undefined ? found : indexes.flatMap((index) => found[index] ?? []);
   const deviceOf = (name: string) => findDevice(join(root, 'dev', name));
   const missing = [...chosen.map(({ name }) => name), ...CONTROL].find((name) => deviceOf(name) === undefined);
-  if (missing !== undefined) return unavailable(`/dev/${missing} does not exist`, NODES_REMEDY);
+  if (missing !== undefined) return notReady(`/dev/${missing} does not exist`, NODES_REMEDY);
   const uninitialized = chosen.find(({ uuid }) => uuid.includes('?'));
   if (uninitialized !== undefined)
-    return unavailable(`the NVIDIA driver reports no UUID for /dev/${uninitialized.name}`, INITIALIZE_REMEDY);
+    return notReady(`the NVIDIA driver reports no UUID for /dev/${uninitialized.name}`, INITIALIZE_REMEDY);
   return {
     gpus: chosen.flatMap(({ name, uuid }) => {
       const device = deviceOf(name);
@@ -67,16 +80,27 @@ export function findNvidiaDriver(root = '/', indexes?: readonly number[]): Nvidi
   };
 }
 
-function unavailable(missing: string, remedy: string): NvidiaUnavailable {
-  return { missing, remedy, hasGpus: true };
+function notReady(missing: string, remedy: string): NvidiaUnavailable {
+  return { missing, remedy, hasGpus: true, isTemporary: true };
 }
 
-/** Like `findNvidiaDriver`, but throws ISOLATION_MISSING on failure. */
+/** Like `findNvidiaDriver`, but throws DEVICE_MISSING if a later attempt may succeed, and otherwise ISOLATION_MISSING. */
 export function requireNvidiaDriver(indexes?: readonly number[], root?: string): NvidiaDriver {
   const driver = findNvidiaDriver(root, indexes);
-  if ('missing' in driver)
-    throw new MesoError('ISOLATION_MISSING', `gpu/nvidia: ${driver.missing}`, { suggestions: [driver.remedy] });
-  return driver;
+  if (!('missing' in driver)) return driver;
+  const code = driver.isTemporary === true ? 'DEVICE_MISSING' : 'ISOLATION_MISSING';
+  throw new MesoError(code, `gpu/nvidia: ${driver.missing}`, { suggestions: [driver.remedy] });
+}
+
+/** Like `requireNvidiaDriver`, but first runs NVIDIA's tools if the driver is not ready. */
+export async function initializeNvidiaDriver(indexes?: readonly number[]): Promise<NvidiaDriver> {
+  for (const [program, ...args] of SETUP_COMMANDS) {
+    const driver = findNvidiaDriver('/', indexes);
+    if (!('missing' in driver) || driver.isTemporary !== true) break;
+    // If a tool is missing or fails, the check below names what is still missing and the remedy.
+    await runCommand(program, args, { timeoutMs: SETUP_TIMEOUT_MS }).catch(() => undefined);
+  }
+  return requireNvidiaDriver(indexes);
 }
 
 /** Parses a GPU's information file. Returns nothing for an excluded GPU. */
@@ -95,11 +119,10 @@ function diagnoseMissingDriver(root: string): NvidiaUnavailable {
   );
   return cards.length === 0
     ? { missing: 'this host has no NVIDIA GPU', remedy: 'remove gpu/nvidia from --isolation', hasGpus: false }
-    : {
-        missing: `the NVIDIA driver is not loaded, but GPUs are present: ${cards.join(', ')}`,
-        remedy: 'install the NVIDIA driver, and load it: modprobe nvidia',
-        hasGpus: true,
-      };
+    : notReady(
+        `the NVIDIA driver is not loaded, but GPUs are present: ${cards.join(', ')}`,
+        'install the NVIDIA driver, and load it: modprobe nvidia',
+      );
 }
 
 /** Lists a directory sorted by name, which is bus order. Empty if it is missing. */

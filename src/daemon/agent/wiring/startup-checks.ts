@@ -1,6 +1,6 @@
 /** Compares the checkpoint with the host at startup. */
 import { formatUuid } from '../../../base/random.js';
-import { requireNvidiaDriver } from '../../../runtime/devices/nvidia.js';
+import { initializeNvidiaDriver } from '../../../runtime/devices/nvidia.js';
 import { describeLimits } from '../../../runtime/fingerprint/capacity.js';
 import { readCapacity } from '../../../runtime/fingerprint/machine.js';
 import { findVolumeDisks } from '../../../runtime/volumes/volume.js';
@@ -22,7 +22,9 @@ export async function detectHostAndDecideIdentity(
   const capacity = {
     ...(await readCapacity(config.workDir, config.cgroupsRoot, taskCpuList(config))),
     gpus:
-      config.isolation?.includes('gpu/nvidia') === true ? requireNvidiaDriver(config.nvidiaGpuDevices).gpus.length : 0,
+      config.isolation?.includes('gpu/nvidia') === true
+        ? (await initializeNvidiaDriver(config.nvidiaGpuDevices)).gpus.length
+        : 0,
   };
   const limits = describeLimits(capacity);
   if (limits !== undefined) agent.logger.info({}, `tasks may use ${limits}`);
