@@ -64,6 +64,12 @@ export class ByteReader {
     for (let read = 0; read < maxBytes && (await this.#refill()); ) read += this.#consume(this.#chunk.length).length;
   }
 
+  /** Reads the rest of the stream as long as it consists of zero bytes, and returns whether all of it does. */
+  async skipZeros(): Promise<boolean> {
+    while (await this.#refill()) if (this.#consume(this.#chunk.length).some((byte) => byte !== 0)) return false;
+    return true;
+  }
+
   /** Closes the source stream. */
   async close(): Promise<void> {
     await this.#chunks.return?.();

@@ -42,15 +42,16 @@ export function detectCompression(head: Buffer): Compression | undefined {
  */
 export function decompress(source: ByteStream, compression: Compression | undefined): ByteStream {
   if (compression === undefined) return source;
+  const input = compression === 'zstd' ? splitZstdFrames(source) : source;
   const decompressor =
     compression === 'gzip'
       ? zlib.createGunzip({ chunkSize: CHUNK_BYTES })
       : compression === 'zstd'
         ? createZstd()
         : undefined;
-  if (decompressor === undefined) return decompressWith(compression, source);
+  if (decompressor === undefined) return decompressWith(compression, input);
   // Pipeline errors surface through the returned stream.
-  return pipeline(compression === 'zstd' ? splitZstdFrames(source) : source, decompressor, () => undefined);
+  return pipeline(input, decompressor, () => undefined);
 }
 
 /** Returns a zstd decompressor, or undefined before Node 22.15. */

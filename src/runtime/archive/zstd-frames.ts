@@ -1,6 +1,7 @@
 /**
  * Splits a zstd stream at its frame boundaries (RFC 8878, section 3.1). Node's decompressor stops when a frame ends in the middle of a
- * chunk, and it accepts a truncated frame. `zstd:chunked` layers and pzstd files have many frames.
+ * chunk, and it accepts a truncated frame. `zstd:chunked` layers and pzstd files have many frames. Both it and the zstd program
+ * reject the zeros with which bsdtar pads its output to a whole block.
  */
 import { ArchiveFailure } from './archive-failure.js';
 import { ByteReader, type ByteStream } from './byte-reader.js';
@@ -12,19 +13,29 @@ const SINGLE_SEGMENT_FLAG = 0x20;
 const CHECKSUM_FLAG = 0x04;
 const RLE_BLOCK = 1;
 
-/** Yields one chunk for each block, and drops skippable frames. Throws ArchiveFailure if the stream ends inside a frame. */
+/** Yields one chunk for each block, and drops skippable frames and final zeros. Throws ArchiveFailure if the stream ends inside a frame. */
 export async function* splitZstdFrames(source: ByteStream): AsyncGenerator<Buffer> {
   const reader = new ByteReader(source);
   try {
-    for (let magic = await reader.take(4); magic !== undefined; magic = await reader.take(4)) {
+    for (let first = await reader.take(1); first !== undefined; first = await reader.take(1)) {
+      const start = reader.position - 1;
+      if (first[0] === 0) {
+        if (await reader.skipZeros()) return;
+        throw corruptAt(start);
+      }
+      const magic = Buffer.concat([first, await reader.require(3)]);
       const value = magic.readUInt32LE();
       if (value === FRAME_MAGIC) yield* readFrame(magic, reader);
       else if ((value & ~0xf) === SKIPPABLE_MAGIC) await reader.skip((await reader.require(4)).readUInt32LE());
-      else throw new ArchiveFailure(`the zstd stream is corrupt at byte ${reader.position - magic.length}`);
+      else throw corruptAt(start);
     }
   } finally {
     await reader.close();
   }
+}
+
+function corruptAt(position: number): ArchiveFailure {
+  return new ArchiveFailure(`the zstd stream is corrupt at byte ${position}`);
 }
 
 async function* readFrame(magic: Buffer, reader: ByteReader): AsyncGenerator<Buffer> {

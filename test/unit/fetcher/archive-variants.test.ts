@@ -137,9 +137,16 @@ describe.runIf(hasZstd)('zstd (needs Node 22.15 or the zstd program)', () => {
   test.each([
     ['several frames', frames],
     ['skippable frames', [SKIPPABLE_ZSTD_FRAME, ...frames.flatMap((frame) => [frame, SKIPPABLE_ZSTD_FRAME])]],
+    ['frames and one byte of padding', [...frames, Buffer.alloc(1)]],
+    ['frames that are padded to a block, as by bsdtar', [Buffer.concat(frames, 10_240)]],
   ])('unpacks a stream of %s', async (_what, parts) => {
     await unpack(Buffer.concat(parts));
     expect(read(FILE.path)).toBe(FILE.data);
+  });
+
+  test('rejects data after the padding', async () => {
+    const archive = Buffer.concat([...frames, Buffer.alloc(8), zstdFrame(plain)]);
+    await expect(unpack(archive)).rejects.toThrow(`corrupt at byte ${Buffer.concat(frames).length}`);
   });
 
   test('rejects a frame that is truncated between two tar entries', async () => {
