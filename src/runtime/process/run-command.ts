@@ -7,6 +7,7 @@ import type { ChildProcess } from 'node:child_process';
 import { execa } from 'execa';
 import { MesoError } from '../../base/error.js';
 import { checkFreeDescriptors } from '../../base/system/descriptors.js';
+import { SEARCH_PATH } from './search-path.js';
 import { killGroup } from './start-process.js';
 
 export interface CommandOptions {
@@ -14,7 +15,8 @@ export interface CommandOptions {
   readonly timeoutMs: number;
   /** Aborting kills the process group and throws the abort reason. */
   readonly signal?: AbortSignal | undefined;
-  readonly environment?: Readonly<Record<string, string>> | undefined;
+  /** The whole environment. The default has only PATH and the C locale, because a daemon's own may hold its join token. */
+  readonly environment?: NodeJS.ProcessEnv | undefined;
   readonly input?: string | undefined;
   /** The command is killed if its output exceeds this size. Defaults to 1 MiB. */
   readonly maxOutputBytes?: number | undefined;
@@ -58,7 +60,8 @@ export async function runCommand(
     maxBuffer: options.maxOutputBytes ?? DEFAULT_MAX_OUTPUT_BYTES,
     encoding: 'utf8',
     ...(options.input === undefined ? { stdin: 'ignore' as const } : { input: options.input }),
-    ...(options.environment === undefined ? {} : { env: options.environment, extendEnv: false }),
+    env: options.environment ?? { PATH: [process.env.PATH, SEARCH_PATH].filter(Boolean).join(':'), LC_ALL: 'C' },
+    extendEnv: false,
   });
   const end = () => {
     killGroup(child);

@@ -37,6 +37,13 @@ test('prefers credHelpers to credsStore, and passes the server address as Docker
   expect(await query({}, 'registry-1.docker.io')).toEqual({ basic: 'get:https://index.docker.io/v1/' });
 });
 
+test("gives a helper the agent's environment without the agent's settings", async () => {
+  vi.stubEnv('AWS_PROFILE', 'pull');
+  vi.stubEnv('MESOS_TOKEN', 'join');
+  install(`printf '{"Username": "%s", "Secret": "%s"}' "$AWS_PROFILE" "\${MESOS_TOKEN-unset}"`);
+  expect(await query()).toEqual({ basic: 'pull:unset' });
+});
+
 test.each([
   ['without the flag', { runsHelpers: false }, 'registry.lan'],
   ['that a task names', { taskConfigs: [HELPERS, STORE], agentConfig: '{}' }, 'registry.lan'],

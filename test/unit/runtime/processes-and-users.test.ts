@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/base/system/clock.js';
 import {
   descendantsOf,
@@ -128,6 +128,14 @@ describe('commands', () => {
       exitStatus: undefined,
       signal: 'SIGKILL',
     });
+  });
+
+  it("passes on none of this process's variables, and finds system programs whatever its PATH", async () => {
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv('MESOS_TOKEN', 'join');
+    vi.stubEnv('PATH', '/opt/node/bin');
+    const { stdout } = await runCommand('env', [], { timeoutMs: 30_000 });
+    expect(stdout).toMatch(/^PATH=\/opt\/node\/bin:.*\nLC_ALL=C\n$/);
   });
 
   it('reports EMFILE as an error without crashing', () => {
