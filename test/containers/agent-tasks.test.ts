@@ -106,6 +106,7 @@ describe('a command task', () => {
       MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD: '5secs',
       MESOS_HTTP_COMMAND_EXECUTOR: '0',
       MESOS_ALLOCATION_ROLE: '*',
+      LIBPROCESS_IP: '127.0.0.1',
       LIBPROCESS_PORT: '0',
     });
     expect(environment).toHaveProperty('PATH');

@@ -140,6 +140,8 @@ export class AgentShell {
   /** SIGTERM deliveries that are not yet checkpointed. The next agent process must know about them. */
   readonly #signalling = new Set<Promise<void>>();
   #destroyErrors = 0;
+  /** Cached, because choosing lists all interfaces of the host, and each bridge task adds one. */
+  #libprocessIp: { readonly advertised: string; readonly chosen: string } | undefined;
 
   constructor(options: AgentShellOptions) {
     const { clock, config, containerizer, core, logger, store } = options;
@@ -550,21 +552,26 @@ export class AgentShell {
     request: TaskContainerContext & Pick<LaunchRequest, 'executor'>,
     token?: string,
   ): Pick<ContainerSpec, 'environment' | 'user' | 'workingDir'> {
-    const { config, drivers, images, locate, sandboxes } = this.#options;
+    const { config, drivers, images, sandboxes } = this.#options;
     const sandboxDir = sandboxes.path(runIdsOf(request));
     const image = images.find(request.containerId)?.runtime;
-    const ofExecutor = request.executor && {
-      processName: drivers?.names.nameFor(request.containerId),
-      machineIp: chooseLibprocessIp(locate().ip, config.ip),
-    };
+    const processName = request.executor && drivers?.names.nameFor(request.containerId);
+    const machineIp = this.#machineIp();
     const endpoint = this.#endpoint();
     return {
       environment: taskEnvironment(
-        shallowMerge(request, { config, endpoint, sandboxDir, image, token, ...ofExecutor }),
+        shallowMerge(request, { config, endpoint, sandboxDir, image, token, processName, machineIp }),
       ),
       user: resolveProcessUser(request),
       workingDir: resolveTaskWorkingDir(request, image),
     };
+  }
+
+  #machineIp(): string {
+    const { ip } = this.#options.locate();
+    if (this.#libprocessIp?.advertised !== ip)
+      this.#libprocessIp = { advertised: ip, chosen: chooseLibprocessIp(ip, this.#options.config.ip) };
+    return this.#libprocessIp.chosen;
   }
 
   #endpoint(): string {

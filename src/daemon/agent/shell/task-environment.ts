@@ -44,7 +44,7 @@ export interface TaskEnvironmentOptions {
   readonly token?: string | undefined;
   /** The agent's process name in MESOS_SLAVE_PID. Defaults to `slave(1)`. */
   readonly processName?: string | undefined;
-  /** LIBPROCESS_IP for an executor on the host network. If undefined, the variable is not set. */
+  /** LIBPROCESS_IP for a container on the host network. If undefined, the variable is not set. */
   readonly machineIp?: string | undefined;
   /** The runtime configuration of the container's image, if any. */
   readonly image?: ImageRuntimeConfig | undefined;
