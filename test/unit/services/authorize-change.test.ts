@@ -144,7 +144,7 @@ describe('the destruction of volumes', () => {
     ['created', 'destroy volumes in role b'],
     ['creating', 'destroy volumes in role b'],
     ['lost', 'destroy volumes in role b'],
-    ['unreserving', undefined],
+    ['released', undefined],
   ])('needs the role of every reservation, if one of another role is %s', (state, refusal) => {
     run('/db', 'a');
     reserve('a', 'created');
