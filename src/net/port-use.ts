@@ -10,15 +10,19 @@ export async function isPortInUse(protocol: 'tcp' | 'udp', port: number): Promis
 }
 
 /** Returns the error code of binding the port, such as EACCES, or undefined if it can be bound. */
-export function findBindError(protocol: 'tcp' | 'udp', port: number): Promise<string | undefined> {
+export function findBindError(
+  protocol: 'tcp' | 'udp',
+  port: number,
+  address = ALL_ADDRESSES,
+): Promise<string | undefined> {
   return new Promise((resolve) => {
     const onError = ({ code }: NodeJS.ErrnoException) => resolve(code);
     if (protocol === 'udp') {
       const socket = createSocket('udp4').once('error', onError);
-      socket.bind({ port, address: ALL_ADDRESSES }, () => socket.close(() => resolve(undefined)));
+      socket.bind({ port, address }, () => socket.close(() => resolve(undefined)));
     } else {
       const server = createServer().once('error', onError);
-      server.listen({ port, host: ALL_ADDRESSES }, () => server.close(() => resolve(undefined)));
+      server.listen({ port, host: address }, () => server.close(() => resolve(undefined)));
     }
   });
 }

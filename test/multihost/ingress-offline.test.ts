@@ -1,12 +1,15 @@
 /** The ingress and the real Traefik without a cluster: they serve a saved route table, whose backends are in this process. */
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type Server, type ServerResponse } from 'node:http';
+import { createServer, get as getPlain, type Server, type ServerResponse } from 'node:http';
+import { get as getSecure } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { matchRequest } from '../../src/services/core/routes/match-request.js';
+import { isPathRejected } from '../../src/services/core/routes/path-guards.js';
 import type { Route } from '../../src/services/core/routes/route-types.js';
 import { type HttpAddress, parseRouteUrl } from '../../src/services/spec/network/routes.js';
 import { newAuthority } from '../harness/identities.js';
@@ -23,6 +26,7 @@ const OVERLAPPING = [
   ...['https://a.shop.test/api', 'http://a.shop.test/api', 'https://a.shop.test/api/v1', 'http://shop.test/a.i'],
 ];
 const CLOSED_PORT = { host: '127.0.0.1', port: 1 };
+const DENIED = { middlewares: ['denied'] };
 const NO_MASTER = ['--master', '127.0.0.1:1'];
 const OTHER_PORTS = ['--http-port', '81', '--https-port', '444'];
 const servers: Server[] = [];
@@ -74,6 +78,15 @@ beforeAll(async () => {
     await routeTo('http://*.other.test/api/v1', { role: 'b' }),
     await routeTo('http://empty.test', { backends: [] }),
     await routeTo('http://office.test/a/b/c/admin', { middlewares: ['office'] }),
+    await routeTo('http://open.test'),
+    await routeTo('http://open.test/admin'),
+    await routeTo('https://guarded.test'),
+    await routeTo('https://guarded.test/admin', DENIED),
+    await routeTo('https://guarded.test/a@b', DENIED),
+    await routeTo('http://inverse.test', DENIED),
+    await routeTo('http://inverse.test/x'),
+    await routeTo('http://*.wild.test/admin', DENIED),
+    await routeTo('http://exact.wild.test'),
     await routeTo('http://invalid.test', { path: '/{{`' }),
   );
   for (let i = 0; i < 250; i++) routes.push({ ...shared, scheme: 'http', host: `n${i}.test`, path: '', app: `/n${i}` });
@@ -81,6 +94,7 @@ beforeAll(async () => {
   writeCertificate(path('certs/shop'), HOSTS);
   writeNewFile(path('certs/broken.pem'), 'not a certificate');
   writeNewFile(path('extra/broken.yml'), 'http: {middlewares: {typo: {noSuchKey: {a: 1}}}}');
+  writeNewFile(path('extra/denied.yml'), 'http: {middlewares: {denied: {ipAllowList: {sourceRange: [192.0.2.0/24]}}}}');
   await start();
 });
 
@@ -97,6 +111,54 @@ test('routes and redirects each request as `why route` predicts', async () => {
       const expected = match && (match.isRedirect ? `https://${host}:8443${at}` : `${match.route.key} ${at}`);
       expect(await get(`${scheme}://${host}${at}`), `${scheme}://${host}${at}`).toBe(expected ?? 404);
     }
+});
+
+/** Sends `target` without the normalization of a URL parser, and returns the status. */
+function statusOf(scheme: 'http' | 'https', host: string, target: string): Promise<number | undefined> {
+  const [send, port] = scheme === 'http' ? [getPlain, 80] : [getSecure, 8443];
+  const options = { host: '127.0.0.1', port, path: target, headers: { Host: host }, rejectUnauthorized: false };
+  return new Promise((resolve, reject) => {
+    send({ ...options, agent: false }, (response) => resolve(response.resume().statusCode)).on('error', reject);
+  });
+}
+
+test.each([
+  ...[
+    '/admin%2Fusers',
+    '/%2Fadmin/users',
+    '/x/..%2Fadmin/users',
+    '/x/%2e%2e%2fadmin',
+    '/admin%5Cusers',
+    '/admin\\users',
+  ],
+  ...['/admin%252Fusers', '/%2561dmin', '/admin%00', '/admin%09', '/admin%20', '/admin%3F', '/admin%23', '/admin;x'],
+  ...['/;x/admin', '/x/..;/admin', '/x/..%3B/admin', '/ADMIN', '/Admin/users', '/a%40b'],
+])('rejects %s only on a host that protects a path, as `why route` predicts', async (target) => {
+  expect(await statusOf('https', 'guarded.test', target)).toBe(400);
+  expect(await statusOf('http', 'open.test', target)).toBe(200);
+  const request = { scheme: 'https', host: 'guarded.test', path: target } as const;
+  expect(isPathRejected(routes, request, { ...request, path: '' })).toBe(true);
+});
+
+test.each([
+  ...['/admin', '/%61dmin', '//admin', '/x/../admin/users', '/x/%2E%2E/admin', '/a@b'].map(
+    (one) => [one, 403] as const,
+  ),
+  ...['/administrator', '/admin.css', '/x/ADMIN', '/100%25', '/C%23', '/x;id=1', '/x?to=%2Fadmin', '/a%20b'].map(
+    (one) => [one, 200] as const,
+  ),
+])('answers %s with %i on a host that protects a path', async (target, status) => {
+  expect(await statusOf('https', 'guarded.test', target)).toBe(status);
+});
+
+test.each([
+  ['inverse.test', '/x/..%2Fsecret', 400],
+  ['inverse.test', '/x/..;', 400],
+  ['inverse.test', '/x/y', 200],
+  ['a.wild.test', '/admin%2Fusers', 400],
+  ['exact.wild.test', '/admin%2Fusers', 200],
+])('guards open paths below a protected one, and wildcards: %s%s gets %i', async (host, target, status) => {
+  expect(await statusOf('http', host, target)).toBe(status);
 });
 
 test('serves tables that exceed one group of routers', async () => {
@@ -118,15 +180,48 @@ test("turns off Traefik's version check, and withholds mesoctl's environment var
 });
 
 test.each([
-  [['--traefik', 'absent'], 2, /cannot find absent: install Traefik 3\.6 or later from https:.*--traefik FILE/],
-  [['--traefik', path('old')], 2, /is Traefik 2\.11, which is too old: install/],
+  [['--traefik', 'absent'], 2, /cannot find absent: install Traefik 3\.6\.7 or later from https:.*--traefik FILE/],
+  [['--traefik', path('old')], 2, /is Traefik 3\.6\.6, which is too old: install/],
   [[], 1, /port 80 is in use: stop the program .* --http-port/],
   [[...OTHER_PORTS, '--listen', '9001'], 1, /port 9001 is in use: .* --listen/],
   [[...OTHER_PORTS, '--', '--nosuchflag=1'], 2, /Traefik failed to start: .* check the flags after --/],
 ])('names the remedy when it cannot start with %j', async (flags, status, message) => {
-  writeFileSync(path('old'), '#!/bin/sh\necho "Version:      2.11.3"\n', { mode: 0o755 });
+  writeFileSync(path('old'), '#!/bin/sh\necho "Version:      3.6.6"\n', { mode: 0o755 });
+  writeNewFile(path('second/routes.json'), '{"routes":[]}');
   const result = await new IngressRun([...NO_MASTER, '--work-dir', path('second'), ...flags]).done;
   expect(result).toMatchObject({ status, stderr: expect.stringMatching(message) });
+});
+
+test('opens no port before it has a route table', async () => {
+  const empty = new IngressRun([...NO_MASTER, ...OTHER_PORTS, '--work-dir', path('empty')]);
+  await empty.shows('stderr', 'cannot follow the route table');
+  await expect(get('http://any.test:81')).rejects.toThrow('ECONNREFUSED');
+  expect(empty.stderr).not.toContain('started Traefik');
+  empty.child.kill('SIGTERM');
+  expect((await empty.done).status).toBe(0);
+});
+
+test('waits for an address that is assigned late, and reaches its apps although HTTP_PROXY is set', async () => {
+  // This file has a network namespace of its own. Go never sends a request for a loopback address to a proxy.
+  const address = '192.0.2.7';
+  const server = createServer((_, response) => response.end('direct'));
+  servers.push(server);
+  await once(server.listen(0), 'listening');
+  const backends = [{ host: address, port: (server.address() as AddressInfo).port }];
+  writeNewFile(path('late/routes.json'), JSON.stringify({ routes: [await routeTo('http://*', { backends })] }));
+  const flags = [
+    ...NO_MASTER,
+    ...OTHER_PORTS,
+    '--work-dir',
+    path('late'),
+    '--',
+    `--entryPoints.web.address=${address}:81`,
+  ];
+  const late = new IngressRun(flags, { HTTP_PROXY: 'http://127.0.0.1:1', NO_PROXY: '', no_proxy: '' });
+  await late.shows('stderr', 'waiting until it is assigned');
+  execFileSync('ip', ['address', 'add', address, 'dev', 'lo']);
+  await late.until(async () => (await sendHttps(`http://${address}:81`, {})).text, 'direct');
+  expect(await late.stop()).toBe(0);
 });
 
 test('refuses a work directory that is in use, and a static file that Traefik would prefer to its flags', async () => {

@@ -69,6 +69,16 @@ export class Ingress {
     await this.#write();
   }
 
+  /** Resolves when Traefik has a configuration to load, or when `signal` aborts. */
+  async waitForRoutes(signal: AbortSignal): Promise<void> {
+    if (!this.#hasConfig) this.logger.info({}, 'the ports open when the first route table arrives');
+    while (!this.#hasConfig && !signal.aborted) await pause(MIN_WRITE_INTERVAL_MS, signal);
+  }
+
+  get #hasConfig(): boolean {
+    return existsSync(join(this.configDir, CONFIG_FILE));
+  }
+
   /** Applies each route table until `signal` aborts. */
   async followTable(
     cluster: Pick<FollowRoutesOptions, 'access' | 'lookUpAddress'>,
@@ -152,7 +162,7 @@ export class Ingress {
   #onFeedError(error: unknown): void {
     this.#isConnected = false;
     const needsLogin = error instanceof MesoError && CREDENTIAL_ERRORS.includes(error.code);
-    if (needsLogin && !existsSync(join(this.configDir, CONFIG_FILE))) throw error;
+    if (needsLogin && !this.#hasConfig) throw error;
     this.#logError(
       error,
       needsLogin

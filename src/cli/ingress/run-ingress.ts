@@ -44,7 +44,11 @@ export async function runIngress(flags: StartFlags, traefikArgs: readonly string
     ];
     if (traefik !== undefined) {
       await requireFreePorts(options);
-      loops.push((signal) => superviseTraefik(traefik, traefikArgsOf(options, ingress.configDir), logger, signal));
+      loops.push(async (signal) => {
+        // Without routes Traefik answers 404, and a load balancer would take the open port for a working ingress.
+        await ingress.waitForRoutes(signal);
+        await superviseTraefik(traefik, traefikArgsOf(options, ingress.configDir), logger, signal);
+      });
     }
     await ingress.restore();
     await runUntilSignal(loops);

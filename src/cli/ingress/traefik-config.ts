@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { type Group, groupBy } from '../../base/group-by.js';
 import { hostAndPort } from '../../net/address.js';
 import { wildcardOf } from '../../services/core/routes/match-request.js';
+import { AMBIGUOUS_PATH, findPathGuards, type PathGuard, spellingsOf } from '../../services/core/routes/path-guards.js';
 import { isAcmeHost } from '../../services/core/routes/route-serving.js';
 import type { IngressOptions } from './ingress-options.js';
 
@@ -42,6 +43,7 @@ export const ENTRY_POINTS = { http: 'web', https: 'websecure', tcp: (listen: num
 export const ACME_RESOLVER = 'acme';
 const RETRY = 'mesoctl-retry';
 const REDIRECT = 'mesoctl-redirect';
+const BAD_REQUEST = 'mesoctl-bad-request';
 const UNAVAILABLE = 'mesoctl-unavailable';
 const ANY_REQUEST = 'PathPrefix(`/`)';
 const CONNECT_ATTEMPTS = 5;
@@ -64,6 +66,8 @@ export function buildTraefikConfig(
   for (const peers of groupBy(httpRoutes, priorityOf).values())
     for (const group of splitIntoGroups(peers)) http.addGroup(group);
   for (const group of splitIntoGroups(routesHiddenFromAnyHost(httpRoutes))) http.addBarrier(group);
+  for (const peers of groupBy(findPathGuards(httpRoutes), hostPriorityOf).values())
+    for (const group of splitBySize(peers)) http.addGuards(group);
   const pairs = certificates.map(({ chainPem, keyPem }) => ({ certFile: chainPem, keyFile: keyPem }));
   const text = [
     '# Written by mesoctl ingress start. Changes are overwritten.\n',
@@ -113,6 +117,26 @@ class HttpConfig {
     this.routers.set(`${name}-never`, { rule: `!${ANY_REQUEST}`, parentRefs: [name], service: UNAVAILABLE });
   }
 
+  /** Answers 400 for ambiguous paths, before any route of these equally specific hosts can get them. */
+  addGuards(guards: Group<PathGuard>): void {
+    const pathRule = (pattern: string) => `PathRegexp(\`(?i)${pattern}\`)`;
+    const rules = [
+      `(${guards.map(({ host }) => hostRuleOf(host)).join(' || ')}) && ${pathRule(AMBIGUOUS_PATH)}`,
+      ...guards.flatMap(({ host, paths }) =>
+        paths.map((path) => `${hostRuleOf(host)} && ${pathRule(spellingsOf(path))} && !${prefixRuleOf(path)}`),
+      ),
+    ];
+    // Traefik has no service for 400, but an allow list that no client can match responds with it.
+    this.middlewares.set(BAD_REQUEST, { ipAllowList: { sourceRange: ['255.255.255.255/32'], rejectStatusCode: 400 } });
+    this.routers.set(this.#uniqueName('guard'), {
+      rule: rules.join(' || '),
+      priority: hostPriorityOf(guards[0]) + HOST_PRIORITY - 1,
+      parentRefs: [this.#root('http'), this.#root('https')],
+      middlewares: [BAD_REQUEST],
+      service: UNAVAILABLE,
+    });
+  }
+
   /** A root has the lowest priority, so that the operator's own routers come first. */
   #root(scheme: HttpRoute['scheme']): string {
     const name = `mesoctl-${scheme}`;
@@ -147,9 +171,12 @@ class HttpConfig {
 }
 
 /** Mirrors `matchRequest`: the host decides, then the path, and an http route beats the redirect of an https route. */
-function priorityOf({ host, path, scheme }: HttpRoute): number {
-  const hostRank = Number(host !== '*') + Number(!host.startsWith('*'));
-  return hostRank * HOST_PRIORITY + 2 * path.split('/').length + Number(scheme === 'http');
+function priorityOf(route: HttpRoute): number {
+  return hostPriorityOf(route) + 2 * route.path.split('/').length + Number(route.scheme === 'http');
+}
+
+function hostPriorityOf({ host }: { readonly host: string }): number {
+  return (Number(host !== '*') + Number(!host.startsWith('*'))) * HOST_PRIORITY;
 }
 
 /** The role that owns the host `*` must not receive requests, and thus cookies, for the hosts of other roles. */
@@ -164,9 +191,13 @@ function targetOf({ app, backends, middlewares, path, stripPath }: HttpRoute): s
 
 function ruleOf(routes: readonly HttpRoute[]): string {
   const rules = routes.map(({ host, path }) =>
-    path === '' ? hostRuleOf(host) : `${hostRuleOf(host)} && (Path(\`${path}\`) || PathPrefix(\`${path}/\`))`,
+    path === '' ? hostRuleOf(host) : `${hostRuleOf(host)} && ${prefixRuleOf(path)}`,
   );
   return rules.join(' || ');
+}
+
+function prefixRuleOf(path: string): string {
+  return `(Path(\`${path}\`) || PathPrefix(\`${path}/\`))`;
 }
 
 function hostRuleOf(host: string): string {
@@ -214,8 +245,11 @@ function formatSections(protocol: string, sections: Record<string, Section>): st
 /** Keeps the routes of an app together, so that they can share a router. */
 function splitIntoGroups(routes: readonly HttpRoute[]): Group<HttpRoute>[] {
   const apps = [...groupBy(routes, ({ app }) => app).values()];
-  const groups = groupBy(apps, (_, i) => Math.floor(i / MAX_GROUP_SIZE));
-  return [...groups.values()].map(([first, ...rest]) => [...first, ...rest.flat()]);
+  return splitBySize(apps).map(([first, ...rest]) => [...first, ...rest.flat()]);
+}
+
+function splitBySize<T>(items: readonly T[]): Group<T>[] {
+  return [...groupBy(items, (_, i) => Math.floor(i / MAX_GROUP_SIZE)).values()];
 }
 
 function unlessEmpty<T>(items: readonly T[]): readonly T[] | undefined {

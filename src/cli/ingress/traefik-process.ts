@@ -5,7 +5,9 @@ import { createInterface } from 'node:readline';
 import { assertPresent } from '../../base/assert.js';
 import { backoffMs } from '../../base/backoff.js';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { LogRateLimiter } from '../../base/log-rate-limiter.js';
 import { type Rejection, reject } from '../../base/rejection.js';
+import { compareVersions } from '../../base/release.js';
 import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
@@ -15,15 +17,16 @@ import { type ChildProcess, startProcessTiedToParent } from '../../runtime/proce
 import type { IngressOptions } from './ingress-options.js';
 import { ACME_RESOLVER, ENTRY_POINTS } from './traefik-config.js';
 
-/** Traefik 3.6 introduced nested routers. */
-const MIN_MINOR_VERSION = 6;
-const INSTALL = `install Traefik 3.${MIN_MINOR_VERSION} or later from https://github.com/traefik/traefik/releases, or pass --traefik FILE`;
+/** Traefik 3.6 introduced nested routers. Its earlier patch releases drop them, or reject `%25` on every host. */
+const MIN_VERSION = '3.6.7';
+const INSTALL = `install Traefik ${MIN_VERSION} or later from https://github.com/traefik/traefik/releases, or pass --traefik FILE`;
 const NO_TELEMETRY = ['--global.checkNewVersion=false', '--global.sendAnonymousUsage=false'];
 const CHECK_TIMEOUT_MS = 30_000;
 /** A Traefik that has run this long has started successfully. */
 const STABLE_MS = 20_000;
 const FIRST_RESTART_MS = 100;
 const MAX_RESTART_MS = 5_000;
+const ADDRESS_POLL_MS = 500;
 /** Traefik itself waits 10 s for open requests by default. */
 const STOP_TIMEOUT_MS = 50_000;
 
@@ -36,10 +39,10 @@ export async function findTraefik(name = 'traefik'): Promise<string> {
   const { stdout } = await runCommand(program, ['version'], options).catch((error) => {
     throw error.code === 'NOT_FOUND' ? new MesoError('BAD_INPUT', `cannot execute ${program}: ${INSTALL}`) : error;
   });
-  const [, major, minor] = /^Version:\s+v?(\d+)\.(\d+)/m.exec(stdout) ?? [];
-  if (major === undefined) throw new MesoError('BAD_INPUT', `${program} reports no Traefik version: ${INSTALL}`);
-  if (Number(major) < 3 || (major === '3' && Number(minor) < MIN_MINOR_VERSION))
-    throw new MesoError('BAD_INPUT', `${program} is Traefik ${major}.${minor}, which is too old: ${INSTALL}`);
+  const version = /^Version:\s+v?(\d+\.\d+\.\d+)/m.exec(stdout)?.[1];
+  if (version === undefined) throw new MesoError('BAD_INPUT', `${program} reports no Traefik version: ${INSTALL}`);
+  if (compareVersions(version, MIN_VERSION) < 0)
+    throw new MesoError('BAD_INPUT', `${program} is Traefik ${version}, which is too old: ${INSTALL}`);
   requireNoStaticFile();
   return program;
 }
@@ -124,6 +127,8 @@ export async function superviseTraefik(
   signal: AbortSignal,
 ): Promise<void> {
   for (let failures = 0; !signal.aborted; failures++) {
+    await waitForListenAddresses(args, logger, signal);
+    if (signal.aborted) return;
     const startedMs = systemClock.now().monotonicMs;
     const child = startTraefik(program, args, 'inherit');
     logger.info({ traefikPid: child.pid }, 'started Traefik');
@@ -136,6 +141,17 @@ export async function superviseTraefik(
     logger.error({ exit, delayMs }, 'Traefik exited; restarting it');
     await pause(delayMs, signal);
   }
+}
+
+/** Traefik exits if this machine lacks an entry point's address, which DHCP or a failover may assign at any time. */
+async function waitForListenAddresses(args: readonly string[], logger: Logger, signal: AbortSignal): Promise<void> {
+  const logLimiter = new LogRateLimiter(systemClock);
+  for (const [, address = ''] of args.join(' ').matchAll(/--entrypoints\.[\w-]+\.address[= ]\[?([\da-f.:]+)\]?:\d/gi))
+    while (!signal.aborted && (await findBindError('tcp', 0, address)) === 'EADDRNOTAVAIL') {
+      if (logLimiter.isDue(address))
+        logger.warn({ address }, 'cannot listen on an address that this machine lacks; waiting until it is assigned');
+      await pause(ADDRESS_POLL_MS, signal);
+    }
 }
 
 /** Resolves with the exit status, the signal or the spawn error. Aborting stops the process gracefully. */
@@ -183,11 +199,14 @@ function startTraefik(program: string, args: readonly string[], output: 'inherit
   });
 }
 
-/** Traefik reads proxy and ACME settings from the environment, but has no use for the cluster's credentials. */
+/**
+ * Traefik reads HTTPS_PROXY and ACME settings from the environment, but has no use for the cluster's credentials. With
+ * HTTP_PROXY, it would send the requests for apps to that proxy.
+ */
 function traefikEnvironment(): Record<string, string> {
   // A reload allocates heavily. Fewer garbage collections shorten it, at the cost of memory.
   const environment: Record<string, string> = { GOGC: '400' };
   for (const [name, value = ''] of Object.entries(process.env))
-    if (!/^(MESOCTL|MESOS|LIBPROCESS)_/.test(name)) environment[name] = value;
+    if (!/^(MESOCTL_|MESOS_|LIBPROCESS_|HTTP_PROXY$|http_proxy$)/.test(name)) environment[name] = value;
   return environment;
 }

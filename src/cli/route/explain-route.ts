@@ -4,6 +4,7 @@ import { formatCountWithNoun } from '../../base/text/format.js';
 import { typoDistance } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
 import { hostPatternsOf, matchRequest } from '../../services/core/routes/match-request.js';
+import { isPathRejected } from '../../services/core/routes/path-guards.js';
 import { type Route, type RoutesReport, routeStateOf } from '../../services/core/routes/route-types.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { type RouteAddress, routeKey } from '../../services/spec/network/routes.js';
@@ -18,6 +19,7 @@ interface ExplainedApp {
 
 const MAX_NEAR_MISSES = 3;
 const LIST = 'mesoctl route list';
+const NO_MATCH: WhySubject = { kind: 'route', id: null, state: 'no-match' };
 
 /** Parses a URL as a browser does, or a TCP port. The port of an HTTP URL is that of the ingress, and is ignored. */
 export function parseRequest(text = ''): RouteAddress {
@@ -40,9 +42,10 @@ export async function explainRoute(
   explainApp: (id: string) => Promise<ExplainedApp | undefined>,
 ): Promise<{ readonly subject: WhySubject; readonly explanation: WhyExplanation }> {
   const match = matchRequest(routes, request);
-  if (match === undefined)
-    return { subject: { kind: 'route', id: null, state: 'no-match' }, explanation: explainNoMatch(routes, request) };
+  if (match === undefined) return { subject: NO_MATCH, explanation: explainNoMatch(routes, request) };
   const { isRedirect, route } = match;
+  if (request.scheme !== 'tcp' && route.scheme !== 'tcp' && isPathRejected(routes, request, route))
+    return { subject: NO_MATCH, explanation: explainRejectedPath(request) };
   const state = routeStateOf(route);
   const cause = state === 'no-backend' ? explainNoBackend(route, await explainApp(route.app)) : explainServing(route);
   const matches = `${routeKey(request)} ${isRedirect ? 'is redirected to' : 'matches'} the route ${route.key} of ${appDisplayName(route.app)}.`;
@@ -82,6 +85,15 @@ function explainNoBackend(route: Route, app: ExplainedApp | undefined): WhyExpla
   return {
     ...explanation,
     summary: `No instance ${isRunning ? 'is ready' : 'runs'}, so ${effect}. ${explanation.summary}`,
+  };
+}
+
+function explainRejectedPath(request: RouteAddress): WhyExplanation {
+  return {
+    summary: `${routeKey(request)} gets 400. The middlewares of this host depend on the path, and an app could read this path as that of another route.`,
+    first_step:
+      'Spell the path as its route does, without encoded separators. If the app needs such paths, give the protected route its own host.',
+    commands: [LIST],
   };
 }
 

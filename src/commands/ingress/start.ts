@@ -10,7 +10,7 @@ const PORT = { helpValue: 'PORT', min: 1, max: 65535 };
 export default class IngressStart extends BaseCommand {
   static override summary = 'Serve the routes of apps on this machine, using Traefik.';
   static override description = [
-    'Runs Traefik 3.6 or later and keeps its configuration up to date. Needs a login of level view. While the masters',
+    'Runs Traefik 3.6.7 or later and keeps its configuration up to date. Needs a login of level view. While the masters',
     'are unreachable, it serves the last known routes, even after a restart. Flags after -- are passed to Traefik.',
   ].join('\n');
   static override usage = 'ingress start [flags] [-- TRAEFIK_FLAG...]';

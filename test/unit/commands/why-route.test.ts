@@ -64,6 +64,19 @@ it.each([
   }
 });
 
+it.each([
+  ['https://a.org/admin%2Fusers', ['auth'], 'gets 400'],
+  ['https://a.org/ADMIN', ['auth'], 'gets 400'],
+  ['https://a.org/admin/users', ['auth'], 'matches the route https://a.org/admin '],
+  ['https://a.org/admin%2Fusers', [], 'matches the route https://a.org '],
+  ['https://b.org/admin%2Fusers', ['auth'], 'matches the route https://b.org '],
+])('explains %s when /admin has the middlewares %j', async (url, middlewares, text) => {
+  const open = ['https://a.org', 'https://b.org'].map((key) => ({ ...served(key), middlewares: [] }));
+  const table = [...open, { ...served('https://a.org/admin'), middlewares }];
+  const { explanation } = await explainRoute(table, parseRequest(url), async () => undefined);
+  expect(explanation.summary).toContain(text);
+});
+
 it('keeps the unmatched paths of a host from the catch-all route of another role', () => {
   const owned = [served('https://a.org/api'), served('https://*.b.org/api')];
   const matchesOf = (role: string) =>
