@@ -12,6 +12,7 @@ import { replaceControlChars } from '../../views/text/width.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
 import { Progress } from '../output/progress.js';
+import { type ClusterReleases, masterVersions } from './cluster-releases.js';
 import { evaluateUpgrade } from './evaluate-upgrade.js';
 import { storageFormatsForVersion } from './formats.js';
 import { fetchClusterReleases, fetchUsedFeatures, findMasterOrAgent, type ReleasesClient } from './read-releases.js';
@@ -43,15 +44,17 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
       },
     );
   const own = readProductVersion();
-  // A release's newest registry format equals its feature level.
-  const targetLevel = storageFormatsForVersion(to ?? own, own)?.registry ?? DEFINITION_FEATURE_LEVEL;
   return withSession(flags, async (session) => {
     const { client, console, timeoutMs } = session;
     const check: UpgradeCheck = async (signal) => {
-      const definitions = targetLevel < DEFINITION_FEATURE_LEVEL ? await fetchUsedFeatures(session, signal) : undefined;
-      const cluster = { ...(await fetchClusterReleases(client, signal)), definitions };
-      const machine = name === undefined ? undefined : await findMasterOrAgent(client, name, { cluster, signal });
-      return { cluster, machine, evaluation: evaluateUpgrade(cluster, { own, to, machine }) };
+      const evaluate = async (definitions?: ClusterReleases['definitions']): Promise<UpgradeReport> => {
+        const cluster = { ...(await fetchClusterReleases(client, signal)), definitions };
+        const machine = name === undefined ? undefined : await findMasterOrAgent(client, name, { cluster, signal });
+        return { cluster, machine, evaluation: evaluateUpgrade(cluster, { own, to, machine }) };
+      };
+      const first = await evaluate();
+      // The scheduler may be slow, so the state of the masters is read again afterwards.
+      return dependsOnDefinitions(first, own) ? evaluate(await fetchUsedFeatures(session, signal)) : first;
     };
     const report = await (flags.wait
       ? waitUntilUnblocked(check, session)
@@ -63,6 +66,17 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
     const { verdict } = report.evaluation;
     return verdict === 'GO' || verdict === 'DONE' ? 0 : EXIT_STATUS_OF_ERROR.REFUSED;
   });
+}
+
+/** Returns whether the features of apps and jobs could rule out a downgrade that the registry format allows. */
+function dependsOnDefinitions({ cluster, evaluation }: UpgradeReport, own: string): boolean {
+  const lacksFeatures = (version: string) =>
+    (storageFormatsForVersion(version, own)?.registry ?? DEFINITION_FEATURE_LEVEL) < DEFINITION_FEATURE_LEVEL;
+  return (
+    cluster.registry?.contents.includes('STORE') === true &&
+    !masterVersions(cluster).every(lacksFeatures) &&
+    evaluation.rollback.masters.some(({ isPossible, to }) => isPossible === true && lacksFeatures(to))
+  );
 }
 
 /** Polls until the result is not WAIT. Rejects with TIMEOUT and the remaining blockers. */

@@ -2,9 +2,10 @@
  * Checks whether masters and agents can be downgraded, which requires that the older release can open their work
  * directories.
  */
-import { isBuildOf } from '../../base/release.js';
+import { FIRST_RELEASE, isBuildOf } from '../../base/release.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import type { UsedFeaturesReport } from '../../services/http/reports.js';
+import { DEFINITION_FEATURE_LEVEL } from '../../services/spec/definition-features.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import {
   agentGroupsMatchingVersion,
@@ -12,8 +13,9 @@ import {
   type ClusterReleases,
   masterVersions,
   totalAgentCount,
+  uniqueVersionsNewestFirst,
 } from './cluster-releases.js';
-import { CURRENT_STORAGE_FORMATS, isDowngrade, lastReleaseBeforeFormat, storageFormatsForVersion } from './formats.js';
+import { EARLIER_RELEASES, isDowngrade, storageFormatsForVersion } from './formats.js';
 
 export interface DowngradeCheck {
   readonly to: string;
@@ -24,7 +26,10 @@ export interface DowngradeCheck {
   readonly reason: string;
 }
 
-export interface OwnAndTargetVersions {
+/** Checks for successively older releases. Only the last one can be impossible. */
+export type DowngradeChecks = readonly [...DowngradeCheck[], DowngradeCheck];
+
+interface OwnAndTargetVersions {
   /** Release version of this CLI. */
   readonly own: string;
   readonly target: string;
@@ -47,9 +52,34 @@ const UNREADABLE_CONTENTS: Readonly<Partial<Record<number, string>>> = {
 const SAME_FORMAT = 'the storage format is unchanged';
 const TOO_NEW = 'this client is older than the cluster';
 
-export function checkMasterDowngrade(cluster: ClusterReleases, { own, target }: OwnAndTargetVersions): DowngradeCheck {
+/**
+ * Checks the release that the cluster is upgrading from. A cluster does not record it, so once no node runs that release,
+ * every earlier release is checked.
+ */
+export function checkDowngrades(
+  kind: 'masters' | 'agents',
+  cluster: ClusterReleases,
+  versions: OwnAndTargetVersions,
+): DowngradeChecks {
+  const { target } = versions;
+  const check = (to: string) =>
+    (kind === 'masters' ? checkMasterDowngrade : checkAgentDowngrade)(cluster, to, versions);
+  const [masters, agents] = [masterVersions(cluster), agentVersions(cluster)];
+  const running =
+    releaseBefore(target, kind === 'masters' ? masters : agents) ??
+    uniqueVersionsNewestFirst([...masters, ...agents]).find((version) => isDowngrade(target, version));
+  if (running !== undefined) return [check(running)];
+  const checks = EARLIER_RELEASES.filter((release) => isDowngrade(target, release)).map(check);
+  const lastIndex = checks.findIndex(({ isPossible }) => isPossible === false);
+  return [...checks.slice(0, lastIndex), checks.at(lastIndex) ?? check(FIRST_RELEASE)];
+}
+
+function checkMasterDowngrade(
+  cluster: ClusterReleases,
+  to: string,
+  { own, target }: OwnAndTargetVersions,
+): DowngradeCheck {
   const versions = masterVersions(cluster);
-  const to = releaseBefore(target, versions) ?? lastReleaseBeforeFormat('registry', cluster.registry?.format ?? 0);
   const reads = storageFormatsForVersion(to, own)?.registry;
   if (reads === undefined) return unknown(to, TOO_NEW);
   const { registry } = cluster;
@@ -63,7 +93,8 @@ export function checkMasterDowngrade(cluster: ClusterReleases, { own, target }: 
     const reason = `the registry has format ${registry.format}${contents && ` (${contents})`}, ${to} reads up to ${reads}`;
     return { to, isPossible: false, isPermanent: false, reason };
   }
-  const { definitions } = cluster;
+  // A release's newest registry format equals its feature level.
+  const definitions = reads < DEFINITION_FEATURE_LEVEL ? cluster.definitions : undefined;
   if (definitions === 'unknown' && registry?.contents.includes('STORE') === true)
     return unknown(to, 'no services scheduler reports which features the apps and jobs use');
   const reasons = typeof definitions === 'object' ? [...describeUnsupportedUses(definitions, to)] : [];
@@ -86,16 +117,17 @@ function* describeUnsupportedUses(
   yield `${to} could ${risks.join(' and ')}: find them with "mesoctl volume list", and delete them or finish their import`;
 }
 
-export function checkAgentDowngrade(cluster: ClusterReleases, { own, target }: OwnAndTargetVersions): DowngradeCheck {
-  const to =
-    releaseBefore(target, agentVersions(cluster)) ??
-    lastReleaseBeforeFormat('checkpoint', CURRENT_STORAGE_FORMATS.checkpoint);
+function checkAgentDowngrade(
+  cluster: ClusterReleases,
+  to: string,
+  { own, target }: OwnAndTargetVersions,
+): DowngradeCheck {
   const reads = storageFormatsForVersion(to, own)?.checkpoint;
   if (reads === undefined) return unknown(to, TOO_NEW);
   const writtenBy = (version: string) => storageFormatsForVersion(version, own)?.checkpoint;
   const bound = totalAgentCount(agentGroupsMatchingVersion(cluster, (version) => (writtenBy(version) ?? 0) > reads));
   if (bound > 0) {
-    const reason = `${to} cannot read the checkpoint of ${formatCountWithNoun(bound, 'agent')}; downgrading requires an empty work directory`;
+    const reason = `${to} cannot read the checkpoint of ${formatCountWithNoun(bound, 'agent')}; a downgrade needs a drained agent, exported volumes and a new work directory`;
     return { to, isPossible: false, isPermanent: false, reason };
   }
   const writes = writtenBy(target);

@@ -26,8 +26,8 @@ import {
   totalAgentCount,
   uniqueVersionsNewestFirst,
 } from './cluster-releases.js';
-import { checkAgentDowngrade, checkMasterDowngrade, type DowngradeCheck } from './downgrade-check.js';
-import { isDowngrade } from './formats.js';
+import { checkDowngrades, type DowngradeChecks } from './downgrade-check.js';
+import { EARLIER_RELEASES, isDowngrade } from './formats.js';
 
 /** Maximum replication lag in log entries. A healthy follower has fewer in flight. */
 const MAX_LAG = 100;
@@ -67,18 +67,18 @@ interface Decision {
 export interface UpgradeEvaluation extends Decision {
   readonly target: string;
   readonly warnings: readonly UpgradeIssue[];
-  readonly back: { readonly masters: DowngradeCheck; readonly agents: DowngradeCheck };
+  readonly rollback: { readonly masters: DowngradeChecks; readonly agents: DowngradeChecks };
 }
 
 export function evaluateUpgrade(cluster: ClusterReleases, { own, to, machine }: UpgradeQuery): UpgradeEvaluation {
   const known = uniqueVersionsNewestFirst([own, ...masterVersions(cluster), ...agentVersions(cluster)]);
   const target = to ?? known[0] ?? own;
-  const back = {
-    masters: checkMasterDowngrade(cluster, { own, target }),
-    agents: checkAgentDowngrade(cluster, { own, target }),
+  const rollback = {
+    masters: checkDowngrades('masters', cluster, { own, target }),
+    agents: checkDowngrades('agents', cluster, { own, target }),
   };
-  const about = { target, back, warnings: findWarnings(cluster, target, known) };
-  const refusals = findRefusals(cluster, target, back);
+  const about = { target, rollback, warnings: findWarnings(cluster, target, known) };
+  const refusals = findRefusals(cluster, target, rollback);
   if (refusals.length > 0) return { ...about, verdict: 'REFUSED', reasons: refusals };
   const blockers = findUpgradeBlockers(cluster);
   if (blockers.length > 0) return { ...about, verdict: 'WAIT', reasons: blockers };
@@ -148,11 +148,11 @@ function wait(code: string, message: string): Decision {
 function findRefusals(
   cluster: ClusterReleases,
   target: string,
-  back: UpgradeEvaluation['back'],
+  rollback: UpgradeEvaluation['rollback'],
 ): readonly UpgradeIssue[] {
   const versions = { masters: masterVersions(cluster), agents: agentVersions(cluster) };
   return (['masters', 'agents'] as const)
-    .filter((kind) => back[kind].isPossible === false && versions[kind].some((one) => isDowngrade(one, target)))
+    .filter((kind) => rollback[kind][0].isPossible === false && versions[kind].some((one) => isDowngrade(one, target)))
     .map((kind) => ({ code: 'NO_WAY_BACK', message: `${kind} cannot be downgraded to ${target}` }));
 }
 
@@ -167,7 +167,14 @@ function findWarnings(cluster: ClusterReleases, target: string, known: readonly 
       code: 'AGENTS_NEWER',
       message: `a master runs ${oldest}, which is older than ${formatCountWithNoun(ahead, 'agent')}`,
     });
-  const others = known.filter((version) => compareVersions(version, target) === 0 && !isBuildOf(version, target));
+  const builds = EARLIER_RELEASES.filter((release) => isBuildOf(release, target));
+  if (builds.length > 1)
+    warnings.push({
+      code: 'ORDER_UNKNOWN',
+      message: `${target} matches the releases ${builds.join(' and ')}, and no upgrade between them is detected: name one with --to`,
+    });
+  const isOrdered = (version: string) => isDowngrade(version, target) || isDowngrade(target, version);
+  const others = known.filter((version) => !isOrdered(version) && !isBuildOf(version, target));
   if (others.length > 0)
     warnings.push({
       code: 'ORDER_UNKNOWN',

@@ -12,18 +12,18 @@ export interface StorageFormatVersions {
 
 export const CURRENT_STORAGE_FORMATS: StorageFormatVersions = { registry: 5, checkpoint: 3 };
 
-/** The last release without secrets. Later builds have the same version number, so only its commit identifies it. */
+/** The last release without secrets. The next one has the same version number, so only the commit tells them apart. */
 const BEFORE_SECRETS = { release: '0.2.0+3091195', commit: '3091195', registry: 4, checkpoint: 3 } as const;
 
-/**
- * The last release with each earlier set of formats, oldest first. When you change a format, add the previous release.
- */
-const EARLIER = [{ release: FIRST_RELEASE, commit: '650408f', registry: 3, checkpoint: 2 }, BEFORE_SECRETS] as const;
+/** Every earlier release, oldest first. */
+const EARLIER = [
+  { release: FIRST_RELEASE, commit: '650408f', registry: 3, checkpoint: 2 },
+  BEFORE_SECRETS,
+  { release: '0.2.0+142d5a1', commit: '142d5a1', registry: 5, checkpoint: 3 },
+] as const;
 
-/** Returns the newest release that cannot open `format`, or the first release if all can. */
-export function lastReleaseBeforeFormat(kind: keyof StorageFormatVersions, format: number): string {
-  return EARLIER.findLast((earlier) => earlier[kind] < format)?.release ?? FIRST_RELEASE;
-}
+/** The versions of the earlier releases, newest first. */
+export const EARLIER_RELEASES: readonly string[] = EARLIER.map(({ release }) => release).reverse();
 
 /** Returns whether replacing `version` with `target` is a downgrade. */
 export function isDowngrade(version: string, target: string): boolean {

@@ -5,11 +5,14 @@ import type { OperatorClient } from '../../client/operator-client.js';
 import { findServicesClient, type ServicesLookupOptions } from '../../services/client/find-client.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../cluster/resolve-reference.js';
+import { withinTimeout } from '../cluster/session.js';
 import { fetchMemberRowsWithVersions } from '../master/member-releases.js';
 import type { AgentReleases, ClusterReleases, SelectedMasterOrAgent } from './cluster-releases.js';
 
 export type ReleasesClient = Pick<OperatorClient, 'find' | 'getReleases' | 'members' | 'memberVersions' | 'watch'>;
 
+/** A scheduler that does not respond must not hold up the upgrade of the masters. */
+const SCHEDULER_TIMEOUT_MS = 10_000;
 const UNAVAILABLE_STATES: ReadonlySet<api.Agent_State> = new Set(['DISCONNECTED', 'RECOVERED', 'UNREACHABLE'] as const);
 
 /** Rejects if no master responds. A cluster without a leader gives a partial result. */
@@ -30,8 +33,10 @@ export async function fetchUsedFeatures(
   signal: AbortSignal,
 ): Promise<ClusterReleases['definitions']> {
   try {
-    const services = await findServicesClient(session, signal);
-    return (await services?.usedFeatures(signal)) ?? 'unknown';
+    return await withinTimeout(SCHEDULER_TIMEOUT_MS, 'the features of apps and jobs', async (deadline) => {
+      const either = AbortSignal.any([signal, deadline]);
+      return (await (await findServicesClient(session, either))?.usedFeatures(either)) ?? 'unknown';
+    });
   } catch (error) {
     if (error instanceof MesoError && !signal.aborted) return 'unknown';
     throw error;

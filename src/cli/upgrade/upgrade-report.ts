@@ -1,5 +1,6 @@
 /** Formats the result of `upgrade check` as text and as JSON. */
 
+import { groupBy } from '../../base/group-by.js';
 import { compareVersions } from '../../base/release.js';
 import { formatCount, formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -12,7 +13,7 @@ import {
   type SelectedMasterOrAgent,
   totalAgentCount,
 } from './cluster-releases.js';
-import type { DowngradeCheck } from './downgrade-check.js';
+import type { DowngradeCheck, DowngradeChecks } from './downgrade-check.js';
 import type { UpgradeEvaluation, UpgradeStep } from './evaluate-upgrade.js';
 
 export interface UpgradeReport {
@@ -30,14 +31,14 @@ const MAX_GROUPS = 8;
 
 export function formatUpgradeReport(report: UpgradeReport): string {
   const { cluster, evaluation } = report;
-  const { back, target, warnings } = evaluation;
+  const { rollback, target, warnings } = evaluation;
   const sections: readonly Section[] = [
     ['MASTERS', masterLines(cluster.masters)],
     ['AGENTS', agentLines(cluster)],
     ['TARGET', [target]],
     ['WARNING', warnings.map(({ message }) => message)],
     verdictSection(report),
-    ['ROLLBACK', [downgradeLine('masters', back.masters), downgradeLine('agents', back.agents)]],
+    ['ROLLBACK', [...downgradeLines('masters', rollback.masters), ...downgradeLines('agents', rollback.agents)]],
   ];
   return sections
     .flatMap(([label, lines]) =>
@@ -109,9 +110,14 @@ function adviceOf(step: UpgradeStep, target: string | undefined): readonly strin
     : [`it is the leader; to avoid an election, first run: ${sh`mesoctl master transfer ${step.transferTo}`}`];
 }
 
-function downgradeLine(who: string, { to, isPossible, reason }: DowngradeCheck): string {
-  if (isPossible === undefined) return `${who} to ${to}: not known; ${reason}`;
-  return `${who} to ${to}: ${isPossible ? 'yes' : 'no'}, ${reason}`;
+/** Releases with the same result share a line. */
+function downgradeLines(who: string, checks: DowngradeChecks): readonly string[] {
+  const resultOf = ({ isPossible, reason }: DowngradeCheck) =>
+    isPossible === undefined ? `not known; ${reason}` : `${isPossible ? 'yes' : 'no'}, ${reason}`;
+  return Array.from(
+    groupBy(checks, resultOf),
+    ([result, same]) => `${who} to ${same.map(({ to }) => to).join(' or ')}: ${result}`,
+  );
 }
 
 function aligned(rows: readonly (readonly [string, string])[]): readonly string[] {
@@ -131,7 +137,8 @@ function byAge(left: string | undefined, right: string | undefined): number {
 /** Returns the output that docs/schemas/upgrade-check.json specifies. */
 export function upgradeReportToJson({ cluster, machine, evaluation }: UpgradeReport): object {
   const { agents, masters, registry } = cluster;
-  const { back, next, reasons, target, verdict, warnings } = evaluation;
+  const { next, reasons, rollback, target, verdict, warnings } = evaluation;
+  const records = { masters: rollback.masters.map(downgradeRecord), agents: rollback.agents.map(downgradeRecord) };
   const step = next?.kind === 'masters' ? next : undefined;
   return {
     verdict,
@@ -164,7 +171,8 @@ export function upgradeReportToJson({ cluster, machine, evaluation }: UpgradeRep
             unreachable: agents.unreachable,
           },
     registry: registry ?? null,
-    back: { masters: downgradeRecord(back.masters), agents: downgradeRecord(back.agents) },
+    back: { masters: records.masters.at(-1), agents: records.agents.at(-1) },
+    rollback: records,
   };
 }
 
