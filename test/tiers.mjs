@@ -52,7 +52,7 @@ export const SYSTEM_TIERS = [
     summary: 'namespaces, images, networks, volumes and LXC',
     needs: [
       ...['root', 'iproute2', 'iptables', 'nftables', 'containernetworking-plugins', 'git-history'],
-      ...['passt', 'slirp4netns'],
+      ...['passt', 'slirp4netns', 'ufw'],
       ...['busybox-static', 'lxc', 'docker-registry', 'e2fsprogs', 'openssl', 'curl', 'procps'],
       ...['bzip2', 'xz-utils', 'zstd'],
     ],
@@ -64,7 +64,7 @@ export const SYSTEM_TIERS = [
     name: 'docker',
     summary: 'tasks in a real Docker Engine',
     needs: [...DOCKER, 'nftables', 'curl', 'docker-registry'],
-    sources: ['src/runtime/docker/'],
+    sources: ['src/runtime/docker/', 'src/runtime/network/bridge/'],
     seconds: 45,
   },
   {

@@ -55,6 +55,7 @@ const PACKAGES = {
   rsyslog: '/usr/sbin/rsyslogd',
   'redis-server': '/usr/bin/redis-server',
   tmux: 'tmux',
+  ufw: '/usr/sbin/ufw',
   wget: 'wget',
   'wireshark-common': 'dumpcap',
   xfsprogs: 'mkfs.xfs',

@@ -4,6 +4,7 @@ import { type FlagKind, type FlagTable, flagWithDefault, optionalFlag } from '..
 import * as kinds from '../../base/flags/kinds.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseSubnet } from '../../base/subnet.js';
+import { isIpAddress } from '../../net/ip.js';
 import { parseAttributes } from '../../offers/resources/attributes.js';
 import { Resources } from '../../offers/resources/resources.js';
 import { validateContainerizersFlag } from '../../runtime/containerizer-names.js';
@@ -326,6 +327,15 @@ export const AGENT_FLAGS = {
     kind: kinds.textOf('ADDRESS/BITS', 'an IPv4 subnet in CIDR notation, for example 10.1.2.0/24', checkSubnet),
     group: 'tasks',
   }),
+  publishedPortSources: optionalFlag({
+    name: 'published-port-sources',
+    summary: "addresses and subnets that may connect to containers' published ports (default: all)",
+    kind: {
+      ...kinds.list('SUBNET,...', checkPortSources),
+      allowed: 'comma-separated IP addresses and subnets, for example 10.0.0.0/16,192.0.2.7',
+    },
+    group: 'tasks',
+  }),
   registrationBackoffFactorMs: flagWithDefault(
     {
       name: 'registration-backoff-factor',
@@ -379,6 +389,16 @@ function checkOversubscribed(text: string): Rejection | undefined {
 
 function checkSubnet(text: string): Rejection | undefined {
   return parseSubnet(text) === undefined ? reject('invalid', 'must be an IPv4 subnet such as 10.1.2.0/24') : undefined;
+}
+
+function checkPortSources(sources: readonly string[]): Rejection | undefined {
+  if (sources.length === 0) return reject('invalid', 'must name a source; 127.0.0.1 admits no other machine');
+  const invalid = sources.find((source) => {
+    const [, ipv6 = '', prefixLength = 0] = /^([\da-f]*:[\da-f:]*)(?:\/(0|[1-9]\d*))?$/i.exec(source) ?? [];
+    return parseSubnet(source) === undefined && !(isIpAddress(ipv6) && Number(prefixLength) <= 128);
+  });
+  if (invalid === undefined) return undefined;
+  return reject('invalid', `"${invalid}" is neither an IP address nor a subnet such as 10.1.2.0/24`);
 }
 
 function checkAttributes(text: string): Rejection | undefined {

@@ -12,7 +12,7 @@ import { readHostDescription, readTaskLimits } from '../fingerprint/machine.js';
 import { probeIsolationSupport } from '../isolators/requirements.js';
 import { parseOpenFilesLimit } from '../linux/open-files.js';
 import { findMissingProgram } from '../lxc/programs.js';
-import { diagnoseBridge, diagnoseBridgeDns } from '../network/bridge/diagnose-bridge.js';
+import { diagnoseBridge, findBridgeWarnings } from '../network/bridge/diagnose-bridge.js';
 import { cniNetworks } from '../network/cni/cni-networks.js';
 import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../network/cni-defaults.js';
 import { getSupervisorPath } from '../supervisor-path.js';
@@ -83,7 +83,7 @@ async function findEngine(socket: string): Promise<DockerCheckResult> {
 }
 
 async function readNetworkInfo(): Promise<DoctorNetworkInfo> {
-  const bridge = [...(await diagnoseBridge()), ...(await diagnoseBridgeDns())];
+  const bridge = [...(await diagnoseBridge()), ...(await findBridgeWarnings())];
   if (!(await canAccess(CNI_CONFIG_DIR, constants.R_OK))) return { bridge, errors: [] };
   const networks = cniNetworks({ configDir: CNI_CONFIG_DIR, pluginDirs: CNI_PLUGIN_DIRS });
   return { bridge, pluginNetworks: await networks.names(), errors: await networks.errors() };

@@ -76,6 +76,8 @@ export interface Network {
    * removed.
    */
   check?(request: InterfaceRequest, plan: unknown, result: unknown): Promise<void>;
+  /** Describes why containers cannot use the network, and the fix. Never rejects. */
+  findProblem?(): Promise<string | undefined>;
   /**
    * Releases everything that `plan` and `attach` allocated. Idempotent. `result` is undefined if `attach` did not
    * complete.

@@ -40,6 +40,10 @@ export function isOnHostNetwork({ networks }: Pick<AppSpec, 'networks'>): boolea
   return networks.every(({ mode }) => mode === 'host');
 }
 
+export function isBridge({ mode, name = 'bridge' }: AppSpec['networks'][number]): boolean {
+  return mode !== 'host' && name === 'bridge';
+}
+
 /** Returns the ports of an app, or the endpoints of a pod, in the order that a `portIndex` refers to. */
 export function declaredPortsOf(spec: AppSpec): readonly (PortDefinition | PortMapping)[] {
   return isOnHostNetwork(spec) ? spec.portDefinitions : (spec.container?.portMappings ?? []);

@@ -17,6 +17,7 @@ import { explainVolumeWait } from '../fields/services/app-volumes.js';
 import { suggestFailureRemedy } from '../fields/services/failure-remedy.js';
 import { simplifyFailureMessage } from '../fields/services/plain-cause.js';
 import { collectTaskWarnings, coverageWarning } from '../fields/services/task-warnings.js';
+import { explainBlockedBridge } from './blocked-bridge.js';
 import { explainResizeWait } from './explain-resize.js';
 import { explainAppPlacement } from './explain-wait.js';
 import { explainImpairedTasks } from './impaired-tasks.js';
@@ -51,7 +52,11 @@ async function explainPlaced(report: AppReport, client: ExplainClient, signal: A
         phase === 'running' && isAgentAway !== true && !silent.includes(place?.agentId ?? ''),
     )
     .flatMap(liveTaskIds);
-  const impaired = await explainImpairedTasks(client, { ...spec, name: appDisplayName(id), taskIds }, signal);
+  const [ofTasks, ofBridge] = await Promise.all([
+    explainImpairedTasks(client, { ...spec, name: appDisplayName(id), taskIds }, signal),
+    explainBlockedBridge(client, report, signal),
+  ]);
+  const impaired = ofTasks ?? ofBridge;
   const explanation = explainAppState(report, silent);
   return impaired === undefined ? explanation : { ...impaired, summary: `${explanation.summary} ${impaired.summary}` };
 }

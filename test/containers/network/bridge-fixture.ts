@@ -40,7 +40,7 @@ export class BridgeAgent {
   }
 
   async ask(
-    verb: 'recover' | 'plan' | 'attach' | 'detach' | 'diagnose' | 'diagnoseDns' | 'setScope',
+    verb: 'recover' | 'plan' | 'attach' | 'detach' | 'diagnose' | 'findWarnings' | 'setScope',
     ...args: readonly unknown[]
   ): Promise<unknown> {
     this.#lastId += 1;
@@ -79,9 +79,10 @@ export class FakeContainer {
     portMappings: readonly PortMapping[] = [],
     info: mesos.NetworkInfo = {},
     scopes?: readonly string[],
+    role?: string,
   ): Promise<FakeContainer> {
     const container = new FakeContainer(await FakeHost.open(), randomUUID());
-    const request = { ...container.request, portMappings, info, scopes };
+    const request = { ...container.request, portMappings, info, scopes, role };
     try {
       container.plan = await agent.ask('plan', request);
       const { addresses, dnsForwarder } = (await agent.ask('attach', request, container.plan)) as AttachedInterface;
@@ -131,6 +132,11 @@ export async function serve(host: FakeHost, port: number, servers: ChildProcess[
   });
   servers.push(server);
   await once(server.stdout as NodeJS.ReadableStream, 'data');
+}
+
+/** Returns the shell command that a remedy quotes. */
+export function commandIn(remedy = ''): string {
+  return /`(.+?)`/.exec(remedy)?.[1] ?? `echo "The remedy has no command: ${remedy}" >&2; false`;
 }
 
 /** Connects to a `serve` server and returns the source address that it saw. Throws if no server responds. */

@@ -1,7 +1,7 @@
 /**
  * Runs the `bridge` network in a process that a test can kill, in the network namespace where it is started.
  * - argv[2]: `BridgeNetworkOptions` as JSON, without the logger.
- * - stdin: JSON lines {id, verb, args}, where the verb is a method of `Network`, `setScope`, `diagnose` or `diagnoseDns`.
+ * - stdin: JSON lines {id, verb, args}, where the verb is a method of `Network`, `setScope`, `diagnose` or `findWarnings`.
  * - stdout: {id, value} or {id, message}.
  */
 
@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline';
 import { getErrorMessage } from '../../../src/base/error.js';
 import { createLogger } from '../../../src/base/system/logger.js';
 import { createBridgeNetwork } from '../../../src/runtime/network/bridge/bridge-network.js';
-import { diagnoseBridge, diagnoseBridgeDns } from '../../../src/runtime/network/bridge/diagnose-bridge.js';
+import { diagnoseBridge, findBridgeWarnings } from '../../../src/runtime/network/bridge/diagnose-bridge.js';
 import { ScopeStore } from '../../../src/runtime/network/scope-store.js';
 import type { Service } from '../../../src/wire/gen/mesoctl-scopes.js';
 
@@ -24,7 +24,7 @@ function setScope(key: unknown, services: unknown): Promise<void> {
   return scopes.flush();
 }
 
-const verbs = { diagnose: diagnoseBridge, diagnoseDns: diagnoseBridgeDns, setScope };
+const verbs = { diagnose: diagnoseBridge, findWarnings: findBridgeWarnings, setScope };
 
 type Verb = (...args: readonly unknown[]) => Promise<unknown>;
 
@@ -33,7 +33,7 @@ async function handleRequest(line: string): Promise<void> {
   const started = performance.now();
   try {
     const own = (verbs as Readonly<Record<string, Verb | undefined>>)[verb];
-    const value = await (own ?? ((network as unknown as Record<string, Verb>)[verb] as Verb)).apply(network, args);
+    const value = await (own ?? (Reflect.get(network, verb) as Verb)).apply(network, args);
     process.stdout.write(`${JSON.stringify({ id, value, tookMs: performance.now() - started })}\n`);
   } catch (error) {
     process.stdout.write(`${JSON.stringify({ id, message: getErrorMessage(error) })}\n`);

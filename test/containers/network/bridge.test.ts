@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { BridgeProblem } from '../../../src/runtime/network/bridge/firewalls.js';
 import { FakeHost } from '../../harness/fake-host.js';
 import { until } from '../../harness/process.mjs';
-import { BridgeAgent, call, FakeContainer, isAnswered, serve } from './bridge-fixture.js';
+import { BridgeAgent, call, commandIn, FakeContainer, isAnswered, serve } from './bridge-fixture.js';
 
 const MACHINE = '192.0.2.1';
 const NEIGHBOUR = '192.0.2.2';
@@ -260,6 +260,29 @@ describe('the bridge network', () => {
     expect(neighbour.try('bash', ['--norc', '-c', `head -n 1 </dev/tcp/${dnsForwarder}/653`]).stdout).toBe('');
   });
 
+  it('keeps a share of the DNS forwarder for a role while another uses all that it can', async () => {
+    await startLoopbackResolver('127.0.0.54');
+    const holding = `require('net').createServer({ allowHalfOpen: true }, (socket) => socket.on('error', () => {}).write('held\\n'))
+      .listen(53, '127.0.0.53', () => console.log())`;
+    // Prints how many of its 128 connections the forwarder has admitted, and keeps them open.
+    const busy = `const open = () => new Promise((resolve) => require('net').connect(53, process.argv[1])
+        .on('data', () => resolve(1)).on('close', () => resolve(0)).on('error', () => {}));
+      Promise.all(Array.from({ length: 128 }, open)).then((all) => console.log(all.filter(Boolean).length));`;
+    const firstOutputOf = async (host: FakeHost, ...args: readonly string[]) => {
+      const child = host.start(process.execPath, ['-e', ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
+      servers.push(child);
+      return Number(await once(child.stdout as Readable, 'data'));
+    };
+    await firstOutputOf(machine, holding);
+    const containers = await Promise.all(
+      ['a', 'a', 'a', 'a', 'b'].map((role) => attach(agent, [], {}, undefined, role)),
+    );
+    const admitted: number[] = [];
+    for (const { dnsForwarder = '', network } of containers)
+      admitted.push(await firstOutputOf(network, busy, dnsForwarder));
+    expect(admitted).toEqual([128, 128, 128, 0, 96]);
+  });
+
   it('sends DNS queries to the upstream servers of systemd-resolved, but only while the agent is down', async () => {
     await startLoopbackResolver('127.0.0.53');
     // The machine's /etc/resolv.conf may be a link into /run, which has to stay visible.
@@ -290,9 +313,10 @@ describe('the bridge network', () => {
     machine.shell(firewall);
     expect((await attach(agent)).dnsForwarder).toBeUndefined();
 
-    const [finding] = (await agent.ask('diagnoseDns')) as BridgeProblem[];
-    machine.shell(finding?.remedy ?? 'false');
-    expect(await agent.ask('diagnoseDns')).toEqual([]);
+    const [openPorts, dns] = (await agent.ask('findWarnings')) as BridgeProblem[];
+    expect(openPorts?.remedy).toContain('--published-port-sources');
+    machine.shell(commandIn(dns?.remedy));
+    expect(await agent.ask('findWarnings')).toEqual([openPorts]);
     const { dnsForwarder = '', network } = await attach(startAgent('other'));
     expect(call(network, dnsForwarder, 53)).toBe('127.0.0.1');
   });
@@ -388,11 +412,61 @@ describe('the bridge network', () => {
     await expect(attach(agent)).rejects.toThrow('cannot create the network bridge: cannot run nft');
   });
 
+  /** The FORWARD chain that Docker Engine 20.10 creates. */
+  const dockerRules = (iptables: string) =>
+    [
+      ...['-P FORWARD DROP', '-N DOCKER', '-N DOCKER-USER', '-I FORWARD -i docker0 -j ACCEPT'],
+      ...['-I FORWARD -o docker0 -j DOCKER', '-I FORWARD -j DOCKER-USER'],
+    ]
+      .map((args) => `${iptables} ${args}`)
+      .join(' && ');
+
+  it.each(['iptables-nft', 'iptables-legacy'])("works under Docker's FORWARD policy in %s", async (iptables) => {
+    const ofDocker = await FakeHost.open();
+    closing.push(() => ofDocker.close());
+    machine.connect(ofDocker, 'docker0', '172.17.0.1/16', '172.17.0.2/16');
+    machine.shell(dockerRules(iptables));
+    expect(await agent.ask('diagnose')).toEqual([]);
+    const container = await attach(agent, [{ hostPort: 31_000, containerPort: 80, protocol: 'tcp' }]);
+    const other = await attach(agent);
+    await Promise.all([container.serve(80), serve(neighbour, 82, servers), serve(ofDocker, 83, servers)]);
+
+    expect(isAnswered(other.network, '172.17.0.2', 83)).toBe(false);
+    expect(call(other.network, container.address, 80)).toBe(other.address);
+    expect(call(other.network, MACHINE, 31_000)).toMatch(/^10\.200\./);
+    expect(call(other.network, NEIGHBOUR, 82)).toBe(MACHINE);
+    expect(call(neighbour, MACHINE, 31_000)).toBe(NEIGHBOUR);
+  });
+
+  it('follows later changes of the FORWARD chain, and overrides no rule and no closed host', async () => {
+    const container = await attach(agent, [{ hostPort: 31_000, containerPort: 80, protocol: 'tcp' }]);
+    await container.serve(80);
+    const rules = () => machine.run('iptables', ['-S', 'FORWARD']).trim().split('\n');
+    const ownRules = () => rules().filter((rule) => rule.includes('mesoctl0'));
+    expect(ownRules()).toEqual([]);
+
+    machine.shell('iptables -P FORWARD DROP');
+    await until('the agent has added its rules', () => ownRules().length === 2);
+    expect(call(neighbour, MACHINE, 31_000)).toBe(NEIGHBOUR);
+
+    machine.shell(`iptables -A FORWARD -s ${NEIGHBOUR} -j DROP`);
+    await until("the operator's rule comes first", () => rules()[1]?.includes(NEIGHBOUR));
+    expect([ownRules().length, isAnswered(neighbour, MACHINE, 31_000)]).toEqual([2, false]);
+
+    machine.shell('iptables -P INPUT DROP');
+    await until('the agent has removed its rules', () => ownRules().length === 0);
+    expect(await agent.ask('diagnose')).toEqual([
+      { found: expect.stringContaining('FORWARD'), remedy: expect.stringMatching(/^start the agent with [^`]*$/) },
+    ]);
+  });
+
   it.each([
-    ["iptables' policy", 'iptables -P FORWARD DROP'],
     ['a final catch-all rule', 'iptables -A FORWARD -j REJECT'],
-    ['Docker', 'iptables -P FORWARD DROP; iptables -N DOCKER-USER; iptables -A FORWARD -j DOCKER-USER'],
-    ['iptables-legacy', 'iptables-legacy -P FORWARD DROP'],
+    ['a final rule of iptables-legacy', 'iptables-legacy -A FORWARD -j DROP; iptables-legacy -P FORWARD DROP'],
+    [
+      'a table that names the bridge only for input',
+      'iptables -A FORWARD -j DROP; iptables -A INPUT -i mesoctl0 -j ACCEPT',
+    ],
     [
       'an nftables table',
       "nft 'add table inet wall; add chain inet wall forward { type filter hook forward priority 0; policy drop; }'",
@@ -406,7 +480,8 @@ describe('the bridge network', () => {
 
     const [finding, ...others] = (await agent.ask('diagnose')) as BridgeProblem[];
     expect(others).toEqual([]);
-    machine.shell(finding?.remedy ?? 'false');
+    expect(finding?.remedy).toContain('loads at boot');
+    machine.shell(commandIn(finding?.remedy));
     expect(call(container.network, NEIGHBOUR, 82)).toBe(MACHINE);
     expect(call(neighbour, MACHINE, 31_000)).toBe(NEIGHBOUR);
     expect(await agent.ask('diagnose')).toEqual([]);

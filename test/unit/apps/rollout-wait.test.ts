@@ -19,7 +19,7 @@ async function open(report: AppReport) {
     },
   };
   const interrupts = new InterruptSignalListener(1);
-  const session = { services, console: { printMessage: (line: string) => lines.push(line) } };
+  const session = { cluster: {}, services, console: { printMessage: (line: string) => lines.push(line) } };
   const wait = await RolloutWait.open({ session, interrupts, timeoutMs: 600_000 } as unknown as ChangeSession);
   onTestFinished(() => {
     wait.close();

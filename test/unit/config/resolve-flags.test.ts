@@ -496,3 +496,20 @@ describe.each([
     }
   });
 });
+
+describe('--published-port-sources', () => {
+  const load = (value: string) => agent({ flags: { master: 'm1:5050', 'published-port-sources': value } }).config;
+
+  it('takes addresses and subnets of both families', () => {
+    const sources = ['10.0.0.0/16', '192.0.2.7', '0.0.0.0/0', 'fd00::/64', '::1'];
+    expect(load(sources.join(', ')).publishedPortSources).toEqual(sources);
+  });
+
+  it.each(['10.0.0.1/8', 'example.com', 'fd00::/129', 'fe80::1%eth0', '10.0.0.0/8 accept'])('refuses %s', (source) => {
+    expect(errorOf(() => load(`::1,${source}`)).message).toContain(`"${source}" is neither an IP address nor a subnet`);
+  });
+
+  it('refuses an empty list', () => {
+    expect(errorOf(() => load(',')).message).toContain('must name a source');
+  });
+});

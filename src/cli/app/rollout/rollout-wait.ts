@@ -11,6 +11,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../../base/timer-delay.js';
 import { describeUnavailableSecret } from '../../../services/core/secrets/secret-messages.js';
 import type { AppReport } from '../../../services/http/reports.js';
+import { explainBlockedBridge } from '../../../views/explain/blocked-bridge.js';
 import { appDisplayName } from '../../../views/fields/services/app-name.js';
 import { collectTaskWarnings, formatTaskWarning } from '../../../views/fields/services/task-warnings.js';
 import { Progress } from '../../output/progress.js';
@@ -24,6 +25,7 @@ import { summarizePlacementWait, summarizeResizeWait } from './summarize-wait.js
 const CONFIRM_MS = 2_000;
 /** Delay before explaining a wait for an agent. Most instances are placed sooner. */
 const EXPLAIN_AFTER_MS = 3_000;
+const DIAGNOSIS_TIMEOUT_MS = 5_000;
 
 class WaitTimeout extends Error {}
 
@@ -92,10 +94,18 @@ export class RolloutWait {
       if (!isTaskError || evaluator.failedTask === undefined) throw error;
       throw await addFailedTaskLogToError(error, evaluator.failedTask, this.#options.session.cluster);
     } finally {
-      const { changedAt, report } = evaluator;
-      for (const warning of report === undefined ? [] : collectTaskWarnings(report, changedAt))
-        this.#options.session.console.printMessage(`${appDisplayName(id)}: warning: ${formatTaskWarning(warning)}`);
+      if (evaluator.report !== undefined) await this.#printWarnings(evaluator.report, evaluator.changedAt);
     }
+  }
+
+  async #printWarnings(report: AppReport, changedAt: number | undefined): Promise<void> {
+    const { interrupts, session } = this.#options;
+    const warn = (text: string) => session.console.printMessage(`${appDisplayName(report.id)}: warning: ${text}`);
+    for (const warning of collectTaskWarnings(report, changedAt)) warn(formatTaskWarning(warning));
+    // The deadline of the wait may have passed, possibly because of the firewall.
+    const signal = AbortSignal.any([interrupts.stage(0), AbortSignal.timeout(DIAGNOSIS_TIMEOUT_MS)]);
+    const blocked = await explainBlockedBridge(session.cluster.client, report, signal);
+    if (blocked !== undefined) warn(`${blocked.summary} ${blocked.first_step}`);
   }
 
   /** Waits until the app is fully deleted. Returns undefined if interrupted. */

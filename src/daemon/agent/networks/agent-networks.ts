@@ -2,9 +2,10 @@
 
 import { existsSync } from 'node:fs';
 import { resolve as absolute, join } from 'node:path';
+import { MesoError } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { createBridgeNetwork } from '../../../runtime/network/bridge/bridge-network.js';
-import { diagnoseBridge } from '../../../runtime/network/bridge/diagnose-bridge.js';
+import { PortSourceFilter } from '../../../runtime/network/bridge/port-sources.js';
 import { type CniNetworks, cniNetworks } from '../../../runtime/network/cni/cni-networks.js';
 import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../../../runtime/network/cni-defaults.js';
 import type { Network, NetworkLookup } from '../../../runtime/network/network.js';
@@ -21,18 +22,29 @@ export interface KnownNetwork {
 }
 
 export interface AgentNetworks extends NetworkLookup {
+  /** Start it before any container is recovered or launched. */
+  readonly sourceFilter?: PortSourceFilter | undefined;
   /** Lists all networks, including unusable ones. */
   describe(): Promise<readonly KnownNetwork[]>;
   /** False if a CNI network has the name of the bridge. */
   hasBuiltInBridge(): Promise<boolean>;
 }
 
-type Settings = Pick<AgentConfig, 'networkBridgeSubnet' | 'networkCniConfigDir' | 'networkCniPluginsDirs' | 'workDir'>;
+type Settings = Pick<
+  AgentConfig,
+  'networkBridgeSubnet' | 'networkCniConfigDir' | 'networkCniPluginsDirs' | 'publishedPortSources' | 'workDir'
+>;
 
 /** Returns undefined unless the agent runs as root, which container networking requires. Throws BAD_INPUT. */
 export function createAgentNetworks(settings: Settings, logger: Logger): AgentNetworks | undefined {
-  if (process.geteuid?.() !== 0) return undefined;
-  const { networkBridgeSubnet, networkCniConfigDir: given, workDir } = settings;
+  const { networkBridgeSubnet, networkCniConfigDir: given, publishedPortSources: sources, workDir } = settings;
+  if (process.geteuid?.() !== 0) {
+    if (sources === undefined) return undefined;
+    throw new MesoError(
+      'BAD_INPUT',
+      "--published-port-sources needs root: run the agent as root, or remove the flag and use the host's firewall",
+    );
+  }
   const configDir = absolute(given ?? CNI_CONFIG_DIR);
   const pluginNetworks = cniNetworks({
     pluginDirs: settings.networkCniPluginsDirs ?? CNI_PLUGIN_DIRS,
@@ -40,16 +52,13 @@ export function createAgentNetworks(settings: Settings, logger: Logger): AgentNe
     logger,
   });
   const scopes = new ScopeStore(join(checkpointDirectory(absolute(workDir)), 'scopes'), logger);
-  const bridge = createBridgeNetwork({
-    scopes,
-    subnet: networkBridgeSubnet,
-    // The state must survive a reboot and be hidden from tasks.
-    stateDir: join(checkpointDirectory(absolute(workDir)), 'bridge'),
-    logger,
-  });
+  // The state must survive a reboot and be hidden from tasks.
+  const stateDir = join(checkpointDirectory(absolute(workDir)), 'bridge');
+  const sourceFilter = new PortSourceFilter({ sources, stateDir, logger });
+  const bridge = createBridgeNetwork({ scopes, sourceFilter, subnet: networkBridgeSubnet, stateDir, logger });
   // A missing default directory is not reported. It may appear while the agent runs.
   const hasPlugins = () => given !== undefined || existsSync(configDir);
-  return { ...combineCniAndBridgeNetworks(pluginNetworks, bridge, hasPlugins), scopes };
+  return { ...combineCniAndBridgeNetworks(pluginNetworks, bridge, hasPlugins), scopes, sourceFilter };
 }
 
 /**
@@ -73,15 +82,12 @@ export function combineCniAndBridgeNetworks(
       const known = await names();
       const errors = hasPlugins() ? await pluginNetworks.errors() : [];
       return [
-        ...(known.includes(bridge.name) ? [] : [await describeBridge(bridge)]),
+        ...(known.includes(bridge.name)
+          ? []
+          : [{ name: bridge.name, kind: 'bridge' as const, problem: await bridge.findProblem?.() }]),
         ...known.map((name) => ({ name, kind: 'CNI' as const })),
         ...errors.map(({ message, name, path }) => ({ name, kind: 'CNI' as const, problem: `${path}: ${message}` })),
       ];
     },
   };
-}
-
-async function describeBridge({ name }: Network): Promise<KnownNetwork> {
-  const [first] = await diagnoseBridge();
-  return { name, kind: 'bridge', problem: first && `${first.found}: ${first.remedy}` };
 }

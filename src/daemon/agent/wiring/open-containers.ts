@@ -41,6 +41,8 @@ export async function openContainerComponents(agent: AgentComponents, deps: Cont
   agent.secretValues = new SecretValueStore(secretDirectory, agent.logger);
   agent.networks?.scopes?.load();
   agent.lifecycle.defer('scopes', () => agent.networks?.scopes?.flush());
+  await agent.networks?.sourceFilter?.start(deps.offeredPorts ?? []);
+  agent.lifecycle.defer('port source filter', () => agent.networks?.sourceFilter?.stop());
   const options = containerizerOptions(agent, deps, runtimeDir, secretDirectory);
   const containerizer = await create(options).catch((error: unknown) => {
     throw explainCopiedWorkDir(error, config.workDir);

@@ -10,12 +10,20 @@ import type { ScopeStore } from '../scope-store.js';
 import type { BridgeAttachmentPlan } from './bridge-plan.js';
 import { installDnsFallback } from './dns-fallback.js';
 import { DnsForwarder } from './dns-forwarder.js';
-import { findDnsBlock, findForwardingBlock } from './firewalls.js';
+import { readFirewallChains } from './firewall-chains.js';
+import {
+  type BridgeProblem,
+  findDnsBlock,
+  findForwardingBlock,
+  findOpenPublishedPorts,
+  updateForwardExceptions,
+} from './firewalls.js';
 import { isForwardingOn, restoreForwardingFilterTable } from './forwarding.js';
 import type { PublishedPort } from './nat-rules.js';
 import { NatTable } from './nat-table.js';
 import { runNetworkTool } from './network-tool.js';
 import { type Bridge, type BridgeOptions, createOrRepairBridge } from './open-bridge.js';
+import type { PortSourceFilter } from './port-sources.js';
 import { ScopeRules } from './scope-rules.js';
 
 const WATCH_INTERVAL_MS = 15_000;
@@ -23,12 +31,23 @@ const WATCH_INTERVAL_MS = 15_000;
 export interface BridgeMonitorOptions extends BridgeOptions {
   readonly watchIntervalMs?: number | undefined;
   readonly scopes?: ScopeStore | undefined;
+  readonly sourceFilter?: Pick<PortSourceFilter, 'script'> | undefined;
 }
+
+const FIREWALL_WARNINGS = {
+  forwarding: 'a firewall blocks the traffic of containers',
+  dns: 'a firewall blocks the DNS forwarder; new containers cannot use name servers on loopback',
+  openPorts: "published ports bypass the host's firewall",
+  unreadable: "cannot read the host's firewall rules",
+} as const;
+
+type FirewallProblems = { readonly [Kind in keyof typeof FIREWALL_WARNINGS]?: BridgeProblem | undefined };
 
 export class BridgeMonitor {
   #repairing: Promise<void> | undefined;
   /** Cached result of the last firewall check, cleared on each poll. */
-  #isDnsBlocked: Promise<boolean> | undefined;
+  #firewallCheck: Promise<FirewallProblems> | undefined;
+  #loggedProblems: FirewallProblems = {};
   #hasFallbackFailed = false;
 
   private constructor(
@@ -46,12 +65,13 @@ export class BridgeMonitor {
     plans: () => readonly BridgeAttachmentPlan[],
   ): Promise<BridgeMonitor> {
     const nat = new NatTable(options.logger);
+    nat.preamble = options.sourceFilter?.script ?? '';
     const dns = new DnsForwarder(options.logger, (client) => plans().find(({ address }) => address === client)?.role);
     const monitor = new BridgeMonitor(options, plans, nat, dns, await createOrRepairBridge(options, plans()));
     if (options.scopes !== undefined) monitor.#addScopeRules(options.scopes);
     await Promise.all([nat.publish(plans().flatMap(listPublishedPorts)), nat.rebuild(monitor.bridge)]);
     await Promise.all([dns.listenIn(monitor.bridge.subnets), monitor.#refreshDnsFallback()]);
-    void monitor.#warnOfFirewalls();
+    await monitor.checkFirewalls();
     monitor.#watch();
     return monitor;
   }
@@ -64,17 +84,34 @@ export class BridgeMonitor {
   /** Returns the address of the DNS forwarder if a new container in this subnet needs it and can reach it. */
   async dnsForwarderIn(subnet: string): Promise<string | undefined> {
     if (!(await needsDnsForwarder())) return undefined;
-    this.#isDnsBlocked ??= this.#checkDnsBlock();
-    return (await this.#isDnsBlocked) ? undefined : this.dns.addressIn(subnet);
+    return (await this.checkFirewalls()).dns === undefined ? this.dns.addressIn(subnet) : undefined;
   }
 
-  async #checkDnsBlock(): Promise<boolean> {
-    // The check at startup has already logged a firewall that cannot be read.
-    const block = await findDnsBlock(this.bridge.name).catch(() => undefined);
-    if (block === undefined) return false;
-    const message = 'a firewall blocks the DNS forwarder; new containers cannot use name servers on loopback';
-    this.options.logger.warn({ bridge: this.bridge.name, ...block }, message);
-    return true;
+  /** Updates the agent's exceptions in the host's firewall, and logs new problems. Never rejects. */
+  checkFirewalls(): Promise<FirewallProblems> {
+    this.#firewallCheck ??= this.#findFirewallProblems().then((problems) => {
+      for (const kind of Object.keys(problems) as (keyof FirewallProblems)[])
+        if (problems[kind] !== undefined && problems[kind].found !== this.#loggedProblems[kind]?.found)
+          this.options.logger.warn({ bridge: this.bridge.name, ...problems[kind] }, FIREWALL_WARNINGS[kind]);
+      this.#loggedProblems = problems;
+      return problems;
+    });
+    return this.#firewallCheck;
+  }
+
+  async #findFirewallProblems(): Promise<FirewallProblems> {
+    try {
+      const limitsSources = Boolean(this.options.sourceFilter?.script);
+      const host = { chains: await readFirewallChains(), bridge: this.bridge.name, limitsSources };
+      const forwarding = (await updateForwardExceptions(host)) ?? findForwardingBlock(host);
+      return {
+        forwarding,
+        dns: (await needsDnsForwarder()) ? findDnsBlock(host) : undefined,
+        openPorts: forwarding === undefined ? findOpenPublishedPorts(host) : undefined,
+      };
+    } catch (error) {
+      return { unreadable: { found: getErrorMessage(error), remedy: 'mesoctl doctor' } };
+    }
   }
 
   /** Reinstalls the DNS fallback rules. Never rejects, because the fallback matters only while the agent is down. */
@@ -118,7 +155,8 @@ export class BridgeMonitor {
   #watch(): void {
     const { logger, watchIntervalMs = WATCH_INTERVAL_MS } = this.options;
     const poll = async () => {
-      this.#isDnsBlocked = undefined;
+      await this.#firewallCheck;
+      this.#firewallCheck = undefined;
       await this.repair().catch((error: unknown) =>
         logger.error(
           { bridge: this.bridge.name, reason: getErrorMessage(error) },
@@ -126,7 +164,7 @@ export class BridgeMonitor {
         ),
       );
       // The upstream servers may have changed, or a firewall reload may have removed the table.
-      if (this.plans().length > 0) await this.#refreshDnsFallback();
+      if (this.plans().length > 0) await Promise.all([this.#refreshDnsFallback(), this.checkFirewalls()]);
       this.#watch();
     };
     setTimeout(() => void poll(), watchIntervalMs).unref();
@@ -140,21 +178,6 @@ export class BridgeMonitor {
       () => true,
       () => false,
     );
-  }
-
-  /**
-   * Logs a firewall that blocks forwarding. Launches do not wait for this, since containers can still reach each other.
-   */
-  async #warnOfFirewalls(): Promise<void> {
-    const { logger } = this.options;
-    const bridge = this.bridge.name;
-    try {
-      const block = await findForwardingBlock(bridge);
-      if (block !== undefined)
-        logger.warn({ bridge, ...block }, 'a firewall blocks traffic from containers to other hosts');
-    } catch (error) {
-      logger.warn({ bridge, reason: getErrorMessage(error) }, "cannot read the host's firewall rules");
-    }
   }
 }
 

@@ -19,6 +19,7 @@ import type { AttachedInterface, AttachRequest, InterfaceRequest, Network, Recov
 import { BridgeMonitor, type BridgeMonitorOptions, listPublishedPorts } from './bridge-monitor.js';
 import { type BridgeAttachmentPlan, parseBridgeAttachmentPlan } from './bridge-plan.js';
 import { connectContainerToBridge, deleteVethPair } from './connect.js';
+import { diagnoseBridge } from './diagnose-bridge.js';
 import { portKey } from './nat-rules.js';
 import { checkPortConflicts } from './port-conflicts.js';
 
@@ -89,7 +90,8 @@ class BridgeNetwork implements Network {
       const publishing = monitor.nat
         .publish(listPublishedPorts(own))
         .then(() => checkPortConflicts(monitor.bridge.name, own.ports));
-      await allOf([connectContainerToBridge(monitor.bridge, own, request), publishing, monitor.nat.refresh()]);
+      const connecting = connectContainerToBridge(monitor.bridge, own, request);
+      await allOf([connecting, publishing, monitor.nat.refresh(), monitor.checkFirewalls()]);
       requireScopeRules(own, monitor.nat.scopeError);
     } catch (error) {
       // Restore the bridge if it was missing, so that the next launch succeeds.
@@ -113,6 +115,12 @@ class BridgeNetwork implements Network {
     const others = [...this.#plans.values()].flatMap(listPublishedPorts);
     const shared = others.filter((other) => ports.some((port) => portKey(port) === portKey(other)));
     await allOf([nat.publish(shared), nat.refresh()]);
+  }
+
+  async findProblem(): Promise<string | undefined> {
+    const monitor = await this.#opening?.catch(() => undefined);
+    const problem = monitor === undefined ? (await diagnoseBridge())[0] : (await monitor.checkFirewalls()).forwarding;
+    return problem && `${problem.found}: ${problem.remedy}`;
   }
 
   #takeAddress(subnet: Subnet, wanted: string | undefined): number {
@@ -145,7 +153,7 @@ class BridgeNetwork implements Network {
 }
 
 /** Waits for all promises before throwing the first error, so that cleanup cannot race with setup. */
-async function allOf(operations: readonly Promise<void>[]): Promise<void> {
+async function allOf(operations: readonly Promise<unknown>[]): Promise<void> {
   const failed = (await Promise.allSettled(operations)).find((result) => result.status === 'rejected');
   if (failed !== undefined) throw failed.reason;
 }

@@ -1,8 +1,16 @@
 /** Checks the prerequisites of the `bridge` network for `mesoctl doctor`. */
 import { getErrorMessage } from '../../../base/error.js';
 import { hasReachableNameServers, needsDnsForwarder } from '../resolver.js';
-import { type BridgeProblem, findDnsBlock, findForwardingBlock } from './firewalls.js';
+import { NAME_PREFIX, readFirewallChains } from './firewall-chains.js';
+import {
+  type BridgeProblem,
+  findDnsBlock,
+  findForwardingBlock,
+  findOpenPublishedPorts,
+  type HostFirewalls,
+} from './firewalls.js';
 import { installCommandFor, runNetworkTool } from './network-tool.js';
+import { isAnySourceFilterInstalled } from './port-sources.js';
 
 const PROGRAMS = [
   ['ip', '-V'],
@@ -17,16 +25,30 @@ export async function diagnoseBridge(): Promise<readonly BridgeProblem[]> {
   );
   const missing = tried.filter((problem) => problem !== undefined);
   if (missing.length > 0) return missing;
-  const blocks = findForwardingBlock();
+  const blocks = readHostFirewalls().then(findForwardingBlock);
   return [(await findFailure('nft', blocks)) ?? (await blocks) ?? []].flat();
 }
 
-/** Reports why containers on the bridge could not resolve names. Changes nothing, and never rejects. */
-export async function diagnoseBridgeDns(): Promise<readonly BridgeProblem[]> {
+/**
+ * Reports what does not keep tasks off the bridge: failing name resolution, and published ports that bypass a firewall.
+ * Changes nothing, and never rejects.
+ */
+export async function findBridgeWarnings(): Promise<readonly BridgeProblem[]> {
   // `diagnoseBridge` reports a firewall that cannot be read.
-  if (await needsDnsForwarder()) return [(await findDnsBlock().catch(() => undefined)) ?? []].flat();
+  const host = await readHostFirewalls().catch(() => undefined);
+  const openPorts = host && findForwardingBlock(host) === undefined ? findOpenPublishedPorts(host) : undefined;
+  return [openPorts, await findDnsProblem(host)].filter((problem) => problem !== undefined);
+}
+
+async function findDnsProblem(host: HostFirewalls | undefined): Promise<BridgeProblem | undefined> {
+  if (await needsDnsForwarder()) return host && findDnsBlock(host);
   const found = 'containers cannot resolve names: /etc/resolv.conf has no name server';
-  return (await hasReachableNameServers()) ? [] : [{ found, remedy: 'add a name server to /etc/resolv.conf' }];
+  return (await hasReachableNameServers()) ? undefined : { found, remedy: 'add a name server to /etc/resolv.conf' };
+}
+
+async function readHostFirewalls(): Promise<HostFirewalls> {
+  const [chains, limitsSources] = await Promise.all([readFirewallChains(), isAnySourceFilterInstalled()]);
+  return { chains, bridge: `${NAME_PREFIX}0`, limitsSources };
 }
 
 async function findFailure(program: string, attempt: Promise<unknown>): Promise<BridgeProblem | undefined> {

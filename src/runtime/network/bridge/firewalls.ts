@@ -1,145 +1,138 @@
 /**
- * Detects host firewalls that drop container traffic and suggests a fix. The agent's rules cannot accept what another
- * table drops, and it does not modify other tables.
+ * Gets container traffic through the host's firewalls. No nft table can accept what another drops, so the agent makes
+ * exceptions to the FORWARD policy of iptables where that is safe. For any other firewall it suggests a fix.
  */
-import { readFile } from 'node:fs/promises';
+import { getErrorMessage } from '../../../base/error.js';
+import { sameList } from '../../../offers/resources/resource-value.js';
+import { AGENT_RULE, type FirewallChain, IPTABLES_WAIT, NAME_PREFIX } from './firewall-chains.js';
 import { DNS_FORWARDER_PORT } from './nat-rules.js';
 import { runNetworkTool } from './network-tool.js';
 
-/** A problem with container networking and the command that fixes it. */
+/** A problem with container networking and how to fix it. */
 export interface BridgeProblem {
   readonly found: string;
   readonly remedy: string;
 }
 
-interface Chain {
-  readonly family: string;
-  readonly table: string;
-  readonly name: string;
-  readonly hook?: string | undefined;
+export interface HostFirewalls {
+  readonly chains: readonly FirewallChain[];
+  readonly bridge: string;
+  /** Whether the agent has --published-port-sources. */
+  readonly limitsSources: boolean;
 }
 
-/** The name prefix of all agents' bridges and nft tables. */
-const BRIDGES = 'mesoctl';
-const FORWARDING_FAMILIES = ['ip', 'inet'];
+const LIMIT_SOURCES =
+  'start the agent with --published-port-sources and the subnets of the masters, agents, ingresses and clients';
 
-/** Finds a firewall that drops forwarded traffic and has no rule for mesoctl bridges. Throws LAUNCH_FAILED. */
-export async function findForwardingBlock(bridge = `${BRIDGES}0`): Promise<BridgeProblem | undefined> {
-  for await (const { chain, text } of foreignChains('forward'))
-    if (blocksBridges(text, chain.name))
-      return {
-        found: `chain ${chain.name} of the nft table ${chain.family} ${chain.table} drops container traffic`,
-        remedy: remedyFor(bridge, text, chain),
-      };
-  return findLegacyBlock();
+/** Finds a firewall that drops forwarded container traffic, and to which the agent makes no exception. */
+export function findForwardingBlock(host: HostFirewalls): BridgeProblem | undefined {
+  const chain = host.chains.find((one) => blocks(one, 'forward') && !mayOverride(one, host));
+  if (chain === undefined) return undefined;
+  const found = `${nameOf(chain)} drops container traffic`;
+  if (mayOverride(chain, { ...host, limitsSources: true })) return { found, remedy: LIMIT_SOURCES };
+  const allow = forwardingRemedy(chain, host.bridge);
+  return { found, remedy: findBypassedChain(host) === undefined ? allow : `${LIMIT_SOURCES}, and only then ${allow}` };
 }
 
-/** Finds a firewall that drops the queries of containers to the DNS forwarder. Throws MesoError LAUNCH_FAILED. */
-export async function findDnsBlock(bridge = `${BRIDGES}0`): Promise<BridgeProblem | undefined> {
-  const found = (where: string) => `${where} drops the DNS queries of containers to port ${DNS_FORWARDER_PORT}`;
-  for await (const { chain, text } of foreignChains('input'))
-    if (blocksDns(text, chain))
-      return {
-        found: found(`chain ${chain.name} of the nft table ${chain.family} ${chain.table}`),
-        remedy: dnsRemedyFor(bridge, text, chain),
-      };
-  const rules = await readLegacyRules();
-  const isAllowed = rules.some((rule) => rule.includes(` ${BRIDGES}`) && /^-A (INPUT|ufw-user-input) /.test(rule));
-  if (isAllowed || !legacyDropsByDefault(rules, 'INPUT')) return undefined;
-  return { found: found('chain INPUT of iptables-legacy'), remedy: iptablesDnsRemedy('iptables-legacy') };
+/** Finds a firewall that drops the queries of containers to the DNS forwarder. */
+export function findDnsBlock({ bridge, chains }: HostFirewalls): BridgeProblem | undefined {
+  const chain = chains.find((one) => blocks(one, 'input'));
+  if (chain === undefined) return undefined;
+  const found = `${nameOf(chain)} drops the DNS queries of containers to port ${DNS_FORWARDER_PORT}`;
+  return { found, remedy: dnsRemedy(chain, bridge) };
 }
 
-/** Yields the IPv4 base chains at `hook` that are not ours, each with the text of its whole table. */
-async function* foreignChains(hook: string): AsyncGenerator<{ readonly chain: Chain; readonly text: string }, void> {
-  const listed = await runNetworkTool('nft', ['-j', 'list', 'chains']);
-  const entries = (JSON.parse(listed) as { readonly nftables: readonly { readonly chain?: Chain }[] }).nftables;
-  for (const { chain } of entries) {
-    if (chain?.hook !== hook || !FORWARDING_FAMILIES.includes(chain.family) || chain.table.startsWith(BRIDGES))
-      continue;
-    yield { chain, text: await runNetworkTool('nft', ['list', 'table', chain.family, chain.table]) };
-  }
-}
-
-/**
- * Whether a chain drops bridge traffic. `text` is the listing of its table; a table that mentions mesoctl bridges is
- * assumed to allow them.
- */
-export function blocksBridges(text: string, chain: string): boolean {
-  return !text.includes(`"${BRIDGES}`) && dropsByDefault(rulesOf(text, chain));
-}
-
-/**
- * Returns whether the chain drops DNS queries from containers. A firewalld zone covers both input and forwarding. In
- * other tables, a rule that allows only forwarding is not sufficient.
- */
-function blocksDns(text: string, { name, table }: Chain): boolean {
-  const rules = rulesOf(text, name);
-  const relevant = table === 'firewalld' ? [text] : [...rules, ...rulesOf(text, 'ufw-user-input')];
-  return dropsByDefault(rules) && !relevant.some((rule) => rule.includes(`"${BRIDGES}`));
-}
-
-function rulesOf(text: string, chain: string): readonly string[] {
-  const lines = text.split('\n').map((line) => line.trim());
-  const begin = lines.indexOf(`chain ${chain} {`);
-  return begin === -1 ? [] : lines.slice(begin + 1, lines.indexOf('}', begin));
-}
-
-function dropsByDefault(rules: readonly string[]): boolean {
+/** Reports published ports that are open although the host has a firewall. Call it only if forwarding is not blocked. */
+export function findOpenPublishedPorts(host: HostFirewalls): BridgeProblem | undefined {
+  const chain = findBypassedChain(host);
   return (
-    /policy drop;/.test(rules[0] ?? '') || /^(counter \S+ \d+ \S+ \d+ )?(drop|reject\b.*)$/.test(rules.at(-1) ?? '')
+    chain && {
+      found: `published ports are forwarded, so ${nameOf(chain)} does not protect them`,
+      remedy: LIMIT_SOURCES,
+    }
   );
 }
 
-function dnsRemedyFor(bridge: string, text: string, chain: Chain): string {
-  const { family, name, table } = chain;
-  if (table === 'firewalld') return remedyFor(bridge, text, chain);
-  if (text.includes('chain ufw-')) return `ufw allow in on ${bridge} to any port ${DNS_FORWARDER_PORT}`;
-  if (`${family} ${table} ${name}` === 'ip filter INPUT') return iptablesDnsRemedy('iptables');
-  const rule = `iifname "${BRIDGES}*" meta l4proto { tcp, udp } th dport ${DNS_FORWARDER_PORT} accept`;
-  return `nft 'insert rule ${family} ${table} ${name} ${rule}'`;
+/** Adds, moves or removes the agent's exceptions to the FORWARD policy. Returns the problem if iptables fails. */
+export async function updateForwardExceptions(host: HostFirewalls): Promise<BridgeProblem | undefined> {
+  for (const chain of host.chains) {
+    if (chain.iptables === undefined || chain.hook !== 'forward') continue;
+    const wanted = blocks(chain, 'forward') && mayOverride(chain, host) ? buildExceptions(chain, host.bridge) : [];
+    const rules = chain.rules.filter((rule) => (AGENT_RULE.exec(rule)?.[1] ?? host.bridge) === host.bridge);
+    const own = rules.filter((rule) => AGENT_RULE.test(rule));
+    // The exceptions come last, so that every rule of the operator and of Docker takes precedence.
+    if (sameList(own, wanted) && sameList(rules.slice(rules.length - own.length), own)) continue;
+    const script = ['*filter', ...own.map((rule) => rule.replace('-A', '-D')), ...wanted, 'COMMIT\n'].join('\n');
+    try {
+      await runNetworkTool(`${chain.iptables}-restore`, [...IPTABLES_WAIT, '--noflush'], script);
+    } catch (error) {
+      const found = `cannot update the rules for container traffic in ${nameOf(chain)}: ${getErrorMessage(error)}`;
+      return { found, remedy: forwardingRemedy(chain, host.bridge) };
+    }
+  }
+  return undefined;
 }
 
-function iptablesDnsRemedy(program: string): string {
-  return ['udp', 'tcp']
-    .map((protocol) => `${program} -I INPUT -i ${BRIDGES}+ -p ${protocol} --dport ${DNS_FORWARDER_PORT} -j ACCEPT`)
-    .join(' && ');
+/** Returns the rules exactly as `iptables -S` prints them. The unpublished ports of Docker's containers stay closed. */
+function buildExceptions({ rules }: FirewallChain, bridge: string): readonly string[] {
+  const rule = (match: string, target: string) => `-A FORWARD ${match} -m comment --comment ${bridge} -j ${target}`;
+  const dockerBridges = rules.flatMap((one) => /^-A FORWARD -o (\S+) -j DOCKER$/.exec(one)?.[1] ?? []);
+  return [
+    ...dockerBridges.map((name) => rule(`-i ${bridge} -o ${name}`, 'RETURN')),
+    rule(`-i ${bridge}`, 'ACCEPT'),
+    rule(`-o ${bridge} -m conntrack --ctstate RELATED,ESTABLISHED,DNAT`, 'ACCEPT'),
+  ];
 }
 
-/**
- * Returns a command that allows both directions. The agent's own table restricts inbound traffic to published ports.
- */
-function remedyFor(bridge: string, text: string, { family, table, name }: Chain): string {
-  if (table === 'firewalld')
-    return `firewall-cmd --permanent --zone=trusted --add-interface=${bridge} && firewall-cmd --reload`;
-  if (text.includes('chain ufw-')) return `ufw route allow in on ${bridge} && ufw route allow out on ${bridge}`;
-  if (text.includes('chain DOCKER-USER')) return iptablesRemedy('iptables', 'DOCKER-USER');
-  if (`${family} ${table} ${name}` === 'ip filter FORWARD') return iptablesRemedy('iptables', name);
-  return ['iifname', 'oifname']
-    .map((direction) => `nft 'insert rule ${family} ${table} ${name} ${direction} "${BRIDGES}*" accept'`)
-    .join(' && ');
+/** A chain that names a mesoctl bridge is assumed to allow what the operator wants. */
+function blocks(chain: FirewallChain, hook: FirewallChain['hook']): boolean {
+  return chain.hook === hook && chain.dropsBy !== undefined && !chain.namesBridge;
 }
 
-function iptablesRemedy(program: string, chain: string): string {
-  return ['-i', '-o'].map((direction) => `${program} -I ${chain} ${direction} ${BRIDGES}+ -j ACCEPT`).join(' && ');
+/** An exception must override no rule, and must not open published ports on a host that the operator has closed. */
+function mayOverride({ dropsBy, iptables, manager }: FirewallChain, host: HostFirewalls): boolean {
+  return iptables !== undefined && manager === undefined && dropsBy === 'policy' && !findBypassedChain(host);
 }
 
-/** Returns the iptables-legacy filter rules, which nft does not list. */
-async function readLegacyRules(): Promise<readonly string[]> {
-  const tables = await readFile('/proc/net/ip_tables_names', 'utf8').catch(() => '');
-  return tables.split('\n').includes('filter') ? (await runNetworkTool('iptables-legacy', ['-S'])).split('\n') : [];
+/** Finds a firewall for incoming traffic that any source would bypass through a published port. */
+function findBypassedChain({ chains, limitsSources }: HostFirewalls): FirewallChain | undefined {
+  return limitsSources ? undefined : chains.find(({ dropsBy, hook }) => hook === 'input' && dropsBy !== undefined);
 }
 
-function legacyDropsByDefault(rules: readonly string[], chain: string): boolean {
-  const lastRule = rules.filter((rule) => rule.startsWith(`-A ${chain} `)).at(-1) ?? '';
-  return rules.includes(`-P ${chain} DROP`) || /^-A \S+ -j (DROP|REJECT)\b/.test(lastRule);
+function nameOf({ iptables, manager, name, table }: FirewallChain): string {
+  return manager ?? `chain ${name} of ${iptables ?? `the nft table ${table}`}`;
 }
 
-async function findLegacyBlock(): Promise<BridgeProblem | undefined> {
-  const rules = await readLegacyRules();
-  if (!legacyDropsByDefault(rules, 'FORWARD') || rules.some((rule) => rule.includes(` ${BRIDGES}`))) return undefined;
-  const chain = rules.includes('-N DOCKER-USER') ? 'DOCKER-USER' : 'FORWARD';
-  return {
-    found: 'chain FORWARD of iptables-legacy drops container traffic',
-    remedy: iptablesRemedy('iptables-legacy', chain),
-  };
+/** Allows both directions. The agent's own tables restrict inbound traffic to published ports and their sources. */
+function forwardingRemedy(chain: FirewallChain, bridge: string): string {
+  return formatRemedy(chain, bridge, {
+    ufw: [`route allow in on ${bridge}`, `route allow out on ${bridge}`],
+    iptables: [`-i ${NAME_PREFIX}+`, `-o ${NAME_PREFIX}+`],
+    nft: [`iifname "${NAME_PREFIX}*"`, `oifname "${NAME_PREFIX}*"`],
+  });
+}
+
+function dnsRemedy(chain: FirewallChain, bridge: string): string {
+  return formatRemedy(chain, bridge, {
+    ufw: [`allow in on ${bridge} to any port ${DNS_FORWARDER_PORT}`],
+    iptables: ['udp', 'tcp'].map((protocol) => `-i ${NAME_PREFIX}+ -p ${protocol} --dport ${DNS_FORWARDER_PORT}`),
+    nft: [`iifname "${NAME_PREFIX}*" meta l4proto { tcp, udp } th dport ${DNS_FORWARDER_PORT}`],
+  });
+}
+
+/** ufw and firewalld store their rules. Any other rule must be added to a file to survive a reboot. */
+function formatRemedy(
+  { iptables, manager, name, table }: FirewallChain,
+  bridge: string,
+  rules: Readonly<Record<'iptables' | 'nft' | 'ufw', readonly string[]>>,
+): string {
+  const run = (commands: readonly string[]) => `run \`${commands.join(' && ')}\``;
+  if (manager === 'ufw') return run(rules.ufw.map((rule) => `ufw ${rule}`));
+  if (manager === 'firewalld')
+    return run([`firewall-cmd --permanent --zone=trusted --add-interface=${bridge}`, 'firewall-cmd --reload']);
+  const [commands, file] =
+    iptables === undefined
+      ? [rules.nft.map((rule) => `nft 'insert rule ${table} ${name} ${rule} accept'`), '/etc/nftables.conf']
+      : [rules.iptables.map((rule) => `${iptables} -I ${name} ${rule} -j ACCEPT`), '/etc/iptables/rules.v4'];
+  return `${run(commands)}, and add the same rules to the file that the firewall loads at boot, such as ${file}`;
 }

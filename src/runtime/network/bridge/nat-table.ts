@@ -33,6 +33,8 @@ export class NatTable {
   #lines: string[] = [];
   /** Returns the current chains of scopes. It is called for each write. */
   scopeChains: () => readonly NftChain[] = () => [];
+  /** nft commands that precede each full write, so that ports are never published without their source filter. */
+  preamble = '';
   #scopeError: string | undefined;
   #writtenChains: readonly NftChain[] = [];
   #running: Promise<void> = Promise.resolve();
@@ -129,7 +131,8 @@ export class NatTable {
     this.#lines = [];
     const { name, subnets } = this.#target;
     try {
-      await this.#replaceTable(name, buildNatTableScript({ bridge: name, subnets, ports: [...this.#ports.values()] }));
+      const script = buildNatTableScript({ bridge: name, subnets, ports: [...this.#ports.values()] });
+      await this.#replaceTable(name, this.preamble + script);
     } catch (error) {
       this.#isStale = true;
       throw error;

@@ -2,7 +2,7 @@
 import { VIP_DOMAIN } from '../../../wire/scopes.js';
 import type { AppJson } from '../app-schema.js';
 import type { AppSpec } from '../app-spec.js';
-import { declaredPortsOf } from '../app-traits.js';
+import { declaredPortsOf, isBridge } from '../app-traits.js';
 import type { FieldPath } from '../spec-errors.js';
 import type { SpecWarning } from '../warnings.js';
 import { parseVip, VIP_LABEL } from './vips.js';
@@ -45,8 +45,4 @@ export function* dcosNameWarnings(spec: AppSpec, value: unknown, at: FieldPath):
       at,
       why: 'VIP names do not resolve on agents that run this app in Docker Engine: set "container.type" to MESOS',
     };
-}
-
-function isBridge({ mode, name = 'bridge' }: AppSpec['networks'][number]): boolean {
-  return mode !== 'host' && name === 'bridge';
 }
