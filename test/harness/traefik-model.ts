@@ -52,6 +52,7 @@ export function forwardRequest(
       return { middlewares: chain, servers: loadBalancer.servers.map((server) => server.url) };
     }
     candidates = routers.filter(([, { parentRefs }]) => parentRefs?.includes(name));
+    if (candidates.length === 0) throw new Error(`${name} has neither a service nor a child router`);
   }
 }
 

@@ -17,6 +17,7 @@ import {
   type CertificateAuthority,
   createCertificateAuthority,
 } from '../../../src/security/certificates/certificate.js';
+import type { Acls } from '../../../src/security/rules/acls.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
 import type { SetSecret } from '../../../src/wire/gen/mesoctl-secrets.js';
 import { MemoryRecordStore } from '../../harness/memory-record-store.js';
@@ -43,13 +44,13 @@ beforeEach(() => {
 });
 
 /** Creates the store of a master that has these CAs, newest first. Its helpers return the code of a rejection. */
-function masterWith(cas: readonly CertificateAuthority[]) {
+function masterWith(cas: readonly CertificateAuthority[], acls?: Acls) {
   const events: (readonly SecretChange[])[] = [];
   const members = async () => ({ members: [] }) as unknown as RaftMembersView;
   const store = new SecretStore({
     clock: systemClock,
     logger: silentLogger,
-    approver: createApprover({ hasAccounts: true }),
+    approver: createApprover({ acls, hasAccounts: true }),
     registry: { records, members, readBarrier: async () => undefined },
     cas: cas.length === 0 ? undefined : { activeCas: () => cas, areAllMastersSecured: async () => areAllSecured },
     onChange: (changes) => events.push(changes),
@@ -133,6 +134,19 @@ describe('an account with one role', () => {
       versions: [{ created_by: 'boss' }, { created_by: 'ann' }],
     });
   });
+});
+
+it('lists a secret, but does not reveal it, if --acls allow viewing its role but not using it', async () => {
+  await master().set('db', 'one', { roles: ['a'] });
+  const rules: Acls['rules'] = new Map([['register_frameworks', [{ principals: 'none', objects: 'any' }]]]);
+  const { read, store } = masterWith([], { permissive: true, rules });
+  expect([await store.list({}, ANN), await read('db', 1, ANN)]).toMatchObject([[{ name: 'db' }], 'forbidden']);
+});
+
+it('refuses a change while 1,000 others wait behind the one in progress', async () => {
+  const { set } = master();
+  const results = await Promise.all(Array.from({ length: 1_002 }, () => set('db', 'one')));
+  expect(results.slice(-2)).toEqual([1, 'too-many']);
 });
 
 it('tells the caller whether the key of a value is stored unsealed', async () => {
@@ -219,9 +233,10 @@ describe('a key rotation', () => {
   });
 
   it('replaces an unsealed key by itself once the last master is secured', async () => {
-    await master().set('db', 'one');
     areAllSecured = false;
-    master(OLD_CA).store.onLeadership(true);
+    const { set, store } = master(OLD_CA);
+    store.onLeadership(true);
+    await set('db', 'one');
     await settle();
     expect(await master().read('db')).toBe('one');
     areAllSecured = true;

@@ -1,6 +1,7 @@
 /** The checks between a task or account and a volume: host paths, the mode of volumes/roles, and transfer permissions. */
 import {
   chmodSync,
+  chownSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -139,6 +140,17 @@ describe('volumes/roles', () => {
     expect(modeOf('work/volumes/roles')).toBe(0o750);
     await restrictVolumeAccess(volumes(), () => false);
     expect([modeOf('work/volumes/roles'), modeOf('mount/volumes/roles')]).toEqual([0o700, 0o750]);
+  });
+
+  it.skipIf(process.getuid?.() !== 0)('admits a user to its own volume only, when closed (needs root)', async () => {
+    const hostUser = { uid: 1234, gid: 1234, groups: [] };
+    const [own, other] = [at('work/volumes/roles/db/data'), at('work/volumes/roles/db/other')];
+    mkdirSync(other);
+    chownSync(own, hostUser.uid, hostUser.gid);
+    chmodSync(at('work/volumes/roles'), 0o700);
+    const rules = { creationDirs: [], hiddenDirs: [], devices: false, hostUser };
+    expect(await resolveOrCreateHostPath(own, rules)).toBe(own);
+    await expect(resolveOrCreateHostPath(other, rules)).rejects.toThrow('persistent volumes of other users');
   });
 
   it("is opened if it is closed, and otherwise keeps the operator's mode", async () => {
