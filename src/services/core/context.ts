@@ -19,7 +19,7 @@ import { DEFAULT_LAUNCH_TIMEOUT_MS } from './instances/launch-timeout.js';
 import type { ClaimCandidate, ClaimsView, JobSchedulerContext, JobSchedulerHooks } from './job-hooks.js';
 import type { Reservation, Rollout } from './model.js';
 import { PortCooldown } from './offers/port-cooldown.js';
-import type { ClaimResult, ServicesEvent } from './protocol.js';
+import type { ClaimResult, ServicesEvent, StoreOrigin } from './protocol.js';
 import type { AppEntry } from './state/app-entry.js';
 import { IncrementalWork } from './state/incremental-work.js';
 import { Outbox } from './state/outbox.js';
@@ -132,6 +132,7 @@ export class ServicesContext {
   #stepAt: number | undefined;
   #lastVersionMs = 0;
   #isWatchingSecrets = false;
+  origin: StoreOrigin = {};
   #now: Instant = { monotonicMs: 0, unixMs: 0 };
 
   /** The handlers are injected, because their implementations depend on this class. */
@@ -236,6 +237,9 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
     },
     get connectedForMs() {
       return context.connectedForMs;
+    },
+    get restoredAt() {
+      return context.origin.restoredAt;
     },
     get capacity() {
       return context.capacity;

@@ -21,6 +21,8 @@ export interface JobSchedulerContext {
   readonly now: Instant;
   /** Age of the current master connection, or 0 while disconnected. */
   readonly connectedForMs: number;
+  /** When the state was last restored from a snapshot, in Unix ms. Undefined if it never was. */
+  readonly restoredAt: number | undefined;
   readonly launchTimeoutMs: number;
   readonly secrets: SecretCatalogView;
   readonly capacity: ClusterCapacity;

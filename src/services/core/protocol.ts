@@ -32,7 +32,7 @@ import type { SecretListChange } from './secrets/secret-catalog.js';
 /* ---------------------------------------------------------------- what is kept */
 
 export type StoredRecord =
-  | { readonly kind: 'framework'; readonly id: string }
+  | ({ readonly kind: 'framework'; readonly id: string } & StoreOrigin)
   /** An app with its rollout, so that the next scheduler can continue the rollout. */
   | {
       readonly kind: 'app';
@@ -71,7 +71,12 @@ export type ServicesEvent =
    * Stored records, delivered before any other event, in one or more batches: apps first, then versions, then the rest.
    * `hasMore` means that another batch follows.
    */
-  | { readonly kind: 'loaded'; readonly records: readonly StoredRecord[]; readonly hasMore?: boolean | undefined }
+  | {
+      readonly kind: 'loaded';
+      readonly records: readonly StoredRecord[];
+      readonly hasMore?: boolean | undefined;
+      readonly clusterId?: string | undefined;
+    }
   /** The master sent SUBSCRIBED. All earlier offers are invalid. */
   | {
       readonly kind: 'connected';
@@ -371,4 +376,12 @@ export interface PublishedEvent {
   readonly body: Readonly<Record<string, unknown>>;
   /** The apps or jobs that the event describes. A reader must be allowed to see all of them. Undefined restricts it to readers who see everything. */
   readonly subjects?: readonly (AppSpec | RunSpec)[] | undefined;
+}
+
+/** Tells a scheduler that its state comes from a snapshot (takeover/restore.ts). Releases before 0.3.0 store none. */
+export interface StoreOrigin {
+  /** The id of the cluster in which the state was last loaded. */
+  readonly clusterId?: string | undefined;
+  /** When a scheduler last found the state in another cluster, in Unix ms. */
+  readonly restoredAt?: number | undefined;
 }

@@ -107,7 +107,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     );
     switch (event.kind) {
       case 'loaded':
-        load(context, event.records, event.hasMore === true);
+        load(context, event);
         break;
       case 'connected':
         context.connectedAtMs = context.now.monotonicMs;

@@ -220,15 +220,17 @@ export class JobScheduler implements JobSchedulerHooks {
     const { account, spec } = job;
     const now = host.now.unixMs;
     const { next: nextDueAt, times } = listElapsedDueTimes(spec, first, now, nextDue);
+    const { restoredAt = 0 } = host;
     let served = job;
     for (const { at, isMissed, schedule } of times) {
       const run = { id: scheduledRunId(spec.id, at), spec, account, dueAt: at, startBy: at + maxLatenessMs(schedule) };
       if (isServed(job, at) || this.#table.hasRun(run)) continue;
-      if (isMissed)
-        this.#table.putRun(
-          createMissedOrSkippedRun(run, 'missed', now, 'no scheduler was active at the scheduled time'),
-          host,
-        );
+      // The time of a restore is ignored while it is in the future, because then it came from a wrong clock.
+      const mayHaveRun = at <= restoredAt && restoredAt <= now;
+      const why = mayHaveRun
+        ? 'it was due before the masters were restored from a snapshot, so it may have run'
+        : 'no scheduler was active at the scheduled time';
+      if (isMissed || mayHaveRun) this.#table.putRun(createMissedOrSkippedRun(run, 'missed', now, why), host);
       else served = withServedTime(job, at, this.#start(run, schedule, host) === 'skipped', nextDue);
     }
     // Advance the due time last. If only part of this step is stored, a repetition produces the same run ids and skips

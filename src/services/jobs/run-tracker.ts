@@ -26,7 +26,17 @@ import {
 import type { Run } from './protocol.js';
 import { canNeverStart, describeWaitReason, UNSCHEDULABLE_PREFIX } from './queue-messages.js';
 import type { RunHold } from './queue-view.js';
-import { endTask, hasWaitingTask, isGang, isRunBlocked, isRunFinished, placeRun, stopRun, unitsOf } from './run.js';
+import {
+  endTask,
+  hasWaitingTask,
+  isGang,
+  isRunBlocked,
+  isRunFinished,
+  placeRun,
+  stopRun,
+  unitsOf,
+  withUnusedTaskId,
+} from './run.js';
 import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
 import { buildRunPlacementDemand } from './run-demand.js';
 import { splitMemberId, unitIdFromTaskId } from './run-id.js';
@@ -62,7 +72,8 @@ export class RunTracker {
   }
 
   /** Stores a run or a member. A member's change may also stop the other members, or end the run. */
-  put(run: Run, host: JobSchedulerContext): void {
+  put(changed: Run, host: JobSchedulerContext): void {
+    const run = withUnusedTaskId(changed, host.restoredAt);
     if (run.index === undefined) {
       this.#table.putRun(run, host);
       this.#follow(run, host);
@@ -75,8 +86,14 @@ export class RunTracker {
   }
 
   /** Tracks a run after a takeover, and repeats the KILLs that the previous scheduler may not have sent. */
-  resume(run: Run, host: JobSchedulerContext): void {
-    for (const member of this.#table.activeMembersOf(run.id).values()) this.#watch(member, host);
+  resume(stored: Run, host: JobSchedulerContext): void {
+    const run = withUnusedTaskId(stored, host.restoredAt);
+    if (run !== stored) this.#table.putRun(run, host);
+    for (const member of [...this.#table.activeMembersOf(run.id).values()]) {
+      const renumbered = withUnusedTaskId(member, host.restoredAt);
+      if (renumbered === member) this.#watch(member, host);
+      else this.#putMember(renumbered, host);
+    }
     this.#follow(run, host);
     for (const unit of unitsOf(run, this.#table)) if (unit.ending !== undefined) this.#kill(unit, host);
   }

@@ -14,6 +14,7 @@ import { isDroppedAtLaunch } from '../../wire/task-state.js';
 import { withEndedTasks } from '../core/instances/ended-tasks.js';
 import { classifyTaskStatus } from '../core/instances/statuses.js';
 import type { InstancePlacement } from '../core/model.js';
+import { unusedTaskNumber } from '../core/takeover/restore.js';
 import { memberIndexesOf } from './array-indexes.js';
 import { type JobSpec, UNLIMITED_RETRIES } from './job-spec.js';
 import type { JobsView, Run, RunState, TaskEnd } from './protocol.js';
@@ -92,6 +93,17 @@ export function isRunBlocked({ blockedBy, state }: Run): boolean {
  */
 export function runIdFromTaskId(taskId: string): string | undefined {
   return /^(.+\.\d{8}T\d{6}Z(?:-[a-z0-9]+)?)(?:_\d+)?\.\d+$/.exec(taskId)?.[1];
+}
+
+/**
+ * Renumbers the next task of a run or member that may come from a snapshot, and so may have had later tasks. New indexes of
+ * an active array take their number from the run.
+ */
+export function withUnusedTaskId(run: Run, restoredAt: number | undefined): Run {
+  const hasNextTask = run.state === 'waiting' || (hasWaitingTask(run) && !isGang(run));
+  if (restoredAt === undefined || run.dueAt > restoredAt || !hasNextTask) return run;
+  const taskId = `${run.id}.${unusedTaskNumber(taskNumberOf(run.taskId), restoredAt)}`;
+  return taskId === run.taskId ? run : { ...run, taskId };
 }
 
 /** `place` is undefined for an array or gang, whose members have the tasks. */

@@ -131,8 +131,9 @@ export async function runSchedulingTerm(
     onFatal: fail,
   });
   try {
+    const { cluster_id: clusterId } = await operator.getInfo({ signal });
     // Yield between batches, so that lease renewal is not blocked.
-    for (const part of loadBatchesOf(stored)) {
+    for (const part of loadBatchesOf(stored, clusterId)) {
       post(part);
       await nextTurn();
     }
@@ -211,14 +212,14 @@ async function runIncrementally<T>(work: Iterator<undefined, T, undefined>): Pro
 }
 
 /** Splits records into `loaded` events in dependency order: apps, histories, then the rest. */
-function* loadBatchesOf(records: readonly StoredRecord[]): Generator<ServicesEvent, void> {
+function* loadBatchesOf(records: readonly StoredRecord[], clusterId: string): Generator<ServicesEvent, void> {
   const of = (kind: StoredRecord['kind']) => records.filter((record) => record.kind === kind);
   const others = records.filter(({ kind }) => kind !== 'app' && kind !== 'versions');
   const sorted = [...of('app'), ...of('versions'), ...others];
   let from = 0;
   for (; from + RECORDS_PER_BATCH < sorted.length; from += RECORDS_PER_BATCH)
     yield { kind: 'loaded', records: sorted.slice(from, from + RECORDS_PER_BATCH), hasMore: true };
-  yield { kind: 'loaded', records: sorted.slice(from) };
+  yield { kind: 'loaded', records: sorted.slice(from), clusterId };
 }
 
 function frameworkIdIn(records: readonly StoredRecord[]): string | undefined {

@@ -62,6 +62,8 @@ export class ServicesSimulation {
   /** The offset of the wall clock from virtual time, in ms. */
   aheadMs = 0;
   crashCount = 0;
+  /** The id that the next scheduler process gets from the masters. */
+  clusterId: string | undefined;
   #events: ServicesEvent[] = [];
   #requests = 0;
   #uuids = 0;
@@ -178,7 +180,7 @@ export class ServicesSimulation {
     const records = [...this.stored.values()];
     this.#events = [
       { kind: 'loaded', records: records.filter(({ kind }) => kind === 'app'), hasMore: true },
-      { kind: 'loaded', records: records.filter(({ kind }) => kind !== 'app') },
+      { kind: 'loaded', records: records.filter(({ kind }) => kind !== 'app'), clusterId: this.clusterId },
     ];
     return core;
   }

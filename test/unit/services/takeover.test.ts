@@ -7,6 +7,8 @@ import { ServicesClient } from '../../../src/services/client/services-client.js'
 import { createServicesDeps } from '../../../src/services/parts.js';
 import { runSchedulingTerm } from '../../../src/services/shell/scheduling-term.js';
 import type { ActiveScheduler } from '../../../src/services/shell/services.js';
+import { encodeProtobuf } from '../../../src/wire/codec.js';
+import * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { FakeMaster } from '../client/fake-master.js';
 import { silentLogger, until } from '../http/fixture.js';
 import { startPort } from './http/fixture.js';
@@ -15,12 +17,17 @@ import { MemoryStore, newLease } from './memory-store.js';
 const JOB = { id: 'pay', run: { cmd: 'true', cpus: 0.1, mem: 32 } };
 const APP = { id: '/web', cmd: 'true', instances: 0 };
 const RUNS = '/mesoctl/v1/jobs/pay/runs';
+const INFO: api.Response = {
+  type: 'GET_INFO',
+  info: { cluster_id: 'c1', term: 1, api_version: 1, master_info: { id: 'm1', ip: 0, port: 0 } },
+};
 const KEY = { 'Idempotency-Key': 'k1' };
 
 /** Starts a scheduler whose masters list no roles and accept no framework, so it never launches a task. */
 async function startScheduler(store: MemoryStore) {
-  const master = await FakeMaster.start(({ path }, response) => {
-    response.writeHead(path === '/api/v1' ? 200 : 503).end();
+  const master = await FakeMaster.start(({ call, path }, response) => {
+    if (call.type === 'GET_INFO') response.end(encodeProtobuf(api.Response, INFO));
+    else response.writeHead(path === '/api/v1' ? 200 : 503).end();
   });
   const masters = [{ host: '127.0.0.1', port: master.port }];
   const common = { access: undefined, hostname: '127.0.0.1', logger: silentLogger, masters, user: 'nobody' };

@@ -18,6 +18,7 @@ import { type Instance, type InstancePlacement, liveTaskIds, type Reservation, t
 import { launchedSecretVersions } from '../secrets/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { instanceStatusOf } from '../state/instance-index.js';
+import { unusedTaskNumber } from '../takeover/restore.js';
 import { publishesBackends, withLastAddresses } from './backends.js';
 import { drainSecondsOf } from './draining.js';
 import { formatInstanceId } from './instance-id.js';
@@ -79,7 +80,8 @@ export function queueInstance(
   put(context, appEntry, {
     id: reservation?.instanceId ?? formatInstanceId(appId, context.options.uuid()),
     appId,
-    incarnation: (reservation?.incarnation ?? 0) + 1,
+    incarnation:
+      reservation === undefined ? 1 : unusedTaskNumber(reservation.incarnation + 1, context.origin.restoredAt),
     version,
     phase: 'waiting',
     phaseSince: context.now.unixMs,
@@ -243,7 +245,7 @@ export function requeueInstance(
   const waiting = put(context, appEntry, {
     id,
     appId,
-    incarnation: incarnation + 1,
+    incarnation: unusedTaskNumber(incarnation + 1, context.origin.restoredAt),
     version,
     phase: 'waiting',
     phaseSince: context.now.unixMs,

@@ -13,10 +13,11 @@ import { isSchedulerCheck } from '../health/check-targets.js';
 import { effectiveHealthChecks } from '../instances/image-notices.js';
 import { drainMsOf, killAfterDrain } from '../instances/instances.js';
 import { type HealthResult, type Instance, liveTaskIds } from '../model.js';
-import type { StoredRecord, TaskToReconcile } from '../protocol.js';
+import type { ServicesEvent, StoredRecord, TaskToReconcile } from '../protocol.js';
 import { beginRollout, hasRolloutEnded } from '../rollouts/rollouts.js';
 import { loadReservation } from '../volumes/reservations.js';
 import { reconcileRetryDelayMs } from './reconcile-retry.js';
+import { detectRestore } from './restore.js';
 import { probeUnconfirmed } from './unconfirmed-tasks.js';
 
 /** Maximum number of tasks per RECONCILE call and per step. */
@@ -24,7 +25,10 @@ const TASKS_PER_CALL = 1000;
 /** Health result assumed for an instance stored as ready. It has no success time, so the grace period applies again. */
 const ASSUMED_HEALTHY: HealthResult = { isAlive: true, consecutiveFailures: 0 };
 
-export function load(context: ServicesContext, records: readonly StoredRecord[], hasMore: boolean): void {
+export function load(
+  context: ServicesContext,
+  { clusterId, hasMore, records }: Extract<ServicesEvent, { readonly kind: 'loaded' }>,
+): void {
   const { state, jobRecords } = context;
   // Load apps before their histories, and both before instances.
   for (const record of records) if (record.kind === 'app') loadApp(context, record);
@@ -33,6 +37,7 @@ export function load(context: ServicesContext, records: readonly StoredRecord[],
     switch (record.kind) {
       case 'framework':
         state.framework = { id: record.id, isConnected: false };
+        context.origin = { clusterId: record.clusterId, restoredAt: record.restoredAt };
         break;
       case 'app':
       case 'versions':
@@ -55,7 +60,8 @@ export function load(context: ServicesContext, records: readonly StoredRecord[],
         jobRecords.push(record);
     }
   }
-  if (hasMore) return;
+  if (hasMore === true) return;
+  detectRestore(context, clusterId);
   markArchiveStart(context);
   inferLegacyVersionHealth(context);
   beginOrphans(context);
@@ -149,7 +155,7 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
 export function handleConnected(context: ServicesContext, frameworkId: string, region: string | undefined): void {
   const { state, outbox } = context;
   const isFirst = state.framework.id !== frameworkId;
-  if (isFirst) outbox.put({ kind: 'framework', id: frameworkId });
+  if (isFirst) outbox.put({ kind: 'framework', id: frameworkId, ...context.origin });
   state.framework = { id: frameworkId, isConnected: true };
   state.region = region;
   publishEvent(context, isFirst ? 'scheduler_registered_event' : 'scheduler_reregistered_event', { frameworkId });
