@@ -4,6 +4,7 @@
  */
 import { MesoError } from '../base/error.js';
 import { isRejection } from '../base/rejection.js';
+import { setIoTimeout } from '../base/system/io-timeout.js';
 import { formatAddress } from '../net/address.js';
 import { RecordDecoder } from '../wire/recordio.js';
 import type { HttpResponse } from './http-request.js';
@@ -43,7 +44,7 @@ export async function* readRecordBatches(
   try {
     for (;;) {
       const ms = options.silenceTimeoutMs();
-      const timer = setTimeout(() => body.destroy(lost(`has sent no data for ${Math.round(ms / 1000)}s`)), ms);
+      const cancelTimer = setIoTimeout(ms, () => body.destroy(lost(`has sent no data for ${Math.round(ms / 1000)}s`)));
       let next: IteratorResult<Buffer>;
       try {
         next = await chunks.next();
@@ -51,7 +52,7 @@ export async function* readRecordBatches(
         if (options.signal?.aborted === true) return;
         throw error instanceof MesoError ? error : lost('closed the connection', error);
       } finally {
-        clearTimeout(timer);
+        cancelTimer();
       }
       if (options.signal?.aborted === true) return;
       if (next.done === true && options.mayEnd === true) return;

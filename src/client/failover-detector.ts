@@ -31,7 +31,7 @@ const POLL_INTERVAL_MS = 250;
 const OVERDUE_THRESHOLD_MS = 1_000;
 /** Delay before the next round, as a fraction of the time already overdue. */
 const BACKOFF_FRACTION = 0.25;
-const REQUEST_TIMEOUT_MS = 1_000;
+const REQUEST_TIMEOUT_MS = 1_500;
 const MAX_RESPONSE_BYTES = 16 * 1024;
 
 export class FailoverDetector {

@@ -7,6 +7,7 @@
 import type { Agent, ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { getErrorMessage, MesoError } from '../base/error.js';
+import { setIoTimeout } from '../base/system/io-timeout.js';
 import { clampTimerDelay } from '../base/timer-delay.js';
 import { type Address, formatAddress } from '../net/address.js';
 import { startHttpRequest } from '../net/dial.js';
@@ -25,6 +26,7 @@ export interface HttpRequest {
    * request fails if no chunk is sent for `idleTimeoutMs`.
    */
   readonly upload?: { readonly chunks: AsyncIterable<Uint8Array>; readonly idleTimeoutMs: number } | undefined;
+  /** Maximum time for the TCP connection, and again for the TLS handshake. */
   readonly connectTimeoutMs: number;
   /** Maximum time from the end of the request to the response headers. */
   readonly responseTimeoutMs: number;
@@ -63,8 +65,11 @@ export class ConnectionFailure extends Error {
   }
 }
 
+/** No connection was established in time. */
+export class ConnectTimeout extends ConnectionFailure {}
+
 /** The server accepted the connection but did not finish the TLS handshake in time, because it is busy or hung. */
-export class TlsHandshakeTimeout extends ConnectionFailure {}
+export class TlsHandshakeTimeout extends ConnectTimeout {}
 
 const REASON_OF_ERRNO: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'refused',
@@ -178,7 +183,7 @@ class RequestTimeouts {
   #isClosed = false;
   #isConnected = false;
   #isShakingHands = false;
-  #timer: NodeJS.Timeout | undefined;
+  #cancelTimer: (() => void) | undefined;
 
   constructor(options: HttpRequest, onExpired: (failure: ConnectionFailure) => void) {
     this.#options = options;
@@ -196,6 +201,7 @@ class RequestTimeouts {
     const isSecure = this.#options.access?.trust !== undefined;
     socket.once('connect', () => {
       this.#isShakingHands = isSecure;
+      if (isSecure) this.#arm(this.#options.connectTimeoutMs, false);
     });
     // Nothing is sent until the server's certificate has been verified.
     socket.once(isSecure ? 'secureConnect' : 'connect', () => {
@@ -218,7 +224,7 @@ class RequestTimeouts {
 
   close(): void {
     this.#isClosed = true;
-    clearTimeout(this.#timer);
+    this.#cancelTimer?.();
   }
 
   abortedBy(reason: unknown): unknown {
@@ -242,12 +248,13 @@ class RequestTimeouts {
   }
 
   #arm(ms: number, maybeSeen: boolean): void {
-    clearTimeout(this.#timer);
+    this.#cancelTimer?.();
     if (this.#isClosed) return;
-    this.#timer = setTimeout(() => {
-      const Failure = this.#isShakingHands ? TlsHandshakeTimeout : ConnectionFailure;
+    this.#cancelTimer = setIoTimeout(ms, () => {
+      const Unconnected = this.#isShakingHands ? TlsHandshakeTimeout : ConnectTimeout;
+      const Failure = this.#isConnected ? ConnectionFailure : Unconnected;
       this.#onExpired(new Failure(this.#options.address, `no response within ${ms} ms`, maybeSeen));
-    }, clampTimerDelay(ms));
+    });
   }
 }
 

@@ -6,7 +6,7 @@
  * - A request that a master may have received is retried only if `isRepeatable`.
  * - Every attempt has a timeout. Unreachable masters fail within a short fixed time, so a wrong address is noticed
  *   quickly.
- * - A master whose TLS handshake timed out gets more time on the next attempt.
+ * - A master that could not be connected in time gets more time on the next attempt.
  */
 
 import { nextBackoffMs } from '../base/backoff.js';
@@ -20,6 +20,7 @@ import { UntrustedServer } from '../net/trust.js';
 import { type Access, accessForRole, type NodeAccess } from './access.js';
 import {
   ConnectionFailure,
+  ConnectTimeout,
   type HttpRequest,
   type HttpResponse,
   sendRequest,
@@ -48,7 +49,13 @@ export type RoutedRequest = Omit<HttpRequest, 'access' | 'address' | 'connectTim
 const DEFAULT_UNREACHABLE_TIMEOUT_MS = 1_500;
 const DEFAULT_LEADER_TIMEOUT_MS = 10_000;
 const LEADER_POLL_MS = 250;
+/** The connect timeout that a master gets if its share of a round was too short. It covers 600 ms of delay each way. */
+const SLOW_CONNECT_MS = 1_500;
 const MAX_HANDSHAKE_MS = 8_000;
+/** The time after which no further round with longer timeouts starts, if no master has responded. */
+const MAX_SLOW_ROUNDS_MS = 4_000;
+/** A master that leaves a request unanswered for this long is tried last by other requests. */
+const OVERDUE_MS = 400;
 /** Limit on consecutive redirects. Each names the leader, so a longer chain means that the masters disagree. */
 const MAX_HOPS = 3;
 
@@ -57,6 +64,8 @@ interface FailedAttempt {
   readonly address: Address;
   readonly reason: string;
   readonly isAlive: boolean;
+  /** True if the master may only be slow, and its next attempt has a longer timeout. */
+  readonly getsMoreTime?: boolean | undefined;
   /** Set if the server's certificate failed verification. */
   readonly untrustedServer?: UntrustedServer | undefined;
 }
@@ -67,10 +76,11 @@ export class LeaderRoute {
   readonly #leaderTimeoutMs: number;
   readonly #access: NodeAccess | undefined;
   /**
-   * Extended connect timeouts by master address, cleared when a leader responds. After an election the masters are busy
-   * with handshakes, and each abandoned handshake adds another.
+   * Extended connect timeouts by master address. The link may be slow, or the masters busy with handshakes after an
+   * election, where each abandoned handshake adds another. Once a leader responds, only its own extension is kept.
    */
   readonly #longerConnectMs = new Map<string, number>();
+  readonly #inFlight = new Set<{ readonly name: string; readonly sentMs: number }>();
   #leader: Address | undefined;
   #suspected: Address | undefined;
 
@@ -113,7 +123,10 @@ export class LeaderRoute {
       const response = await this.#round(request, failures);
       if (response !== undefined) return response;
       const waitedMs = systemClock.now().monotonicMs - startedMs;
-      if (!failures.some(({ isAlive }) => isAlive)) throw noMaster(failures);
+      if (!failures.some(({ isAlive }) => isAlive)) {
+        if (waitedMs < MAX_SLOW_ROUNDS_MS && failures.some(({ getsMoreTime }) => getsMoreTime)) continue;
+        throw noMaster(failures);
+      }
       if (waitedMs + LEADER_POLL_MS > this.#leaderTimeoutMs) throw noLeader(failures, waitedMs);
       await pause(LEADER_POLL_MS, request.signal);
       request.signal?.throwIfAborted();
@@ -122,7 +135,12 @@ export class LeaderRoute {
 
   #order(): readonly Address[] {
     const known = this.#leader;
-    if (known === undefined) return this.#masters;
+    if (known === undefined) {
+      const limitMs = systemClock.now().monotonicMs - OVERDUE_MS;
+      const overdue = new Set([...this.#inFlight].flatMap(({ name, sentMs }) => (sentMs <= limitMs ? name : [])));
+      const rank = (address: Address) => Number(overdue.has(formatAddress(address)));
+      return this.#masters.toSorted((a, b) => rank(a) - rank(b));
+    }
     if (known !== this.#suspected) return [known, ...this.#masters];
     const name = formatAddress(known);
     return [...this.#masters.filter((address) => formatAddress(address) !== name), known];
@@ -143,7 +161,9 @@ export class LeaderRoute {
         const answer = await this.#tryMaster(address, request, failures);
         if (answer !== undefined && 'status' in answer) {
           this.#leader = address;
+          const wasSlow = this.#longerConnectMs.has(name) && this.#connectTimeoutMs < SLOW_CONNECT_MS;
           this.#longerConnectMs.clear();
+          if (wasSlow) this.#longerConnectMs.set(name, SLOW_CONNECT_MS);
           return answer;
         }
         address = answer;
@@ -162,6 +182,8 @@ export class LeaderRoute {
   ): Promise<HttpResponse | Address | undefined> {
     const name = formatAddress(address);
     const connectTimeoutMs = this.#longerConnectMs.get(name) ?? this.#connectTimeoutMs;
+    const attempt = { name, sentMs: systemClock.now().monotonicMs };
+    this.#inFlight.add(attempt);
     let response: HttpResponse;
     try {
       // Callers that handle a 503 also determine the outcome of their change themselves.
@@ -169,12 +191,16 @@ export class LeaderRoute {
       response = await sendRequest({ ...request, access: this.#access, address, connectTimeoutMs, isChange });
     } catch (error) {
       if (!(error instanceof ConnectionFailure)) throw error;
-      if (error instanceof TlsHandshakeTimeout && connectTimeoutMs < MAX_HANDSHAKE_MS)
-        this.#longerConnectMs.set(name, nextBackoffMs(connectTimeoutMs, MAX_HANDSHAKE_MS));
+      const longerMs = error instanceof TlsHandshakeTimeout ? nextBackoffMs(connectTimeoutMs, MAX_HANDSHAKE_MS) : 0;
+      const nextMs = Math.max(longerMs, SLOW_CONNECT_MS);
+      const getsMoreTime = error instanceof ConnectTimeout && nextMs > connectTimeoutMs;
+      if (getsMoreTime) this.#longerConnectMs.set(name, nextMs);
       if (error.maybeSeen && !request.isRepeatable) throw connectionFailureToError(error, request.what, false);
       const untrustedServer = error.cause instanceof UntrustedServer ? error.cause : undefined;
-      failures.push({ address, reason: error.reason, isAlive: false, untrustedServer });
+      failures.push({ address, reason: error.reason, isAlive: false, getsMoreTime, untrustedServer });
       return undefined;
+    } finally {
+      this.#inFlight.delete(attempt);
     }
     const isUnavailable = response.status === 503 && request.takesUnavailable !== true;
     if (response.status !== 307 && !isUnavailable) return response;

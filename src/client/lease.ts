@@ -51,7 +51,8 @@ const RENEW_TTL_FRACTION = 0.2;
 /** Retry delays for acquiring the lease and for a failed renewal. */
 const ACQUIRE_RETRY_MS = 500;
 const RENEW_RETRY_MS = 100;
-const MIN_TIMEOUT_MS = 500;
+/** Short, because a process waits for the release when it stops, and the lease expires anyway. */
+const RELEASE_TIMEOUT_MS = 2_000;
 
 /** Transient errors, which are worth retrying. */
 const TRANSIENT_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
@@ -76,7 +77,7 @@ export async function acquireLease(source: LeaseSource, name: string, options: L
     signal.throwIfAborted();
     const sentAt = clock.now();
     try {
-      const { lease } = await client.callExtension(call, { signal, timeoutMs: timeoutOf(ttlMs) });
+      const { lease } = await client.callExtension(call, { signal, timeoutMs: ttlMs * SAFE_TTL_FRACTION });
       if (lease === undefined) throw new MesoError('PROTOCOL', "the master's response to LEASE_TAKE has no lease");
       const held = new HeldLease(source, { name, lease }, sentAt);
       if (!held.lost.aborted) return held;
@@ -124,38 +125,41 @@ class HeldLease implements Lease {
   async release(): Promise<void> {
     this.#lose('released by its holder');
     const { client } = this.#source;
-    await client.callExtension(
-      { type: 'LEASE_RELEASE', lease_release: this.#key },
-      { timeoutMs: timeoutOf(this.#ttlMs) },
-    );
+    await client.callExtension({ type: 'LEASE_RELEASE', lease_release: this.#key }, { timeoutMs: RELEASE_TIMEOUT_MS });
   }
 
-  /** Renews the lease until it is lost. */
+  /**
+   * Sends renewals at a fixed interval until the lease is lost. A renewal does not wait for the previous one, which may be
+   * stuck at a hung master, and does not cancel it, because a late response still extends the lease.
+   */
   async #renewLoop(): Promise<void> {
-    const { client, clock, signal: shutdown } = this.#source;
+    const { clock, signal: shutdown } = this.#source;
     const { signal } = this.#lost;
     shutdown?.addEventListener('abort', () => void this.release().catch(() => undefined), { once: true, signal });
-    let waitMs = this.#ttlMs * RENEW_TTL_FRACTION;
-    for (;;) {
-      await pause(waitMs, signal);
-      if (this.lost.aborted) return;
-      const sentAt = clock.now();
+    const intervalMs = this.#ttlMs * RENEW_TTL_FRACTION;
+    await pause(Math.max(0, this.#since.monotonicMs + intervalMs - clock.now().monotonicMs), signal);
+    while (!this.lost.aborted) {
+      void this.#renew(clock.now().monotonicMs + intervalMs);
+      await pause(intervalMs, signal);
+    }
+  }
+
+  /** Renews the lease, and retries transient errors until the next renewal is due at `untilMs`. Never rejects. */
+  async #renew(untilMs: number): Promise<void> {
+    const { client, clock } = this.#source;
+    const { signal } = this.#lost;
+    const call: extension.Call = { type: 'LEASE_TAKE', lease_take: this.#key };
+    for (let sentAt = clock.now(); sentAt.monotonicMs < untilMs && !signal.aborted; sentAt = clock.now())
       try {
-        const call: extension.Call = { type: 'LEASE_TAKE', lease_take: this.#key };
-        await client.callExtension(call, { signal, timeoutMs: timeoutOf(this.#ttlMs) });
-        if (this.lost.aborted) return;
+        await client.callExtension(call, { signal, timeoutMs: this.#safeTtlMs });
+        if (this.lost.aborted || sentAt.monotonicMs < this.#since.monotonicMs) return;
         this.#since = sentAt;
         this.#scheduleExpiry();
-        waitMs = this.#ttlMs * RENEW_TTL_FRACTION;
+        return;
       } catch (error) {
-        if (signal.aborted) return;
-        if (!isTransient(error) || error.code === 'REFUSED') {
-          this.#lose(getErrorMessage(error));
-          return;
-        }
-        waitMs = RENEW_RETRY_MS;
+        if (!isTransient(error) || error.code === 'REFUSED') this.#lose(getErrorMessage(error));
+        await pause(RENEW_RETRY_MS, signal);
       }
-    }
   }
 
   #scheduleExpiry(): void {
@@ -180,9 +184,4 @@ class HeldLease implements Lease {
 /** Whether an error is transient. A 501 is, because a leader too old for leases will be replaced by an upgraded one. */
 function isTransient(error: unknown): error is MesoError {
   return error instanceof MesoError && (TRANSIENT_CODES.has(error.code) || error.details.status === 501);
-}
-
-/** Returns the timeout of one call, short enough for several attempts within the TTL. */
-function timeoutOf(ttlMs: number): number {
-  return Math.max(MIN_TIMEOUT_MS, ttlMs * RENEW_TTL_FRACTION);
 }

@@ -102,7 +102,7 @@ describe('at an address that drops packets', () => {
   });
 
   it.each(LINES)('%s gives up at its timeout of 1200 ms', (line) => {
-    expectNoMaster(results.get(line) ?? expect.fail('no result'), holeAddress, 'no response within 1200 ms');
+    expectNoMaster(results.get(line) ?? expect.fail('no result'), holeAddress, 'no response within 1500 ms');
   });
 });
 

@@ -44,8 +44,8 @@ export interface ClusterSession<Client = ClusterClient> {
   readonly nowMs: () => number;
 }
 
-/** Chosen so that an unreachable address is reported within two seconds, including process startup. */
-const UNREACHABLE_TIMEOUT_MS = 1_200;
+/** Chosen so that an unreachable address is reported within two seconds, including process startup, but a round trip of 1.2 s is not. */
+const UNREACHABLE_TIMEOUT_MS = 1_500;
 
 /**
  * Calls `run` with a session and closes the client afterwards. Invalid flags throw BAD_INPUT before anything is sent.

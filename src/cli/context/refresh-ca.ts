@@ -14,7 +14,7 @@ import { configPath, type ResolvedCluster } from './choose-cluster.js';
 
 const PATH = '/api/mesoctl/v1/ca';
 const REFRESH_INTERVAL_MS = 24 * 3_600_000;
-const TIMEOUT_MS = 1_000;
+const TIMEOUT_MS = 1_500;
 const MAX_BYTES = 256 * 1024;
 
 /** Refreshes the saved CAs after a command has finished. Never rejects: the next command retries. */

@@ -1,6 +1,6 @@
 /** Queries agents for capabilities that offers do not show: the containerizer for `--runtime`, named networks and secrets. */
 import { type AgentClient, addressOfOffer } from '../../client/agent-client.js';
-import { type AgentEndpoint, createAgentClient } from '../../client/agent-endpoint.js';
+import { AGENT_QUERY_TIMEOUT_MS, type AgentEndpoint, createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { formatAddress } from '../../net/address.js';
 import type * as master from '../../wire/gen/master.js';
@@ -20,7 +20,6 @@ export interface RequiredAgentCapabilities {
 type CapabilityCheck = (agent: AgentEndpoint, required: RequiredAgentCapabilities) => Promise<boolean>;
 
 const MAX_CONCURRENT_CHECKS = 16;
-const TIMEOUT_MS = 2_000;
 const FLAG = 'containerizers';
 
 /**
@@ -122,7 +121,7 @@ async function hasCapabilities(
   agent: AgentEndpoint,
   { networks, runtime, secrets }: RequiredAgentCapabilities,
 ): Promise<boolean> {
-  const client = createAgentClient(cluster, agent, { timeoutMs: TIMEOUT_MS });
+  const client = createAgentClient(cluster, agent, { timeoutMs: AGENT_QUERY_TIMEOUT_MS });
   try {
     if (secrets && !(await supportsSecrets(cluster, agent))) return false;
     if (runtime !== undefined && !(await findRuntimes(client)).includes(runtime)) return false;
@@ -139,7 +138,7 @@ async function hasCapabilities(
 async function supportsSecrets(cluster: Pick<OperatorClient, 'find'>, { agentId }: AgentEndpoint): Promise<boolean> {
   const { matches = [] } = await cluster.find(
     { kind: 'AGENTS', reference: agentId },
-    { signal: AbortSignal.timeout(TIMEOUT_MS) },
+    { signal: AbortSignal.timeout(AGENT_QUERY_TIMEOUT_MS) },
   );
   return matches.some(({ agent }) => agent?.agent_id.value === agentId && agent.supports_secrets === true);
 }

@@ -105,7 +105,7 @@ const MAX_LAUNCHES = 5;
 const AGENT_UPDATE_TIMEOUT_MS = 20_000;
 /** Maximum wait after a kill, in case the task's agent is unreachable. */
 const KILL_DEADLINE_MS = 60_000;
-const TEARDOWN_DEADLINE_MS = 2_000;
+const TEARDOWN_DEADLINE_MS = 5_000;
 const LEAVE_DEADLINE_MS = 300;
 
 export class TaskRun {

@@ -1,6 +1,6 @@
 /** Asks the agent of a starting task which image or file it is downloading. */
 import { accessForRole } from '../../client/access.js';
-import { type AgentEndpointWithAccess, withAgentAccess } from '../../client/agent-endpoint.js';
+import { AGENT_QUERY_TIMEOUT_MS, type AgentEndpointWithAccess, withAgentAccess } from '../../client/agent-endpoint.js';
 import { readBody, sendRequest } from '../../client/http-request.js';
 import type { TaskDownloadProgress } from '../../daemon/agent/http/fetches.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
@@ -8,7 +8,6 @@ import type { TaskFindMatch } from '../../views/fields/entities/task-detail.js';
 import { formatDownloadProgress } from '../../wire/download-progress.js';
 import type { ClusterSession } from '../cluster/session.js';
 
-const TIMEOUT_MS = 1_000;
 const MAX_BYTES = 16 << 20;
 
 export async function findTaskDownloadProgress(
@@ -36,11 +35,11 @@ export async function requestDownloadProgress(
       address: agent,
       path: '/fetches',
       headers: { Accept: 'application/json' },
-      connectTimeoutMs: TIMEOUT_MS,
-      responseTimeoutMs: TIMEOUT_MS,
+      connectTimeoutMs: AGENT_QUERY_TIMEOUT_MS,
+      responseTimeoutMs: AGENT_QUERY_TIMEOUT_MS,
       signal,
     });
-    const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: TIMEOUT_MS });
+    const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: AGENT_QUERY_TIMEOUT_MS });
     if (response.status !== 200) return undefined;
     const fetches = JSON.parse(body.toString('utf8')) as readonly TaskDownloadProgress[];
     const fetch = fetches.find(({ framework_id, task_id }) => framework_id === frameworkId && task_id === taskId);

@@ -1,7 +1,7 @@
 /** Implements `agent show`: prints an agent's state and its resources by category and by role. */
 
 import { sh } from '../../base/text/shell-word.js';
-import { createAgentClient } from '../../client/agent-endpoint.js';
+import { AGENT_QUERY_TIMEOUT_MS, createAgentClient } from '../../client/agent-endpoint.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
 import { agentDetails } from '../../views/fields/details/agent.js';
 import type { StandaloneContainer } from '../../views/fields/entities/agent-detail.js';
@@ -13,8 +13,6 @@ import { formatDetails } from './format-details.js';
 import { type ShowFlags, type ShowOutput, showEntity } from './show-one.js';
 
 const BYTES_PER_MB = 1024 * 1024;
-
-const AGENT_TIMEOUT_MS = 1_000;
 
 export function showAgent(reference: string, flags: ShowFlags): Promise<void> {
   return showEntity(AGENT_REFERENCE_KIND, reference, flags, async (match, { now, session, signal }) => {
@@ -41,8 +39,8 @@ async function queryAgent(
 ): Promise<Pick<AgentFindMatch, 'containers' | 'networks'>> {
   if (ip === undefined || state === 'UNREACHABLE' || state === 'RECOVERED') return {};
   const endpoint = { agentId: agent_id.value, host: ip, port };
-  const client = createAgentClient(cluster, endpoint, { timeoutMs: AGENT_TIMEOUT_MS });
-  const deadline = AbortSignal.any([signal, AbortSignal.timeout(AGENT_TIMEOUT_MS)]);
+  const client = createAgentClient(cluster, endpoint, { timeoutMs: AGENT_QUERY_TIMEOUT_MS });
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(AGENT_QUERY_TIMEOUT_MS)]);
   const [containers, response] = await Promise.all([
     client.getContainers(deadline, { show_standalone: true }).catch(() => []),
     client.callExtension({ type: 'LIST_NETWORKS' }, deadline).catch(() => undefined),

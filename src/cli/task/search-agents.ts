@@ -4,7 +4,7 @@
  */
 
 import { removeListenerLimit } from '../../base/system/shared-signal.js';
-import { createAgentClient } from '../../client/agent-endpoint.js';
+import { AGENT_QUERY_TIMEOUT_MS, createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { taskSandboxPath } from '../../views/fields/entities/task-detail.js';
 import type { Agent, Task } from '../../wire/gen/mesoctl-api.js';
@@ -13,7 +13,6 @@ type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
 
 /** Maximum number of matches that FIND returns. */
 const MAX_AGENTS = 100;
-const AGENT_TIMEOUT_MS = 3_000;
 const UNAVAILABLE_STATES: ReadonlySet<Agent['state']> = new Set(['DISCONNECTED', 'UNREACHABLE', 'RECOVERED'] as const);
 const NO_OUTCOME = 'The task has terminated, and only its sandbox is left. Its outcome is no longer recorded.';
 
@@ -43,7 +42,7 @@ async function searchAgent(client: Client, agent: Agent, task: Task, signal: Abo
   const connection = createAgentClient(
     client,
     { agentId: agent_id.value, host, port },
-    { timeoutMs: AGENT_TIMEOUT_MS },
+    { timeoutMs: AGENT_QUERY_TIMEOUT_MS },
   );
   try {
     await connection.listFiles(path, signal);

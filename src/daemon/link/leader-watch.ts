@@ -38,8 +38,8 @@ export interface OpenMasterConnection extends Omit<UpgradedSocket, 'head'> {
   readonly connection: LinkConnection;
 }
 
-/** Kept short, because trying another master is faster than waiting. */
-const CONNECT_TIMEOUT_MS = 2_000;
+/** Kept short, because trying another master is faster than waiting. It covers TCP, TLS and the upgrade at 1.2 s each. */
+const CONNECT_TIMEOUT_MS = 4_000;
 /** Minimum delay and jitter between attempts, so that agents do not all hit a restarting master together. */
 const RETRY_MIN_MS = 500;
 const RETRY_SPREAD_MS = 2_000;

@@ -5,7 +5,7 @@
  * sends later.
  */
 
-import { BackOff } from '../../base/backoff.js';
+import { BackOff, nextBackoffMs } from '../../base/backoff.js';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { systemClock } from '../../base/system/clock.js';
@@ -31,6 +31,10 @@ export interface LeadershipOptions {
 
 const NAME = 'scheduler';
 const TTL_MS = 5_000;
+/** The longest TTL. It stays below the time for which commands wait for a takeover. */
+const MAX_TTL_MS = 20_000;
+/** Losing the lease twice within this time means that the cluster is too slow for its TTL. */
+const REPEATED_LOSS_MS = 10 * 60_000;
 /** Polling interval for the current lease holder. */
 const POLL_INTERVAL_MS = 1_000;
 const BACK_OFF = { firstMs: 250, maxMs: 10_000 };
@@ -38,6 +42,9 @@ const BACK_OFF = { firstMs: 250, maxMs: 10_000 };
 export class Leadership {
   readonly #options: LeadershipOptions;
   #isLeading = false;
+  #ttlMs = TTL_MS;
+  /** When this process last lost the lease, in monotonic ms. */
+  #lostAtMs = Number.NEGATIVE_INFINITY;
   #holder: Address | undefined;
   /** When the masters last confirmed the lease holder, in monotonic ms. */
   #confirmedAtMs = Number.NEGATIVE_INFINITY;
@@ -90,7 +97,7 @@ export class Leadership {
 
   #acquireLease(): Promise<Lease> {
     const { address, holder, signal, store } = this.#options;
-    return store.lease(NAME, { ttlMs: TTL_MS, value: formatAddress(address), holder, signal });
+    return store.lease(NAME, { ttlMs: this.#ttlMs, value: formatAddress(address), holder, signal });
   }
 
   async #lead(lease: Lease): Promise<void> {
@@ -100,8 +107,16 @@ export class Leadership {
     } finally {
       this.#isLeading = false;
       // Release the lease if it is still held, so that standbys need not wait for it to expire.
-      if (!lease.lost.aborted) await lease.release().catch(() => undefined);
+      if (lease.lost.aborted) this.#adaptTtl();
+      else await lease.release().catch(() => undefined);
     }
+  }
+
+  /** Doubles the TTL after repeated losses, because a slower failover is better than terms that are too short for any work. */
+  #adaptTtl(): void {
+    const { monotonicMs } = systemClock.now();
+    this.#ttlMs = monotonicMs - this.#lostAtMs < REPEATED_LOSS_MS ? nextBackoffMs(this.#ttlMs, MAX_TTL_MS) : TTL_MS;
+    this.#lostAtMs = monotonicMs;
   }
 
   async #watchHolder(): Promise<void> {

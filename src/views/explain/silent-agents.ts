@@ -3,7 +3,7 @@
  * pings time out. Until then, the only symptom is an unanswered request.
  */
 import { MesoError } from '../../base/error.js';
-import { createAgentClient } from '../../client/agent-endpoint.js';
+import { AGENT_QUERY_TIMEOUT_MS, createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { isSchedulerCheck } from '../../services/core/health/check-targets.js';
 import { findFailedCheck } from '../../services/core/health/failed-check.js';
@@ -12,7 +12,6 @@ import type { AppReport } from '../../services/http/reports.js';
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
 
 const MAX_AGENTS = 20;
-const AGENT_TIMEOUT_MS = 1_500;
 /** Matches errors that suggest an unreachable host. A refused connection or an HTTP status proves that it is up. */
 const UNREACHABLE_CAUSE = /no answer within|EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT/;
 
@@ -44,7 +43,7 @@ async function isSilent(client: Client, agentId: string, signal: AbortSignal): P
   const { ip: host, port } = found?.matches?.[0]?.agent ?? {};
   if (host === undefined || port === undefined) return false;
   const connection = createAgentClient(client, { agentId, host, port });
-  const timeout = AbortSignal.timeout(AGENT_TIMEOUT_MS);
+  const timeout = AbortSignal.timeout(AGENT_QUERY_TIMEOUT_MS);
   try {
     await connection.call({ type: 'GET_HEALTH' }, AbortSignal.any([signal, timeout]));
     return false;

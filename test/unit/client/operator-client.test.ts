@@ -8,6 +8,7 @@ import * as master from '../../../src/wire/gen/master.js';
 import * as extension from '../../../src/wire/gen/mesoctl-api.js';
 import { encodeJson } from '../../../src/wire/json/json.js';
 import { encodeRecord } from '../../../src/wire/recordio.js';
+import { until } from '../../harness/process.mjs';
 import { FakeMaster, type Handler } from './fake-master.js';
 
 const open: { close(): unknown }[] = [];
@@ -41,6 +42,27 @@ describe('OperatorClient', () => {
     expect(await client.getAgents()).toEqual([]);
     expect(follower.seen).toHaveLength(1);
     expect(leader.seen[0]?.path).toBe('/api/v1');
+  });
+
+  it('tries a master last while it leaves another request unanswered', async () => {
+    const hung = await fakeMaster(() => undefined);
+    const leader = await fakeMaster((_, response) => void response.writeHead(200).end());
+    const client = operatorOf(`${hung.address},${leader.address}`);
+    await until('a call reaches the leader', () => {
+      client.call({ type: 'GET_HEALTH' }).catch(() => undefined);
+      return leader.seen.length > 0;
+    });
+    expect(hung.seen).not.toEqual([]);
+  });
+
+  it('does not blame the master for a response that arrived while this process was busy', async () => {
+    const server = await fakeMaster((_, response) => {
+      response.writeHead(200).end();
+      // The response is sent before the immediate runs, and the next phase of the event loop runs the timers.
+      setImmediate(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100));
+    });
+    await operatorOf(server.address, 1_000).call({ type: 'GET_HEALTH' });
+    expect(server.seen).toHaveLength(1);
   });
 
   it('sends WHY to the extension API', async () => {

@@ -181,3 +181,20 @@ it('a scheduler subscribes even if the TLS handshake takes longer than unreachab
   }
   expect.unreachable();
 });
+
+it('a call reaches a master that needs longer to connect than its share of the timeout', async () => {
+  const authority = newAuthority();
+  const master = await startNode(authority, 'master');
+  const far = createServer((socket) => {
+    const passOn = () =>
+      pipeline(socket, connect(Number(master.address.split(':')[1]), '127.0.0.1'), socket, () => undefined);
+    socket.on('error', () => undefined);
+    setTimeout(passOn, 600);
+  });
+  await new Promise<void>((resolve) => far.listen(0, '127.0.0.1', resolve));
+  const address = `127.0.0.1:${(far.address() as AddressInfo).port}`;
+  const client = new OperatorClient({ masters: [address, address, address].join(), access: accessTo(authority) });
+  open.push(client, far);
+  await client.call({ type: 'GET_HEALTH' });
+  expect(master.shown).toHaveLength(1);
+});

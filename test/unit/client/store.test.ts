@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { acquireLease } from '../../../src/client/lease.js';
+import type { ChangeOptions } from '../../../src/client/operator-client.js';
 import { Store } from '../../../src/client/store.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as api from '../../../src/wire/gen/mesoctl-api.js';
@@ -61,7 +62,7 @@ describe('a lease', () => {
   afterEach(() => void vi.useRealTimers());
 
   /** Starts acquiring a lease. `answers` controls the master's responses and their delays. */
-  function take(answers: (call: api.Call) => Promise<api.Response>) {
+  function take(answers: (call: api.Call, options?: ChangeOptions) => Promise<api.Response>) {
     const client = { callExtension: answers };
     const waiting: string[] = [];
     const lease = acquireLease({ client, clock: systemClock, namespace: 'n' }, 'l', {
@@ -102,6 +103,29 @@ describe('a lease', () => {
     expect(lost.aborted).toBe(false);
     await vi.advanceTimersByTimeAsync(2);
     expect(lost.aborted).toBe(true);
+  });
+
+  /** Grants the lease after the delay that `delayOf` returns for each call, unless the call times out first. */
+  function slowMaster(delayOf: (call: number) => number) {
+    let calls = 0;
+    return async (_: api.Call, { timeoutMs = 30_000 }: ChangeOptions = {}) => {
+      const delayMs = delayOf(++calls);
+      await later(Math.min(delayMs, timeoutMs), undefined);
+      if (delayMs > timeoutMs) throw new MesoError('NO_MASTER', 'no response');
+      return given(1);
+    };
+  }
+
+  test.each([
+    ['every response takes 1.2 s', () => 1_200],
+    ['every renewal takes 2.9 s', (call: number) => (call === 1 ? 0 : 2_900)],
+    ['every other renewal is never answered', (call: number) => (call % 2 === 1 ? 0 : 60_000)],
+    ['responses overtake each other', (call: number) => (call % 3 === 2 ? 3_500 : 0)],
+  ])('is acquired and kept while %s', async (_, delayOf) => {
+    const { lease, waiting } = take(slowMaster(delayOf));
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(waiting).toEqual([]);
+    expect((await lease).lost.aborted).toBe(false);
   });
 
   test('is reported as lost after it expires, even if no timer has run', async () => {

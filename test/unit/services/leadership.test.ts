@@ -49,3 +49,33 @@ it("drops the scheduler's address when the masters have not confirmed it for fiv
   expect(leadership.holder).toBeUndefined();
   over.abort();
 });
+
+it('asks for a longer lease after repeated losses, and for the usual one after a long term', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const over = new AbortController();
+  const termsMs = [30_000, 30_000, 30_000, 30_000, 3_600_000];
+  const ttls: number[] = [];
+  const leadership = new Leadership({
+    store: {
+      lease: (_, { ttlMs }) => {
+        ttls.push(ttlMs);
+        return Promise.resolve({ id: 'n/l/1', lost: AbortSignal.abort(), release: () => Promise.resolve() });
+      },
+      holderOf: () => Promise.resolve(undefined),
+    },
+    holder: 'm1',
+    address: { host: 'm1', port: 8080 },
+    delayMs: 0,
+    logger: silentLogger,
+    signal: over.signal,
+    lead: async () => {
+      await new Promise((resolve) => setTimeout(resolve, termsMs.shift() ?? 86_400_000));
+      throw new MesoError('NOT_LEADER', 'lost the scheduler lease');
+    },
+  });
+  void leadership.run();
+  await vi.advanceTimersByTimeAsync(2 * 3_600_000);
+  over.abort();
+  expect(ttls).toEqual([5_000, 5_000, 10_000, 20_000, 20_000, 5_000]);
+});
