@@ -5,7 +5,8 @@ import { FakeHost } from '../harness/fake-host.js';
 import { until } from '../harness/process.mjs';
 import { DockerCluster } from './docker-cluster.js';
 
-const SERVER = 'while :; do echo hello | busybox nc -l -p 80; done';
+/** It listens without a gap, so only a firewall can make a connection fail. */
+const SERVER = 'exec busybox nc -ll -p 80 -e sh -c "read _; echo hello"';
 
 it("admits only the listed sources to both runtimes' ports, under Docker's policy of drop", async () => {
   const docker = await DockerCluster.start();

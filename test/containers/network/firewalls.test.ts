@@ -20,7 +20,8 @@ const CNI_NETWORK = {
     { type: 'portmap', capabilities: { portMappings: true } },
   ],
 };
-const SERVER = 'while :; do echo hello | busybox nc -l -p 80; done';
+/** It listens without a gap, so only a firewall can make a connection fail. */
+const SERVER = 'exec busybox nc -ll -p 80 -e sh -c "read _; echo hello"';
 
 describe('an agent behind a firewall', () => {
   const step = createSteps();
