@@ -117,7 +117,10 @@ async function confirmChange(
   if (!isIrreversible(change))
     return confirm({ text: `Drain ${nameOf(agent)} on ${cluster}?`, items: consequences }, options, session);
   const text = `${change.kind === 'gone' ? 'Mark' : 'Drain and mark'} ${nameOf(agent)} on ${cluster} gone?`;
-  const items = [...consequences, 'the agent can never re-register; the cluster loses its volumes'];
+  const items = [
+    ...consequences,
+    'the agent can never re-register under this ID; apps replace its persistent volumes with empty ones',
+  ];
   const name = agent.hostname ?? agent.agent_id.value;
   if (options.yes && options.confirm === undefined)
     throw new MesoError('BAD_INPUT', `${text} This requires --confirm instead of --yes; nothing was changed.`, {

@@ -47,8 +47,8 @@ function throwIfAbnormalExit(end: AgentExitReason): void {
     case 'shut-down':
       throw new MesoError('AGENT_REFUSED', `the master shut this agent down: ${end.message}`, {
         suggestions: [
-          'restart it with the same --work-dir once the cause, such as maintenance, is over',
-          'if it was marked gone, start it with an empty --work-dir to register as a new agent',
+          'restart it with the same --work-dir: it registers under a new ID, with its reservations and persistent volumes',
+          'if its machine is down for maintenance, end the maintenance first',
         ],
       });
     case 'failed':

@@ -348,8 +348,8 @@ function toAgentExit(end: AgentCoreExitReason, workDir: string): AgentExitReason
         kind: 'failed',
         error: new MesoError('AGENT_REFUSED', end.message, {
           suggestions: [
-            `if ${workDir} is a copy, use an empty --work-dir to register as a new agent`,
-            'or stop the other agent with this ID',
+            'stop the other agent with this ID',
+            `or, if ${workDir} is a copy, register as a new agent with another --work-dir; keep the copy if tasks have written to its volumes`,
           ],
         }),
       };

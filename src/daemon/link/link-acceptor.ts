@@ -488,7 +488,7 @@ function validateHello(
       code: 'CLUSTER',
       message:
         `This master belongs to cluster ${leadership.clusterId}, but the agent belongs to ${hello.cluster_id}: ` +
-        'start the agent with a new --work-dir to register it with this cluster',
+        'check its --master, or start it with a new --work-dir to register it with this cluster; keep the old directory, which holds its persistent volumes',
     };
   if (Number(hello.highest_term ?? 0) > leadership.term)
     return {

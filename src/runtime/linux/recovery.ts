@@ -72,7 +72,7 @@ export async function destroyOrphans(
   if (foreignIds.size > 0)
     deps.logger.warn(
       { containers: [...foreignIds] },
-      'ignoring containers of another agent on this host: restart that agent, or delete its work directory',
+      'ignoring containers of another agent on this host: restart that agent, or copy any persistent volumes out of its work directory and then delete it',
     );
   const left =
     cgroupRoot === undefined ? new Map<string, Cgroup>() : await findOrphanedCgroups(cgroupRoot, known, foreignIds);

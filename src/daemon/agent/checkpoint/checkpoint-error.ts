@@ -34,7 +34,7 @@ export function corruptCheckpointError(file: string, what: string, cause?: unkno
     details: { file },
     suggestions: [
       `restore ${file} from a backup`,
-      `or remove ${file}* to register as a new agent, which kills all running tasks`,
+      `or remove ${file}* to register as a new agent, which kills all running tasks; the data of persistent volumes stays in volumes/, and must be imported again`,
     ],
   });
 }

@@ -54,7 +54,7 @@ export function incompatibleConfigError(found: readonly string[], policy: string
         ...(policy === 'equal'
           ? ['use --reconfiguration-policy additive if you only added resources, attributes or a domain']
           : []),
-        `or run rm -r ${checkpointDir} to register as a new agent; running tasks are killed and reported lost, and reservations and volume records are discarded`,
+        `or run rm -r ${checkpointDir} to register as a new agent; running tasks are killed and reported lost, and apps cannot use the persistent volumes here again, so export them first`,
       ],
     },
   );
