@@ -1,7 +1,7 @@
 /** Backs up, restores, moves, rescues and deletes volumes with `mesoctl volume`, on one cluster with two agents. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { type ClientRequest, request } from 'node:http';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -248,4 +248,66 @@ step('restores a backup on another agent when the old one is gone', async () => 
   await json('import', 'db', path('db.tgz'), '--agent', first.agent_id);
   await scale(1);
   await untilSeen(await show('db'), 'backup');
+});
+
+step('advises a plain restart to an agent that was marked gone, which brings its volumes back', async () => {
+  const agent = assertPresent(
+    cluster.agents.find((one) => one !== agentOf(first)),
+    'there is another agent',
+  );
+  await agent.exited;
+  expect(agent.log()).toContain('restart it with the same --work-dir');
+  expect(agent.log()).not.toContain('empty --work-dir');
+  await agent.restart();
+  await untilStates('db', 'in-use', 'outdated');
+});
+
+step('starts no task on the old copy after a restore of a snapshot from before a move', async () => {
+  const cli = (...args: string[]) => commands.run(args, env());
+  const stateOf = async (state: string) =>
+    assertPresent(
+      (await list('db')).find((one) => one.state === state),
+      state,
+    );
+  const [current, outdated] = [await stateOf('in-use'), await stateOf('outdated')];
+  expect(await cli('master', 'snapshot', 'save', path('before.snapshot'))).toMatchObject({ status: 0 });
+  await json('delete', outdated.name, '--confirm', 'db');
+  await scale(0);
+  await untilStates('db', 'spare');
+  writeFileSync(path('newer.tar'), tar([{ path: 'value', data: 'newer' }]));
+  await json('import', 'db', path('newer.tar'), '--agent', outdated.agent_id);
+  await scale(1);
+  const moved = await show('db');
+  await untilSeen(moved, 'newer');
+
+  const { master } = cluster;
+  await master.stop();
+  rmSync(join(master.workDir, 'registry'), { recursive: true });
+  const identity = ['--name', 'm1', '--confirm', 'm1', '--raft-address', String(master.ready.raftAddress)];
+  const restored = await cli(
+    'master',
+    'snapshot',
+    'restore',
+    path('before.snapshot'),
+    '--work-dir',
+    master.workDir,
+    ...identity,
+  );
+  expect(restored.status, restored.stderr).toBe(0);
+  await master.restart(['--name', 'm1']);
+  const advice = `mesoctl volume export ${moved.name} FILE`;
+  await until('why app names the newer copy', async () => (await cli('why', 'app', 'db')).stdout.includes(advice), {
+    ...API_POLL,
+    deadlineMs: 90_000,
+  });
+  await untilStates('db', 'orphaned', 'waiting');
+
+  await until(
+    'the task on the orphan has exited',
+    async () => (await run('export', moved.name, path('rescued.tar'))).status === 0,
+    API_POLL,
+  );
+  await json('import', current.name, path('rescued.tar'), '--replace');
+  await untilStates('db', 'in-use', 'orphaned');
+  expect(read(await show(current.name), 'value')).toBe('newer');
 });

@@ -38,7 +38,7 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
     if (!(await confirmByName({ ...question, name, hasDryRun: false }, options, console))) return 1;
     await withinTimeout(cluster.timeoutMs, 'the response', (signal) => services.wipe(report.id, instanceId, signal));
     console.printMessage(
-      `${shown} is wiped: its volumes will be destroyed when ${place.host} next offers them. See: ${sh`mesoctl app show ${name}`}`,
+      `${shown} is wiped: its volumes on ${place.host} will be destroyed. See: ${sh`mesoctl app show ${name}`}`,
     );
     if (flags.json) await console.print(`${JSON.stringify({ id: report.id, instance: instanceId })}\n`);
     return 0;

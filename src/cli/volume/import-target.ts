@@ -122,7 +122,7 @@ function planMove(
   const isReplaceable = (row: VolumeRow) => isCurrent(row) || row.state === 'lost';
   const matches = rows.filter((row) => (instance === undefined ? isReplaceable(row) : isOfInstance(row, instance)));
   const source = instance === undefined && matches.length === 0 ? undefined : requireOne(matches, reference);
-  const onAgent = rows.filter((row) => row.agentId === agentId && isImportable(row));
+  const onAgent = rows.filter((row) => row.agentId === agentId && isImportable(row) && row.state !== 'lost');
   if (source !== undefined && onAgent.includes(source)) return { existing: source, replaced: undefined };
   const replaced = source !== undefined && isReplaceable(source) ? source : undefined;
   const unfinished = onAgent.find(

@@ -72,7 +72,8 @@ async function handOverToApp(
   catalog: VolumeCatalog,
 ): Promise<{ readonly row: VolumeRow; readonly messages: readonly string[] }> {
   const { appId, instanceId } = row;
-  const isMove = row.state === 'importing' || row.state === 'outdated' || replaced !== undefined;
+  const isMove =
+    row.state === 'importing' || row.state === 'outdated' || row.mayBeOutdated === true || replaced !== undefined;
   if (!isMove || appId === undefined || instanceId === undefined) return { row, messages: [] };
   const readRows = async () =>
     (await catalog.ofApp(appId)).filter((one) => one.instanceId === instanceId && one.state !== 'orphaned');

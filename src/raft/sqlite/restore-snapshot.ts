@@ -7,6 +7,7 @@ import { closeSync, constants, copyFileSync, fsyncSync, mkdirSync, openSync, rea
 import { dirname } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { MesoError } from '../../base/error.js';
+import { TERMS_PER_RESTORE } from '../../wire/restore-count.js';
 import type { Configuration, Member } from '../core/configuration.js';
 import { computeSchemaCrc, type Migration } from './log-database.js';
 import { translateFileError } from './log-error.js';
@@ -15,12 +16,6 @@ import { moveFileWithoutOverwrite } from './publish-file.js';
 import { putInitialRaftRows, RaftTables } from './raft-tables.js';
 import { readSnapshotFile, type SnapshotFileInfo } from './snapshot-file.js';
 import { convertSnapshotToDatabase } from './snapshot-receiver.js';
-
-/**
- * Added to the snapshot's term. The lost cluster may have held any number of later elections, and agents reject a
- * leader with a lower term than they have seen.
- */
-const LOST_TERMS = 1_000_000;
 
 export interface RestoreOptions {
   /** Path of the snapshot, which is not modified. */
@@ -110,7 +105,7 @@ function writeMember(
       tables.putFormat(format, computeSchemaCrc(database, 'main'));
       putInitialRaftRows(tables, {
         identity,
-        hardState: { term: term + LOST_TERMS, vote: undefined, commit: index },
+        hardState: { term: term + TERMS_PER_RESTORE, vote: undefined, commit: index },
         base: { index, term, configuration },
         applied: { index, term, noticeTerm: info.noticeTerm },
       });

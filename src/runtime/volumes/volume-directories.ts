@@ -3,13 +3,15 @@
  * so the agent can repeat it after a crash.
  *
  * A volume is destroyed by an atomic rename into `destroyed/`, where its data is deleted without following links
- * (remove-tree.ts). A mount point cannot be renamed and is emptied instead. Creation rejects a non-empty directory,
+ * (remove-tree.ts). A mount point is emptied instead, and a full disk is freed in place. Creation rejects a non-empty directory,
  * which may hold another user's data. See docs/protocol.md#persistent-volumes.
  */
+
 import type { Dirent } from 'node:fs';
 import { chmod, lstat, mkdir, readdir, rename, rmdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { isDiskFull } from '../../base/system/disk-full.js';
 import type { Logger } from '../../base/system/logger.js';
 import { removeTree, removeTreeByRawName } from '../sandbox/remove-tree.js';
 import { exists, LOST_AND_FOUND, openDirectory, syncDirectory } from './directory-io.js';
@@ -181,7 +183,7 @@ export class VolumeDirectories {
       }));
     try {
       for (const { backingDisk } of volumes) await this.#requireRoot(backingDisk);
-      for (const { from, to } of moves) await moveAway(from, to);
+      for (const { from, to } of moves) await moveAwayOrDelete(from, to);
       for (const { volume } of moves) await this.stagingOf(volume).discard();
       for (const volume of volumes) if (volume.backingDisk.kind === 'mount') await emptyDirectory(this.path(volume));
     } catch (error) {
@@ -223,10 +225,25 @@ async function makeDirectory(path: string): Promise<void> {
 /** Renames a directory durably. A missing source means that an earlier attempt moved it, and is not an error. */
 async function moveAway(from: string, to: string): Promise<void> {
   if (!(await exists(from))) return;
-  await mkdir(dirname(to), { recursive: true, mode: 0o700 });
+  // A recursive mkdir would report a full disk as ENOENT.
+  await mkdir(dirname(to), { mode: 0o700 }).catch((error: unknown) => {
+    if (codeOf(error) !== 'EEXIST') throw error;
+  });
   await rename(from, to);
   await syncDirectory(dirname(to));
   await syncDirectory(dirname(from));
+}
+
+/** Even a rename may need space. A full disk gets it back only if the directory is deleted in place, which cannot be undone. */
+async function moveAwayOrDelete(from: string, to: string): Promise<void> {
+  try {
+    await moveAway(from, to);
+  } catch (error) {
+    if (!isDiskFull(dirname(from), error)) throw error;
+    const removal = await removeTree(from);
+    if (removal.state === 'failed') throw removal.error;
+    await syncDirectory(dirname(from));
+  }
 }
 
 /** Undoes `moveAway`, unless the original path still exists. */

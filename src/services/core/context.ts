@@ -97,6 +97,8 @@ export class ServicesContext {
   readonly state = new ServicesState();
   readonly outbox = new Outbox();
   readonly timers = new Timers<() => void>();
+  /** Ids of the apps with held instances, which are reconciled again when any agent changes. */
+  readonly awaitingAgents = new Set<string>();
   /** Ids of apps that have changed since they were last reconciled. */
   readonly changed = new Set<string>();
   readonly kills = new KillTracker();

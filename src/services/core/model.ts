@@ -206,6 +206,8 @@ export interface Reservation {
   readonly importedVolumes?: readonly string[] | undefined;
   /** True once the data has moved to another reservation. No task starts here until an import replaces it. */
   readonly isOutdated?: true | undefined;
+  /** The cluster's number of snapshot restores when the data was last known to be current. Undefined means 0. */
+  readonly restoreCount?: number | undefined;
   /** True for a deleted orphan. Its deletion applies only to the agent that the operator named. */
   readonly wasOrphan?: true | undefined;
   /** True once resources may have been added or freed. Only the inventory then shows whether any are left. */

@@ -9,6 +9,7 @@ import { canNeverStart, describeWaitReason } from '../jobs/queue-messages.js';
 import { isRunFinished } from '../jobs/run.js';
 import { describeOfferRejections, formatFullAgents } from '../jobs/why-waiting.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from './agents/absent-agents.js';
+import { findHeldInstance } from './agents/restart-blockers.js';
 import { findFailedCheck } from './health/failed-check.js';
 import { uuidOf } from './instances/instance-id.js';
 import type { App, Instance, Rollout } from './model.js';
@@ -17,7 +18,12 @@ import type { SecretCatalogView } from './secrets/secret-catalog.js';
 import { describeSecretUpdate, describeUnavailableSecret } from './secrets/secret-messages.js';
 import { appSecretStatuses, findSecretAwaitedByApp, findSecretAwaitedByRuns } from './secrets/secret-reports.js';
 import { desiredInstancesOf, type LaunchQueueStatus, type OrphanedReservation, type ServicesView } from './view.js';
-import { AGENT_OBSTACLES, describeResize } from './volumes/reservation-messages.js';
+import {
+  describeAgentObstacle,
+  describeResize,
+  describeRestartBlocker,
+  describeRestoreWait,
+} from './volumes/reservation-messages.js';
 
 /**
  * App states, in order of precedence. `outdated` means that instances run an earlier definition and no deployment is
@@ -211,10 +217,14 @@ function isShortageExpected({ app, live, now, ready, rollout, view, wait }: AppS
 
 function volumeWaitText({ app, live, view }: AppSnapshot): string | undefined {
   const idle = new Set(live.filter(({ phase }) => phase !== 'running').map(({ id }) => id));
-  for (const { instanceId, isImporting, isOutdated, obstacle, place } of view.reservationsOf(app.spec.id)) {
+  for (const reservation of view.reservationsOf(app.spec.id)) {
+    const { full, instanceId, isImporting, isOutdated, obstacle, place } = reservation;
     if (!idle.has(instanceId)) continue;
+    const ofRestore = describeRestoreWait(reservation);
+    if (ofRestore !== undefined) return ofRestore;
     if (isOutdated === true) return `its volumes on ${place.host} are the outdated copy of a move`;
-    if (obstacle !== undefined) return `its volumes are on ${place.host}, which ${AGENT_OBSTACLES[obstacle]}`;
+    if (obstacle !== undefined)
+      return `its volumes are on ${place.host}, which ${describeAgentObstacle(obstacle, full)}`;
     if (isImporting === true) return `an import into its volumes on ${place.host} has not finished`;
   }
   return undefined;
@@ -223,6 +233,11 @@ function volumeWaitText({ app, live, view }: AppSnapshot): string | undefined {
 function resizeText({ app, view }: AppSnapshot): string | undefined {
   const reservation = view.reservationsOf(app.spec.id).find(({ resize }) => resize !== undefined);
   return reservation?.resize && describeResize(reservation, reservation.resize);
+}
+
+function heldInstanceText({ app, now, view }: AppSnapshot): string | undefined {
+  const blocker = findHeldInstance(view, app, now);
+  return blocker && describeRestartBlocker(blocker);
 }
 
 function causeOfShortage(snapshot: AppSnapshot): string | undefined {
@@ -287,7 +302,8 @@ function diagnoseDeployment(snapshot: AppSnapshot): Diagnosis | undefined {
   }
   const isMoving = rollout?.state === 'rolling' || rollout?.state === 'returning';
   if (rollout === undefined || !isMoving || now - rollout.progressAt < STALLED_MS) return undefined;
-  const cause = resizeText(snapshot) ?? failedCheckText(live) ?? causeOfShortage(snapshot);
+  const cause =
+    resizeText(snapshot) ?? heldInstanceText(snapshot) ?? failedCheckText(live) ?? causeOfShortage(snapshot);
   return { code: 'stalled', summary: 'has a stalled deployment', cause, since: rollout.progressAt };
 }
 

@@ -81,6 +81,8 @@ export type ServicesEvent =
   | {
       readonly kind: 'connected';
       readonly frameworkId: string;
+      /** The number of snapshot restores in the cluster's history. Undefined means 0. */
+      readonly restoreCount?: number | undefined;
       /** The framework's principal, which its reservations must carry. */
       readonly principal?: string | undefined;
       /** The master's region. Apps without a region constraint run only there. */
@@ -134,6 +136,8 @@ export interface SchedulerAgent {
   /** The agent's resources without revocable ones. Undefined if the leader does not know them. */
   readonly total?: TaskSize | undefined;
   readonly isDraining: boolean;
+  /** The exhausted host resource, if that is the only reason for `isDraining`. */
+  readonly full?: string | undefined;
   /** True if the agent is disconnected from the master. */
   readonly isAway?: boolean | undefined;
   /** True if the agent is away because it has not re-registered since an election. */
@@ -147,7 +151,7 @@ export interface SchedulerAgent {
   readonly hasEngine?: boolean | undefined;
   /** True for an agent of an earlier release, which runs every image with Mesos semantics. */
   readonly lacksDockerSemantics?: boolean | undefined;
-  /** The agent's resources whose reservation has labels. Masters of earlier releases do not report them. */
+  /** The agent's resources whose reservation has labels. Undefined if the master is older than 0.2.0+142d5a1. */
   readonly reserved?: readonly mesos.Resource[] | undefined;
   /** True if `reserved` includes the effect of operations that the agent has not confirmed. */
   readonly hasPendingOperations?: boolean | undefined;
@@ -296,6 +300,13 @@ export type ServicesEffect =
       readonly taskId: string;
       readonly agentId?: string | undefined;
       readonly graceSeconds?: number | undefined;
+    }
+  /** Applies DESTROY and UNRESERVE through the operator API, which needs no offer. The inventory shows the outcome. */
+  | {
+      readonly type: 'afterPersist';
+      readonly kind: 'free-resources';
+      readonly agentId: string;
+      readonly operations: readonly mesos.Offer_Operation[];
     }
   /** Acknowledges a status update once its effects are stored. */
   | { readonly type: 'afterPersist'; readonly kind: 'acknowledge'; readonly status: mesos.TaskStatus }

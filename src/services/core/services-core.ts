@@ -113,6 +113,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         context.connectedAtMs = context.now.monotonicMs;
         handleConnected(context, event.frameworkId, event.region);
         state.principal = event.principal;
+        state.restoreCount = event.restoreCount || undefined;
         volumes.connected(context);
         context.invalidateCapacity();
         break;

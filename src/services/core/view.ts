@@ -90,13 +90,27 @@ export function desiredInstancesOf(view: Pick<ServicesView, 'agentCountOf'>, spe
   return (spec.allAgents && view.agentCountOf(spec.id)) ?? spec.instances;
 }
 
+/** Why an agent starts no task. `draining` includes an agent that is deactivated or full. */
+export type AgentObstacle = 'absent' | 'away' | 'draining' | 'maintenance';
+
 export interface ReservationStatus extends Reservation {
   /** Why no task can currently start on the reservation's agent. */
-  readonly obstacle?: 'absent' | 'away' | 'draining' | 'maintenance' | undefined;
+  readonly obstacle?: AgentObstacle | undefined;
+  /** The exhausted host resource, if that is why the agent is deactivated. */
+  readonly full?: string | undefined;
   /** The volumes that exist. After a rollback they can exceed the definition. Undefined if the master does not report them. */
   readonly volumes?: readonly ReservedVolume[] | undefined;
+  /** Set while no task may start on the reservation, because its record comes from a snapshot. */
+  readonly restoreHold?: RestoreHold | undefined;
+  /** True if the record comes from a snapshot, and the agent does not have the reservation. */
+  readonly isMissing?: true | undefined;
   /** Set while the reservation is too small for its app. */
   readonly resize?: ResizeStatus | undefined;
+}
+
+export interface RestoreHold {
+  /** The volumes of the same app that may have newer data. If there are none, agents are still returning. */
+  readonly otherCopies: readonly { readonly instanceId: string; readonly host: string }[];
 }
 
 export interface ReservedVolume {

@@ -3,6 +3,7 @@
 import { hostAndPort } from '../../net/address.js';
 import { appFilter, compareApps } from '../client/app-order.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../core/agents/absent-agents.js';
+import { findHeldInstance } from '../core/agents/restart-blockers.js';
 import { withVersionNumbers } from '../core/apps/releases.js';
 import { findReachableEndpoint } from '../core/instances/task-addresses.js';
 import { type App, type Instance, taskIdOf } from '../core/model.js';
@@ -70,6 +71,7 @@ export function showApp({ permissions, services }: ApiRequest, id: string): Repl
     ...buildAppReport(view, app, deploymentsByApp(view).get(id), now),
     spec: app.spec,
     instances: buildInstanceReports(view, app, now),
+    heldInstance: findHeldInstance(view, app, now),
     areHealthKillsHeld: view.areHealthKillsHeld || undefined,
     reservations,
     routes: routes?.map(({ backends, key, problems, servedBy, urls }) => ({

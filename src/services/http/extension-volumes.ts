@@ -43,6 +43,7 @@ function describeReservation(view: ServicesView, reservation: ReservationStatus)
     obstacle,
     reason,
     insteadOf,
+    mayBeOutdated: (reservation.restoreHold?.otherCopies.length ?? 0) > 0 || undefined,
   };
   // The placement lacks the volumes that were added since the last task started.
   const names = new Map(
@@ -64,9 +65,10 @@ function specOf(view: ServicesView, { appId, role }: ReservationStatus): AppSpec
 
 function stateOf(
   view: ServicesView,
-  { appId, instanceId, isImporting, isOutdated, state }: ReservationStatus,
+  { appId, instanceId, isImporting, isMissing, isOutdated, state }: ReservationStatus,
 ): VolumeReport['state'] {
   if (state !== 'created') return state === 'released' ? 'deleting' : state;
+  if (isMissing === true) return 'lost';
   if (isImporting === true) return 'importing';
   if (isOutdated === true) return 'outdated';
   const phase = view.instancesOf(appId).get(instanceId)?.phase;

@@ -1,6 +1,7 @@
 /** Response types of the `/mesoctl/v1` API, used by `mesoctl app`, `mesoctl job`, `top` and the web UI. */
 
 import type { StayReason } from '../core/agents/evacuation-plan.js';
+import type { RestartBlocker } from '../core/agents/restart-blockers.js';
 import type { AppEvent } from '../core/events/app-event.js';
 import type { EndedTask } from '../core/instances/ended-tasks.js';
 import type { App, ChangeAuthorAndMessage, Instance, Rollout, TaskFailure } from '../core/model.js';
@@ -47,6 +48,8 @@ export interface AppReport {
   readonly rollout?: Rollout | undefined;
   /** Why the update of an `instances: all` app cannot continue. */
   readonly updateBlocker?: string | undefined;
+  /** An instance that is not replaced, because its task could not start again. Present only together with `instances`. */
+  readonly heldInstance?: RestartBlocker | undefined;
   /** The unsuccessful rollout that a secret update has replaced. */
   readonly precedingRollout?: Rollout | undefined;
   readonly lastFailure?: TaskFailure | undefined;
@@ -180,6 +183,8 @@ export interface VolumesReport {
 
 export interface VolumeReport
   extends Pick<ReservationStatus, 'appId' | 'instanceId' | 'role' | 'obstacle' | 'reason' | 'insteadOf'> {
+  /** True if the volume dates from before a restored snapshot, and another copy may be newer. An import ends that. */
+  readonly mayBeOutdated?: true | undefined;
   /** The persistence id. */
   readonly id: string;
   readonly agentId: string;

@@ -12,6 +12,7 @@ import type * as maintenance from '../../wire/gen/maintenance.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import { int64ToNumber } from '../../wire/int64.js';
 import { machineKey } from '../../wire/machine-key.js';
+import { countRestores } from '../../wire/restore-count.js';
 import type { SchedulerAgent, ServicesEvent } from '../core/protocol.js';
 
 export interface AgentWatcherOptions {
@@ -24,6 +25,8 @@ export interface AgentWatcherOptions {
 /** Agent states in which an operator wants no new tasks placed there. */
 const UNSCHEDULABLE_STATES: ReadonlySet<extension.Agent_State> = new Set(['DRAINING', 'DRAINED', 'DEACTIVATED']);
 const AWAY: ReadonlySet<extension.Agent_State> = new Set(['DISCONNECTED', 'UNREACHABLE', 'RECOVERED']);
+/** The first version of the extension API that reports `labeled_reservations`. */
+const INVENTORY_API_VERSION = 12;
 const SCHEDULE_INTERVAL_MS = 15_000;
 
 interface Known {
@@ -38,6 +41,12 @@ export class AgentWatcher {
   #windows: ReadonlyMap<string, number> = new Map();
   /** The agents of an incomplete snapshot by id, including the changes that the master sends between its parts. */
   #snapshot: Map<string, extension.Agent> | undefined;
+  #reportsReservations = false;
+  #setRestoreCount: (count: number) => void = () => undefined;
+  /** Resolves to the number of snapshot restores in the cluster's history, once the leader has responded. */
+  readonly restoreCount = new Promise<number>((resolve) => {
+    this.#setRestoreCount = resolve;
+  });
 
   constructor(options: AgentWatcherOptions) {
     this.#options = options;
@@ -95,9 +104,13 @@ export class AgentWatcher {
 
   #handleEvent(event: extension.Event): void {
     switch (event.type) {
-      case 'SUBSCRIBED':
+      case 'SUBSCRIBED': {
+        const { api_version = 0, term = 0 } = event.subscribed?.info ?? {};
+        this.#reportsReservations = api_version >= INVENTORY_API_VERSION;
+        this.#setRestoreCount(countRestores(int64ToNumber(term)));
         this.#snapshot = new Map();
         return;
+      }
       case 'SNAPSHOT':
         this.#addToSnapshot(event.snapshot?.agents);
         return;
@@ -143,6 +156,7 @@ export class AgentWatcher {
       ip: isIpAddress(ip) ? unmapIpv4(ip) : undefined,
       total: totalOf(agent),
       isDraining: UNSCHEDULABLE_STATES.has(state),
+      full: agent.full,
       isAway: AWAY.has(state) || undefined,
       isRecovered: state === 'RECOVERED' || undefined,
       isUnreachable: state === 'UNREACHABLE' || undefined,
@@ -150,7 +164,7 @@ export class AgentWatcher {
       attributes,
       hasEngine: containerizers.includes('docker'),
       lacksDockerSemantics: agent.docker_semantics !== true,
-      reserved: agent.labeled_reservations,
+      reserved: agent.labeled_reservations ?? (this.#reportsReservations ? [] : undefined),
       hasPendingOperations: agent.has_pending_operations,
       lacksSecretSupport: agent.supports_secrets !== true,
       lacksScopeSupport: agent.supports_scopes !== true,

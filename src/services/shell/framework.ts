@@ -48,6 +48,7 @@ export type FrameworkEffect = Extract<
       | 'acknowledge'
       | 'acknowledge-operation'
       | 'decline'
+      | 'free-resources'
       | 'kill'
       | 'reconcile'
       | 'reconcile-operations'
@@ -74,6 +75,7 @@ export class FrameworkConnection {
   #id: string | undefined;
   /** The authenticated principal, which the masters assign to the framework. */
   #principal: string | undefined;
+  #restoreCount = 0;
   /** The roles that apps, jobs and reservations need. */
   #roles: readonly string[] = ['*'];
   #listed: ReadonlySet<string> | undefined;
@@ -103,8 +105,9 @@ export class FrameworkConnection {
    * Stays subscribed until the signal aborts. `id` is the stored framework id. Rejects if the masters reject the
    * framework.
    */
-  async run(id: string | undefined): Promise<void> {
+  async run(id: string | undefined, restoreCount = 0): Promise<void> {
     const { logger, signal } = this.#options;
+    this.#restoreCount = restoreCount;
     this.#id = id;
     if (this.#options.client.access !== undefined) this.#principal = await this.#whoAmI();
     while (!signal.aborted) {
@@ -134,6 +137,7 @@ export class FrameworkConnection {
     if (effect.kind === 'revive') for (const role of effect.roles) this.#suppressed.delete(role);
     const client = this.#client;
     if (effect.kind === 'accept') void this.#accept(effect, client);
+    else if (effect.kind === 'free-resources') void this.#freeResources(effect);
     else if (effect.kind === 'suppress' || effect.kind === 'revive') {
       // An empty list would apply to all roles.
       const roles = this.#onlyListed(effect.roles);
@@ -145,7 +149,10 @@ export class FrameworkConnection {
    * Sends a scheduler call. Only DECLINE and REVIVE are retried here: the masters resend updates, and the core retries
    * kills and reconciliations.
    */
-  #call(client: SchedulerClient, effect: Exclude<FrameworkEffect, { readonly kind: 'accept' | 'roles' }>): void {
+  #call(
+    client: SchedulerClient,
+    effect: Exclude<FrameworkEffect, { readonly kind: 'accept' | 'free-resources' | 'roles' }>,
+  ): void {
     const send = () => call(client, effect);
     this.#send(effect.kind, effect.kind === 'decline' || effect.kind === 'revive' ? this.#retry(send) : send());
   }
@@ -222,7 +229,11 @@ export class FrameworkConnection {
     const coreEvent = eventOf(event);
     if (coreEvent === undefined) return;
     if (coreEvent.kind === 'connected' || coreEvent.kind === 'disconnected') this.#connection += 1;
-    post(coreEvent.kind === 'connected' ? { ...coreEvent, principal: this.#principal } : coreEvent);
+    post(
+      coreEvent.kind === 'connected'
+        ? { ...coreEvent, principal: this.#principal, restoreCount: this.#restoreCount }
+        : coreEvent,
+    );
     if (coreEvent.kind !== 'connected') return;
     this.#id = coreEvent.frameworkId;
     logger.info({ frameworkId: coreEvent.frameworkId }, 'services scheduler connected to the leading master');
@@ -254,6 +265,27 @@ export class FrameworkConnection {
       // DECLINE.
       this.perform({ type: 'now', kind: 'decline', offerIds, refuseSeconds: REFUSE_SECONDS });
       this.#options.post({ kind: 'not-accepted', taskIds, outcome, reason });
+    }
+  }
+
+  /** Sends the operations in order, and stops at the first failure. The core repeats what the inventory still shows. */
+  async #freeResources({
+    agentId,
+    operations,
+  }: Extract<FrameworkEffect, { readonly kind: 'free-resources' }>): Promise<void> {
+    const { logger, operator, signal } = this.#options;
+    const agent_id = { value: agentId };
+    try {
+      for (const { destroy, unreserve } of operations)
+        await operator.call(
+          destroy === undefined
+            ? { type: 'UNRESERVE_RESOURCES', unreserve_resources: { agent_id, ...unreserve } }
+            : { type: 'DESTROY_VOLUMES', destroy_volumes: { agent_id, ...destroy } },
+          { signal },
+        );
+    } catch (error) {
+      if (!signal.aborted)
+        logger.warn({ agentId, reason: getErrorMessage(error) }, 'failed to free deleted volumes; retrying');
     }
   }
 
@@ -325,7 +357,7 @@ function eventOf(event: SchedulerEvent): ServicesEvent | undefined {
 
 function call(
   client: SchedulerClient,
-  effect: Exclude<FrameworkEffect, { readonly kind: 'accept' | 'roles' }>,
+  effect: Exclude<FrameworkEffect, { readonly kind: 'accept' | 'free-resources' | 'roles' }>,
 ): Promise<void> {
   switch (effect.kind) {
     case 'kill': {

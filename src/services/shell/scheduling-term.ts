@@ -143,7 +143,7 @@ export async function runSchedulingTerm(
     onReady(dispatcher);
     await Promise.race([
       failed,
-      framework.run(frameworkIdIn(stored)),
+      agents.restoreCount.then((count) => framework.run(frameworkIdIn(stored), count)),
       agents.run(),
       scopes.run(),
       termStore.maintain(),

@@ -112,10 +112,19 @@ export class ServiceDetailLoader {
 
 /** Whether the app is being deployed without any sign of a failure or a wait. */
 function isRoutineRollout(report: AppReport): boolean {
-  const { awaitedSecret, instances = [], problem, reservations = [], rollout, updateBlocker, wait } = report;
+  const {
+    awaitedSecret,
+    heldInstance,
+    instances = [],
+    problem,
+    reservations = [],
+    rollout,
+    updateBlocker,
+    wait,
+  } = report;
   return (
     rollout?.state === 'rolling' &&
-    (problem ?? wait ?? awaitedSecret ?? updateBlocker) === undefined &&
+    (problem ?? wait ?? awaitedSecret ?? updateBlocker ?? heldInstance) === undefined &&
     reservations.every(({ resize }) => resize === undefined) &&
     instances.every((instance) => findFailedCheck(instance) === undefined)
   );

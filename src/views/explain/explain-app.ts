@@ -8,12 +8,16 @@ import { effectiveHealthChecks } from '../../services/core/instances/image-notic
 import { isLaunchTimeoutMessage } from '../../services/core/instances/launch-timeout.js';
 import { liveTaskIds } from '../../services/core/model.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { effectiveRolloutPolicy } from '../../services/spec/app-traits.js';
+import {
+  effectiveRolloutPolicy,
+  effectiveUnreachableStrategy,
+  hasPersistentVolumes,
+} from '../../services/spec/app-traits.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { outdatedText, rolloutText } from '../fields/services/app.js';
 import { appDisplayName } from '../fields/services/app-name.js';
-import { explainVolumeWait } from '../fields/services/app-volumes.js';
+import { explainHeldInstance, explainVolumeWait } from '../fields/services/app-volumes.js';
 import { suggestFailureRemedy } from '../fields/services/failure-remedy.js';
 import { simplifyFailureMessage } from '../fields/services/plain-cause.js';
 import { collectTaskWarnings, coverageWarning } from '../fields/services/task-warnings.js';
@@ -33,7 +37,8 @@ export async function explainApp(
 ): Promise<WhyExplanation> {
   const { id, wait } = report;
   if (report.awaitedSecret !== undefined) return explainAppState(report);
-  const ofVolumes = explainVolumeWait(report) ?? (await explainResizeWait(report, client, signal));
+  const ofVolumes =
+    explainVolumeWait(report) ?? (await explainResizeWait(report, client, signal)) ?? explainHeldInstance(report);
   if (ofVolumes !== undefined) return ofVolumes;
   if (wait === undefined || wait.delayLeftMs > 0 || report.spec.allAgents === true)
     return explainPlaced(report, client, signal);
@@ -208,9 +213,18 @@ function explainAgent(report: AppReport, silentAgentIds: readonly string[]): Why
       : 'which responds neither to health checks nor to this command. The master has not detected this yet';
   return toExplanation(
     `${ready} of ${wanted} instances of ${appDisplayName(id)} are ready; ${affected === 1 ? 'one is' : `${affected} are`} on ${host}, ${state}.${heldKillsText(report)}`,
-    'Check that machine, its network and its agent. Otherwise its instances are replaced after the master marks the agent unreachable.',
+    `Check that machine, its network and its agent. ${replacementText(report)}`,
     sh`mesoctl agent show ${host}`,
   );
+}
+
+/** Says what happens to the instances on an agent that does not return. */
+function replacementText({ spec }: AppReport): string {
+  if (hasPersistentVolumes(spec)) return 'Its instances are not replaced, because their volumes are there.';
+  if (spec.allAgents === true) return 'Its instance is not replaced, because the app runs one on each agent.';
+  return effectiveUnreachableStrategy(spec) === 'disabled'
+    ? 'Its instances are not replaced, because the unreachableStrategy of the app is disabled.'
+    : 'Otherwise its instances are replaced after the master marks the agent unreachable, as the unreachableStrategy of the app sets.';
 }
 
 /** Returns a sentence with a leading space if the guard against mass kills is active, and otherwise ''. */
@@ -229,7 +243,7 @@ function explainReady(report: AppReport, silentAgentIds: readonly string[]): Why
   if (silent !== undefined)
     return toExplanation(
       `${name} was last reported with ${ready} of ${wanted} ready, but ${silent.host} does not answer this command, so the instances there may be down.`,
-      'Check that machine, unless a firewall separates you from the agents. The master replaces the instances once its pings time out.',
+      `Check that machine, unless a firewall separates you from the agents. ${replacementText(report)}`,
       sh`mesoctl agent show ${silent.host}`,
     );
   const launch = explainLaunch(report);
@@ -260,7 +274,7 @@ function explainUnready(report: AppReport): WhyExplanation {
   if (lost !== undefined)
     return toExplanation(
       `${count}; one is on ${lost.host}, which is unreachable.`,
-      'Restart or reconnect that agent. Otherwise the unreachableStrategy of the app decides when the instance is replaced.',
+      `Restart or reconnect that agent. ${replacementText(report)}`,
       sh`mesoctl agent show ${lost.host}`,
     );
   const bad = instances.find(isUnready);

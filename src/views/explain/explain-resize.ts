@@ -17,7 +17,8 @@ const MOVE_DATA = 'with volume export and volume import';
 const OBSTACLE_STEPS: Readonly<Record<ResizeObstacle['kind'], string>> = {
   'mount-disk': `Keep its size, or move the data to a larger disk ${MOVE_DATA}.`,
   'other-principal': `Keep its size, or move the data to new volumes ${MOVE_DATA}.`,
-  'volume-missing': 'Export its other volumes, then wipe the instance: its replacement starts with empty volumes.',
+  'volume-missing':
+    'Export its other volumes. Then import them, with a backup of the missing one, on another agent with volume import --agent.',
   unlisted: 'Check that all masters are upgraded, and that the agent still has the reservation.',
   'growth-failed': 'Fix the cause, then try again with app restart --force.',
 };

@@ -13,6 +13,8 @@
  *   silent a1   back a1   gone a1   down a1        `down` shuts the agent down, as for maintenance
  *   disk a1 a3   copy a1 a3                        moves or copies the disk of a1 to a new agent
  *   drain a1   leaves a1 20m   stays a1
+ *   deactivate a1   full a1   recovering a1        the agent is not offered, but its tasks run; `stays` ends that
+ *   why /db                                        shows the cause of the app's problem
  *   crash   forget i1                              fails over; `forget` first deletes the instance's records
  *   foreign a1                                     adds a volume that belongs to another Marathon
  *   app /db data=200 log=50 ports=0,31050          sets volume sizes (0 removes one) and ports; "auto" enables rollbacks
@@ -34,7 +36,13 @@ import { applyOperation } from '../../../src/offers/resources/operations.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import { appIdFromInstanceId, parseTaskId } from '../../../src/services/core/instances/instance-id.js';
 import { taskIdOf } from '../../../src/services/core/model.js';
-import type { ServicesChange, ServicesEffect, StoredRecord } from '../../../src/services/core/protocol.js';
+import { appStatusOf } from '../../../src/services/core/problems.js';
+import type {
+  SchedulerAgent,
+  ServicesChange,
+  ServicesEffect,
+  StoredRecord,
+} from '../../../src/services/core/protocol.js';
 import { describeResize } from '../../../src/services/core/volumes/reservation-messages.js';
 import { buildReserveOperations } from '../../../src/services/placement/reserved-resources.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
@@ -83,7 +91,7 @@ export class VolumesScript implements GoldenScript {
     if (verb === 'undo') return { type: 'cancel', deploymentId: [...deployments.keys()][0] ?? '', force: false };
     if (verb === 'abort' || verb === 'pause') return { type: 'rollout', appId: id, action: verb };
     if (verb === 'prepare') return { type: 'create-reservation', appId: id, agentId: words[0] ?? '' };
-    if (verb === 'purge') return { type: 'delete-orphan', instanceId: this.#idOf(id), agentId: 'a1' };
+    if (verb === 'purge') return { type: 'delete-orphan', instanceId: this.#idOf(id), agentId: words[0] ?? 'a1' };
     if (verb === 'imported') {
       const [instanceId, insteadOf] = [this.#idOf(id), words[0] && this.#idOf(words[0])];
       return { type: 'finish-import', appId: appIdFromInstanceId(instanceId), instanceId, insteadOf };
@@ -115,6 +123,10 @@ export class VolumesScript implements GoldenScript {
       disk: () => world.moveDisk(first, second),
       copy: () => world.copyDisk(first, second),
       drain: () => this.#drain(first),
+      deactivate: () => this.#withhold(first, { isDraining: true }),
+      full: () => this.#withhold(first, { isDraining: true, full: 'the disk is full' }),
+      recovering: () => this.#withhold(first, { isAway: true, isRecovered: true }),
+      why: () => this.#showCause(first),
       leaves: () => world.tellOf(first, { unavailableAt: world.unixMs + msOf(second) }),
       stays: () => [cluster.returnAgent(first), world.tellOf(first)],
       crash: () => world.restart(),
@@ -157,6 +169,7 @@ export class VolumesScript implements GoldenScript {
   }
 
   #restore(): void {
+    this.#world.restoreCount++;
     this.#world.stored.clear();
     for (const [key, record] of this.#snapshot) this.#world.stored.set(key, record);
     this.#world.restart();
@@ -172,10 +185,14 @@ export class VolumesScript implements GoldenScript {
     return fate;
   }
 
+  #withhold(name: string, state: Partial<SchedulerAgent>): void {
+    assertPresent(this.#world.cluster.agents.get(name), name).standing = state.isAway ? 'silent' : 'draining';
+    this.#world.tellOf(name, state);
+  }
+
   #drain(name: string): void {
     const { cluster } = this.#world;
-    assertPresent(cluster.agents.get(name), name).standing = 'draining';
-    this.#world.tellOf(name, { isDraining: true });
+    this.#withhold(name, { isDraining: true });
     for (const task of [...cluster.tasks.values()])
       if (task.agentId === name) cluster.update(task.id, 'TASK_KILLED', { reason: 'REASON_AGENT_DRAINING' });
   }
@@ -240,6 +257,12 @@ export class VolumesScript implements GoldenScript {
     }
   }
 
+  #showCause(appId: string): void {
+    const { core, unixMs } = this.#world;
+    const { problem } = appStatusOf(core.view, assertPresent(core.view.apps.get(appId), appId), unixMs);
+    this.#trace.push(problem === undefined ? 'no problem' : `${problem.code}: ${problem.cause}`);
+  }
+
   #showOrphans(): void {
     for (const { host, instanceId, isPartial, volumes } of this.#world.core.view.orphans())
       this.#trace.push(
@@ -274,6 +297,8 @@ export class VolumesScript implements GoldenScript {
   #see(effect: ServicesEffect): void {
     if (effect.type === 'persist') return;
     if (effect.kind === 'accept') this.#trace.push(effect.operations.map((one) => this.#describe(one)).join(', '));
+    else if (effect.kind === 'free-resources')
+      this.#trace.push(`without an offer: ${effect.operations.map((one) => this.#describe(one)).join(', ')}`);
     else if (effect.kind === 'kill') this.#trace.push(`kill ${this.#taskName(effect.taskId)}`);
     else if (effect.kind === 'log' && effect.level === 'warn') this.#trace.push(`warns: ${effect.message}`);
     else if (effect.kind === 'publish' && effect.event.type === 'deployment_success') this.#trace.push('deployed');

@@ -183,6 +183,8 @@ export class FakeCluster {
 
   /** These three methods do nothing here. `reserving-cluster.ts` overrides them for agents with disks. */
   setRoles(_roles: readonly string[]): void {}
+  freeResources(_agentId: string, _operations: readonly mesos.Offer_Operation[]): void {}
+
   acknowledgeOperation(_status: mesos.OperationStatus): void {}
   reconcileOperations(_operations: readonly OperationToReconcile[]): void {}
 

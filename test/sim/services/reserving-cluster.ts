@@ -173,6 +173,10 @@ export class ReservingCluster extends FakeCluster {
     }
   }
 
+  override freeResources(agentId: string, operations: readonly mesos.Offer_Operation[]): void {
+    for (const operation of operations) this.#convert(agentId, operation);
+  }
+
   override acknowledgeOperation({ operation_id }: mesos.OperationStatus): void {
     this.#ends.delete(operation_id?.value ?? '');
   }

@@ -100,7 +100,7 @@ export class ResidentSimulation extends ServicesSimulation {
         this.cluster.hasPendingOperations(agent.id),
       ];
       this.#reported.set(agent.id, { total, hasPendingOperations });
-      return { ...agent, reserved: total.reserved().toWire(), hasPendingOperations };
+      return { ...agent, reserved: agent.isRecovered ? [] : total.reserved().toWire(), hasPendingOperations };
     });
     this.post({ kind: 'agents', changed, gone: [], isWhole });
   }

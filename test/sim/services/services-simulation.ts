@@ -52,6 +52,8 @@ export interface ServicesSimulationOptions {
 class Crash extends Error {}
 
 export class ServicesSimulation {
+  /** The number of snapshot restores that the next connection reports. */
+  restoreCount = 0;
   readonly cluster: FakeCluster;
   readonly secrets = new FakeSecrets();
   readonly stored = new Map<string, StoredRecord>();
@@ -154,7 +156,7 @@ export class ServicesSimulation {
 
   connect(isNewProcess = false): void {
     this.cluster.unixMs = this.unixMs;
-    this.post({ kind: 'connected', frameworkId: 'services' });
+    this.post({ kind: 'connected', frameworkId: 'services', restoreCount: this.restoreCount });
     this.cluster.connect(
       {
         status: (status) => this.post({ kind: 'status', status }),
@@ -233,6 +235,9 @@ export class ServicesSimulation {
         break;
       case 'reconcile-operations':
         cluster.reconcileOperations(effect.operations);
+        break;
+      case 'free-resources':
+        cluster.freeResources(effect.agentId, effect.operations);
         break;
       case 'roles':
         cluster.setRoles(effect.roles);

@@ -3,8 +3,13 @@ import { parseAppEdit } from '../../../src/cli/app/app-edit.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import type { ReservationStatus } from '../../../src/services/core/view.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
+import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { appRow } from '../../../src/views/fields/services/app-rows.js';
-import { explainVolumeWait, unmountedVolumeWarnings } from '../../../src/views/fields/services/app-volumes.js';
+import {
+  explainHeldInstance,
+  explainVolumeWait,
+  unmountedVolumeWarnings,
+} from '../../../src/views/fields/services/app-volumes.js';
 import { appChangePrompt } from '../../../src/views/fields/services/change-prompts.js';
 import { formatAppSpecDiff } from '../../../src/views/fields/services/describe-change.js';
 import { residentSpec } from '../../sim/services/resident-simulation.js';
@@ -50,7 +55,6 @@ it('reports on which agent an instance waits for its volumes, and why', () => {
     summary: 'Instance 7f3a0000 of db is waiting for its volumes on node-1, which is drained or deactivated.',
     commands: ['mesoctl agent reactivate node-1'],
   });
-  expect(explainVolumeWait(reportOf({ obstacle: 'absent' }))?.commands).toEqual(['mesoctl app wipe db/7f3a0000']);
   const shown = describeApp(report, 60);
   expect(shown).toContain('its volumes are on node-1');
   expect(shown).toMatch(/7f3a0000 +created +node-1 +the agent is drained or deactivated/);
@@ -101,4 +105,48 @@ it('warns of the volumes that a rollback has unmounted', () => {
   const two = residentSpec('/db', {}, { volumes: { data: 200, log: 10 } });
   expect(unmountedVolumeWarnings(two, one)).toEqual([expect.stringMatching(/volume log .*volume list db$/)]);
   expect(unmountedVolumeWarnings(one, two)).toEqual([]);
+});
+
+it('names a full disk as the cause, and suggests no command that the master refuses', () => {
+  const full = 'the disk containing /var/lib/mesoctl is full';
+  expect(explainVolumeWait(reportOf({ obstacle: 'draining', full }))).toMatchObject({
+    summary: expect.stringContaining(`on node-1, which is full (${full})`),
+    commands: ['mesoctl agent show node-1', 'mesoctl volume list --agent node-1'],
+  });
+});
+
+it.each(['absent', 'away'] as const)('offers a backup before a wipe if the agent is %s', (obstacle) => {
+  expect(explainVolumeWait(reportOf({ obstacle }))?.commands?.slice(-3)).toEqual([
+    'mesoctl app scale db 0',
+    'mesoctl volume import db/7f3a0000 FILE --agent AGENT',
+    'mesoctl app wipe db/7f3a0000',
+  ]);
+});
+
+it('promises no replacement for an instance with volumes whose machine has died', () => {
+  const { instances = [], reservations = [] } = reportOf({});
+  const running = instances.map((one) => ({ ...one, phase: 'running', place: reservations[0]?.place }) as const);
+  const reportWith = (more: object) =>
+    reportOf({ obstacle: 'away' }, { wait: undefined, instances: running.map((one) => ({ ...one, ...more })) });
+  expect(explainAppState(reportWith({}), ['S1']).first_step).toContain('are not replaced');
+  expect(explainVolumeWait(reportWith({ isAgentAway: true }))?.first_step).toContain('not replaced automatically');
+});
+
+it('explains why an update leaves a task running', () => {
+  const heldInstance = { instanceId: ID, host: 'node-1', obstacle: 'draining' } as const;
+  expect(explainHeldInstance(reportOf({}, { heldInstance }))).toMatchObject({
+    summary: expect.stringContaining('keeps running its old definition: its task could not start again on node-1'),
+    commands: ['mesoctl agent reactivate node-1'],
+  });
+});
+
+it.each([
+  [undefined, '--replace'],
+  [true, '--agent node-2'],
+] as const)('suggests importing the newer copy after a snapshot restore (deleted: %s)', (isMissing, target) => {
+  const restoreHold = { otherCopies: [{ instanceId: 'db.instance-c01d0000-2', host: 'node-2' }] };
+  expect(explainVolumeWait(reportOf({ isMissing, restoreHold }))).toMatchObject({
+    summary: expect.stringMatching(/7f3a0000 .* on node-1 .* c01d0000 on node-2/),
+    commands: ['mesoctl volume export db/c01d0000 FILE', `mesoctl volume import db/7f3a0000 FILE ${target}`],
+  });
 });

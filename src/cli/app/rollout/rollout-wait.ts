@@ -19,7 +19,7 @@ import { type AppObservation, AppWatch } from '../app-watch.js';
 import type { ChangeSession } from '../change-session.js';
 import { addFailedTaskLogToError } from './failure-report.js';
 import { RolloutEvaluator, rolloutTimeoutError } from './rollout-evaluator.js';
-import { summarizePlacementWait, summarizeResizeWait } from './summarize-wait.js';
+import { summarizeHeldInstance, summarizePlacementWait } from './summarize-wait.js';
 
 /** Minimum uptime of a new task before the command reports success. */
 const CONFIRM_MS = 2_000;
@@ -175,8 +175,8 @@ export class RolloutWait {
     const [{ session }, { signal }] = [this.#options, this.#deadline];
     if (report.awaitedSecret !== undefined)
       return `${appDisplayName(report.id)} is waiting for a secret: ${describeUnavailableSecret(report.awaitedSecret)}.`;
-    const resize = await summarizeResizeWait(session, report, signal);
-    if (resize !== undefined || report.wait === undefined || report.wait.delayLeftMs > 0) return resize;
+    const held = await summarizeHeldInstance(session, report, signal);
+    if (held !== undefined || report.wait === undefined || report.wait.delayLeftMs > 0) return held;
     // The explanation covers the whole cluster, which misleads if only some agents of an `instances: all` app are full.
     if (report.spec.allAgents === true && report.wait.count < report.wanted) return undefined;
     return `${appDisplayName(report.id)} is waiting for a suitable agent: ${await summarizePlacementWait(session, report, signal)}`;

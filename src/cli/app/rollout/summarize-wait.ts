@@ -3,10 +3,9 @@
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { formatAmount } from '../../../offers/resources/amount-text.js';
 import type { AppReport } from '../../../services/http/reports.js';
-import { hasPersistentVolumes } from '../../../services/spec/app-traits.js';
 import { explainResizeWait } from '../../../views/explain/explain-resize.js';
 import { explainAppPlacement } from '../../../views/explain/explain-wait.js';
-import { explainVolumeWait } from '../../../views/fields/services/app-volumes.js';
+import { explainHeldInstance, explainVolumeWait } from '../../../views/fields/services/app-volumes.js';
 import { summarizeWhyResponse } from '../../launch/no-fit.js';
 import type { ServicesSession } from '../../services/services-session.js';
 /** Returns a short placement explanation, such as `3 agents have too few cpus, the largest 32.` */
@@ -27,12 +26,12 @@ export async function summarizePlacementWait(
   return `${formatCountWithNoun(agents, 'agent')} have ${reasonText} (at most ${formatAmount(name, has)}).`;
 }
 
-/** Explains a pending resize, if any. The report is fetched again, because a blocked resize causes no event. */
-export async function summarizeResizeWait(
+/** Explains why an old task keeps running, if it is held. The report is fetched again, because that causes no event. */
+export async function summarizeHeldInstance(
   { cluster, services }: ServicesSession,
-  { id, spec }: AppReport,
+  { id }: AppReport,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const report = hasPersistentVolumes(spec) ? await services.app(id, signal) : undefined;
-  return report && (await explainResizeWait(report, cluster.client, signal))?.summary;
+  const report = await services.app(id, signal);
+  return report && ((await explainResizeWait(report, cluster.client, signal)) ?? explainHeldInstance(report))?.summary;
 }

@@ -62,7 +62,12 @@ function mustStopFirst(spec: AppSpec): boolean {
 }
 
 /** Whether another agent could take one more instance if it had the resources. */
-function hasOtherAgent(view: ServicesView, { lastConfigChangeAt, spec }: App, agentId: string, now: number): boolean {
+export function hasOtherAgent(
+  view: ServicesView,
+  { lastConfigChangeAt, spec }: App,
+  agentId: string,
+  now: number,
+): boolean {
   const placed = [...view.instancesOf(spec.id).values()].flatMap(({ phase, place, version }) =>
     version === lastConfigChangeAt && phase !== 'stopping' && phase !== 'replaced' ? (place ?? []) : [],
   );

@@ -50,6 +50,8 @@ export function applyAgentUpdates(
     context.evacuatingAgents.delete(id);
   }
   context.state.hasAgentList ||= event.isWhole;
+  for (const appId of context.awaitingAgents) context.changed.add(appId);
+  context.awaitingAgents.clear();
   if (context.state.slotsByApp.size === 0) return;
   const gone = event.isWhole ? [...known.keys()].filter((id) => !agents.has(id)) : event.gone;
   followAgents(context, [...event.changed.map(({ id }) => id), ...gone]);

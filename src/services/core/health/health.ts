@@ -8,6 +8,7 @@
 
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
 import { effectiveRolloutPolicy, isAgentCheck } from '../../spec/app-traits.js';
+import { findRestartBlocker } from '../agents/restart-blockers.js';
 import type { ServicesContext } from '../context.js';
 import { publishFailedCheck } from '../events/health-check-events.js';
 import { publishEvent } from '../events/publish.js';
@@ -96,7 +97,12 @@ export function handleHealthCheckReport(
   // The success of one check does not clear the failure of another.
   const isMixed = report.isGood && health.some(({ consecutiveFailures }) => consecutiveFailures > 0);
   if (outcome !== undefined && !isMixed) context.state.probed.record(next, outcome);
-  if (outcome === undefined || report.isGood || !hasReachedMaxFailures(definition, before))
+  if (
+    outcome === undefined ||
+    report.isGood ||
+    !hasReachedMaxFailures(definition, before) ||
+    !couldRestart(context, appEntry, next)
+  )
     updateReadiness(context, appEntry, next);
   else if (context.state.probed.allowKill(next.id, outcome, monotonicMs))
     stopUnhealthy(context, appEntry, next, report.cause);
@@ -104,6 +110,11 @@ export function handleHealthCheckReport(
     if (context.state.probed.isCutOff) warnOfProber(context);
     updateReadiness(context, appEntry, next);
   }
+}
+
+/** An unhealthy task may recover and can be repaired, so it is killed only if a replacement could start. */
+function couldRestart({ now, state }: ServicesContext, { app }: AppEntry, instance: Instance): boolean {
+  return findRestartBlocker(state, app, instance, now.unixMs) === undefined;
 }
 
 function outcomeOf({ isGood, status }: ProbeResult): ProbeOutcome {

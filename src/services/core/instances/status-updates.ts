@@ -19,6 +19,7 @@ import { type Instance, liveTaskIds } from '../model.js';
 import { hasRolloutEnded } from '../rollouts/rollouts.js';
 import { breaksConstraintOnReturn } from '../rollouts/victims.js';
 import type { AppEntry } from '../state/app-entry.js';
+import { verifyReservation } from '../volumes/restored-reservations.js';
 import { buildEndedTasks, withEndedTasks } from './ended-tasks.js';
 import { withImageInfoFromStatus } from './image-notices.js';
 import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from './instance-id.js';
@@ -60,6 +61,7 @@ export function handleStatus(context: ServicesContext, status: mesos.TaskStatus)
 }
 
 function handleTask(context: ServicesContext, { container, instanceId }: ParsedTaskId, status: mesos.TaskStatus): void {
+  if (['starting', 'running'].includes(classifyTaskStatus(status))) verifyReservation(context, instanceId);
   const appEntry = context.state.appEntry(appIdFromInstanceId(instanceId));
   const instance = appEntry?.instances.get(instanceId);
   if (appEntry === undefined || instance === undefined || !liveTaskIds(instance).includes(status.task_id.value)) {

@@ -163,6 +163,7 @@ function residentDemandOf(
     waiting: tasks.filter(({ instanceId }) => state.reservations.get(instanceId) === undefined),
     returning: tasks.flatMap((task) => {
       const reservation = state.reservations.get(task.instanceId);
+      if (state.restoreHolds.has(task.instanceId)) return [];
       return reservation !== undefined && isReservationRetained(reservation) && hasCurrentData(reservation)
         ? [{ ...task, home: reservation.place }]
         : [];

@@ -17,8 +17,8 @@ export interface ReconcileInput {
   readonly app: App;
   readonly rollout?: Rollout | undefined;
   readonly instanceIndex: InstanceIndex;
-  /** Ids of outdated instances that must not be replaced yet. */
-  readonly awaitingResize?: ReadonlySet<string> | undefined;
+  /** Ids of instances that must not be replaced yet. */
+  readonly heldIds?: ReadonlySet<string> | undefined;
 }
 
 /** Returns at most `limit` launches and `limit` kills. The next call returns the remainder. */
@@ -195,14 +195,14 @@ function scale({ spec, lastConfigChangeAt }: App, { latest, latestLive }: Tally,
  * ready.
  */
 function replace(
-  { app: { spec, lastConfigChangeAt }, awaitingResize, rollout }: ReconcileInput,
+  { app: { spec, lastConfigChangeAt }, heldIds, rollout }: ReconcileInput,
   tally: Tally,
   limit: number,
 ): ReconcileDecision {
   const { latest, latestLive, ready, stopping } = tally;
   const minReady = minReadyInstances(spec);
   const old = (status: InstanceStatus, wanted: number): readonly Instance[] => {
-    const groups = tally.old.map((byStatus) => withoutIds(byStatus[status], awaitingResize));
+    const groups = tally.old.map((byStatus) => withoutIds(byStatus[status], heldIds));
     return firstInstancesBy(groups, Math.min(limit, wanted), createAgeComparator('OLDEST_FIRST'));
   };
 

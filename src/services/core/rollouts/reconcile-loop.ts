@@ -14,8 +14,8 @@ import { reconcileSecrets } from '../secrets/secret-updates.js';
 import { withSecretWait } from '../secrets/secret-waits.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { queueResidentInstances, syncResidentInstances } from '../volumes/residents.js';
-import { instancesAwaitingResize } from '../volumes/resize-rollout.js';
 import { advanceDeployment, removeApp } from './deployments.js';
+import { withHeldInstances } from './held-instances.js';
 import { reconcileApp } from './reconcile-app.js';
 import { advanceRollout } from './rollouts.js';
 
@@ -58,10 +58,13 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   applyTimerSettings(context, appEntry);
   const isResident = hasPersistentVolumes(appEntry.app.spec);
   if (isResident) syncResidentInstances(context, appEntry);
-  appEntry.awaitingResize = isResident ? instancesAwaitingResize(context, appEntry) : undefined;
   const { launch, end } =
     appEntry.slots === undefined
-      ? withSecretWait(context.state.secrets, appEntry, (input) => reconcileApp(input, MAX_ACTIONS_PER_APP))
+      ? withHeldInstances(context, appEntry, (heldIds) =>
+          withSecretWait(context.state.secrets, appEntry, (input) =>
+            reconcileApp({ ...input, heldIds }, MAX_ACTIONS_PER_APP),
+          ),
+        )
       : reconcileAllAgentsApp(context, appEntry, appEntry.slots, MAX_ACTIONS_PER_APP);
   for (const { instance, why } of end) {
     recordInstanceEvent(context, instance, 'stopped', STOP_MESSAGES[why]);

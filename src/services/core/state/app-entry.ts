@@ -36,8 +36,6 @@ export class AppEntry {
   /** Previous versions of the app, newest first. */
   older: readonly App[] = [];
   rollout: Rollout | undefined;
-  /** Ids of outdated instances whose reservation does not hold the current configuration yet. */
-  awaitingResize: ReadonlySet<string> | undefined;
   /** Set while the app has `instances: all` and is not being deleted. */
   slots: AgentSlots | undefined;
   agentUpdate: AgentUpdate | undefined;

@@ -3,7 +3,7 @@
 import { uuidOf } from '../instances/instance-id.js';
 import { MAINTENANCE_LEAD_MS, type Reservation } from '../model.js';
 import type { SchedulerAgent } from '../protocol.js';
-import type { ReservationStatus } from '../view.js';
+import type { AgentObstacle } from '../view.js';
 
 const NONE: ReadonlyMap<string, Reservation> = new Map();
 
@@ -32,7 +32,7 @@ export function compareByPreference(a: Reservation, b: Reservation): number {
 }
 
 /** Returns why the agent cannot run tasks now, if anything. `agent` is undefined if the master does not list it. */
-export function agentBlockingReason(agent: SchedulerAgent | undefined, unixMs: number): ReservationStatus['obstacle'] {
+export function agentBlockingReason(agent: SchedulerAgent | undefined, unixMs: number): AgentObstacle | undefined {
   if (agent === undefined) return 'absent';
   if (agent.isAway === true) return 'away';
   if (agent.isDraining) return 'draining';

@@ -18,6 +18,7 @@ import type {
   OrphanedReservation,
   ReservationStatus,
   ResizeStatus,
+  RestoreHold,
   ServicesView,
   UnusedOffer,
 } from '../view.js';
@@ -26,7 +27,7 @@ import { AgentSlots } from './agent-slots.js';
 import { AppEntry } from './app-entry.js';
 import { BackendChanges } from './backend-changes.js';
 import { agentBlockingReason, ReservationIndex } from './reservation-index.js';
-import { ReservationInventory } from './reservation-inventory.js';
+import { isInventoryConfirmed, ReservationInventory } from './reservation-inventory.js';
 import { ServicePorts } from './service-ports.js';
 
 const NO_INSTANCES: ReadonlyMap<string, Instance> = new Map();
@@ -63,6 +64,10 @@ export class ServicesState implements ServicesView {
   readonly inventory = new ReservationInventory();
   /** The status of each reservation that is too small for its app, by instance id. */
   readonly resizes = new Map<string, ResizeStatus>();
+  /** The number of snapshot restores in the cluster's history. Undefined if there were none. */
+  restoreCount: number | undefined;
+  /** The unverified reservations on which no task may start, by instance id. */
+  restoreHolds: ReadonlyMap<string, RestoreHold> = new Map();
   readonly scopes = new ScopeIndex();
   readonly probed = new ProbedTasks();
   readonly secrets = new SecretCatalog();
@@ -226,12 +231,28 @@ export class ServicesState implements ServicesView {
 
   #statusOf(reservation: Reservation): ReservationStatus {
     const entry = this.inventory.of(reservation);
+    const agent = this.agents.get(reservation.place.agentId);
     return {
       ...reservation,
-      obstacle: agentBlockingReason(this.agents.get(reservation.place.agentId), this.unixMs),
+      obstacle: agentBlockingReason(agent, this.unixMs),
+      full: agent?.full,
       volumes: entry && listReservedVolumes(entry.contents),
       resize: this.resizes.get(reservation.instanceId),
+      restoreHold: this.restoreHolds.get(reservation.instanceId),
+      isMissing: this.isMissing(reservation) || undefined,
     };
+  }
+
+  /** Whether the record comes from a snapshot, and nothing has shown since that its data is current. */
+  isUnverified({ restoreCount = 0 }: Reservation): boolean {
+    return restoreCount < (this.restoreCount ?? 0);
+  }
+
+  /** Whether the reservation was freed after the snapshot. Any other record may just be ahead of the inventory. */
+  isMissing(reservation: Reservation): boolean {
+    if (!this.isUnverified(reservation) || this.inventory.of(reservation) !== undefined) return false;
+    const agent = this.agents.get(reservation.place.agentId);
+    return agent?.reserved !== undefined && isInventoryConfirmed(agent);
   }
 
   orphans(): readonly OrphanedReservation[] {

@@ -1,13 +1,35 @@
 /** Describes why a reservation cannot be used or resized. The problem list and `why app` share these texts. Pure. */
 import { formatCountWithNoun, formatMegabytes } from '../../../base/text/format.js';
+import type { RestartBlocker } from '../agents/restart-blockers.js';
+import { uuidOf } from '../instances/instance-id.js';
 import type { ReservationStatus, ResizeStatus, ResourceShortage } from '../view.js';
 
-export const AGENT_OBSTACLES: Readonly<Record<NonNullable<ReservationStatus['obstacle']>, string>> = {
+const AGENT_OBSTACLES: Readonly<Record<RestartBlocker['obstacle'], string>> = {
   absent: 'is not in the cluster',
   away: 'is unreachable',
   draining: 'is drained or deactivated',
   maintenance: 'is in maintenance, or about to be',
+  unsupported: 'does not support the secrets, files or scope of the definition',
 };
+
+/** Returns a predicate for an agent, such as `is unreachable`. `full` is its exhausted host resource, if any. */
+export function describeAgentObstacle(obstacle: RestartBlocker['obstacle'], full: string | undefined): string {
+  return obstacle === 'draining' && full !== undefined ? `is full (${full})` : AGENT_OBSTACLES[obstacle];
+}
+
+/** Returns a clause that says why a task is not replaced. */
+export function describeRestartBlocker({ full, host, obstacle }: RestartBlocker): string {
+  return `its task could not start again on ${host}, which ${describeAgentObstacle(obstacle, full)}`;
+}
+
+/** Returns a clause that says why a snapshot restore keeps tasks off the reservation, if it does. */
+export function describeRestoreWait({ isMissing, place, restoreHold }: ReservationStatus): string | undefined {
+  const copies = restoreHold?.otherCopies.map(({ host, instanceId }) => `${uuidOf(instanceId).slice(0, 8)} on ${host}`);
+  const own = `its volumes on ${place.host} ${isMissing === true ? 'were deleted after' : 'date from before'} the restored snapshot`;
+  if (copies !== undefined && copies.length > 0) return `${own}, and newer data may be in ${copies.join(', ')}`;
+  if (copies !== undefined) return `${own}, and an agent that has not returned yet may have newer data`;
+  return isMissing && own;
+}
 
 /** Formats resources as a list, such as `2 cpus, 1G mem, port 5432`. */
 export function formatShortage({ cpus, disk, gpus, mem, ports }: ResourceShortage): string {
@@ -31,7 +53,7 @@ export function describeResize(
 ): string {
   const { host } = reservation.place;
   if (reservation.obstacle !== undefined)
-    return `its reservation must grow on ${host}, which ${AGENT_OBSTACLES[reservation.obstacle]}`;
+    return `its reservation must grow on ${host}, which ${describeAgentObstacle(reservation.obstacle, reservation.full)}`;
   switch (obstacle?.kind) {
     case 'mount-disk':
       return `its volume ${obstacle.volume} on ${host} is a whole MOUNT disk and cannot grow`;

@@ -25,6 +25,7 @@ import { isReservationRetained, needsUnreserve } from '../state/reservation-inde
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { ReservationResizer } from './reservation-resizer.js';
 import { deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
+import { AGENT_RETURN_MS, reviewRestoredReservations } from './restored-reservations.js';
 import { awaitsImportOffer, reserveForImport } from './volume-requests.js';
 
 /** How long idle roles are revived to search offers for lost reservations. */
@@ -46,7 +47,11 @@ export class ReservationReconciler implements ReservationHandler {
   #nextReconciliation: { readonly timer: TimerHandle; readonly atMs: number } | undefined;
 
   connected(context: ServicesContext): void {
-    if (context.state.reservations.size > 0) this.scheduleReconciliation(context);
+    if (context.state.reservations.size === 0) return;
+    this.scheduleReconciliation(context);
+    if (context.state.restoreCount === undefined) return;
+    this.invalidateDemand();
+    context.after(AGENT_RETURN_MS, () => this.invalidateDemand());
   }
 
   #beginSearch(context: ServicesContext): void {
@@ -66,6 +71,7 @@ export class ReservationReconciler implements ReservationHandler {
   /** Updates the roles that need offers. Called once per step, before placement. */
   run(context: ServicesContext): void {
     if (!this.#isDemandStale) return;
+    reviewRestoredReservations(context);
     this.#isDemandStale = false;
     const { state, offerManager } = context;
     const all = [...state.reservations.all()];
@@ -75,6 +81,21 @@ export class ReservationReconciler implements ReservationHandler {
     const roles = new Set([...sought.map(({ role }) => role), ...this.resizer.roles]);
     if (this.#search !== undefined) for (const role of state.roles) if (role !== DEFAULT_ROLE) roles.add(role);
     offerManager.volumesChanged([...roles]);
+    for (const reservation of all) this.#freeWithoutOffer(context, reservation);
+  }
+
+  /** Frees what a user has deleted on an agent that is not offered. Deleting a volume may be the only cure for a full disk. */
+  #freeWithoutOffer(context: ServicesContext, reservation: Reservation): void {
+    const resources = deletedResourcesOf(context, reservation);
+    if (resources.length === 0) return;
+    this.scheduleReconciliation(context);
+    const { instanceId, mayBeSplit, place } = reservation;
+    const isInUse = reservation.state === 'released' && context.state.instance(instanceId) !== undefined;
+    if (isInUse || !isInventoryConfirmed(context.state.agents.get(place.agentId))) return;
+    if (!this.#claimAttempt(context, `${instanceId} without offer`, resources)) return;
+    if (mayBeSplit !== true) putReservation(context, { ...reservation, mayBeSplit: true });
+    const operations = buildUnreserveOperations(resources);
+    context.outbox.push({ type: 'afterPersist', kind: 'free-resources', agentId: place.agentId, operations });
   }
 
   /* -------------------------------------------------------------- offers */
@@ -149,6 +170,9 @@ export class ReservationReconciler implements ReservationHandler {
     const { changed, gone } = event;
     if (updateInventory(context, event)) this.scheduleReconciliation(context, 0);
     if (gone.length > 0) this.scheduleReconciliation(context, 0);
+    if (changed.some(({ id, isDraining }) => isDraining && state.agents.get(id)?.isDraining !== true))
+      this.invalidateDemand();
+    if (state.restoreCount !== undefined) this.invalidateDemand();
     const hasNew = changed.some(({ id }) => !state.agents.has(id));
     if (hasNew && [...state.reservations.all()].some((one) => one.state === 'lost')) this.#beginSearch(context);
   }
@@ -216,6 +240,15 @@ function updateInventory(
       (one) => one.state === 'released' && one.mayBeSplit === true && inventory.of(one) === undefined,
     )
   );
+}
+
+/** Returns the deleted resources of a reservation, if its agent is connected but not offered. */
+function deletedResourcesOf({ state }: ServicesContext, reservation: Reservation): readonly mesos.Resource[] {
+  const { place, releasedVolumes = [] } = reservation;
+  const entry = state.agents.get(place.agentId)?.isDraining === true ? state.inventory.of(reservation) : undefined;
+  if (entry === undefined) return [];
+  if (reservation.state === 'released') return entry.resources;
+  return releasedVolumes.flatMap((path) => entry.contents.volumes.get(path) ?? []);
 }
 
 /** Whether the record of a failed or released reservation can be dropped without leaving an orphan on a listed agent. */

@@ -29,7 +29,7 @@ export function putReservation(context: ServicesContext, reservation: Reservatio
   state.reservations.set(reservation);
   outbox.put({ kind: 'reservation', reservation });
   if (reservation.state !== 'created') volumes.resizer.forget(context, reservation.instanceId);
-  if (needsUnreserve(reservation)) volumes.invalidateDemand();
+  if (needsUnreserve(reservation) || reservation.releasedVolumes !== undefined) volumes.invalidateDemand();
   touch(context, reservation);
 }
 
@@ -67,7 +67,8 @@ export function recordReservation(
   const { cpus, pod, role } = assertPresent(app, 'a placed instance must have a definition').spec;
   const known = context.state.reservations.get(id);
   const first = { instanceId: id, appId, role, state: 'creating', createdAt: context.now.unixMs } as const;
-  putReservation(context, { ...(known ?? first), cpus: pod && cpus, incarnation, place });
+  const { restoreCount } = context.state;
+  putReservation(context, { ...(known ?? first), cpus: pod && cpus, incarnation, place, restoreCount });
   if (known === undefined) context.volumes.scheduleReconciliation(context);
 }
 
@@ -79,7 +80,7 @@ export function abandonReservation(context: ServicesContext, reservation: Reserv
   if (appEntry !== undefined && instance !== undefined) stopInstance(context, appEntry, instance, 0);
 }
 
-/** Marks a reservation as released. Its volumes are destroyed when they are next offered. */
+/** Marks a reservation as released. Its volumes are destroyed once no task uses them and their agent is connected. */
 export function releaseReservation(context: ServicesContext, reservation: Reservation): void {
   const { state, until = context.now.unixMs + RELEASED_MS } = reservation;
   if (state !== 'released') abandonReservation(context, { ...reservation, state: 'released', until });

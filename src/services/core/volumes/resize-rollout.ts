@@ -6,24 +6,14 @@ import { contentsUsedBy, fitsReservation, shortfallOf } from '../../placement/re
 import type { ServicesContext } from '../context.js';
 import { put } from '../instances/instances.js';
 import type { Instance, Reservation } from '../model.js';
-import { createAgeComparator } from '../rollouts/victims.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { sizingOf } from './resize-plan.js';
 
-/** Returns the ids of the outdated instances that the rollout must not replace yet. */
-export function instancesAwaitingResize(context: ServicesContext, appEntry: AppEntry): ReadonlySet<string> {
-  const { lastConfigChangeAt, spec } = appEntry.app;
-  const awaiting: Instance[] = [];
-  let wanted = spec.instances;
-  for (const instance of appEntry.instances.values()) {
-    const reservation = context.state.reservations.get(instance.id);
-    if (reservation === undefined || instance.phase === 'stopping') continue;
-    if (instance.version === lastConfigChangeAt) wanted--;
-    else if (!mayReplace(context, appEntry, instance, reservation)) awaiting.push(instance);
-  }
-  // Instances above the desired count get no replacement, so a scale-down does not wait.
-  const staying = awaiting.sort(createAgeComparator(spec.killSelection)).reverse().slice(0, Math.max(0, wanted));
-  return new Set(staying.map(({ id }) => id));
+/** Whether the instance is outdated, and its reservation is not known to hold the current configuration yet. */
+export function awaitsResize(context: ServicesContext, appEntry: AppEntry, instance: Instance): boolean {
+  const reservation = context.state.reservations.get(instance.id);
+  if (reservation === undefined || instance.version === appEntry.app.lastConfigChangeAt) return false;
+  return !mayReplace(context, appEntry, instance, reservation);
 }
 
 function mayReplace(

@@ -20,7 +20,7 @@ import type { Reservation } from '../model.js';
 import type { AppChangeResult, SchedulerAgent, ServicesChange } from '../protocol.js';
 import { agentBlockingReason, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
-import { AGENT_OBSTACLES, formatShortage } from './reservation-messages.js';
+import { describeAgentObstacle, formatShortage } from './reservation-messages.js';
 import { putReservation, releaseReservation, requestNewOffers } from './reservations.js';
 
 type Request<Type> = Extract<ServicesChange, { readonly type: Type }>;
@@ -65,6 +65,7 @@ export function deleteOrphan(
       place,
       mayBeSplit: true,
       wasOrphan: true,
+      restoreCount: state.restoreCount,
     });
   } else if (known.instanceId === instanceId) {
     const releasedVolumes = [...(known.releasedVolumes ?? []), ...volumes.map(({ containerPath }) => containerPath)];
@@ -109,6 +110,7 @@ export function createReservation(
     isImporting: true,
     insteadOf: state.reservations.of(appId).find((one) => one.instanceId === insteadOf)?.instanceId,
     usedUntil: NEVER_USED,
+    restoreCount: state.restoreCount,
     createdAt: now.unixMs,
     incarnation: 0,
     place: { agentId, host, region, zone, values, ports: [], launchedAt: now.unixMs },
@@ -126,7 +128,7 @@ function validateNewReservation(
 ): string | undefined {
   if (!hasPersistentVolumes(spec)) return 'the app has no persistent volumes';
   const obstacle = agentBlockingReason(agent, state.unixMs);
-  if (obstacle !== undefined) return `the agent ${AGENT_OBSTACLES[obstacle]}. Choose another agent`;
+  if (obstacle !== undefined) return `the agent ${describeAgentObstacle(obstacle, agent.full)}. Choose another agent`;
   if (!agentSuitsProfile(resourceProfileOf(spec), agent, agent, state.region))
     return 'the agent does not meet the constraints of the app. Choose another agent, or change the constraints first';
   const all = state.reservations.of(spec.id);
@@ -218,7 +220,8 @@ export function finishImport(
 /** Stores the progress of an import. Returns the names of the app's volumes that are still empty or outdated. */
 function recordImportedVolume(context: ServicesContext, reservation: Reservation, volume: string): readonly string[] {
   const spec = context.state.apps.get(reservation.appId)?.spec;
-  if (spec === undefined || hasCurrentData(reservation)) return [];
+  const isCurrent = hasCurrentData(reservation) && !context.state.restoreHolds.has(reservation.instanceId);
+  if (spec === undefined || isCurrent) return [];
   const names = persistentVolumesOf(spec).map(({ containerPath }) => containerPath);
   const importedVolumes = names.filter((name) => name === volume || reservation.importedVolumes?.includes(name));
   putReservation(context, { ...reservation, importedVolumes });
@@ -242,8 +245,10 @@ function preferReservation(
     isOutdated: undefined,
     insteadOf: undefined,
     importedVolumes: undefined,
+    restoreCount: state.restoreCount,
     usedUntil,
   });
+  context.volumes.invalidateDemand();
   if (replaced === undefined) return;
   const [appEntry, waiting] = [state.appEntry(replaced.appId), state.instance(replaced.instanceId)];
   if (appEntry !== undefined && waiting !== undefined) removeInstance(context, appEntry, waiting, 'Killed');

@@ -2,7 +2,13 @@
 
 import { formatCountWithNoun, formatMegabytes } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import { describeResize } from '../../../services/core/volumes/reservation-messages.js';
+import type { RestartBlocker } from '../../../services/core/agents/restart-blockers.js';
+import {
+  describeAgentObstacle,
+  describeResize,
+  describeRestartBlocker,
+  describeRestoreWait,
+} from '../../../services/core/volumes/reservation-messages.js';
 import type { AppReport } from '../../../services/http/reports.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
@@ -12,14 +18,26 @@ import type { WhyExplanation } from '../health/problems.js';
 import { appDisplayName, instanceUuid } from './app-name.js';
 
 type Reservation = NonNullable<AppReport['reservations']>[number];
-type BlockingReason = NonNullable<Reservation['obstacle']>;
+type Blocker = Pick<RestartBlocker, 'full' | 'host' | 'obstacle'>;
 
-const BLOCKING_REASONS: Readonly<Record<BlockingReason, { readonly text: string; readonly step: string }>> = {
-  absent: { text: 'is not in the cluster', step: 'Start an agent with that work directory.' },
-  away: { text: 'is unreachable', step: 'Restart or reconnect that agent.' },
-  draining: { text: 'is drained or deactivated', step: 'Reactivate that agent.' },
-  maintenance: { text: 'is in or scheduled for maintenance', step: 'Wait until the maintenance is over.' },
+const AGENT_STEPS: Readonly<Record<Blocker['obstacle'], string>> = {
+  absent: 'Start an agent with that work directory, on that machine or on another one that has its disks.',
+  away: 'Restart or reconnect that agent, or start it on another machine that has its disks.',
+  draining: 'Reactivate that agent.',
+  maintenance: 'Wait until the maintenance is over.',
+  unsupported: 'Upgrade that agent and enable what it lacks, or abort the deployment.',
 };
+
+/** Returns the step that lets an agent start tasks again. It never deletes data. */
+function suggestAgentRemedy({ full, host, obstacle }: Blocker): Pick<WhyExplanation, 'commands' | 'first_step'> {
+  if (obstacle === 'draining' && full !== undefined)
+    return {
+      first_step: 'Free that resource. The agent then accepts tasks again.',
+      commands: [sh`mesoctl agent show ${host}`, sh`mesoctl volume list --agent ${host}`],
+    };
+  const command = sh`mesoctl agent ${obstacle === 'draining' ? 'reactivate' : 'show'} ${host}`;
+  return { first_step: AGENT_STEPS[obstacle], commands: obstacle === 'absent' ? [] : [command] };
+}
 
 export function shortInstanceId({ instanceId }: Pick<Reservation, 'instanceId'>): string {
   return instanceUuid(instanceId).slice(0, 8);
@@ -38,14 +56,17 @@ export function volumeState({ isSpare, state }: Reservation): string {
 }
 
 /**
- * Returns the reservations of waiting or unreachable instances, which cannot move to another agent. Those with an
- * unavailable agent come first.
+ * Returns the reservations of instances that are waiting or whose agent is not connected, which cannot move to another
+ * agent. Those with an unavailable agent come first.
  */
 export function reservationsOfInactiveInstances({
   instances = [],
   reservations = [],
 }: AppReport): readonly Reservation[] {
-  const idle = instances.filter(({ phase }) => phase === 'waiting' || phase === 'unreachable');
+  const idle = instances.filter(
+    ({ isAgentAway, isReady, phase }) =>
+      phase === 'waiting' || phase === 'unreachable' || (isAgentAway === true && !isReady),
+  );
   const ids = new Set(idle.map(({ id }) => id));
   return reservations
     .filter(({ instanceId }) => ids.has(instanceId))
@@ -59,13 +80,15 @@ export function explainVolumeWait(report: AppReport): WhyExplanation | undefined
   // After a failure, the instance waits for its backoff rather than for its agent.
   if (first === undefined || (first.obstacle === undefined && (report.wait?.delayLeftMs ?? 0) > 0))
     return explainFailure(report);
-  const { obstacle, place } = first;
+  const { full, obstacle, place } = first;
   const reference = `${name}/${shortInstanceId(first)}`;
+  const ofRestore = explainRestoreWait(name, first);
+  if (ofRestore !== undefined) return ofRestore;
   if (first.isOutdated === true)
     return {
       summary: `Instance ${shortInstanceId(first)} of ${name} is waiting, because its volumes on ${place.host} are the outdated copy of a move.`,
       first_step:
-        'Import a backup, or delete the copy to start with empty volumes. To start with the outdated data, export it to a file and import that.',
+        'Import a backup. To start with the outdated data, export it to a file and import that. Deleting the copy starts the instance with empty volumes.',
       commands: [sh`mesoctl volume export ${reference} FILE`, sh`mesoctl volume import ${reference} FILE --replace`],
     };
   if (obstacle === undefined && first.isImporting === true)
@@ -76,26 +99,80 @@ export function explainVolumeWait(report: AppReport): WhyExplanation | undefined
     };
   // `explainResizeWait` explains a reservation that is too small.
   if (obstacle === undefined && first.resize !== undefined) return undefined;
-  const { text, step } = obstacle === undefined ? NOT_OFFERED : BLOCKING_REASONS[obstacle];
-  // The data on a drained agent, or on one in maintenance, is intact: wiping it is never the remedy.
-  const mayBeLost = obstacle !== 'draining' && obstacle !== 'maintenance';
+  const text = obstacle === undefined ? 'has not offered them yet' : describeAgentObstacle(obstacle, full);
+  const { commands = [], first_step } =
+    obstacle === undefined
+      ? {
+          first_step: 'Check that the agent still has the reservation.',
+          commands: [sh`mesoctl agent show ${place.host}`],
+        }
+      : suggestAgentRemedy({ full, host: place.host, obstacle });
+  // The data on a connected agent, or on one in maintenance, is intact: replacing it is never the remedy.
+  const mayBeLost = obstacle === 'absent' || obstacle === 'away';
   const more =
     others.length === 0
       ? ''
       : ` ${formatCountWithNoun(others.length, 'other instance')} ${others.length === 1 ? 'is' : 'are'} also waiting.`;
   return {
     summary: `Instance ${shortInstanceId(first)} of ${name} is waiting for its volumes on ${place.host}, which ${text}.${more}`,
-    first_step: `${step}${mayBeLost ? ' If its data is lost, wipe the instance: its replacement starts with empty volumes.' : ''}`,
+    first_step: mayBeLost ? `${first_step} ${LOST_DATA_STEPS}` : first_step,
+    commands: mayBeLost ? [...commands, ...lostDataCommands(name, reference)] : commands,
+  };
+}
+
+function explainRestoreWait(name: string, reservation: Reservation): WhyExplanation | undefined {
+  const cause = describeRestoreWait(reservation);
+  if (cause === undefined) return undefined;
+  const { isMissing, obstacle, restoreHold } = reservation;
+  const summary = `Instance ${shortInstanceId(reservation)} of ${name} is waiting, because ${cause}.`;
+  const own = `${name}/${shortInstanceId(reservation)}`;
+  if (restoreHold === undefined)
+    return {
+      summary,
+      first_step: 'Import a backup. As a last resort, wipe the instance: its replacement starts with empty volumes.',
+      commands: [sh`mesoctl volume import ${own} FILE --agent AGENT`, sh`mesoctl app wipe ${own}`],
+    };
+  const [copy] = restoreHold.otherCopies;
+  if (copy === undefined)
+    return {
+      summary,
+      first_step: 'Wait for a minute, and start any agent that is still RECOVERED.',
+      commands: ['mesoctl agent list'],
+    };
+  const target = isMissing === true || obstacle !== undefined ? sh`--agent ${copy.host}` : '--replace';
+  return {
+    summary,
+    first_step:
+      'Export the other copy, and import it if it has the newer data of this instance. If it does not, keep the file and delete that copy.',
     commands: [
-      ...(obstacle === 'absent'
-        ? []
-        : [sh`mesoctl agent ${obstacle === 'draining' ? 'reactivate' : 'show'} ${place.host}`]),
-      ...(mayBeLost ? [sh`mesoctl app wipe ${name}/${shortInstanceId(first)}`] : []),
+      sh`mesoctl volume export ${`${name}/${shortInstanceId(copy)}`} FILE`,
+      `${sh`mesoctl volume import ${own} FILE`} ${target}`,
     ],
   };
 }
 
-const NOT_OFFERED = { text: 'has not offered them yet', step: 'Check that the agent still has the reservation.' };
+const LOST_DATA_STEPS =
+  'The instance is not replaced automatically. If its disks are lost, scale the app to 0, import a backup on another agent, and scale it up. ' +
+  'As a last resort, wipe the instance: its replacement starts with empty volumes.';
+
+function lostDataCommands(name: string, reference: string): readonly string[] {
+  return [
+    sh`mesoctl app scale ${name} 0`,
+    sh`mesoctl volume import ${reference} FILE --agent AGENT`,
+    sh`mesoctl app wipe ${reference}`,
+  ];
+}
+
+/** Explains why an update or a failed health check does not replace a task. Undefined if no task is held. */
+export function explainHeldInstance({ heldInstance: held, id, instances = [] }: AppReport): WhyExplanation | undefined {
+  if (held === undefined) return undefined;
+  const isUnhealthy = instances.find((one) => one.id === held.instanceId)?.isHealthy === false;
+  const status = isUnhealthy ? 'fails its health checks, but is not killed' : 'keeps running its old definition';
+  return {
+    summary: `Instance ${shortInstanceId(held)} of ${appDisplayName(id)} ${status}: ${describeRestartBlocker(held)}.`,
+    ...suggestAgentRemedy(held),
+  };
+}
 
 function explainFailure({ id, lastFailure, reservations = [], wait }: AppReport): WhyExplanation | undefined {
   const failed = reservations.find(({ instanceId, reason }) => reason && lastFailure?.taskId.startsWith(instanceId));
@@ -125,8 +202,9 @@ export function volumeSection({ reservations = [] }: AppReport): DetailSection {
     const note =
       reason ??
       (reservation.isOutdated && 'the outdated copy of a move') ??
+      describeRestoreWait(reservation) ??
       (resize && describeResize(reservation, resize)) ??
-      (obstacle === undefined ? '' : `the agent ${BLOCKING_REASONS[obstacle].text}`);
+      (obstacle === undefined ? '' : `the agent ${describeAgentObstacle(obstacle, reservation.full)}`);
     return [
       shortInstanceId(reservation),
       volumeState(reservation),
