@@ -11,7 +11,8 @@ export function isForbidden(error: unknown): error is MesoError {
 
 export function failureText(error: unknown): string {
   if (!isForbidden(error)) return getErrorMessage(error);
-  const { reason } = error.details;
+  // Masters and agents send the cause as text, and the scheduler as the `message` of a JSON body.
+  const { message, reason = message } = error.details;
   return typeof reason === 'string' && reason !== GENERIC_FORBIDDEN_TEXT
     ? reason
     : 'permission denied (run mesoctl whoami to see your permissions)';

@@ -12,3 +12,8 @@ it("failureText describes denied access without the call name or the master's ad
   const file = new MesoError('NOT_ALLOWED', 'a.log cannot be written');
   expect([isForbidden(file), failureText(file)]).toEqual([false, 'a.log cannot be written']);
 });
+
+it("failureText keeps the cause and the fix that the scheduler's refusal names", () => {
+  const message = 'ann may not run tasks as root. Set --user, or "user" in the definition, to one of: team-a';
+  expect(failureText(new MesoError('NOT_ALLOWED', message, { details: { status: 403, message } }))).toBe(message);
+});
