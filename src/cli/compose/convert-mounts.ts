@@ -165,7 +165,7 @@ function configEntries(
   const { fail } = root.at('configs', source);
   const path = posix.resolve('/', target);
   if (file !== undefined) return copyFiles(file, path, project, (why) => fail(`${why}. Correct "file"`));
-  if (content !== undefined) return [[path, { content }]];
+  if (content !== undefined) return [[path, { content: report.limit(content) }]];
   return fail(environment ? UNSET_VARIABLE : 'the config has no data: set "file", "content" or "environment"');
 }
 

@@ -150,7 +150,11 @@ function convertCommand({ report, service: { keys } }: ServiceContext): Json {
 
 function convertEnvironment({ project, report, service }: ServiceContext): Json {
   const { env_file = [], environment = {} } = service.keys;
-  const own = new Map(Object.entries(environment).map(([name, value]) => [name, value ?? project.variables.get(name)]));
+  const inherit = (name: string) => {
+    const value = project.variables.get(name);
+    return value && report.at('environment').limit(value);
+  };
+  const own = new Map(Object.entries(environment).map(([name, value]) => [name, value ?? inherit(name)]));
   const lookUp = (name: string) => project.variables.get(name) ?? own.get(name);
   const all = new Map([...readEnvFiles(env_file, project.options, lookUp, report.at('env_file')), ...own]);
   return Object.fromEntries([...all].filter(([, value]) => value !== undefined));

@@ -52,9 +52,11 @@ export function deployProject(sources: readonly DefinitionSource[], flags: Compo
   const file = new ComposeFile(sources, flags);
   const values = checkOffline(file);
   return withServicesSession(flags, async (session) => {
-    const plan = await planProject(file, values, session, flags);
+    const plan = await planProject(file, values, session, flags).catch((error) => {
+      throw withProjectHint(error, file.project);
+    });
     await checkStages(plan, session, flags).catch((error) => {
-      throw file.locateRejection(error);
+      throw withProjectHint(file.locateRejection(error), file.project);
     });
     await printProjectPlan(plan, session, flags);
     if (flags['dry-run']) return printReports(session, plan.apps, flags);
@@ -66,6 +68,13 @@ export function deployProject(sources: readonly DefinitionSource[], flags: Compo
     if (!flags.detach) await printAddresses(plan.project, session);
     return printReports(session, plan.apps, flags);
   });
+}
+
+/** The apps, jobs and secrets of another role are hidden, so a taken project name shows only as a denied permission. */
+function withProjectHint(error: unknown, { name }: Project): unknown {
+  if (!(error instanceof MesoError) || error.code !== 'NOT_ALLOWED') return error;
+  const hint = `The project's apps, jobs and secrets are named after it. If another role uses the project name ${name}, choose another with --project`;
+  return new MesoError(error.code, `${error.message}\n${hint}`, error);
 }
 
 function send<T>({ cluster }: ServicesSession, request: (signal: AbortSignal) => Promise<T>): Promise<T> {

@@ -25,8 +25,11 @@ import {
   type ValuesOf,
   VOLUME_KEYS,
 } from './compose-schema.js';
-import { type Interpolation, interpolate, parseDotenv } from './variables.js';
+import { type DotenvContext, type Interpolation, interpolate, parseDotenv } from './variables.js';
 import { composeValueOf } from './yaml-values.js';
+
+/** Twice the size of a request to the scheduler. */
+const MAX_TOTAL_MIB = 32;
 
 /** Collects errors and warnings by their path in the Compose file, so that one run reports all of them. */
 export class Diagnostics {
@@ -34,15 +37,27 @@ export class Diagnostics {
     readonly path: FieldPath = [],
     readonly errors: FieldError[] = [],
     readonly warnings: FieldError[] = [],
+    private readonly budget = { chars: MAX_TOTAL_MIB * 2 ** 20 },
   ) {}
 
   /** Returns a view that reports at a path below this one. */
   at(...path: FieldPath): Diagnostics {
-    return new Diagnostics([...this.path, ...path], this.errors, this.warnings);
+    return new Diagnostics([...this.path, ...path], this.errors, this.warnings, this.budget);
   }
 
   readonly fail = (why: string): undefined => void this.errors.push({ at: this.path, why });
   readonly warn = (why: string): undefined => void this.warnings.push({ at: this.path, why });
+
+  /** Counts a value against the limit for the whole project, which a few variables could otherwise multiply. Beyond it, values are empty. */
+  readonly limit = (value: string): string => {
+    if (this.budget.chars < 0) return '';
+    this.budget.chars -= value.length;
+    if (this.budget.chars >= 0) return value;
+    // The error has no path, because those of disabled services are dropped.
+    const why = `the project's values exceed ${MAX_TOTAL_MIB} MiB in total after interpolation: shorten its variables, or use them less often`;
+    this.errors.push({ at: [], why });
+    return '';
+  };
 }
 
 /** Reads the user's files by absolute path. */
@@ -97,11 +112,11 @@ export interface Project {
 export function readProject(root: YAMLMap, options: ProjectOptions, report: Diagnostics): Project {
   const variables = readVariables(options, report);
   const expand = (text: string, at: FieldPath) => {
-    const { fail, warn } = report.at(...at);
+    const { fail, limit, warn } = report.at(...at);
     if (at.at(-1) === '<<') fail('only maps can be merged: write <<: *ANCHOR');
     if (text.includes('\u00A0'))
       warn('a non-breaking space is kept as it is. If you pasted the value, retype its spaces');
-    return interpolate(text, { fail, warn, lookUp: (name) => variables.get(name) });
+    return limit(interpolate(text, { fail, warn, lookUp: (name) => variables.get(name) }));
   };
   const written = composeValueOf(pairsOf(root).get('name')?.value, ['name'], expand);
   const given = options.name ?? (variables.get('COMPOSE_PROJECT_NAME') || written || basename(options.directory));
@@ -139,13 +154,14 @@ export function readEnvFiles(
   list: NonNullable<ComposeService['env_file']>,
   { directory, files }: ProjectOptions,
   lookUp: Interpolation['lookUp'],
-  { fail, warn }: Diagnostics,
+  { fail, limit, warn }: Diagnostics,
 ): Map<string, string> {
   const values = new Map<string, string>();
   for (const { format, path, required } of list) {
     const text = files.text(resolve(directory, path));
-    const context: Interpolation = {
+    const context: DotenvContext = {
       lookUp,
+      limit,
       fail: (why) => fail(`${path} ${why}`),
       warn: (why) => warn(`${path} ${why}`),
     };

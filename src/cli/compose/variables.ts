@@ -7,6 +7,11 @@ export interface Interpolation {
   readonly warn: (why: string) => void;
 }
 
+export interface DotenvContext extends Interpolation {
+  /** Returns the value, or fails if all values together have become too large. */
+  readonly limit: (value: string) => string;
+}
+
 const MAX_NESTING = 50;
 /** Env files can double a value on each line. */
 const MAX_VALUE_LENGTH = 2 ** 20;
@@ -71,7 +76,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
  * Adds the entries of an env file to `into`. Unlike in `--env-file` of tasks, values are interpolated, first from `lookUp` and then from
  * earlier entries. `isRaw` takes them literally.
  */
-export function parseDotenv(text: string, into: Map<string, string>, context: Interpolation, isRaw = false): void {
+export function parseDotenv(text: string, into: Map<string, string>, context: DotenvContext, isRaw = false): void {
   const pattern = new RegExp(isRaw ? RAW_ENV_ENTRY : ENV_ENTRY);
   let line = 1;
   const inner: Interpolation = {
@@ -92,7 +97,7 @@ export function parseDotenv(text: string, into: Map<string, string>, context: In
       return;
     }
     const value = match[1] && decode(match);
-    if (match[1] !== undefined && value !== undefined) into.set(match[1], value);
+    if (match[1] !== undefined && value !== undefined) into.set(match[1], context.limit(value));
     line += match[0].split('\n').length - 1;
   }
 }

@@ -340,3 +340,15 @@ test.each([
   expect((await inspect(first)).owned.apps).toEqual(apps);
   await expect(inspect(second)).rejects.toThrow(`belongs to the project ${first}. Choose another name with --project`);
 });
+
+const LARGE = { BIG: 'x'.repeat(512 * 1024) };
+const repeated = (line: (i: number) => string) => Array.from({ length: 100 }, (_, i) => line(i)).join('\n');
+
+test.each([
+  ['values', `services:\n  web:\n    image: nginx\n    labels:\n${repeated((i) => `      l${i}: $BIG`)}`],
+  ['an env file', 'services: {web: {image: nginx, env_file: vars}}'],
+  ['inherited variables', `services:\n${repeated((i) => `  s${i}: {image: nginx, environment: [BIG]}`)}`],
+])('limits the total size of a variable that is repeated in %s', async (_, text) => {
+  const errors = await errorsOf(convert(text, { env: LARGE }, { vars: repeated((i) => `V${i}=$BIG`) }));
+  expect(errors.filter((line) => line.includes('exceed 32 MiB in total'))).toHaveLength(1);
+});
