@@ -2,6 +2,7 @@
  * Assigns service ports, the cluster-wide numbers by which load balancers identify an app's ports. An unspecified one
  * gets a free number from 10000 to 20000, and keeps it across updates.
  */
+import { groupBy } from '../../base/group-by.js';
 import type { Random } from '../../base/random.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import type { AppSpec, PortDefinition, PortMapping } from '../spec/app-spec.js';
@@ -9,12 +10,28 @@ import { declaredPortsOf, isOnHostNetwork } from '../spec/app-traits.js';
 
 const FIRST = 10_000;
 const LAST = 20_000;
+export const SERVICE_PORT_COUNT = LAST - FIRST + 1;
+
+type Port = PortDefinition | PortMapping;
 
 export type TakenPorts = Pick<ReadonlySet<number>, 'has'>;
 
 /** Returns the app's service ports in declaration order; 0 means not assigned yet. */
 export function servicePortsOf(spec: AppSpec): readonly number[] {
   return declaredPortsOf(spec).map(servicePortOf);
+}
+
+/** Returns how many ports of the assignable range the definitions have or will get. */
+export function countServicePorts(specs: readonly AppSpec[]): number {
+  const numbers = new Set<number>();
+  let missing = 0;
+  for (const spec of specs)
+    for (const port of declaredPortsOf(spec)) {
+      const number = servicePortOf(port);
+      if (number >= FIRST && number <= LAST) numbers.add(number);
+      else if (number === 0 && getsServicePorts(spec)) missing++;
+    }
+  return numbers.size + missing;
 }
 
 /**
@@ -26,23 +43,16 @@ export function assignServicePorts(
   taken: TakenPorts,
   random: Random,
 ): AppSpec | Rejection {
-  // Pod definitions have no service ports.
-  if (spec.pod !== undefined) return spec;
-  const declared = declaredPortsOf(spec);
-  const missing = declared.filter((port) => servicePortOf(port) === 0).length;
-  // With `requirePorts`, the assigned number would also be required as a host port, and few agents offer that range.
-  if (missing === 0 || (spec.requirePorts && isOnHostNetwork(spec))) return spec;
-  const own = new Set(servicePortsOf(spec));
-  const isFree = (port: number) => !own.has(port) && !taken.has(port);
-  const retained = previous === undefined ? [] : servicePortsOf(previous).filter((port) => port > 0 && isFree(port));
-  const free = [...new Set(retained)].slice(0, missing);
-  for (const port of free) own.add(port);
-
-  const count = LAST - FIRST + 1;
-  const start = Math.floor(random.next() * count);
-  for (let i = 0; i < count && free.length < missing; i++) {
-    const port = FIRST + ((start + i) % count);
-    if (isFree(port)) free.push(port);
+  const kept = keepServicePorts(spec, previous, taken);
+  const ports = servicePortsOf(kept);
+  const missing = ports.filter((port) => port === 0).length;
+  if (missing === 0 || !getsServicePorts(spec)) return kept;
+  const own = new Set(ports);
+  const free: number[] = [];
+  const start = Math.floor(random.next() * SERVICE_PORT_COUNT);
+  for (let i = 0; i < SERVICE_PORT_COUNT && free.length < missing; i++) {
+    const port = FIRST + ((start + i) % SERVICE_PORT_COUNT);
+    if (!own.has(port) && !taken.has(port)) free.push(port);
   }
   if (free.length < missing)
     return reject(
@@ -50,11 +60,63 @@ export function assignServicePorts(
       `${spec.id} needs ${missing} service ports, but only ${free.length} from ${FIRST} to ${LAST} are free: specify other ports, or delete apps`,
     );
   let next = 0;
-  const ports = declared.map((port) => (servicePortOf(port) === 0 ? (free[next++] ?? 0) : servicePortOf(port)));
+  return withServicePorts(
+    spec,
+    ports.map((port) => port || (free[next++] ?? 0)),
+  );
+}
+
+/** Gives each unspecified port the number that the same port has in the `previous` definition. New ports stay 0. */
+export function keepServicePorts(spec: AppSpec, previous: AppSpec | undefined, taken: TakenPorts = new Set()): AppSpec {
+  const ports = [...servicePortsOf(spec)];
+  if (previous === undefined || !ports.includes(0) || !getsServicePorts(spec)) return spec;
+  const own = new Set(ports);
+  const earlier = declaredPortsOf(previous);
+  /** `candidatesOf` returns a stack, from which the ports that are tried are removed. */
+  const reuse = (candidatesOf: (port: Port, index: number) => Port[] | undefined) => {
+    for (const [index, port] of declaredPortsOf(spec).entries()) {
+      const candidates = candidatesOf(port, index) ?? [];
+      while (ports[index] === 0) {
+        const candidate = candidates.pop();
+        if (candidate === undefined) break;
+        const number = servicePortOf(candidate);
+        if (!own.has(number) && !taken.has(number)) ports[index] = number;
+        own.add(number);
+      }
+    }
+  };
+  for (const identityOf of IDENTITIES) {
+    const stacks = groupBy(earlier.toReversed(), identityOf);
+    stacks.delete(undefined);
+    reuse((port) => stacks.get(identityOf(port)));
+  }
+  // A port that only gains or loses its name is recognized by its position.
+  if (earlier.length === ports.length)
+    reuse((port, index) => earlier.slice(index, index + 1).filter((one) => !(hasOwnName(one) && hasOwnName(port))));
   return withServicePorts(spec, ports);
 }
 
-function servicePortOf(port: PortDefinition | PortMapping): number {
+/**
+ * What identifies a port across an update, the most reliable first. Two ports with different names are the same only if
+ * they have the same container port, because a load balancer would otherwise publish the wrong one.
+ */
+const IDENTITIES: readonly ((port: Port) => string | number | undefined)[] = [
+  ({ name }) => name,
+  (port) => ('containerPort' in port && port.containerPort) || undefined,
+  (port) => (hasOwnName(port) ? undefined : 'unnamed'),
+];
+
+/** The port of a definition that declares none is called "default". */
+function hasOwnName({ name = 'default' }: Port): boolean {
+  return name !== 'default';
+}
+
+/** Pods have no service ports. With `requirePorts`, the number would also be required as a host port, and few agents offer that range. */
+function getsServicePorts(spec: AppSpec): boolean {
+  return spec.pod === undefined && !(spec.requirePorts && isOnHostNetwork(spec));
+}
+
+function servicePortOf(port: Port): number {
   return 'servicePort' in port ? port.servicePort : port.port;
 }
 

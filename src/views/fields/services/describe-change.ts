@@ -3,6 +3,7 @@
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { isDeepEqual, needsNewTasks } from '../../../services/core/apps/configuration.js';
 import type { AppReport } from '../../../services/http/reports.js';
+import { keepServicePorts } from '../../../services/placement/service-ports.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../../services/spec/app-traits.js';
 import { instanceCountOf } from '../../../services/spec/instance-count.js';
@@ -38,7 +39,7 @@ export function describeChange(report: AppReport | undefined, after: AppSpec): D
     return { text: `new, ${formatCountWithNoun(after.instances, 'instance')}${where}.`, hasChanges: true };
   }
   const before = report.spec;
-  const wanted = withPortsOf(before, after);
+  const wanted = keepServicePorts(after, before);
   const words = formatAppSpecDiff(before, wanted);
   if (words === '') return describeUnchanged(report);
   const restart = needsNewTasks(before, wanted) ? restartText(report, wanted) : noRestartText(before, wanted);
@@ -54,7 +55,7 @@ function ownershipWarning(before: AppSpec, after: AppSpec): string {
 }
 
 export function canUpdateWithoutRestart(before: AppSpec, after: AppSpec): boolean {
-  return !needsNewTasks(before, withPortsOf(before, after));
+  return !needsNewTasks(before, keepServicePorts(after, before));
 }
 
 /** Describes a deploy of an unchanged definition. Resending the definition resumes an interrupted deployment. */
@@ -117,22 +118,6 @@ function keysOfPod(spec: Omit<AppSpec, 'container' | 'pod'>, { containers, ...sh
   const byName = containers.map((container, at) => [container.name, { ...container, at }]);
   const own = Object.entries(spec).filter(([key]) => !DERIVED_POD_FIELDS.has(key));
   return { containers: Object.fromEntries(byName), ...shared, ...Object.fromEntries(own) };
-}
-
-/** Keeps the assigned service ports where the new definition specifies none. */
-function withPortsOf(before: AppSpec, after: AppSpec): AppSpec {
-  const portDefinitions = after.portDefinitions.map((port, i) => ({
-    ...port,
-    port: port.port || (before.portDefinitions[i]?.port ?? 0),
-  }));
-  const { container } = after;
-  const known = before.container?.portMappings ?? [];
-  const portMappings = container?.portMappings?.map((port, i) => ({
-    ...port,
-    servicePort: port.servicePort || (known[i]?.servicePort ?? 0),
-  }));
-  const same = after.requirePorts ? after : { ...after, portDefinitions };
-  return container === undefined ? same : { ...same, container: { ...container, portMappings } };
 }
 
 function noRestartText(before: AppSpec, after: AppSpec): string {

@@ -30,6 +30,33 @@ describe('service ports', () => {
     expect(assignedPorts(withPorts(0), before, [10_001])).toEqual([10_002]);
   });
 
+  it.each([
+    ['http', 'admin http', 'new 1'],
+    ['http admin', 'admin http', '2 1'],
+    ['http admin', 'admin', '2'],
+    ['http', 'admin', 'new'],
+    ['default', 'http', '1'],
+    ['-', 'admin -', 'new 1'],
+    ['- -', '- - -', '1 2 new'],
+    ['-:80', '-:9000 -:80', 'new 1'],
+    ['http:80', 'web:80', '1'],
+    ['http:80', 'http:8080 admin:80', '1 new'],
+  ])('follow the identity of a port from [%s] to [%s]', (before, after, expected) => {
+    const specOf = (text: string, isAssigned: boolean) => {
+      const portMappings = text.split(' ').map((port, i) => {
+        const [name, containerPort = 0] = port.split(':');
+        const numbers = { containerPort: Number(containerPort), servicePort: isAssigned ? i + 1 : 0 };
+        return { ...numbers, name: name === '-' ? undefined : name, protocol: 'tcp' as const };
+      });
+      return appSpec({
+        networks: [{ mode: 'container/bridge' }],
+        container: { type: 'MESOS', volumes: [], portMappings },
+      });
+    };
+    const ports = assignedPorts(specOf(after, false), specOf(before, true));
+    expect(ports.map((port) => (port >= 10_000 ? 'new' : port)).join(' ')).toBe(expected);
+  });
+
   it('are assigned to the port mappings of a container network', () => {
     const portMappings = [{ containerPort: 80, hostPort: 0, servicePort: 0, protocol: 'tcp' as const }];
     const spec = appSpec({
