@@ -1,16 +1,15 @@
 /**
  * Limits the member records of arrays and gangs, because the store limits its keys. An owner is an account within a
- * role. Its limit is a multiple of the records that are still free, so each owner leaves some for the next, and busy
- * owners converge to equal shares as their tasks end.
+ * role. Each owner gets its share (`shareOf`), so it leaves some records for the next, and busy owners converge to equal
+ * shares as their tasks end.
  */
+import { shareOf } from '../../security/rules/shares.js';
 import type { Run } from './protocol.js';
 
 /** The store keeps 20,000 keys free for running work, and one step can exceed this limit by a placement pass. */
 const MAX_RECORDS = 18_000;
-/** A lone owner gets three quarters of the records. */
-const RECORDS_PER_FREE_RECORD = 3;
 /** A paused owner resumes below this fraction of its limit, because every switch visits all runs. */
-const RESUME_FRACTION = 0.9;
+const RESUME_FRACTION = 0.97;
 
 export class MemberLimit {
   /** The number of records of each owner that has any. */
@@ -37,7 +36,7 @@ export class MemberLimit {
     this.#isExhausted = this.#free <= 0;
     for (const [owner, records] of this.#records) {
       const wasPaused = this.#paused.delete(owner);
-      const limit = this.#free * RECORDS_PER_FREE_RECORD * (wasPaused ? RESUME_FRACTION : 1);
+      const limit = shareOf(MAX_RECORDS, MAX_RECORDS - this.#free - records) * (wasPaused ? RESUME_FRACTION : 1);
       if (records === 0) this.#records.delete(owner);
       else if (records >= limit) this.#paused.add(owner);
       hasChanged ||= this.#paused.has(owner) !== wasPaused;

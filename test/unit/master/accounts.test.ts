@@ -184,6 +184,23 @@ describe('accounts', () => {
     expect(await accounts.createToken({ join: 'AGENT' }, 'root')).toMatchObject(rejected('conflict', /100000 tokens/));
   });
 
+  test('leave a quarter of the tokens to other roles', async () => {
+    for (const [name, role] of Object.entries({ ann: 'a', amy: 'a', bob: 'b' }))
+      await addUser(name, { roles: { names: [role] } });
+    const value = records.get('token', (await create({ user: 'amy' })).token.id);
+    records.put(Array.from({ length: MAX_TOKENS * 0.75 - 2 }, (_, i) => ({ kind: 'token', id: `t${i}`, value })));
+    const createAs = async (user: string, by = user) => {
+      const created = await accounts.createToken({ user }, by);
+      return isRejection(created) ? created.message : 'created';
+    };
+    expect([
+      await createAs('ann'),
+      await createAs('ann'),
+      await createAs('bob'),
+      await createAs('ann', 'root'),
+    ]).toEqual(['created', expect.stringContaining('limit is 75,000 tokens'), 'created', 'created']);
+  });
+
   test('are limited to 1,000 tokens each', async () => {
     await addUser('ann');
     await addUser('vic');

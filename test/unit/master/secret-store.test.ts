@@ -167,7 +167,7 @@ describe('references', () => {
 
 describe('limits', () => {
   it.each([
-    [10_000, 1, '10000 secrets'],
+    [10_000, 1, '10,000 secrets'],
     [512, LARGE_BYTES, '32 MiB'],
   ])('rejects another secret after %i of %i bytes, until one is deleted', async (count, bytes, limit) => {
     const { remove, set } = master();
@@ -177,6 +177,44 @@ describe('limits', () => {
     expect(await set('s0', undefined, { roles: ['web'] })).toBe(1);
     await remove('s1');
     expect(await set('more', 'x')).toBe(1);
+  });
+
+  /** Gives role a `count` secrets of that size, and returns a function that sets a secret as an account of one role. */
+  async function fillRole(count: number, bytes: number) {
+    const { set, store } = master();
+    await set('s0', 'x'.repeat(bytes), { roles: ['a'] });
+    records.put(range(count).map((index) => ({ ...SECRET_RECORDS.now(records, 's0'), id: `s${index}` })));
+    return async (role: string | undefined, name: string, value: string) => {
+      const caller = { ...ANONYMOUS_CALLER, roles: role === undefined ? undefined : [role] };
+      const result = await store.set({ name, value: Buffer.from(value) }, caller);
+      return isRejection(result) ? result.message : result.secret.versions?.map(({ version }) => version);
+    };
+  }
+
+  it.each([
+    [7_499, 1, 'limit is 7,500 secrets'],
+    [383, LARGE_BYTES, 'limit is 24 MiB'],
+  ])('leaves room for other roles after %i secrets of %i bytes and one more', async (count, bytes, limit) => {
+    const setAs = await fillRole(count, bytes);
+    expect(await setAs('a', 'last', 'x'.repeat(bytes))).toEqual([1]);
+    expect(await setAs('a', 'more', 'x')).toContain(limit);
+    expect([await setAs('b', 'other', 'x'), await setAs(undefined, 'admin', 'x')]).toEqual([[1], [1]]);
+  });
+
+  it.each([
+    ['its share', 384, 'a'],
+    ["the cluster's limit", 512, undefined],
+  ])('rotates a secret at %s by evicting its own oldest versions', async (_, count, role) => {
+    const setAs = await fillRole(count, LARGE_BYTES);
+    const rotate = (char: string) => setAs(role, 's0', char.repeat(LARGE_BYTES / 2));
+    expect([await rotate('a'), await rotate('b'), await rotate('c')]).toEqual([[2], [3, 2], [4, 3]]);
+  });
+
+  it('lets a password grow and keep its earlier version although the role is over its share', async () => {
+    const setAs = await fillRole(400, LARGE_BYTES);
+    await master().set('password', 'short', { roles: ['a'] });
+    expect(await setAs('a', 'password', 'a longer one')).toEqual([2, 1]);
+    expect(await setAs('a', 'password', 'x'.repeat(513))).toContain('their share');
   });
 
   it.each([

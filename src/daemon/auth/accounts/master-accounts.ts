@@ -7,11 +7,13 @@
  * - A use of a join token is durable on a quorum before the node joins.
  * - Secrets appear in no record and no message.
  */
+
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { type Caller, ROOT_PRINCIPAL, SERVICES_PRINCIPAL } from '../../../security/caller.js';
 import type { NodeRole } from '../../../security/identity.js';
 import { PasswordHasher } from '../../../security/passwords/passwords.js';
+import { countLimit, findExceededLimit, isBoundTo, shareOf } from '../../../security/rules/shares.js';
 import { type CramResponse, deriveCramHmacKeys } from '../../../security/tokens/cram-md5.js';
 import {
   createSecret,
@@ -305,6 +307,9 @@ export class MasterAccounts implements Accounts {
           'conflict',
           `User ${name} has reached the limit of ${MAX_TOKENS_PER_USER} tokens: delete unused tokens`,
         );
+      const exceeded = by === name ? this.#findExceededTokenShare(user.user) : undefined;
+      if (exceeded !== undefined)
+        return reject('conflict', `Cannot create a token for ${name}: ${exceeded}. Delete unused tokens`);
       const owned = { ...token, user: name, driver: isForDriver || undefined };
       const presented = formatAccessToken({ id, secret });
       const stored = {
@@ -343,6 +348,16 @@ export class MasterAccounts implements Accounts {
       expected: [...expected, TOKEN_RECORD_TABLE.now(this.#records, id)],
       answer,
     };
+  }
+
+  /** The tokens of all accounts that have one of the user's roles count together. Sessions are never refused for a share. */
+  #findExceededTokenShare({ roles = [] }: security.User): string | undefined {
+    const total = this.#records.all('token').size;
+    if (roles.length === 0 || total < shareOf(MAX_TOKENS, 0)) return undefined;
+    const own = TOKEN_RECORD_TABLE.all(this.#records).filter(({ token }) =>
+      USER_RECORD_TABLE.find(this.#records, token.user ?? '')?.user.roles?.some((role) => isBoundTo(roles, role)),
+    ).length;
+    return findExceededLimit(countLimit(MAX_TOKENS, 'tokens'), { total, own }, { total: total + 1, own: own + 1 });
   }
 
   #tokensOf(user: string): security.Token[] {

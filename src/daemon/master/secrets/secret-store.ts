@@ -2,11 +2,19 @@
  * The leader's operations on secrets; see DESIGN.md. Requests must be valid (secret-requests.ts). The asynchronous
  * methods reject like `Registry.propose` and `Registry.readBarrier`.
  */
+
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { Caller } from '../../../security/caller.js';
 import type { Approver } from '../../../security/rules/approver.js';
+import {
+  countLimit,
+  findExceededLimit,
+  isBoundTo,
+  type LimitUsage,
+  type SharedLimit,
+} from '../../../security/rules/shares.js';
 import { DEFAULT_SECRET_ROLES, SECRET_LIMITS } from '../../../security/secrets/secret-rules.js';
 import type * as secrets from '../../../wire/gen/mesoctl-secrets.js';
 import type { SecretChange } from '../core/secrets.js';
@@ -28,6 +36,13 @@ import { type SecretTransaction, SecretTransactions } from './secret-transaction
 
 /** Beyond this number of tombstones, a deletion raises the first version of all new names instead. */
 const MAX_TOMBSTONES = 10_000;
+const SECRET_COUNT = countLimit(SECRET_LIMITS.secrets, 'secrets');
+const SECRET_BYTES: SharedLimit = {
+  max: SECRET_LIMITS.totalBytes,
+  format: (bytes) => `${Number((bytes / 2 ** 20).toFixed(2))} MiB of secret values, including their earlier versions`,
+};
+/** An existing secret may always retain this many bytes, so that a password can be replaced by a longer one. */
+const GUARANTEED_BYTES = 512;
 
 export interface SecretStoreOptions {
   readonly clock: Clock;
@@ -136,9 +151,13 @@ export class SecretStore {
       const created = { created_at: this.#options.clock.now().unixMs / 1000, created_by: caller.principal };
       versions.unshift({ version, ...created, from_version, ...encryptValue(key, name, version, value) });
     }
-    const after = { roles, versions: versions.slice(0, SECRET_LIMITS.versions) };
-    const full = this.#checkCapacity(name, before, after);
-    if (full !== undefined) return full;
+    const after = this.#fitIntoLimits(
+      name,
+      before,
+      { roles, versions: versions.slice(0, SECRET_LIMITS.versions) },
+      caller,
+    );
+    if (isRejection(after)) return after;
     const result = {
       secret: this.reader.describe(name, after, key),
       previous: before && this.reader.describe(name, before),
@@ -184,18 +203,36 @@ export class SecretStore {
     return last?.version ?? readStoreState(this.#records).version_floor ?? 0;
   }
 
-  #checkCapacity(
+  /** Returns the secret to store. At a limit, it loses its oldest versions, so that it can still be rotated. */
+  #fitIntoLimits(
     name: string,
     before: secrets.StoredSecret | undefined,
-    after: secrets.StoredSecret,
-  ): Rejection | undefined {
-    const full = (limit: string) =>
-      reject('conflict', `cannot set secret ${name}: the cluster is limited to ${limit}. Delete unused secrets first`);
-    const usage = this.reader.usage();
-    if (before === undefined && usage.secrets >= SECRET_LIMITS.secrets) return full(`${SECRET_LIMITS.secrets} secrets`);
-    return usage.bytes + totalValueBytes(after) - totalValueBytes(before ?? {}) > SECRET_LIMITS.totalBytes
-      ? full(`${SECRET_LIMITS.totalBytes / 2 ** 20} MiB of secret values, including their earlier versions`)
-      : undefined;
+    wanted: secrets.StoredSecret,
+    { roles: boundRoles }: Caller,
+  ): secrets.StoredSecret | Rejection {
+    const count = { total: 0, own: 0 };
+    const bytes = { total: 0, own: 0 };
+    for (const [, stored] of SECRET_RECORDS.entries(this.#records)) {
+      const size = totalValueBytes(stored);
+      count.total += 1;
+      bytes.total += size;
+      // A secret that an administrator shares with other roles counts against no share.
+      if (stored.roles?.every((role) => isBoundTo(boundRoles, role)) !== true) continue;
+      count.own += 1;
+      bytes.own += size;
+    }
+    const check = (limit: SharedLimit, { own, total }: LimitUsage, growth: number) =>
+      findExceededLimit(limit, { own, total }, { total: total + growth, own: boundRoles ? own + growth : 0 });
+    const refuse = (cause: string) =>
+      reject('conflict', `cannot set secret ${name}: ${cause}. Delete unused secrets first`);
+    const tooMany = before === undefined ? check(SECRET_COUNT, count, 1) : undefined;
+    if (tooMany !== undefined) return refuse(tooMany);
+    for (let after = wanted; ; after = { ...after, versions: after.versions?.slice(0, -1) }) {
+      const size = totalValueBytes(after);
+      const cause = check(SECRET_BYTES, bytes, size - totalValueBytes(before ?? {}));
+      if (cause === undefined || (before !== undefined && size <= GUARANTEED_BYTES)) return after;
+      if (after.versions?.length === 1) return refuse(cause);
+    }
   }
 
   /** Rejects the first secret unless all masters support secrets. The log enforces this too, but not for a dry run. */

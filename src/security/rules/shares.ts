@@ -1,0 +1,49 @@
+/**
+ * The one rule by which roles share a cluster-wide limit: an owner grows to at most three times what remains free. It
+ * therefore leaves a quarter of what the others do not use. Pure.
+ *
+ * The owner of a request is the set of roles that its account is bound to. They count together, because an account that
+ * is bound to `eng/%` can invent any number of roles. An unbound caller may use every role, so it has no share.
+ */
+import { formatCount } from '../../base/text/format.js';
+import { matchesRolePattern } from './matching.js';
+
+/** The roles and role patterns of an account. Undefined for an unbound caller. */
+export type BoundRoles = readonly string[] | undefined;
+
+export interface SharedLimit {
+  readonly max: number;
+  /** Formats an amount with its unit. */
+  format(amount: number): string;
+}
+
+export interface LimitUsage {
+  readonly total: number;
+  /** The part of `total` that counts against the caller's share. It is 0 for an unbound caller. */
+  readonly own: number;
+}
+
+const SHARE = 3 / 4;
+
+/** Returns the most that an owner may have while all other owners have `others`. */
+export function shareOf(max: number, others: number): number {
+  return Math.floor(Math.max(0, max - others) * SHARE);
+}
+
+/** Whether the account is bound to `role`, so that what the role has counts against the account's share. */
+export function isBoundTo(boundRoles: BoundRoles, role: string): boolean {
+  return boundRoles?.some((pattern) => matchesRolePattern(pattern, role)) === true;
+}
+
+export function countLimit(max: number, pluralNoun: string): SharedLimit {
+  return { max, format: (amount) => `${formatCount(amount)} ${pluralNoun}` };
+}
+
+/** Returns why a change is refused, as a clause of an error message. Only growth is refused. */
+export function findExceededLimit(limit: SharedLimit, before: LimitUsage, after: LimitUsage): string | undefined {
+  const { format, max } = limit;
+  if (after.total > Math.max(max, before.total)) return `the cluster is limited to ${format(max)}`;
+  const share = shareOf(max, after.total - after.own);
+  if (after.own <= Math.max(share, before.own)) return undefined;
+  return `your roles would have ${format(after.own)}, and their share of the cluster's limit is ${format(share)}`;
+}
