@@ -26,6 +26,7 @@ export const MAX_FIND_LIMIT = 100;
 export const MAX_LIST_LIMIT = 1000;
 const MAX_LIST_FILTER_CHARS = 512;
 export const MAX_WHY_FINDINGS = 1000;
+export const MAX_OWNED_DRIVER_VOLUMES = 1000;
 /** Sanity limit for resource amounts, far above any real machine. */
 const MAX_AMOUNT = 1e12;
 /** Matches valid Raft member names. */
@@ -74,6 +75,7 @@ const PAYLOADS: PayloadFieldByCallType<api.Call_Type, api.Call> = {
   RELEASE_CLAIM: 'release_claim',
   LIST_CLAIMS: null,
   SET_PREEMPTIBLE: 'set_preemptible',
+  OWN_DRIVER_VOLUMES: 'own_driver_volumes',
 };
 
 /**
@@ -99,7 +101,16 @@ function validatePayload(call: api.Call): Rejection | undefined {
     return missingFieldError('framework_calls.framework_id.value');
   if (call.type === 'ADD_MEMBER' && call.add_member !== undefined) return validateNewMember(call.add_member);
   if (call.type === 'SET_SCOPE' && call.set_scope !== undefined) return validateSetScope(call.set_scope);
+  if (call.type === 'OWN_DRIVER_VOLUMES') return validateDriverVolumes(call.own_driver_volumes ?? {});
   return validateSecurityCall(call) ?? validateStoreCall(call) ?? validateClaimCall(call);
+}
+
+function validateDriverVolumes({ volumes = [] }: api.Call_OwnDriverVolumes): Rejection | undefined {
+  if (volumes.length > MAX_OWNED_DRIVER_VOLUMES)
+    return reject('invalid', `Expecting at most ${MAX_OWNED_DRIVER_VOLUMES} 'own_driver_volumes.volumes'`);
+  return volumes
+    .map(({ name, role }) => (name === '' ? missingFieldError('own_driver_volumes.volumes.name') : validateRole(role)))
+    .find(Boolean);
 }
 
 /** `resources` is validated later, when it is parsed (offers/resources/validation). */

@@ -16,9 +16,14 @@ const POWERS: readonly mesos.ContainerInfo[] = [
   { type: 'DOCKER', docker: { image: 'busybox' } },
 ];
 
-function launch(user: string, callerOf: (containerId: string) => Caller, container?: mesos.ContainerInfo) {
+function launch(
+  user: string,
+  callerOf: (containerId: string) => Caller,
+  container?: mesos.ContainerInfo,
+  ofTask?: mesos.ContainerInfo,
+) {
   const agent = new CoreHarness();
-  const id = agent.start('t', { command: { value: 'sleep 9', user } });
+  const id = agent.start('t', { command: { value: 'sleep 9', user }, container: ofTask });
   const caller = callerOf(id);
   const asked = {
     caller,
@@ -63,6 +68,21 @@ it('an executor can launch root-equivalent containers only if it runs as root', 
     expect(launch('www', executor, container)).toEqual(REFUSED);
     expect(launch('root', executor, container)).toEqual(TAKEN);
   }
+});
+
+it('a nested container gets only the driver volumes that the masters have granted, unless the account is unbound', () => {
+  const withVolume = (name: string): mesos.ContainerInfo => ({
+    type: 'MESOS',
+    volumes: [
+      { container_path: 'd', mode: 'RW', source: { type: 'DOCKER_VOLUME', docker_volume: { driver: 'ebs', name } } },
+    ],
+  });
+  const refused = Array(2).fill(expect.stringContaining('driver volume'));
+  const bound = () => ({ ...operator()(), roles: ['*'] });
+  expect(launch('www', executor, withVolume('own'), withVolume('own'))).toEqual(TAKEN);
+  expect(launch('www', executor, withVolume('other'), withVolume('own'))).toEqual(refused);
+  expect(launch('www', bound, withVolume('other'))).toEqual(refused);
+  expect(launch('www', operator(), withVolume('other'))).toEqual(TAKEN);
 });
 
 it('refuses standalone and nested containers as root if the master has --no-root-submissions', () => {

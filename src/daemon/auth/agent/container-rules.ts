@@ -36,6 +36,11 @@ const ENGINE_FORBIDDEN = reject(
   'Cannot launch a Docker Engine container, because its image may run as root and the masters run with --no-root-submissions. Use container type MESOS',
 );
 
+const DRIVER_VOLUME_FORBIDDEN = reject(
+  'forbidden',
+  'Cannot launch a container with this driver volume, because only the masters know which role owns it. Add the volume to a task',
+);
+
 export function authorizeContainerAction(
   auth: AuthorizationContext,
   view: AgentView,
@@ -89,6 +94,7 @@ export function authorizeContainerLaunch(
     auth.caller.claims === undefined ? (id.parent ?? id) : rootContainerId(id),
   );
   if (rootEquivalenceReason(container) !== undefined && !mayBeRoot(auth, object?.value)) return FORBIDDEN;
+  if (!mayUseDriverVolumes(auth, view, container)) return DRIVER_VOLUME_FORBIDDEN;
   const user = hostUserOf(command?.user, userScope) ?? object?.value;
   if (view.forbidsRoot === true && isRootUser(user ?? currentUserName())) return ROOT_FORBIDDEN;
   if (view.forbidsRoot === true && isDockerEngineContainer(container)) return ENGINE_FORBIDDEN;
@@ -100,6 +106,20 @@ export function authorizeContainerLaunch(
     auth.approves(`launch_nested_${what}s_under_parent_with_user`, object) &&
     auth.approves(`launch_nested_${what}s_as_user`, { ...object, value: user });
   return isAllowed && mayBecome(auth, object.value, user) ? undefined : FORBIDDEN;
+}
+
+/** An executor may use the driver volumes that the masters have granted to it or its tasks, and a bound account none. */
+function mayUseDriverVolumes(
+  { caller: { claims, roles } }: AuthorizationContext,
+  view: AgentView,
+  container: mesos.ContainerInfo | undefined,
+): boolean {
+  if (claims === undefined && roles === undefined) return true;
+  const namesIn = (info: mesos.ContainerInfo | undefined) =>
+    (info?.volumes ?? []).flatMap(({ source }) => source?.docker_volume?.name ?? []);
+  const executor = claims && view.frameworks.get(claims.frameworkId)?.executors.get(claims.executorId);
+  const granted = [executor, ...(executor?.tasks.values() ?? [])].flatMap((owner) => namesIn(owner?.info?.container));
+  return namesIn(container).every((name) => granted.includes(name));
 }
 
 /** Returns the host user to authorize, or undefined to use the parent container's user. */

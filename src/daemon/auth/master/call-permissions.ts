@@ -132,4 +132,5 @@ export const MASTER_EXTENSION_CALL_PERMISSIONS: CallPermissions<api.Call_Type> =
   RELEASE_CLAIM: 'own',
   LIST_CLAIMS: 'filtered',
   SET_PREEMPTIBLE: authorizedPerObject('update_quotas'),
+  OWN_DRIVER_VOLUMES: authorizedPerObject('register_frameworks'),
 };

@@ -1,10 +1,12 @@
 /** Dependencies and settings of the master core. Every limit of the core is either here or in limits.ts. */
+
 import type { Instant } from '../../../base/clock.js';
 import type { Random } from '../../../base/random.js';
 import type { Allocator } from '../../../offers/allocator/allocator.js';
 import type { Approver } from '../../../security/rules/approver.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { MasterConfig } from '../../config/master-config.js';
+import type { DriverVolumeOwners } from './driver-volumes.js';
 import type { Secrets } from './secrets.js';
 
 /** The subset of `MasterConfig` that the core uses. */
@@ -52,6 +54,8 @@ export interface MasterCoreOptions {
   readonly approver: Approver;
   /** The secret store. If undefined, no secret exists. */
   readonly secrets?: Secrets | undefined;
+  /** Undefined in an open cluster, where no account is bound to roles. */
+  readonly driverVolumes?: DriverVolumeOwners | undefined;
   readonly random: Random;
   readonly startedAt: Instant;
   /**

@@ -1,4 +1,5 @@
 /** The context through which HTTP handlers access the rest of the master. There is one per master. */
+
 import type { Clock } from '../../../base/clock.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { KeyRing } from '../../../net/key-ring.js';
@@ -19,6 +20,7 @@ import type { Exposition } from '../../metrics/exposition.js';
 import type { Metric } from '../../metrics/snapshot.js';
 import type { MasterView } from '../core/model/view.js';
 import type { ConnectionId, MasterEvent } from '../core/protocol.js';
+import type { DriverVolumeRecords } from '../registry/driver-volume-records.js';
 import type { Registry } from '../registry/registry.js';
 import type { SecretStore } from '../secrets/secret-store.js';
 import type { ResponseCache } from '../state-cache/response-cache.js';
@@ -42,6 +44,8 @@ export interface MasterHandlerContext {
   readonly approver: Approver;
   readonly store: StoreService;
   readonly secrets: SecretStore;
+  /** Undefined in an open cluster. */
+  readonly driverVolumes?: DriverVolumeRecords | undefined;
   /** Account management. Undefined in an open cluster. */
   readonly accountServices?: AccountServices | undefined;
   readonly productVersion: string;

@@ -32,6 +32,8 @@ export type RecordKind =
   | 'cluster'
   /** The roles whose tasks are all preemptible, by name. The value has no meaning. */
   | 'preemptible-role'
+  /** The roles that own each driver volume, by its name. */
+  | 'driver-volume'
   | (typeof SECRET_KINDS)[number];
 
 export interface RecordKey {

@@ -1,4 +1,5 @@
 /** Creates a leadership term with a new master id, allocator and core. */
+
 import type { Instant } from '../../../base/clock.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
@@ -14,6 +15,7 @@ import type { MasterAuthenticator } from '../../auth/master/master-authenticator
 import type { VisibilityFilterCache } from '../../auth/master/visibility-filters.js';
 import type { MasterConfig } from '../../config/master-config.js';
 import { advertisedAddress } from '../../lifecycle/own-address.js';
+import type { DriverVolumeOwners } from '../core/driver-volumes.js';
 import { createMasterCore, type MasterCore } from '../core/master-core.js';
 import type { Secrets } from '../core/secrets.js';
 import { DriverAuthentication } from '../drivers/authentication.js';
@@ -38,6 +40,7 @@ export interface TermDeps {
   readonly approver: Approver;
   readonly auditor: Auditor | undefined;
   readonly secrets: Secrets;
+  readonly driverVolumes: DriverVolumeOwners | undefined;
   readonly masterAuthenticator: MasterAuthenticator;
   readonly responseCache: ResponseCache;
   readonly visibilityFilters: VisibilityFilterCache;
@@ -68,6 +71,7 @@ export function createTerm(owner: MasterShell, deps: TermDeps): MasterTerm {
     allocator,
     approver: deps.approver,
     secrets: deps.secrets,
+    driverVolumes: deps.driverVolumes,
     random: createBufferedRandom(),
     startedAt: deps.startedAt,
     ownerOf: owners && ((agentId) => owners.ownerOf(agentId)),

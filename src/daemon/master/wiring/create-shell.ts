@@ -11,6 +11,7 @@ import type { MasterView } from '../core/model/view.js';
 import type { MasterEvent } from '../core/protocol.js';
 import type { MetricSources } from '../metrics/master-metrics.js';
 import { MasterMetrics } from '../metrics/master-metrics.js';
+import { DriverVolumeRecords } from '../registry/driver-volume-records.js';
 import type { RaftRegistry } from '../registry/raft-registry.js';
 import { SecretStore } from '../secrets/secret-store.js';
 import { storeLimits } from '../store/limits.js';
@@ -44,6 +45,7 @@ export function createShell(
     onChange: (changes) => shell.handlerContext.post({ kind: 'secrets-changed', changes }),
   });
   secured?.caManager.beforeRetiring(() => secrets.rotation.complete());
+  const driverVolumes = secured && new DriverVolumeRecords(registry.records);
   const onInvalidCall = () => metrics.countInvalidSchedulerCall();
   const parts: TermDeps = {
     ...given,
@@ -70,6 +72,7 @@ export function createShell(
     auditor,
     approver: master.approver,
     secrets: secrets.reader,
+    driverVolumes,
     responseCache: master.responseCache,
     visibilityFilters: master.visibilityFilters,
     startedAt: master.startedAt,
@@ -84,6 +87,7 @@ export function createShell(
       store,
       approver: master.approver,
       secrets,
+      driverVolumes,
       accountServices: secured?.accountServices,
       nodes: secured && {
         keys: secured.keys,

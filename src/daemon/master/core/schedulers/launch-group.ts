@@ -12,7 +12,7 @@ import { validateGroupLaunch } from '../validation/group.js';
 import { type NormalizedTask, normalizeExecutor } from '../validation/normalization.js';
 import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport } from './docker-semantics.js';
-import { recordExecutorIfNew, recordLaunchedTask, refuseTask } from './launch.js';
+import { authorizeDriverVolumes, recordExecutorIfNew, recordLaunchedTask, refuseTask } from './launch.js';
 import { resolveLaunchSecrets } from './launch-secrets.js';
 
 export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Operation): void {
@@ -43,7 +43,11 @@ export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Ope
   }
   const { info } = framework;
   const forbidden = tasks
-    .map((task) => authorizeLaunch(context.approver, scope.caller, { info, task: task.info, role }))
+    .map(
+      (task) =>
+        authorizeLaunch(context.approver, scope.caller, { info, task: task.info, role }) ??
+        authorizeDriverVolumes(scope, task.info),
+    )
     .find((error) => error !== undefined);
   if (forbidden !== undefined) {
     refuseAll(forbidden, 'REASON_TASK_GROUP_UNAUTHORIZED');

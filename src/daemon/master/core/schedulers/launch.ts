@@ -8,6 +8,7 @@ import type { ResourceEntry } from '../../../../offers/resources/resource-kind.j
 import { Resources } from '../../../../offers/resources/resources.js';
 import { enforcedTimeLimitMs } from '../../../../wire/claims.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { listDriverVolumeUses } from '../driver-volumes.js';
 import { sendToAgent } from '../events/agent.js';
 import { sendStatusUpdate } from '../events/framework.js';
 import { publishChange } from '../events/publish.js';
@@ -44,7 +45,9 @@ export function launchTasks(scope: AcceptCallContext, operation: mesos.Offer_Ope
 function launchTask(scope: AcceptCallContext, prepared: NormalizedTask): void {
   const { context, framework, agent } = scope;
   const task = prepared.info;
-  const forbidden = authorizeLaunch(context.approver, scope.caller, { info: framework.info, task, role: scope.role });
+  const forbidden =
+    authorizeLaunch(context.approver, scope.caller, { info: framework.info, task, role: scope.role }) ??
+    authorizeDriverVolumes(scope, task);
   if (forbidden !== undefined) {
     refuseTask(scope, task, 'REASON_TASK_UNAUTHORIZED', forbidden);
     return;
@@ -65,6 +68,15 @@ function launchTask(scope: AcceptCallContext, prepared: NormalizedTask): void {
   countOperation(framework, 'LAUNCH');
   const run_tasks = { framework_info: framework.info, tasks: [task], executor, group: false, launch_executor, secrets };
   sendToAgent(context, agent, { run_tasks });
+}
+
+export function authorizeDriverVolumes(
+  { caller, context, role }: AcceptCallContext,
+  task: mesos.TaskInfo,
+): string | undefined {
+  if (caller.roles === undefined) return undefined;
+  const uses = listDriverVolumeUses(role, task.container, task.executor?.container);
+  return context.driverVolumes?.whyNotUse(uses, caller.roles);
 }
 
 /** Deducts the task's resources from the offers and records the task. `flushLaunchAccounting` accounts for its usage later. */

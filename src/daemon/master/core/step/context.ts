@@ -29,6 +29,7 @@ export class Context {
   readonly allocator: Allocator;
   readonly approver: Approver;
   readonly secrets: Secrets;
+  readonly driverVolumes: MasterCoreOptions['driverVolumes'];
   readonly random: Random;
   readonly maxDecodedTasks: number;
   readonly state: MasterState;
@@ -53,6 +54,7 @@ export class Context {
     this.allocator = options.allocator;
     this.approver = options.approver;
     this.secrets = options.secrets ?? NO_SECRETS;
+    this.driverVolumes = options.driverVolumes;
     this.random = options.random;
     this.maxDecodedTasks = options.maxDecodedTasks ?? MAX_DECODED_TASKS;
     this.now = options.startedAt;

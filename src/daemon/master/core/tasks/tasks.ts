@@ -7,6 +7,7 @@ import { assert, assertPresent } from '../../../../base/assert.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
+import { listDriverVolumeUses } from '../driver-volumes.js';
 import { publishChange } from '../events/publish.js';
 import { ACTIVE_TASK_METRIC_NAMES } from '../metrics/framework-counts.js';
 import type { AgentRecord } from '../model/agent.js';
@@ -61,12 +62,19 @@ export function addTaskWithoutAccounting(
   framework.tasks.set(task.id, task);
   allocation.tasks.set(task.id, task);
   joinScopes(context, framework, agent, task);
+  ownDriverVolumes(context, task.resources, task.container);
   task.location = 'live';
   task.holdsResources = !task.isTerminal;
   if (task.holdsResources) context.state.preemption.add(task);
   countLive(context, framework, task.state, 1);
   publishChange(context, { type: 'task-added', task });
   encodeIfManyTasks(context, framework, task);
+}
+
+/** A task that an agent reports counts like a launch, because it may have started before its volume had an owner. */
+function ownDriverVolumes(context: Context, resources: Resources, container: mesos.ContainerInfo | undefined): void {
+  if (container?.volumes === undefined || resources.allocationRole === undefined) return;
+  context.driverVolumes?.add(listDriverVolumeUses(resources.allocationRole, container));
 }
 
 function encodeIfManyTasks(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
@@ -124,6 +132,7 @@ export function addExecutor(
   const allocation = allocationOf(agent, framework);
   assert(!allocation.executors.has(executor.id), 'executor ids must be unique within an allocation');
   allocation.executors.set(executor.id, executor);
+  ownDriverVolumes(context, executor.resources, executor.info.container);
   changeUsage(context, framework, allocation, executor.resources, 1);
 }
 

@@ -3,6 +3,7 @@
  * WHOAMI and LEASE_GET, and only the leader answers the rest. Reads are served synchronously from the view, except for
  * WHY and LIST. SUBSCRIBE and `CORE_CALLS` go to the core.
  */
+
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import * as api from '../../../../wire/gen/mesoctl-api.js';
 import { validateExtensionCall } from '../../../../wire/validation/extension-call.js';
@@ -14,6 +15,7 @@ import { findEntities } from '../../core/read/find.js';
 import { describeFrameworkCallLog } from '../../core/read/framework-calls.js';
 import { filterContextForCaller, type MasterHandlerContext } from '../handler-context.js';
 import { requireLeader } from '../leader-only.js';
+import { ownDriverVolumes } from './driver-volumes.js';
 import { ListQueries } from './list.js';
 import { changeMembers, isMembershipCall, listMembers } from './members.js';
 import { setPreemptible } from './preemptible-roles.js';
@@ -23,7 +25,7 @@ import { getLeaseHolder, handleStoreCall, isStoreCall } from './store-calls.js';
 import { createWhyHandler, type WhyHandler } from './why.js';
 
 /** Version of the extension API. Increment it with every addition. */
-const API_VERSION = 12;
+const API_VERSION = 13;
 const CORE_CALLS: ReadonlySet<api.Call_Type> = new Set([
   'KILL_TASK',
   'RESIZE_TASK',
@@ -68,6 +70,7 @@ async function answer(
   if (isStoreCall(call)) return handleStoreCall(context, { exchange, call, format });
   if (isSecretCall(call)) return handleSecretCall(context.secrets, call, exchange);
   if (call.type === 'SET_PREEMPTIBLE') return setPreemptible(context, call, exchange);
+  if (call.type === 'OWN_DRIVER_VOLUMES') return ownDriverVolumes(context, call, caller);
   if (call.type === 'WHY') {
     // The explanation names competing frameworks and roles.
     if (context.visibilityFilters.of(caller) !== undefined)

@@ -12,6 +12,7 @@ import type { MasterHandlerContext } from '../handler-context.js';
 const CONTENT_OF_RECORD: Readonly<Record<RecordKind, api.Response_Releases_Content>> = {
   user: 'ACCOUNTS',
   token: 'ACCOUNTS',
+  'driver-volume': 'ACCOUNTS',
   authority: 'CERTIFICATES',
   node: 'CERTIFICATES',
   'agent-owner': 'CERTIFICATES',

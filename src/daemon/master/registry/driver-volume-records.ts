@@ -1,0 +1,84 @@
+/**
+ * Stores which roles own each driver volume, in a secured cluster. A volume belongs to the first role that uses it, and
+ * an account that may use an owning role can add another.
+ *
+ * Invariant: ownership never ends, because the data outlives every task and mesoctl cannot tell when it is deleted.
+ */
+import { type BoundRoles, countLimit, findExceededLimit, isBoundTo, shareOf } from '../../../security/rules/shares.js';
+import { quotedExcerpt } from '../../../wire/decode-error.js';
+import type { DriverVolumeOwners, DriverVolumeUse } from '../core/driver-volumes.js';
+import type { RecordStore } from './record-store.js';
+
+const KIND = 'driver-volume';
+/** It refuses only bound accounts, because the volumes of other callers must get their owners in any case. */
+const VOLUME_NAMES = countLimit(100_000, 'driver volumes');
+const MAX_ROLES = 100;
+const MAX_ID_LENGTH = 255;
+
+export class DriverVolumeRecords implements DriverVolumeOwners {
+  readonly #records: RecordStore;
+  /** The records that are being written, by id. */
+  readonly #unsaved = new Map<string, { readonly roles: readonly string[]; readonly isSaved: Promise<boolean> }>();
+
+  constructor(records: RecordStore) {
+    this.#records = records;
+  }
+
+  whyNotUse(uses: readonly DriverVolumeUse[], boundRoles: BoundRoles): string | undefined {
+    if (boundRoles === undefined) return undefined;
+    const added = new Set<string>();
+    for (const { name, role } of uses) {
+      const owners = this.#ownersOf(idOf(name));
+      if (owners.length === 0) added.add(idOf(name));
+      else if (owners.includes(role)) continue;
+      // The message does not name the owner, which the caller may not be allowed to see.
+      else if (!owners.every((owner) => isBoundTo(boundRoles, owner)) || owners.length >= MAX_ROLES)
+        return `the driver volume ${quotedExcerpt(name)} belongs to another role. Choose another name, or ask an administrator to use it in role ${role} once`;
+    }
+    const cause = added.size === 0 ? undefined : this.#findExceededShare(added.size, boundRoles);
+    return cause && `no further driver volume can be used: ${cause}. Reuse the name of an earlier volume`;
+  }
+
+  /** A failed write needs no retry: it means that the leader is changing, and agents report their tasks to the next one. */
+  add(uses: readonly DriverVolumeUse[]): void {
+    for (const { name, role } of uses) {
+      const id = idOf(name);
+      const owners = this.#ownersOf(id);
+      if (owners.includes(role)) continue;
+      const roles = [...owners, role];
+      const isSaved = this.#records
+        .change([{ kind: KIND, id, value: Buffer.from(roles.join(' ')) }])
+        .then(({ ok }) => ok)
+        .catch(() => false)
+        .finally(() => this.#unsaved.get(id)?.roles === roles && this.#unsaved.delete(id));
+      this.#unsaved.set(id, { roles, isSaved });
+    }
+  }
+
+  /** Like `add`, and resolves to whether the owners are durable. */
+  async addDurably(uses: readonly DriverVolumeUse[]): Promise<boolean> {
+    this.add(uses);
+    const results = await Promise.all(uses.flatMap(({ name }) => this.#unsaved.get(idOf(name))?.isSaved ?? []));
+    return !results.includes(false);
+  }
+
+  #findExceededShare(growth: number, boundRoles: BoundRoles): string | undefined {
+    const stored = this.#records.all(KIND);
+    const total = stored.size + this.#unsaved.size;
+    if (total + growth <= shareOf(VOLUME_NAMES.max, 0)) return undefined;
+    const isOwn = (id: string) => this.#ownersOf(id).some((owner) => isBoundTo(boundRoles, owner));
+    const own = [...stored.keys(), ...this.#unsaved.keys()].filter(isOwn).length;
+    return findExceededLimit(VOLUME_NAMES, { total, own }, { total: total + growth, own: own + growth });
+  }
+
+  /** A role contains no space. */
+  #ownersOf(id: string): readonly string[] {
+    const stored = this.#records.get(KIND, id);
+    return this.#unsaved.get(id)?.roles ?? (stored === undefined ? [] : Buffer.from(stored).toString().split(' '));
+  }
+}
+
+/** The id omits the driver, because one plugin can have several names. It ignores case, as some drivers do. */
+function idOf(name: string): string {
+  return name.slice(0, MAX_ID_LENGTH).toLowerCase();
+}
