@@ -1,5 +1,6 @@
 /** Wires up the components of a services process: store, core, HTTP server and DNS. */
 
+import { getHeapStatistics } from 'node:v8';
 import { ClockStepDetector } from '../base/clock-steps.js';
 import { systemClock } from '../base/system/clock.js';
 import type { Logger } from '../base/system/logger.js';
@@ -61,6 +62,7 @@ export function createServicesDeps(options: ServicesDepsOptions): ServicesDeps {
         match: matchOffersInTimeSlices,
         assignServicePorts,
         archiveBytes: () => storeBytes() * ARCHIVE_SHARE,
+        memoryBytes: getHeapStatistics().heap_size_limit,
         launchTimeoutMs: options.launchTimeoutMs,
         scopeSubnet: options.scopeSubnet,
         jobs: new JobScheduler({ random, nextDue, clockSteps }),

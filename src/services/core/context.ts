@@ -46,6 +46,8 @@ export interface ServicesCoreOptions {
   readonly stepBudget?: number | undefined;
   /** The current size limit of the archive of deleted apps, in bytes of JSON. */
   readonly archiveBytes?: (() => number) | undefined;
+  /** The heap limit of the process. Undefined means that definitions and instances may take any memory. */
+  readonly memoryBytes?: number | undefined;
   /** How long a task may take to start without any status update. */
   readonly launchTimeoutMs?: number | undefined;
   /** The value of --scope-subnet. */

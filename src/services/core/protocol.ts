@@ -4,6 +4,7 @@
  * write ends this process's term as scheduler, and the effects that waited for it are dropped.
  */
 
+import type { BoundRoles } from '../../security/rules/shares.js';
 import type * as claims from '../../wire/gen/mesoctl-claims.js';
 import type { ScopeID } from '../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -207,7 +208,10 @@ export type GroupChange = Omit<Group, 'version'> | { readonly id: string; readon
  */
 export type EvacuationAction = 'move' | 'withdraw';
 
-export type ServicesChange =
+/** A change, with the roles that its caller is bound to. They determine its share of the cluster's limits. */
+export type ServicesChange = ServicesOperation & { readonly boundRoles?: BoundRoles };
+
+type ServicesOperation =
   /** Changes apps and groups in one deployment. */
   | {
       readonly type: 'apps';

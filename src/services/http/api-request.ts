@@ -1,6 +1,8 @@
 /** Request context for routes: the caller, the query and body, and the active scheduler. */
+
 import { HTTP_STATUS_OF_REJECTION, isRejection } from '../../base/rejection.js';
 import { decodeText } from '../../base/text/decode-text.js';
+import { formatCount } from '../../base/text/format.js';
 import type { Exchange } from '../../http/exchange.js';
 import { appIdsInChange, authorizeAppChanges, authorizeJobChange, jobIdInChange } from '../auth/authorize-change.js';
 import type { Permissions } from '../auth/permissions.js';
@@ -8,6 +10,8 @@ import type { ChangeAuthorAndMessage } from '../core/model.js';
 import type { PublishedEvent, ServicesChange } from '../core/protocol.js';
 import type { JobChange } from '../jobs/protocol.js';
 import type { ActiveScheduler, OnAccepted } from '../shell/services.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import { measureDefinition, measureJson } from '../spec/definition-size.js';
 import type { OnWarnings, SpecWarning } from '../spec/warnings.js';
 import { buildAuditLine } from './audit-line.js';
 import { CHANGE_MESSAGE_HEADER, decodeChangeMessage } from './change-message.js';
@@ -17,6 +21,9 @@ import { ErrorReply, isErrorReply, wrongJsonTypeReply } from './reply.js';
 export type JsonFields = Readonly<Record<string, unknown>>;
 
 const APP_ID = /(?<!\S)\/[\w./-]*\w/g;
+/** In the units of `JsonSize.work`. It allows about 10,000 apps. */
+const MAX_WORK = 500_000;
+const ORDINARY_DEFINITION_WORK = 200;
 
 export class ApiRequest {
   /** Set by `runRouteDurably`. Routes pass it on with their change. */
@@ -25,6 +32,7 @@ export class ApiRequest {
   warnings: SpecWarning[] = [];
   /** The definitions that the last authorized change of apps creates or removes. */
   #subjects: PublishedEvent['subjects'];
+  #work = 0;
   #body: ReturnType<Exchange['readBody']> | undefined;
 
   constructor(
@@ -134,11 +142,29 @@ export class ApiRequest {
     if (isRejection(bytes)) return new ErrorReply(HTTP_STATUS_OF_REJECTION[bytes.code], bytes.message);
     const text = decodeText(bytes);
     if (isRejection(text)) return new ErrorReply(400, 'Invalid JSON', { details: text.message });
+    let value: unknown;
     try {
-      return { value: JSON.parse(text) };
+      value = JSON.parse(text);
     } catch (error) {
       return new ErrorReply(400, 'Invalid JSON', { details: (error as Error).message });
     }
+    this.#work = 0;
+    return this.#charge(measureJson(value).work) ?? { value };
+  }
+
+  /** Counts a stored definition that must be validated again. One of ordinary size is free, so that a whole cluster can be scaled. */
+  chargeInherited(spec: AppSpec): ErrorReply | undefined {
+    return this.#charge(Math.max(0, measureDefinition(spec).work - ORDINARY_DEFINITION_WORK));
+  }
+
+  /** Refuses a request that would block the scheduler for longer than its lease, before that work is done. */
+  #charge(work: number): ErrorReply | undefined {
+    this.#work += work;
+    if (this.#work <= MAX_WORK) return undefined;
+    return new ErrorReply(
+      422,
+      `The request is too large to process at once: the limit is about ${formatCount(MAX_WORK)} JSON values. Change fewer apps at a time, or shorten their lists and constraint patterns`,
+    );
   }
 }
 

@@ -1,5 +1,7 @@
 /** Handles requests that change jobs and runs. */
+import { groupBy } from '../../base/group-by.js';
 import type { Random } from '../../base/random.js';
+import { type BoundRoles, countLimit, findExceededLimit, isBoundTo, shareOf } from '../../security/rules/shares.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
 import { validateBatchSettings, validateJobDependencies } from '../spec/rules/batch-rules.js';
 import { type FieldError, isSpecErrors, SpecErrors } from '../spec/spec-errors.js';
@@ -39,7 +41,7 @@ type RunJob = Extract<JobChange, { readonly type: 'run-job' }>;
 type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
 
 /** Number of waiting and blocked runs in the cluster at which requests for more are refused. */
-const MAX_WAITING_RUNS = 10_000;
+const WAITING_RUNS = countLimit(10_000, 'waiting runs');
 
 export function handleJobRequest(change: JobChange, context: JobRequestContext): JobChangeResult {
   if (change.type === 'put-job') return putJob(change, context);
@@ -172,18 +174,18 @@ function runJob(
     account,
     after = [],
     args,
+    boundRoles,
     env,
     isAttached,
     rest,
     settings,
-  }: RunOverrides & Pick<RunJob, 'account' | 'after' | 'isAttached'> & { readonly rest?: ArrayRest | undefined },
+  }: RunOverrides &
+    Pick<RunJob, 'account' | 'after' | 'boundRoles' | 'isAttached'> & { readonly rest?: ArrayRest | undefined },
   { dependencies, table, host, tracker, random }: JobRequestContext,
 ): JobChangeResult {
-  if (isQueueFull(table))
-    return refuse(
-      409,
-      `cannot start job "${spec.id}": the cluster has reached the limit of ${MAX_WAITING_RUNS} waiting runs. Stop some, or use an array`,
-    );
+  const exceeded = findExceededQueueLimit(table, spec.run.role, boundRoles);
+  if (exceeded !== undefined)
+    return refuse(409, `cannot start job "${spec.id}": ${exceeded}. Stop some, or use an array`);
   const now = host.now.unixMs;
   const own = {
     ...spec.run,
@@ -212,11 +214,19 @@ function runJob(
   return { type: 'run', run };
 }
 
-function isQueueFull(table: JobTable): boolean {
-  return (
-    table.activeRunCount >= MAX_WAITING_RUNS &&
-    [...table.live()].filter(({ state }) => state === 'waiting').length >= MAX_WAITING_RUNS
-  );
+/** Schedules and dependencies start runs beyond any share, so the runs of another role count only up to the largest share. */
+function findExceededQueueLimit(table: JobTable, ownRole: string, boundRoles: BoundRoles): string | undefined {
+  const largestShare = shareOf(WAITING_RUNS.max, 0);
+  if (table.activeRunCount < largestShare) return undefined;
+  const waiting = [...table.live()].filter(({ state }) => state === 'waiting');
+  let [total, own] = [0, 0];
+  for (const [role, { length }] of groupBy(waiting, ({ spec }) => spec.run.role)) {
+    const isOwn = isBoundTo(boundRoles, role);
+    total += isOwn || role === ownRole ? length : Math.min(length, largestShare);
+    if (isOwn) own += length;
+  }
+  const after = { total: total + 1, own: boundRoles === undefined ? 0 : own + 1 };
+  return findExceededLimit(WAITING_RUNS, { total, own }, after);
 }
 
 function stopRun({ spec }: Job, runId: string, { table, host, tracker }: JobRequestContext): JobChangeResult {
@@ -227,14 +237,22 @@ function stopRun({ spec }: Job, runId: string, { table, host, tracker }: JobRequ
 }
 
 /** Repeats a run with the job's current definition, because users often fix the job before retrying. */
-function retryRun(job: Job, { account, isAttached, runId }: RetryRun, context: JobRequestContext): JobChangeResult {
+function retryRun(
+  job: Job,
+  { account, boundRoles, isAttached, runId }: RetryRun,
+  context: JobRequestContext,
+): JobChangeResult {
   const run = context.table.runsOf(job.spec.id).find(({ id }) => id === runId);
   if (run === undefined) return unknownRun(job.spec, runId);
   if (!isRunFinished(run))
     return refuse(409, `cannot retry ${runId}: the run is still active. Wait for it, or stop it`);
   const rest = findArrayRest(run, context.table.members.find(runId));
   if (typeof rest === 'string') return refuse(409, `cannot retry ${runId}: ${rest}. Start a new run instead`);
-  return runJob(job, { ...overridesOf(run), rest, after: conditionsOfRetry(run), account, isAttached }, context);
+  return runJob(
+    job,
+    { ...overridesOf(run), rest, after: conditionsOfRetry(run), account, boundRoles, isAttached },
+    context,
+  );
 }
 
 function overridesOf({ given, spec: { run } }: Run): RunOverrides {

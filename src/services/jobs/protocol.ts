@@ -1,5 +1,6 @@
 /** Job-specific events, effects and records of the services core. */
 
+import type { BoundRoles } from '../../security/rules/shares.js';
 import type { FailureCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { EndedTask } from '../core/instances/ended-tasks.js';
@@ -199,8 +200,8 @@ export type JobRecordId =
   | { readonly kind: 'job' | 'runs' | 'member' | 'outcomes'; readonly id: string }
   | { readonly kind: 'run'; readonly jobId: string; readonly id: string };
 
-/** A change, with the account that requests it. */
-export type JobChange = JobOperation & { readonly account?: string | undefined };
+/** A change, with the account that requests it and the roles that the account is bound to. */
+export type JobChange = JobOperation & { readonly account?: string | undefined; readonly boundRoles?: BoundRoles };
 
 type JobOperation =
   | {

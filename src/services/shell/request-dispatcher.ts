@@ -3,19 +3,25 @@
  *
  * Invariant: every request completes, with the core's result or with an error when the term ends.
  */
+
 import { MesoError } from '../../base/error.js';
+import { formatBytes } from '../../base/text/format.js';
+import type { BoundRoles } from '../../security/rules/shares.js';
 import { jobIdInChange } from '../auth/authorize-change.js';
 import type { ChangeAuthorAndMessage } from '../core/model.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange, ServicesEvent } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobChange, JobChangeResult, JobsView } from '../jobs/protocol.js';
-import { mapFiles, mapJobFiles } from '../spec/secrets/file-map.js';
+import { measureDefinition } from '../spec/definition-size.js';
+import { mapFiles, mapJobFiles, type SpecWithFiles } from '../spec/secrets/file-map.js';
 import { costOfChange, costOfJobChange } from '../store/change-cost.js';
 import { toStoredFile } from '../store/file-contents.js';
+import { createIsOwnedKey } from '../store/owned-keys.js';
 import type { IdempotencyReceipt } from '../store/receipts.js';
 import { fitsInOneStoreValue, type RecordCodec } from '../store/record-codec.js';
 import type { StoreCost } from '../store/store-space.js';
 import type { KeyChanges } from '../store/value-parts.js';
+import type { DriverVolumeGate } from './driver-volume-gate.js';
 import type { RequestResultEffect } from './event-loop.js';
 import type { FeatureGate } from './feature-gate.js';
 import { validateWhitelistedRole } from './role-whitelist.js';
@@ -29,6 +35,7 @@ export interface RequestDispatcherOptions {
   readonly records?: Pick<RecordCodec, 'hasFileContent'> | undefined;
   /** Undefined if no other scheduler can take over. */
   readonly gate?: FeatureGate | undefined;
+  readonly driverVolumes?: DriverVolumeGate | undefined;
   /** Returns the masters' `--roles`, or undefined if any role is allowed. */
   listedRoles(): ReadonlySet<string> | undefined;
   post(event: ServicesEvent): void;
@@ -50,6 +57,7 @@ const UNCHANGED: ReadonlySet<(AppChangeResult | JobChangeResult)['type']> = new 
   'unknown',
   'refused',
 ] as const);
+const MAX_DEFINITION_BYTES = 2 * 2 ** 20;
 const TOO_LARGE = 'is too large to store: the limit is 256 KiB of compressed JSON';
 
 export class RequestDispatcher implements ActiveScheduler {
@@ -77,21 +85,30 @@ export class RequestDispatcher implements ActiveScheduler {
     by: ChangeAuthorAndMessage,
     onAccepted?: OnAccepted,
   ): Promise<AppChangeResult> {
-    const tooLarge =
-      change.type === 'apps'
-        ? change.apps.find(({ spec }) => !fitsInOneStoreValue({ spec: spec && mapFiles(spec, toStoredFile), by }))
-        : undefined;
-    if (tooLarge !== undefined) return { type: 'refused', status: 422, message: `${tooLarge.id} ${TOO_LARGE}` };
     const listed = this.#options.listedRoles();
     for (const { id, spec } of change.type === 'apps' ? change.apps : []) {
-      const message = validateWhitelistedRole(listed, id, spec?.role, this.view.apps.get(id)?.spec.role);
+      const before = this.view.apps.get(id)?.spec;
+      if (spec === null) continue;
+      const message =
+        validateMemory(id, spec, before) ??
+        (fitsInOneStoreValue({ spec: mapFiles(spec, toStoredFile), by })
+          ? validateWhitelistedRole(listed, id, spec.role, before?.role)
+          : `${id} ${TOO_LARGE}`);
       if (message !== undefined) return { type: 'refused', status: 422, message };
     }
     const check = this.#options.gate?.checkChange(change);
     const conflict = check === undefined ? undefined : await check;
     if (conflict !== undefined) return { type: 'refused', status: 409, message: conflict };
+    const volumeCheck = this.#options.driverVolumes?.checkChange(change);
+    const taken = volumeCheck === undefined ? undefined : await volumeCheck;
+    if (taken !== undefined) return { type: 'refused', status: 409, message: taken };
     const cost = costOfChange(change, this.view, this.#isContentStored);
-    return (await this.#submit(cost, (id) => ({ kind: 'request', id, change, by }), onAccepted)) as AppChangeResult;
+    return (await this.#submit(
+      cost,
+      change.boundRoles,
+      (id) => ({ kind: 'request', id, change, by }),
+      onAccepted,
+    )) as AppChangeResult;
   }
 
   async submitJobChange(change: JobChange, onAccepted?: OnAccepted): Promise<JobChangeResult> {
@@ -102,18 +119,30 @@ export class RequestDispatcher implements ActiveScheduler {
         : `${id} ${TOO_LARGE}`;
       if (message !== undefined) return { type: 'refused', status: 422, message };
     }
+    const jobId = jobIdInChange(change);
+    const stored = this.jobs.jobs.get(jobId)?.spec.run;
+    const tooLarge = validateMemory(
+      jobId,
+      change.type === 'put-job' ? change.spec.run : (change as SpecWithFiles),
+      stored,
+    );
+    if (tooLarge !== undefined) return { type: 'refused', status: 422, message: tooLarge };
     const check = this.#options.gate?.checkJobChange(change);
     if (check !== undefined) {
-      const id = jobIdInChange(change);
-      const before = this.jobs.jobs.get(id)?.spec;
+      const before = this.jobs.jobs.get(jobId)?.spec;
       const conflict = await check;
       if (conflict !== undefined) return { type: 'refused', status: 409, message: conflict };
       // The request was authorized against `before`. Unlike for an app, the core does not detect a stale change.
-      if (this.jobs.jobs.get(id)?.spec !== before)
-        throw new MesoError('OVERLOADED', `another request changed job ${id} at the same time: try again`);
+      if (this.jobs.jobs.get(jobId)?.spec !== before)
+        throw new MesoError('OVERLOADED', `another request changed job ${jobId} at the same time: try again`);
     }
     const cost = costOfJobChange(change, this.jobs, this.#isContentStored);
-    return (await this.#submit(cost, (id) => ({ kind: 'job-request', id, change }), onAccepted)) as JobChangeResult;
+    return (await this.#submit(
+      cost,
+      change.boundRoles,
+      (id) => ({ kind: 'job-request', id, change }),
+      onAccepted,
+    )) as JobChangeResult;
   }
 
   whenDurable(): Promise<boolean> {
@@ -153,13 +182,18 @@ export class RequestDispatcher implements ActiveScheduler {
 
   async #submit(
     cost: StoreCost,
+    boundRoles: BoundRoles,
     eventOf: (id: number) => ServicesEvent,
     onAccepted: OnAccepted | undefined,
   ): Promise<AppChangeResult | JobChangeResult> {
     if (this.#isClosed) throw termEnded();
     if (this.#waiting.size >= MAX_WAITING)
       throw new MesoError('OVERLOADED', 'too many pending app and job changes: try again soon');
-    const release = this.#options.store?.space.reserve(cost);
+    const owner = boundRoles && {
+      id: boundRoles.join(' '),
+      createIsOwnedKey: () => createIsOwnedKey(boundRoles, this),
+    };
+    const release = this.#options.store?.space.reserve(cost, owner);
     if (typeof release === 'string') return { type: 'refused', status: 409, message: release };
     const id = ++this.#lastId;
     try {
@@ -171,6 +205,14 @@ export class RequestDispatcher implements ActiveScheduler {
       release?.();
     }
   }
+}
+
+/** The store limits only the compressed size, but each version in a history is held in memory and encoded again at every change. */
+function validateMemory(id: string, spec: SpecWithFiles, before: SpecWithFiles | undefined): string | undefined {
+  const { bytes } = measureDefinition(spec);
+  if (bytes <= MAX_DEFINITION_BYTES || (before !== undefined && bytes <= measureDefinition(before).bytes))
+    return undefined;
+  return `${id} is too large: it needs about ${formatBytes(bytes)} of memory, and the limit is ${formatBytes(MAX_DEFINITION_BYTES)}. Shorten its values, lists and constraint patterns`;
 }
 
 function termEnded(): MesoError {

@@ -19,6 +19,7 @@ import type { JobsView } from '../jobs/protocol.js';
 import { RecordCodec } from '../store/record-codec.js';
 import { AgentWatcher } from './agent-watcher.js';
 import { type ClaimEffect, sendClaim } from './claim-call.js';
+import { DriverVolumeGate } from './driver-volume-gate.js';
 import { EventLoop, type ShellEffect } from './event-loop.js';
 import { FeatureGate } from './feature-gate.js';
 import { FrameworkConnection } from './framework.js';
@@ -82,8 +83,13 @@ export async function runSchedulingTerm(
   const operator = new OperatorClient(cluster);
   const epoch = Number(lease.id.split('/').at(-1));
   const scopes = new ScopePublisher({ view: machine.view, operator, epoch, logger, signal });
+  const driverVolumes = new DriverVolumeGate(machine.view, operator);
   const post = (event: ServicesEvent) => {
-    if (event.kind === 'connected') scopes.resendAll();
+    if (event.kind === 'connected') {
+      scopes.resendAll();
+      // After a failure, the next connection or the next change with a new volume tries again.
+      driverVolumes.adoptStoredVolumes().catch(() => undefined);
+    }
     loop.post(event);
   };
   const framework = new FrameworkConnection({
@@ -117,6 +123,7 @@ export async function runSchedulingTerm(
       listMasters: async (deadline) => (await operator.members({ signal: deadline })).members.members ?? [],
       agentLacksSecretSupport: (id) => agents.lacksSecretSupport(id),
     }),
+    driverVolumes,
     records,
     listedRoles: () => framework.listedRoles,
     post,

@@ -5,11 +5,22 @@
  */
 import { formatBytes } from '../../base/text/format.js';
 import type { StoreCapacity } from '../../client/store.js';
+import { countLimit, findExceededLimit } from '../../security/rules/shares.js';
+import { decodePartsRef } from './codec.js';
 import type { KeyChanges } from './value-parts.js';
+import { chunkKeysOf } from './value-parts.js';
 
 export interface StoreCost {
   readonly bytes: number;
   readonly keys: number;
+}
+
+/** The roles of a bound account, which get a share of the store. */
+export interface StoreOwner {
+  /** Equal for accounts with the same roles. */
+  readonly id: string;
+  /** Called only when the store is nearly full, because it visits every app and job. */
+  createIsOwnedKey(): (key: string) => boolean;
 }
 
 const ADMITTED_SHARE = 0.8;
@@ -21,9 +32,12 @@ const DEFAULT_CAPACITY: StoreCapacity = { bytes: 128 * 1024 * 1024, keys: 100_00
 export class StoreUsageTracker {
   capacity = DEFAULT_CAPACITY;
   readonly #sizes = new Map<string, number>();
+  /** The keys of the chunks of each large value. */
+  readonly #chunks = new Map<string, readonly string[]>();
   #bytes = 0;
   /** The cost of admitted changes that the core has not seen yet. */
   readonly #reserved = { bytes: 0, keys: 0 };
+  readonly #pending = new Set<StoreCost & { readonly ownerId: string | undefined }>();
 
   get receiptBudgetBytes(): number {
     return Math.max(MIN_RECEIPTS_BYTES, this.capacity.bytes * RECEIPTS_SHARE);
@@ -39,6 +53,9 @@ export class StoreUsageTracker {
       this.#bytes += size - (this.#sizes.get(key) ?? 0);
       if (value === undefined) this.#sizes.delete(key);
       else this.#sizes.set(key, size);
+      const parts = value && decodePartsRef(value);
+      if (parts === undefined) this.#chunks.delete(key);
+      else this.#chunks.set(key, chunkKeysOf(parts));
     }
   }
 
@@ -46,15 +63,51 @@ export class StoreUsageTracker {
    * Reserves store space for a change. Returns a function that releases it, or an error message if the change does not
    * fit.
    */
-  reserve(cost: StoreCost): (() => void) | string {
-    const refusal = this.#refusalOf(cost);
+  reserve(cost: StoreCost, owner?: StoreOwner): (() => void) | string {
+    const refusal = this.#refusalOf(cost) ?? (owner && this.#shareRefusalOf(cost, owner));
     if (refusal !== undefined) return refusal;
     const add = (sign: number) => {
       this.#reserved.bytes += sign * cost.bytes;
       this.#reserved.keys += sign * cost.keys;
     };
+    const pending = { ...cost, ownerId: owner?.id };
     add(1);
-    return () => add(-1);
+    this.#pending.add(pending);
+    return () => {
+      add(-1);
+      this.#pending.delete(pending);
+    };
+  }
+
+  #shareRefusalOf(cost: StoreCost, owner: StoreOwner): string | undefined {
+    const total = { bytes: this.#bytes + this.#reserved.bytes, keys: this.#sizes.size + this.#reserved.keys };
+    const limits = {
+      bytes: { max: this.capacity.bytes * ADMITTED_SHARE, format: formatBytes },
+      keys: countLimit(this.capacity.keys * ADMITTED_SHARE, 'records'),
+    };
+    const findExceeded = (own: StoreCost) =>
+      (['bytes', 'keys'] as const)
+        .map((unit) => {
+          const after = { total: total[unit] + cost[unit], own: own[unit] + cost[unit] };
+          return findExceededLimit(limits[unit], { total: total[unit], own: own[unit] }, after);
+        })
+        .find(Boolean);
+    // The owner is measured only if it would exceed its share by owning everything.
+    const cause = findExceeded(total) && findExceeded(this.#measure(owner));
+    return cause && `The change does not fit into the store, so nothing was changed: ${cause}. Delete apps or jobs`;
+  }
+
+  #measure({ createIsOwnedKey, id }: StoreOwner): StoreCost {
+    const keys = [...this.#sizes.keys()]
+      .filter(createIsOwnedKey())
+      .flatMap((key) => [key, ...(this.#chunks.get(key) ?? [])]);
+    const own = { bytes: keys.reduce((sum, key) => sum + (this.#sizes.get(key) ?? 0), 0), keys: keys.length };
+    for (const pending of this.#pending) {
+      if (pending.ownerId !== id) continue;
+      own.bytes += pending.bytes;
+      own.keys += pending.keys;
+    }
+    return own;
   }
 
   #refusalOf({ bytes, keys }: StoreCost): string | undefined {

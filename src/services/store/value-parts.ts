@@ -32,12 +32,12 @@ export class LargeValueSplitter {
       if (value === undefined || value.length <= MAX_VALUE_BYTES) out.set(key, value);
       else {
         const parts = { number: this.#nextNumber++, count: Math.ceil(value.length / MAX_VALUE_BYTES) };
-        for (const [at, part] of keysOf(parts).entries())
+        for (const [at, part] of chunkKeysOf(parts).entries())
           out.set(part, value.subarray(at * MAX_VALUE_BYTES, (at + 1) * MAX_VALUE_BYTES));
         out.set(key, encodePartsRef(parts));
         this.#byKey.set(key, parts);
       }
-      if (before !== undefined) for (const part of keysOf(before)) out.set(part, undefined);
+      if (before !== undefined) for (const part of chunkKeysOf(before)) out.set(part, undefined);
     }
     return out;
   }
@@ -61,7 +61,7 @@ export class LargeValueSplitter {
       const parts = decodePartsRef(entry.value);
       if (parts === undefined) return entry;
       this.#byKey.set(entry.key, parts);
-      const keys = keysOf(parts);
+      const keys = chunkKeysOf(parts);
       const value = Buffer.concat(
         keys.map((key) => assertPresent(unused.get(key), 'every chunk of a stored value must exist')),
       );
@@ -72,6 +72,6 @@ export class LargeValueSplitter {
   }
 }
 
-function keysOf({ count, number }: ValuePartsRef): readonly string[] {
+export function chunkKeysOf({ count, number }: ValuePartsRef): readonly string[] {
   return Array.from({ length: count }, (_, at) => valueChunkKey(number, at));
 }

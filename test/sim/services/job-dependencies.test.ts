@@ -209,6 +209,19 @@ describe('dependencies between runs', () => {
     expect(world.start('b', { jobId: 'a', on: 'failure' })).toMatchObject({ run: { state: 'skipped' } });
   });
 
+  it('leaves waiting runs to other roles, even if one role has exceeded its share', () => {
+    const world = new Pipeline().define({ parent: [] });
+    for (const role of ['a', 'b']) world.define({ [role]: [] }, { run: { ...jobSpec([]).run, role } });
+    world.start('parent');
+    const run = (jobId: string, boundRoles?: string[]) =>
+      ({ type: 'run-job', jobId, boundRoles, after: [{ jobId: 'parent', on: 'success' }] }) as const;
+    for (let i = 0; i < 7_499; i++) world.submitJobChange(run('a'));
+    world.submitJobChange(run('a', ['a']));
+    expect(world.answerTo(run('a', ['a']))).toMatchObject({ status: 409, message: expect.stringContaining('share') });
+    for (let i = 0; i < 2_500; i++) world.submitJobChange(run('a'));
+    expect([world.answerTo(run('a'))?.type, world.answerTo(run('b', ['b']))?.type]).toEqual(['refused', 'run']);
+  });
+
   it('accepts 10,000 waiting runs and no more, and skips them all when their parent fails', () => {
     const world = new Pipeline().define({ a: [], b: [], c: ['b'] });
     world.start('a');

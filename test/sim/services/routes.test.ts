@@ -3,7 +3,6 @@ import { describe, expect, it, vi } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { taskIdOf } from '../../../src/services/core/model.js';
 import type { SchedulerAgent, ServicesChange } from '../../../src/services/core/protocol.js';
-import { RouteOwners } from '../../../src/services/core/routes/route-owners.js';
 import { RouteTable } from '../../../src/services/core/routes/route-table.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import type { TaskStatus } from '../../../src/wire/gen/mesos.js';
@@ -313,19 +312,5 @@ describe('the ownership of routes', () => {
     ask({ type: 'rollout', appId: '/web', action: 'abort' });
     expect([route()?.app, route('tcp://:9000')?.app]).toEqual(['/next', '/web']);
     expect(world.core.view.apps.get('/web')?.by?.message).toContain(`no longer available: ${SHOP}`);
-  });
-
-  it('is limited to 10,000 routes', () => {
-    const owners = new RouteOwners();
-    const change = (n: number, length = 20) => ({
-      id: `/a${n}`,
-      spec: routed(
-        `/a${n}`,
-        Array.from({ length }, (_, i) => 1 + n * 20 + i),
-      ),
-    });
-    for (let n = 0; n < 500; n++) owners.set(`/a${n}`, change(n).spec);
-    expect(owners.findConflict([change(500, 1)])).toContain('limited to 10,000 routes');
-    expect(owners.findConflict([change(500, 1), change(0, 19)])).toBeUndefined();
   });
 });

@@ -105,17 +105,15 @@ it.each([
   expect([status, JSON.stringify(json)]).toEqual([422, expect.stringContaining(message)]);
 });
 
-it.each([
-  [100, 'apps', () => 'shop'],
-  [1_000, 'scopes', (i: number) => `s${i}`],
-])('accepts %i %s and no more', async (limit, _, scopeOf) => {
+it('accepts 100 apps in a scope and no more', async () => {
+  const limit = 100;
   const cluster = new ScopeCluster();
   await cluster.put('/db', DB, 0);
   const { spec } = assertPresent(cluster.view.apps.get('/db'), 'db');
   const changes = Array.from({ length: limit + 1 }, (_, i) => ({
     id: `/a${i}`,
     basedOn: null,
-    spec: { ...spec, id: `/a${i}`, scope: scopeOf(i) },
+    spec: { ...spec, id: `/a${i}` },
   }));
   expect(findScopeConflict(new Map(), changes.slice(1))).toBeUndefined();
   expect(findScopeConflict(new Map(), changes)).toContain(`${limit}.`);

@@ -1,57 +1,15 @@
 /** The answers that clients get when the scheduler is cut off or its store is full. The port, the term and the core are real; the store is in memory. */
 import { randomBytes } from 'node:crypto';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { assertPresent } from '../../../src/base/assert.js';
-import { systemClock } from '../../../src/base/system/clock.js';
+import { describe, expect, test } from 'vitest';
 import { ServicesClient } from '../../../src/services/client/services-client.js';
-import { createServicesDeps } from '../../../src/services/parts.js';
-import { runSchedulingTerm } from '../../../src/services/shell/scheduling-term.js';
-import type { ActiveScheduler } from '../../../src/services/shell/services.js';
-import { encodeProtobuf } from '../../../src/wire/codec.js';
-import * as api from '../../../src/wire/gen/mesoctl-api.js';
-import { FakeMaster } from '../client/fake-master.js';
-import { silentLogger, until } from '../http/fixture.js';
-import { startPort } from './http/fixture.js';
-import { MemoryStore, newLease } from './memory-store.js';
+import { until } from '../http/fixture.js';
+import { MemoryStore } from './memory-store.js';
+import { startScheduler } from './real-scheduler.js';
 
 const JOB = { id: 'pay', run: { cmd: 'true', cpus: 0.1, mem: 32 } };
 const APP = { id: '/web', cmd: 'true', instances: 0 };
 const RUNS = '/mesoctl/v1/jobs/pay/runs';
-const INFO: api.Response = {
-  type: 'GET_INFO',
-  info: { cluster_id: 'c1', term: 1, api_version: 1, master_info: { id: 'm1', ip: 0, port: 0 } },
-};
 const KEY = { 'Idempotency-Key': 'k1' };
-
-/** Starts a scheduler whose masters list no roles and accept no framework, so it never launches a task. */
-async function startScheduler(store: MemoryStore) {
-  const master = await FakeMaster.start(({ call, path }, response) => {
-    if (call.type === 'GET_INFO') response.end(encodeProtobuf(api.Response, INFO));
-    else response.writeHead(path === '/api/v1' ? 200 : 503).end();
-  });
-  const masters = [{ host: '127.0.0.1', port: master.port }];
-  const common = { access: undefined, hostname: '127.0.0.1', logger: silentLogger, masters, user: 'nobody' };
-  const { createCore } = createServicesDeps({ ...common, ip: '127.0.0.1', ownNames: [] });
-  const lease = newLease();
-  let current: ActiveScheduler | undefined;
-  const options = { ...common, store, createCore, cluster: { masters }, clock: systemClock, url: 'http://here' };
-  const term = runSchedulingTerm({ ...options, signal: new AbortController().signal }, lease, (services) => {
-    current = services;
-  }).catch(() => undefined);
-  const loseLease = () => lease.release().then(() => term);
-  onTestFinished(() => loseLease().then(() => master.close()));
-  await until('the term has begun', () => current !== undefined);
-  const services = assertPresent(current, 'the term has begun');
-  let reads = 0;
-  const whenDurable = services.whenDurable.bind(services);
-  services.whenDurable = () => {
-    reads += 1;
-    return whenDurable();
-  };
-  // The port keeps serving after the term ends, like requests that are already being handled.
-  const port = await startPort({ services: () => services });
-  return { ...port, loseLease, services, heldReplies: () => reads };
-}
 
 /** Sends a request whose write is never answered, and lets another process take over. */
 async function takeOverDuring<T>(

@@ -18,6 +18,7 @@ import { type AppChangeOutcome, changeApp, predictOutcome } from './change-app.j
 import { isDeepEqual } from './configuration.js';
 import { DependencyResolver } from './dependencies.js';
 import { findIdClash } from './id-clashes.js';
+import { checkSharedLimits } from './shared-limits.js';
 
 type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 
@@ -97,10 +98,17 @@ function tryChange(
   const change = { ...request, apps: request.apps.filter((app) => continuing(app) === undefined) };
   const running = request.apps.map(continuing).find((deployment) => deployment !== undefined);
 
+  const exceeded = checkSharedLimits(context, change.apps, request.boundRoles);
+  if (exceeded !== undefined) return exceeded;
   const groups = changedGroups(context, change);
   const idClash = findIdClash(state, change.apps, groups) ?? findScopeConflict(state.apps, change.apps);
   if (idClash !== undefined) return refuse(422, idClash);
-  const routeConflict = state.routeOwners.findConflict(change.apps);
+  const routeConflict =
+    state.routeOwners.findConflict(change.apps) ??
+    state.routeOwners.findDomainConflict(
+      change.apps.flatMap(({ spec }) => spec ?? []),
+      request.boundRoles,
+    );
   if (routeConflict !== undefined) return refuse(409, routeConflict);
   const depths = depthsOf(context, change, groups);
   if (typeof depths === 'string') return refuse(422, depths);

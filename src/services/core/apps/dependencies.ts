@@ -16,7 +16,10 @@ const MAX_DEPTH = 1000;
 
 export class DependencyResolver {
   readonly #tree: DependencySource;
-  readonly #below = new Map<string, readonly string[]>();
+  /** The apps below each group. It is built when the first dependency names no app. */
+  #below: Map<string, string[]> | undefined;
+  /** The deepest app of each dependency, and of each list of them, once the depths of all its apps are known. */
+  readonly #deepest = new Map<string | readonly string[], readonly string[]>();
   readonly #depths = new Map<string, number>();
   readonly #path: string[] = [];
 
@@ -43,22 +46,45 @@ export class DependencyResolver {
     return depth;
   }
 
-  #neededBy(appId: string): ReadonlySet<string> {
-    const needed = new Set<string>();
-    const names = [...(this.#tree.spec(appId)?.dependencies ?? [])];
-    for (const groupId of ancestorGroupIds(appId)) names.push(...(this.#tree.group(groupId)?.dependencies ?? []));
-    for (const name of names) for (const id of this.#appsOf(name)) if (id !== appId) needed.add(id);
-    return needed;
+  *#neededBy(appId: string): Iterable<string> {
+    const owners = [this.#tree.spec(appId), ...ancestorGroupIds(appId).map((id) => this.#tree.group(id))];
+    for (const names of owners.map((owner) => owner?.dependencies ?? []))
+      if (names.length > 0) for (const id of this.#once(names, this.#appsOfAll(names))) if (id !== appId) yield id;
+  }
+
+  *#appsOfAll(names: readonly string[]): Iterable<string> {
+    for (const name of names) yield* this.#once(name, this.#appsOf(name));
+  }
+
+  /**
+   * Yields all of `ids` the first time, and later only the deepest. A group that depends on another would otherwise cost
+   * the product of their sizes.
+   */
+  *#once(key: string | readonly string[], ids: Iterable<string>): Iterable<string> {
+    const known = this.#deepest.get(key);
+    if (known !== undefined) return yield* known;
+    let [deepest, max]: [readonly string[], number] = [[], -1];
+    for (const id of ids) {
+      yield id;
+      // Only the app that is being resolved has no depth yet. It skips itself, so the result would not hold for others.
+      const depth = this.#depths.get(id) ?? Number.POSITIVE_INFINITY;
+      if (depth > max) [deepest, max] = [[id], depth];
+    }
+    if (Number.isFinite(max)) this.#deepest.set(key, deepest);
   }
 
   #appsOf(name: string): readonly string[] {
     if (this.#tree.spec(name) !== undefined) return [name];
-    const known = this.#below.get(name);
-    if (known !== undefined) return known;
-    const prefix = name === '/' ? name : `${name}/`;
-    const below = Array.from(this.#tree.appIds()).filter((id) => id.startsWith(prefix));
-    this.#below.set(name, below);
-    return below;
+    if (this.#below === undefined) {
+      this.#below = new Map();
+      for (const id of this.#tree.appIds())
+        for (const groupId of ancestorGroupIds(id)) {
+          const ids = this.#below.get(groupId) ?? [];
+          this.#below.set(groupId, ids);
+          ids.push(id);
+        }
+    }
+    return this.#below.get(name) ?? [];
   }
 }
 

@@ -29,7 +29,7 @@ export function handleChangeRequest(
     case 'kill':
       return killInstances(context, change, by);
     case 'cancel':
-      return cancel(context, change.deploymentId, change.force, by);
+      return cancel(context, change, by);
     case 'delete-orphan':
       return deleteOrphan(context, change);
     case 'create-reservation':
@@ -41,7 +41,7 @@ export function handleChangeRequest(
     case 'reset-delay':
       return resetDelay(context, change.appId);
     case 'rollout':
-      return controlRollout(context, change.appId, change.action, by);
+      return controlRollout(context, change, by);
     default:
       return unreachable(change);
   }
@@ -96,8 +96,7 @@ function scaleDownChanges({ state }: ServicesContext, instances: readonly Instan
 
 function cancel(
   context: ServicesContext,
-  deploymentId: string,
-  force: boolean,
+  { boundRoles, deploymentId, force }: Extract<ServicesChange, { readonly type: 'cancel' }>,
   by: ChangeAuthorAndMessage,
 ): AppChangeResult {
   const { state } = context;
@@ -115,7 +114,7 @@ function cancel(
     return { type: 'refused', status: 409, message };
   }
   const groups = buildGroupRevertChanges(state, deployment);
-  return changeApps(context, { type: 'apps', apps, groups, force: true }, by, deploymentId);
+  return changeApps(context, { type: 'apps', apps, groups, force: true, boundRoles }, by, deploymentId);
 }
 
 function resetDelay(context: ServicesContext, appId: string): AppChangeResult {
@@ -127,14 +126,10 @@ function resetDelay(context: ServicesContext, appId: string): AppChangeResult {
   return { type: 'done' };
 }
 
-type Action = Extract<ServicesChange, { readonly type: 'rollout' }>['action'];
+type RolloutChange = Extract<ServicesChange, { readonly type: 'rollout' }>;
 
-function controlRollout(
-  context: ServicesContext,
-  appId: string,
-  action: Action,
-  by: ChangeAuthorAndMessage,
-): AppChangeResult {
+function controlRollout(context: ServicesContext, change: RolloutChange, by: ChangeAuthorAndMessage): AppChangeResult {
+  const { action, appId } = change;
   const appEntry = context.state.appEntry(appId);
   if (appEntry === undefined) return { type: 'unknown', what: appId };
   const { rollout } = appEntry;
@@ -142,7 +137,7 @@ function controlRollout(
   const refusal = { type: 'refused', status: 409, message: `${appId} has no rollout to ${action}` } as const;
   if (rollout === undefined) return refusal;
   if (isRolloutHalted(rollout) && (action === 'resume' || action === 'abort'))
-    return redeploy(context, appEntry, action, by);
+    return redeploy(context, appEntry, change, by);
   const progressAt = context.now.unixMs;
   if (action === 'promote' && state === 'awaiting')
     setRollout(context, appEntry, { ...rollout, state: 'rolling', isPromoted: true, progressAt });
@@ -163,7 +158,7 @@ function controlRollout(
 function redeploy(
   context: ServicesContext,
   { app, older }: AppEntry,
-  action: 'resume' | 'abort',
+  { action, boundRoles }: RolloutChange,
   by: ChangeAuthorAndMessage,
 ): AppChangeResult {
   const { id } = app.spec;
@@ -175,7 +170,7 @@ function redeploy(
     basedOn: app.version,
     restores: target.lastConfigChangeAt,
   };
-  return changeApps(context, { type: 'apps', apps: [change], force: false }, by);
+  return changeApps(context, { type: 'apps', apps: [change], force: false, boundRoles }, by);
 }
 
 function refuseAbort(appId: string): AppChangeResult {

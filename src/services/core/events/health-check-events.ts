@@ -1,7 +1,6 @@
 /** Marathon's events about individual health checks. Marathon publishes none of them for pods. */
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
 import { serializeHealthCheck } from '../../spec/write-app.js';
-import { isDeepEqual } from '../apps/configuration.js';
 import type { ServicesContext } from '../context.js';
 import type { App } from '../model.js';
 import { publishEvent } from './publish.js';
@@ -14,8 +13,9 @@ export function publishCheckChanges(context: ServicesContext, before: App | unde
   if (after.spec.pod !== undefined) return;
   const appId = after.spec.id;
   const checks = activeChecksOf(after);
+  const kept = new Set(checks.map(textOf));
   for (const old of activeChecksOf(before))
-    if (!checks.some((check) => isDeepEqual(check, old))) publishEvent(context, 'remove_health_check_event', { appId });
+    if (!kept.has(textOf(old))) publishEvent(context, 'remove_health_check_event', { appId });
   for (const check of checks)
     publishEvent(context, 'add_health_check_event', {
       appId,
@@ -42,4 +42,9 @@ export function publishFailedCheck(
 
 function activeChecksOf(app: App | undefined): readonly HealthCheck[] {
   return app === undefined || app.isDeleting ? [] : app.spec.healthChecks;
+}
+
+/** Equal checks have the same text, whatever the order of their keys. */
+function textOf(check: object): string {
+  return JSON.stringify(check, [...Object.keys(check).sort(), 'value']);
 }

@@ -1,7 +1,7 @@
 /** Decides which instances get traffic, and at which address. DNS, routes and scopes share these rules. Pure. */
 import type { AppSpec } from '../../spec/app-spec.js';
-import { vipsOf } from '../../spec/network/vips.js';
 import type { Instance, InstancePlacement } from '../model.js';
+import { scopeClaimsOf } from '../scopes/scope-claims.js';
 import type { ServicesView } from '../view.js';
 import { preferredAddressOf, routableAddressesOf, type TaskEndpoint } from './task-addresses.js';
 
@@ -62,7 +62,7 @@ export function backendEndpointOf(backend: Backend, portIndex: number): TaskEndp
 
 /** Whether a route, a scope or a VIP leads to the app, so that its instances need `lastAddresses`. */
 export function publishesBackends(spec: AppSpec): boolean {
-  return spec.routes !== undefined || spec.scope !== undefined || vipsOf(spec).length > 0;
+  return spec.routes !== undefined || scopeClaimsOf(spec).length > 0;
 }
 
 /** Returns the instance with its `lastAddresses` up to date, or the same object if they already are. */

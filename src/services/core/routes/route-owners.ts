@@ -2,12 +2,10 @@
  * Indexes the routes of all current definitions, to decide who may use a route. A route belongs to one app, and a host
  * to one role. Ownership is derived from the definitions, so it ends with the last route of a host.
  */
-import { formatCount } from '../../../base/text/format.js';
+import { type BoundRoles, isBoundTo } from '../../../security/rules/shares.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { type AppRoute, routesOf } from '../../spec/network/routes.js';
 import { wildcardOf } from './match-request.js';
-
-const MAX_ROUTES = 10_000;
 
 /** Counts routes by a name and their role. */
 class RoleCounts {
@@ -20,6 +18,14 @@ class RoleCounts {
     else roles.set(role, count);
     if (roles.size === 0) this.#counts.delete(name);
     else this.#counts.set(name, roles);
+  }
+
+  rolesOf(name: string): readonly string[] {
+    return [...(this.#counts.get(name)?.keys() ?? [])];
+  }
+
+  names(): Iterable<string> {
+    return this.#counts.keys();
   }
 
   hasOtherRole(name: string, role: string): boolean {
@@ -57,6 +63,34 @@ export class RouteOwners {
     return conflict;
   }
 
+  /**
+   * Returns an error if a new host lies below or above a host of a role that the caller may not use. A caller who may use
+   * both roles can therefore hand out a subdomain, and hosts that a role already has stay usable.
+   */
+  findDomainConflict(specs: readonly AppSpec[], boundRoles: BoundRoles): string | undefined {
+    if (boundRoles === undefined) return undefined;
+    const isForeign = (host: string) => this.#hosts.rolesOf(host).some((role) => !isBoundTo(boundRoles, role));
+    const ownsNamesBelow = (host: string) => this.#hosts.rolesOf(host).length > 0;
+    const refusals = new Map<string, string>();
+    for (const spec of specs)
+      for (const route of routesOf(spec)) {
+        if (route.scheme === 'tcp' || this.#hosts.rolesOf(route.host).includes(spec.role)) continue;
+        const refusal = `cannot route ${route.key} to ${spec.id}`;
+        const nearest = parentDomainsOf(route.host)
+          .flatMap((domain) => [`*.${domain}`, domain])
+          .find(ownsNamesBelow);
+        if (nearest !== undefined && isForeign(nearest))
+          return `${refusal}: the host ${nearest} and the names below it belong to another role. Choose another host, or ask an administrator to deploy this route`;
+        refusals.set(route.host.replace(/^\*\./, ''), refusal);
+      }
+    for (const host of refusals.size === 0 ? [] : this.#hosts.names()) {
+      const domain = parentDomainsOf(host).find((one) => refusals.has(one));
+      if (domain !== undefined && isForeign(host))
+        return `${refusals.get(domain)}: a name below ${domain} belongs to another role. Choose another host, or ask an administrator to deploy this route`;
+    }
+    return undefined;
+  }
+
   /** Returns `spec` without the routes that its app can no longer have, for a rollback that must not fail. */
   withoutConflicts(spec: AppSpec): AppSpec {
     const isAllowed = (candidate: AppSpec) => this.findConflict([{ id: spec.id, spec: candidate }]) === undefined;
@@ -76,8 +110,6 @@ export class RouteOwners {
         if (cause !== undefined) return `cannot route ${route.key} to ${spec.id}: ${cause}`;
       }
       this.set(spec.id, spec);
-      if (this.#byKey.size > MAX_ROUTES)
-        return `cannot add the routes of ${spec.id}: the cluster is limited to ${formatCount(MAX_ROUTES)} routes. Remove some, or combine hosts with a wildcard`;
     }
     return undefined;
   }
@@ -106,4 +138,12 @@ export class RouteOwners {
       if (wildcard !== undefined) this.#coveredHosts.add(wildcard, spec.role, change);
     }
   }
+}
+
+/** Returns the domains above a host, the nearest first. A top-level domain is left out, because no role may own all of `com`. */
+function parentDomainsOf(host: string): readonly string[] {
+  const domains: string[] = [];
+  for (let dot = host.indexOf('.'); dot < host.lastIndexOf('.'); dot = host.indexOf('.', dot + 1))
+    domains.push(host.slice(dot + 1));
+  return domains;
 }

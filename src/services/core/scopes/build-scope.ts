@@ -23,6 +23,7 @@ export function buildScope(view: ServicesView, id: ScopeID): { readonly scope: S
   const owners = new Map<string, ServiceBuilder>();
   for (const appId of view.scopes.appsIn(id).toSorted()) {
     const own = new Map<string, ServiceBuilder>();
+    const current = currentNamesOf(view, appId);
     for (const claim of view.scopes.claimsOf(appId).filter(({ scope }) => scopeKey(scope) === scopeKey(id))) {
       const builder: ServiceBuilder = byAddress.get(claim.address) ?? { names: [], ports: new Map() };
       byAddress.set(claim.address, builder);
@@ -31,7 +32,7 @@ export function buildScope(view: ServicesView, id: ScopeID): { readonly scope: S
         if (!builder.ports.has(`${protocol} ${number}`))
           builder.ports.set(`${protocol} ${number}`, { number, protocol, backends: [] });
       for (const name of claim.names.filter(isServiceName))
-        if (!owners.has(name) || isCurrent(view, appId, claim)) owners.set(name, builder);
+        if (!owners.has(name) || current.has(claim.names)) owners.set(name, builder);
     }
     addBackends(view, appId, own);
   }
@@ -42,14 +43,17 @@ export function buildScope(view: ServicesView, id: ScopeID): { readonly scope: S
 }
 
 /** A name that has moved to another app belongs to that app, even while old instances of the first still run. */
-function isCurrent(view: ServicesView, appId: string, { names }: ScopeClaim): boolean {
+function currentNamesOf(view: ServicesView, appId: string): ReadonlySet<ScopeClaim['names']> {
   const app = view.apps.get(appId);
-  return app?.isDeleting === false && scopeClaimsOf(app.spec).some((claim) => claim.names === names);
+  return new Set(app?.isDeleting === false ? scopeClaimsOf(app.spec).map(({ names }) => names) : []);
 }
 
 /** An instance serves the ports of the definition that it runs. */
 function addBackends(view: ServicesView, appId: string, services: ReadonlyMap<string, ServiceBuilder>): void {
-  for (const backend of backendsOf(view, appId).toSorted((a, b) => (a.instance.id < b.instance.id ? -1 : 1)))
+  let added = 0;
+  for (const backend of backendsOf(view, appId).toSorted((a, b) => (a.instance.id < b.instance.id ? -1 : 1))) {
+    // The scope will be truncated anyway, and instances times VIPs can reach many millions.
+    if (added > SCOPE_WIRE_LIMITS.entries) return;
     for (const { ports, service } of scopeClaimsOf(backend.spec))
       for (const { number, portIndex, protocol } of ports) {
         const endpoint = backendEndpointOf(backend, portIndex);
@@ -57,10 +61,12 @@ function addBackends(view: ServicesView, appId: string, services: ReadonlyMap<st
         const task_id = taskIdOf(backend.instance).slice(-TASK_ID_SUFFIX);
         const port = services.get(service)?.ports.get(`${protocol} ${number}`);
         port?.backends?.push({ ip: endpoint.host, port: endpoint.port, task_id });
+        if (port !== undefined) added++;
       }
+  }
 }
 
-/** VIPs and `instances: all` are never refused, so a scope can outgrow its limits. The largest ports lose backends first. */
+/** The backends of VIPs and of `instances: all` are never refused, so a scope can outgrow its limits. The largest ports lose backends first. */
 function withinLimits(all: Service[]): Service[] {
   const { entries, services: maxServices } = SCOPE_WIRE_LIMITS;
   let services = all.length > maxServices ? all.slice(0, maxServices) : all;

@@ -1,31 +1,67 @@
-/** Refuses changes that give one name to two apps of a scope, or that exceed the limits of scopes. VIP labels are never refused. */
+/** Refuses changes that give one name to two apps of a scope, or that exceed the limits of one scope. */
 import { groupBy } from '../../../base/group-by.js';
-import { scopeKey } from '../../../wire/scopes.js';
+import { formatCount } from '../../../base/text/format.js';
+import { DEFAULT_SCOPE, SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isServiceName } from '../../spec/network/scope.js';
 import type { App } from '../model.js';
 import type { AppChange } from '../protocol.js';
-import { namedScopeClaimOf } from './scope-claims.js';
+import { namedScopeClaimOf, type ScopeClaim, scopeClaimsOf } from './scope-claims.js';
 
-const MAX_SCOPES = 1_000;
 const MAX_APPS = 100;
 const MAX_BACKENDS = 1_000;
 
 /** Only what the change adds is refused, so that a conflict that an automatic rollback has caused can be resolved. */
 export function findScopeConflict(apps: ReadonlyMap<string, App>, changes: readonly AppChange[]): string | undefined {
-  const changed = changes.flatMap(({ spec }) => (spec?.scope === undefined ? [] : spec));
+  const changed = changes.flatMap(({ spec }) => (spec === null || scopeClaimsOf(spec).length === 0 ? [] : spec));
   if (changed.length === 0) return undefined;
   const ids = new Set(changes.map(({ id }) => id));
   const stored = [...apps.values()].filter(({ isDeleting }) => !isDeleting).map(({ spec }) => spec);
-  const before = groupByScope(stored);
-  const after = groupByScope([...stored.filter(({ id }) => !ids.has(id)), ...changed]);
-  if (after.size > Math.max(MAX_SCOPES, before.size))
-    return `cannot create a scope: the cluster has reached the limit of ${MAX_SCOPES}. Delete one, or use an existing one`;
+  const resulting = stored.filter(({ id }) => !ids.has(id)).concat(changed);
+  const [before, after] = [groupByScope(stored), groupByScope(resulting)];
   for (const [key, [first]] of groupByScope(changed)) {
     const [problem] = problemsOf(before.get(key) ?? [], after.get(key) ?? []);
     if (problem !== undefined) return `cannot change the scope ${first?.scope}: ${problem}`;
   }
+  const [vipsBefore, vipsAfter] = [groupVipsByRole(stored), groupVipsByRole(resulting)];
+  for (const role of groupVipsByRole(changed).keys()) {
+    const count = countServices(vipsAfter.get(role));
+    if (count > Math.max(SCOPE_WIRE_LIMITS.services, countServices(vipsBefore.get(role))))
+      return `cannot add VIPs to role ${role}: it would have ${formatCount(count)}, and the limit is ${formatCount(SCOPE_WIRE_LIMITS.services)}. Remove some VIP labels`;
+  }
   return undefined;
+}
+
+/** Returns the number of named scopes, and of the roles whose default scope has VIPs. */
+export function countScopes(specs: readonly AppSpec[]): { readonly named: number; readonly withVips: number } {
+  return { named: groupByScope(specs).size, withVips: groupVipsByRole(specs).size };
+}
+
+export function countVipLabels(specs: readonly AppSpec[]): number {
+  return specs.flatMap(vipClaimsIn).length;
+}
+
+/** Returns the names, ports and backends that the masters get once all instances run. A larger scope is truncated. */
+export function countDeclaredEntries(specs: readonly AppSpec[]): number {
+  const byScope = new Map<string, number>();
+  for (const spec of specs)
+    for (const { names, ports, scope } of scopeClaimsOf(spec)) {
+      const entries = Math.max(1, names.length) + ports.length * (1 + spec.instances);
+      byScope.set(scopeKey(scope), (byScope.get(scopeKey(scope)) ?? 0) + entries);
+    }
+  return [...byScope.values()].reduce((sum, entries) => sum + Math.min(entries, SCOPE_WIRE_LIMITS.entries), 0);
+}
+
+function vipClaimsIn(spec: AppSpec): readonly ScopeClaim[] {
+  return scopeClaimsOf(spec).filter(({ scope }) => scope.name === DEFAULT_SCOPE);
+}
+
+function groupVipsByRole(specs: readonly AppSpec[]): ReadonlyMap<string, readonly ScopeClaim[]> {
+  return groupBy(specs.flatMap(vipClaimsIn), ({ scope }) => scope.role);
+}
+
+function countServices(claims: readonly ScopeClaim[] = []): number {
+  return new Set(claims.map(({ service }) => service)).size;
 }
 
 function* problemsOf(before: readonly AppSpec[], after: readonly AppSpec[]): Iterable<string> {
@@ -34,7 +70,8 @@ function* problemsOf(before: readonly AppSpec[], after: readonly AppSpec[]): Ite
   const backends = countBackends(after);
   if (backends > Math.max(MAX_BACKENDS, countBackends(before)))
     yield `it would have ${backends} backends (instances times ports), and the limit is ${MAX_BACKENDS}. Use fewer instances or ports`;
-  const had = (id: string, name: string) => before.some((spec) => spec.id === id && namesOf(spec).includes(name));
+  const earlierNames = new Map(before.map((spec) => [spec.id, namesOf(spec)]));
+  const had = (id: string, name: string) => earlierNames.get(id)?.includes(name) === true;
   const owners = new Map<string, string>();
   for (const spec of after)
     for (const name of namesOf(spec)) {

@@ -17,9 +17,17 @@ export interface AddressedClaim extends ScopeClaim {
 export type ScopeAddresses = Readonly<Record<string, string>>;
 export type ScopeIndexView = Pick<ScopeIndex, 'appsIn' | 'claimsOf' | 'ids'>;
 
+interface IndexedScope {
+  readonly id: ScopeID;
+  readonly apps: Set<string>;
+  /** The claims of the scope, by service and by address. Several claims share both if they name the same VIP. */
+  readonly byService: Map<string, Set<AddressedClaim>>;
+  readonly byAddress: Map<string, Set<AddressedClaim>>;
+}
+
 export class ScopeIndex {
   readonly #claims = new Map<string, readonly AddressedClaim[]>();
-  readonly #scopes = new Map<string, { readonly id: ScopeID; readonly apps: Set<string> }>();
+  readonly #scopes = new Map<string, IndexedScope>();
 
   ids(): readonly ScopeID[] {
     return Array.from(this.#scopes.values(), ({ id }) => id);
@@ -42,39 +50,69 @@ export class ScopeIndex {
     this.#remove(appId);
     const own: AddressedClaim[] = [];
     if (claims.length > 0) this.#claims.set(appId, own);
+    const reserved = new Set(Object.values(stored));
     for (const claim of claims.slice(0, SCOPE_WIRE_LIMITS.services)) {
-      const address = claim.literal ?? stored[claim.service] ?? this.#allocate(claim, stored, subnet);
+      const key = scopeKey(claim.scope);
+      const scope = this.#scopes.get(key) ?? emptyScope(claim.scope);
+      const address = claim.literal ?? stored[claim.service] ?? allocate(scope, claim.service, reserved, subnet);
       if (address === undefined) continue;
-      own.push({ ...claim, address });
-      const scope = this.#scopes.get(scopeKey(claim.scope)) ?? { id: claim.scope, apps: new Set<string>() };
+      const addressed = { ...claim, address };
+      own.push(addressed);
       scope.apps.add(appId);
-      this.#scopes.set(scopeKey(claim.scope), scope);
+      addTo(scope.byService, claim.service, addressed);
+      addTo(scope.byAddress, address, addressed);
+      this.#scopes.set(key, scope);
     }
     return Object.fromEntries(own.map(({ address, service }) => [service, address]));
   }
 
   #remove(appId: string): void {
-    for (const { scope } of this.claimsOf(appId)) {
-      const apps = this.#scopes.get(scopeKey(scope))?.apps;
-      apps?.delete(appId);
-      if (apps?.size === 0) this.#scopes.delete(scopeKey(scope));
+    for (const claim of this.claimsOf(appId)) {
+      const scope = this.#scopes.get(scopeKey(claim.scope));
+      if (scope === undefined) continue;
+      scope.apps.delete(appId);
+      deleteFrom(scope.byService, claim.service, claim);
+      deleteFrom(scope.byAddress, claim.address, claim);
+      if (scope.apps.size === 0) this.#scopes.delete(scopeKey(claim.scope));
     }
     this.#claims.delete(appId);
   }
+}
 
-  /** The search starts at a hash of the service, so a client that has cached a deleted address is unlikely to reach another service. */
-  #allocate({ scope, service }: ScopeClaim, stored: ScopeAddresses, subnet: Subnet): string | undefined {
-    const others = this.appsIn(scope).flatMap((appId) => this.claimsOf(appId));
-    const shared = others.find((other) => other.service === service);
-    if (shared !== undefined) return shared.address;
-    const taken = new Set([...others.map(({ address }) => address), ...Object.values(stored)]);
-    const size = subnetSize(subnet) / 2;
-    const first = subnet.first + (scope.name === DEFAULT_SCOPE ? size : 0);
-    const start = [...service].reduce((hash, char) => (hash * 31 + char.charCodeAt(0)) % size, 0);
-    for (let tries = 0; tries < size; tries++) {
-      const address = numberToIpv4(first + ((start + tries) % size));
-      if (!taken.has(address)) return address;
-    }
-    return undefined;
+function emptyScope(id: ScopeID): IndexedScope {
+  return { id, apps: new Set(), byService: new Map(), byAddress: new Map() };
+}
+
+/**
+ * The search starts at a hash of the service, so a client that has cached a deleted address is unlikely to reach another
+ * service. Its stride depends on the name too, because similar names have adjacent hashes and would form long runs.
+ */
+function allocate(
+  { byAddress, byService, id }: IndexedScope,
+  service: string,
+  reserved: ReadonlySet<string>,
+  subnet: Subnet,
+): string | undefined {
+  const [shared] = byService.get(service) ?? [];
+  if (shared !== undefined) return shared.address;
+  const size = subnetSize(subnet) / 2;
+  const first = subnet.first + (id.name === DEFAULT_SCOPE ? size : 0);
+  const hash = (factor: number) => [...service].reduce((sum, char) => (sum * factor + char.charCodeAt(0)) % size, 0);
+  // The size is a power of two, so an odd stride visits every address.
+  const [start, stride] = [hash(31), 2 * hash(8191) + 1];
+  for (let tries = 0; tries < size; tries++) {
+    const address = numberToIpv4(first + ((start + tries * stride) % size));
+    if (!byAddress.has(address) && !reserved.has(address)) return address;
   }
+  return undefined;
+}
+
+function addTo(index: Map<string, Set<AddressedClaim>>, key: string, claim: AddressedClaim): void {
+  index.set(key, (index.get(key) ?? new Set<AddressedClaim>()).add(claim));
+}
+
+function deleteFrom(index: Map<string, Set<AddressedClaim>>, key: string, claim: AddressedClaim): void {
+  const claims = index.get(key);
+  claims?.delete(claim);
+  if (claims?.size === 0) index.delete(key);
 }

@@ -105,6 +105,9 @@ export async function updateApps(request: ApiRequest, { isDryRun = false } = {})
       if (typeof fields.id !== 'string') return invalidFieldReply('Invalid JSON', `/(${at})/id`, 'is required');
       const id = absoluteId(fields.id);
       const earlier = changes.get(id)?.spec;
+      const existing = earlier ?? present(view, id)?.spec;
+      const tooLarge = isPartial && existing !== undefined ? request.chargeInherited(existing) : undefined;
+      if (tooLarge !== undefined) return tooLarge;
       const planned = updateOf(request, view, fields, { id, index: at, isPartial, mustExist, earlier });
       if (isErrorReply(planned)) return planned;
       changes.set(id, planned);

@@ -35,11 +35,11 @@ export async function change(
 }
 
 async function submitOnce(
-  { note, onAccepted, services }: ApiRequest,
+  { note, onAccepted, permissions, services }: ApiRequest,
   planned: ServicesChange,
 ): Promise<AppChangeResult | ErrorReply> {
   try {
-    return await services.submitChange(planned, note, onAccepted);
+    return await services.submitChange({ ...planned, boundRoles: permissions.caller.roles }, note, onAccepted);
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
     return new ErrorReply(503, error.message);

@@ -109,6 +109,10 @@ function treeOf(request: ApiRequest, view: ServicesView, fields: JsonFields, bas
     return new ErrorReply(403, HIDDEN_MEMBERS_MESSAGE);
   const apps = new Map(listAppsAndPods(view).map(({ spec }) => [spec.id, spec]));
   const id = idIn(fields, base);
+  for (const { spec } of 'scaleBy' in fields ? visibleAppsInGroup(request, id) : []) {
+    const tooLarge = request.chargeInherited(spec);
+    if (tooLarge !== undefined) return tooLarge;
+  }
   const version = 'version' in fields ? latestGroupVersion(request, visibleAppsInGroup(request, id), id) : undefined;
   const update = readGroup(fields, base, {
     apps,

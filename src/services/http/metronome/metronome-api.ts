@@ -313,7 +313,8 @@ export async function submitJobChange(
   try {
     const account = permissions.caller.principal;
     const warnings = jobChangeWarnings(change, services.jobs, permissions);
-    const answer = await services.submitJobChange({ ...change, account }, request.onAccepted);
+    const boundRoles = permissions.caller.roles;
+    const answer = await services.submitJobChange({ ...change, account, boundRoles }, request.onAccepted);
     if (answer.type === 'unknown') return new ErrorReply(404, `${answer.what} not found`);
     return answer.type === 'refused'
       ? new ErrorReply(answer.status, withoutHiddenJobs(permissions, services.jobs, answer), {

@@ -1,11 +1,13 @@
 /** Warns where VIPs and DC/OS host names do less than in DC/OS, whose VIPs every process of the cluster reaches. Pure. */
 import { VIP_DOMAIN } from '../../../wire/scopes.js';
 import type { AppJson } from '../app-schema.js';
-import type { AppSpec } from '../app-spec.js';
+import type { AppSpec, PortDefinition, PortMapping } from '../app-spec.js';
 import { declaredPortsOf, isBridge } from '../app-traits.js';
 import type { FieldPath } from '../spec-errors.js';
 import type { SpecWarning } from '../warnings.js';
 import { parseVip, VIP_LABEL } from './vips.js';
+
+type Port = PortDefinition | PortMapping;
 
 const DCOS_NAME = /\.(thisdcos|dcos)\.directory\b/;
 const USE_DNS = 'use the DNS name of the app (docs/services.md#dns)';
@@ -15,15 +17,28 @@ export function* vipWarnings(
   ports: readonly Pick<AppJson, 'labels'>[] | undefined,
   at: FieldPath,
 ): Iterable<SpecWarning> {
-  for (const [i, { labels = {} }] of (ports ?? []).entries())
+  if (ports === undefined) return;
+  const portByLabel = labelledPortsOf(spec);
+  for (const [i, { labels = {} }] of ports.entries())
     for (const [name, value] of Object.entries(labels))
-      if (VIP_LABEL.test(name)) yield { at: [...at, i, 'labels', name], why: describeVipLimit(spec, name, value) };
+      if (VIP_LABEL.test(name))
+        yield {
+          at: [...at, i, 'labels', name],
+          why: describeVipLimit(spec, value, portByLabel.get(`${name}=${value}`)),
+        };
 }
 
-function describeVipLimit(spec: AppSpec, name: string, value: string): string {
+/** Returns the first port that has each label, by `NAME=VALUE`. */
+function labelledPortsOf(spec: AppSpec): ReadonlyMap<string, Port> {
+  const entries = declaredPortsOf(spec).flatMap((port) =>
+    Object.entries(port.labels ?? {}).map(([name, value]) => [`${name}=${value}`, port] as const),
+  );
+  return new Map(entries.reverse());
+}
+
+function describeVipLimit(spec: AppSpec, value: string, port: Port | undefined): string {
   if (parseVip(value) === undefined)
     return 'this VIP label is malformed and is ignored: write /NAME:PORT, or ADDRESS:PORT with a unicast IPv4 address';
-  const port = declaredPortsOf(spec).find(({ labels }) => labels?.[name] === value);
   if (port === undefined) return 'this VIP label has no effect, because its port is ignored on this network';
   if ('containerPort' in port && port.hostPort === undefined && spec.networks.every(isBridge))
     return 'this VIP has no backends, because its port is not published: set "hostPort" to 0';

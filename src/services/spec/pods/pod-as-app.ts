@@ -43,8 +43,9 @@ export function containerAsApp({ pod, ...whole }: AppSpec, own: PodContainer): A
     parameters: [],
     pullConfig: image.pullConfig,
   };
+  const secrets = new Map(pod?.volumes.map(({ name, secret }) => [name, secret]));
   const volumes = own.volumeMounts.flatMap(({ mountPath, name }) => {
-    const secret = pod?.volumes.find((volume) => volume.name === name)?.secret;
+    const secret = secrets.get(name);
     return secret === undefined ? [] : { containerPath: mountPath, secret };
   });
   return {

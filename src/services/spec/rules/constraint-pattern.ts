@@ -10,6 +10,10 @@ type Matcher = (value: string) => boolean;
 const MAX_TRANSLATED_CHARS = 1024;
 /** Matches one regex token: a quoted literal, a named class, an escape, a bracketed class or a single character. */
 const TOKEN = /\\Q.*?(?:\\E|$)|\\[pP]\{\w+\}|\\.|\[\^?\]?(?:\\.|[^\]\\])*\]?|./gs;
+/** Matches a counted repetition, the end of a range beyond Latin-1, an escape or a single character. */
+const SIZED_TOKEN = /\{(\d{1,4})(?:,(\d{0,4}))?\}|-(?:\\x\{|[^\0-\xff])|\\.|./gs;
+/** Ignoring case visits each character of a range, which can take as long as this many instructions. */
+const FOLDED_RANGE_COST = 1_000;
 const POSIX_CLASS = /\\([pP])\{(Lower|Upper|ASCII|Alpha|Digit|Alnum|Punct|Graph|Print|Blank|Cntrl|XDigit|Space)\}/g;
 const LEADING_FLAGS = /^\(\?[ims]+\)/;
 /** `((?!X).)*`, the idiom for "does not contain X". */
@@ -23,6 +27,30 @@ export function compilePattern(pattern: string): Matcher | undefined {
   } catch {
     return pattern.length > MAX_TRANSLATED_CHARS ? undefined : compileJavaPattern(pattern);
   }
+}
+
+/**
+ * Estimates how many instructions a pattern has beyond its length, in linear time. Counted repetitions are compiled to
+ * copies, so seven characters can take a thousand instructions.
+ */
+export function countPatternExpansion(pattern: string): number {
+  const foldsCase = /\(\?[msU]*i/.test(pattern);
+  const enclosing: number[] = [];
+  let [size, last] = [0, 0];
+  for (const [token, min, max] of pattern.matchAll(SIZED_TOKEN)) {
+    if (token === '(') {
+      enclosing.push(size);
+      [size, last] = [0, 0];
+    } else if (token === ')') [size, last] = [(enclosing.pop() ?? 0) + size, size];
+    else if (min !== undefined) {
+      const repeated = last * Math.max(1, Number(min), Number(max ?? 0));
+      [size, last] = [Math.min(Number.MAX_SAFE_INTEGER, size - last + repeated), Math.min(2 ** 32, repeated)];
+    } else {
+      last = 1;
+      size += foldsCase && /^-(\\x\{|[^\0-\xff])/.test(token) ? FOLDED_RANGE_COST : 1;
+    }
+  }
+  return Math.max(0, enclosing.reduce((sum, outer) => sum + outer, size) - pattern.length);
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Validates an app's networks, ports and checks. Pure. */
-import type { AppNetwork, AppSpec, HealthCheck, PortMapping } from '../app-spec.js';
+import type { AppSpec, HealthCheck, PortMapping } from '../app-spec.js';
 import { declaredPortsOf } from '../app-traits.js';
 import type { FieldError } from '../spec-errors.js';
 
@@ -32,7 +32,8 @@ export function* validatePorts({ portDefinitions, container, networks }: AppSpec
   const mappings = container?.portMappings ?? [];
   const at = ['container', 'portMappings'];
   yield* sameNames(mappings, at);
-  for (const [i, mapping] of mappings.entries()) yield* validateMapping(mapping, networks, [...at, i]);
+  const names = new Set(networks.flatMap(({ name }) => name ?? []));
+  for (const [i, mapping] of mappings.entries()) yield* validateMapping(mapping, names, [...at, i]);
 }
 
 function* sameNames(
@@ -45,13 +46,12 @@ function* sameNames(
 
 function* validateMapping(
   { hostPort, networkNames = [] }: PortMapping,
-  networks: readonly AppNetwork[],
+  names: ReadonlySet<string>,
   at: FieldError['at'],
 ): Iterable<FieldError> {
-  const names = networks.flatMap(({ name }) => name ?? []);
-  const unknown = networkNames.find((name) => !names.includes(name));
+  const unknown = networkNames.find((name) => !names.has(name));
   if (unknown !== undefined) yield { at: [...at, 'networkNames'], why: `the app has no network "${unknown}"` };
-  if (names.length > 1 && hostPort !== undefined && networkNames.length !== 1)
+  if (names.size > 1 && hostPort !== undefined && networkNames.length !== 1)
     yield { at, why: 'with several networks, a host port needs exactly one entry in "networkNames"' };
 }
 
@@ -81,10 +81,10 @@ export function* validateReadinessChecks({
   container,
 }: AppSpec): Iterable<FieldError> {
   if (readinessChecks.length > 1) yield { at: ['readinessChecks'], why: 'an app can have only one readiness check' };
-  const names = (container?.portMappings ?? portDefinitions).map(({ name }) => name);
+  const names = new Set((container?.portMappings ?? portDefinitions).map(({ name }) => name));
   for (const [i, { intervalSeconds, portName, timeoutSeconds }] of readinessChecks.entries()) {
     const at = ['readinessChecks', i];
-    if (!names.includes(portName)) yield { at: [...at, 'portName'], why: `the app has no port named "${portName}"` };
+    if (!names.has(portName)) yield { at: [...at, 'portName'], why: `the app has no port named "${portName}"` };
     if (timeoutSeconds >= intervalSeconds)
       yield { at: [...at, 'timeoutSeconds'], why: 'must be less than "intervalSeconds"' };
   }

@@ -39,7 +39,10 @@ const IN_SANDBOX: ReadonlySet<string> = new Set(['containers', 'tasks', 'volumes
 export function validatePod(pod: PodJson, app: AppSpec, roles: readonly string[]): readonly FieldError[] {
   const ofContainers = pod.containers.flatMap((container, i) =>
     [
-      ...withPodPaths(validateApp({ ...containerAsApp(app, container), constraints: [] }, roles), IN_CONTAINER),
+      ...withPodPaths(
+        validateApp({ ...containerAsApp(app, container), constraints: [], dependencies: [] }, roles),
+        IN_CONTAINER,
+      ),
       ...validatePodContainer(container, pod, app),
     ].map(({ at, why }) => ({ at: ['containers', i, ...at], why })),
   );
@@ -141,9 +144,15 @@ function* validatePodContainer(
     yield { at: ['resourceLimits'], why: 'resourceLimits cannot be defined if legacySharedCgroups is enabled' };
   if (linuxInfo?.ipcInfo?.mode === 'SHARE_PARENT')
     yield { at: ['linuxInfo', 'ipcInfo', 'mode'], why: 'must be PRIVATE: the containers of a pod cannot share IPC' };
-  for (const [i, endpoint] of endpoints.entries()) yield* validateEndpoint(endpoint, pod, ['endpoints', i]);
+  const { networks = [] } = pod;
+  const joined = {
+    names: new Set(networks.flatMap(({ mode, name }) => (mode === 'container' ? [name] : []))),
+    isHost: networks.some(({ mode }) => mode === 'host'),
+  };
+  for (const [i, endpoint] of endpoints.entries()) yield* validateEndpoint(endpoint, joined, ['endpoints', i]);
+  const volumeNames = new Set(pod.volumes.map((volume) => volume.name));
   for (const [i, mount] of volumeMounts.entries())
-    if (!pod.volumes.some((volume) => volume.name === mount.name))
+    if (!volumeNames.has(mount.name))
       yield { at: ['volumeMounts', i, 'name'], why: 'Referenced Volume in VolumeMount should exist' };
   for (const key of ['healthCheck', 'check'] as const) yield* validateCheck(container[key], container, [key]);
 }
@@ -153,19 +162,22 @@ function* validateCommand(command: PodCommand | undefined, at: FieldPath): Itera
     yield { at, why: 'a command needs exactly one of "shell" and "argv"' };
 }
 
-function* validateEndpoint(endpoint: PodEndpoint, { networks = [] }: PodJson, at: FieldPath): Iterable<FieldError> {
+function* validateEndpoint(
+  endpoint: PodEndpoint,
+  { isHost, names }: { readonly isHost: boolean; readonly names: ReadonlySet<string | undefined> },
+  at: FieldPath,
+): Iterable<FieldError> {
   const { containerPort, hostPort, networkNames = [], protocol } = endpoint;
-  const names = networks.flatMap(({ mode, name }) => (mode === 'container' ? [name] : []));
   // As in Marathon, reject `containerPort` only if host networking is explicit rather than the default.
-  if (containerPort !== undefined && networks.some(({ mode }) => mode === 'host'))
+  if (containerPort !== undefined && isHost)
     yield { at: [...at, 'containerPort'], why: 'is not allowed when using host-mode networking' };
-  if (containerPort === undefined && names.length > 0)
+  if (containerPort === undefined && names.size > 0)
     yield { at: [...at, 'containerPort'], why: 'is required when using container-mode networking' };
   if (hasDuplicates(protocol))
     yield { at: [...at, 'protocol'], why: 'Duplicate protocols within the same endpoint are not allowed' };
-  const unknown = networkNames.find((name) => !names.includes(name));
+  const unknown = networkNames.find((name) => !names.has(name));
   if (unknown !== undefined) yield { at: [...at, 'networkNames'], why: `the pod has no network "${unknown}"` };
-  if (names.length > 1 && hostPort !== undefined && networkNames.length !== 1)
+  if (names.size > 1 && hostPort !== undefined && networkNames.length !== 1)
     yield { at, why: 'with several networks, a host port needs exactly one entry in "networkNames"' };
 }
 

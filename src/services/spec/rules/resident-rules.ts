@@ -13,6 +13,8 @@ export const DEFAULT_RESIDENT_ROLE = 'marathon';
 
 /** Maximum number of resident instances per app. Each reservation takes its own store key. */
 const MAX_INSTANCES = 1_000;
+/** Several checks compare each volume with all others. */
+const MAX_VOLUMES = 500;
 /** Names that already exist in every sandbox. */
 const TAKEN: ReadonlySet<string> = new Set(['.', '..', 'stdout', 'stderr']);
 const ANY_UUID = '0'.repeat(36);
@@ -38,6 +40,13 @@ export function* validateResidentApp(app: AppSpec): Iterable<FieldError> {
       why: 'canaries are not supported with persistent volumes: a canary would have no data',
     };
   const volumes = container?.volumes ?? [];
+  if (volumes.length > MAX_VOLUMES) {
+    yield {
+      at: ['container', 'volumes'],
+      why: `an app with persistent volumes can have at most ${MAX_VOLUMES} volumes`,
+    };
+    return;
+  }
   for (const [i, volume] of volumes.entries()) {
     if (!('persistent' in volume)) continue;
     const isTwice = volumes.some((other) => other !== volume && other.containerPath === volume.containerPath);

@@ -1,0 +1,83 @@
+/**
+ * Obtains the driver volumes of a definition from the masters, which know their owners for all frameworks. The masters
+ * trust this scheduler's launches, so a definition that is already stored keeps running.
+ */
+import { getErrorMessage, MesoError } from '../../base/error.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import type * as api from '../../wire/gen/mesoctl-api.js';
+import { MAX_OWNED_DRIVER_VOLUMES } from '../../wire/validation/extension-call.js';
+import type { ServicesChange } from '../core/protocol.js';
+import type { ServicesView } from '../core/view.js';
+import type { AppSpec } from '../spec/app-spec.js';
+
+type Request = api.Call_OwnDriverVolumes;
+type Volumes = NonNullable<Request['volumes']>;
+
+const TIMEOUT_MS = 10_000;
+
+export class DriverVolumeGate {
+  #hasAdopted = false;
+
+  constructor(
+    private readonly view: Pick<ServicesView, 'apps'>,
+    private readonly operator: Pick<OperatorClient, 'callExtension'>,
+  ) {}
+
+  /** Gives the volumes of the stored apps to their roles. An earlier release or an open cluster has recorded no owners. */
+  async adoptStoredVolumes(): Promise<void> {
+    if (this.#hasAdopted) return;
+    this.#hasAdopted = await this.#send({
+      volumes: [...this.view.apps.values()].flatMap(({ spec }) => volumesOf(spec)),
+    });
+  }
+
+  /** Resolves to an error message if the change is refused. Returns undefined at once if it starts to use no volume. */
+  checkChange(change: ServicesChange): Promise<string | undefined> | undefined {
+    if (change.type !== 'apps') return undefined;
+    const volumes = change.apps.flatMap(({ id, spec }) => {
+      const used = new Set(volumesOf(this.view.apps.get(id)?.spec).map(({ name, role }) => `${role} ${name}`));
+      return volumesOf(spec).filter(({ name, role }) => !used.has(`${role} ${name}`));
+    });
+    if (volumes.length === 0) return undefined;
+    return this.#obtain({ volumes, bound_roles: [...(change.boundRoles ?? [])], dry_run: change.isDryRun });
+  }
+
+  async #obtain(request: Request): Promise<string | undefined> {
+    try {
+      await this.adoptStoredVolumes();
+      await this.#send(request);
+      return undefined;
+    } catch (error) {
+      if (statusOf(error) === 409) return getErrorMessage(error);
+      const message = `cannot check the owners of driver volumes with the leading master: ${getErrorMessage(error)}. Try again`;
+      throw new MesoError('NOT_LEADER', message, { cause: error });
+    }
+  }
+
+  /** Resolves to false if the leader's release has no owners. */
+  async #send({ volumes = [], ...others }: Request): Promise<boolean> {
+    try {
+      for (let at = 0; at < volumes.length; at += MAX_OWNED_DRIVER_VOLUMES) {
+        const own_driver_volumes = { ...others, volumes: volumes.slice(at, at + MAX_OWNED_DRIVER_VOLUMES) };
+        await this.operator.callExtension(
+          { type: 'OWN_DRIVER_VOLUMES', own_driver_volumes },
+          { timeoutMs: TIMEOUT_MS },
+        );
+      }
+      return true;
+    } catch (error) {
+      if (statusOf(error) === 501) return false;
+      throw error;
+    }
+  }
+}
+
+function volumesOf(spec: AppSpec | null | undefined): Volumes {
+  return (spec?.container?.volumes ?? []).flatMap((volume) =>
+    spec && 'external' in volume ? { name: volume.external.name, role: spec.role } : [],
+  );
+}
+
+function statusOf(error: unknown): unknown {
+  return error instanceof MesoError ? error.details.status : undefined;
+}
