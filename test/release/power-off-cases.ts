@@ -1,10 +1,10 @@
 /** A machine with systemd powers off while PostgreSQL runs. The steps follow docs/operations.md#powering-off-an-agent. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { until } from '../harness/process.mjs';
 import { serverImageArchive } from '../images/server-images.js';
 import { Machines, SLOW_POLL } from './machines.js';
-import type { Release } from './make.js';
+import type { Releases } from './make.js';
 
 /** Stands in for the network, and records the task processes that exist when it goes down. */
 const NETWORK_UNIT = `[Unit]
@@ -21,7 +21,7 @@ WantedBy=multi-user.target
 const SLOW_STOP = "-c archive_mode=on -c 'archive_command=sleep 35'";
 const TASK_PIDS = 'grep -lsx sleep /proc/[0-9]*/comm; head -qn 1 $(find /var/lib/mesoctl -name postmaster.pid); true';
 
-export function declarePowerOffTests(scratch: string, release: () => Release): void {
+export function declarePowerOffTests(scratch: string, releases: Releases): void {
   const machines = new Machines<'m1'>('power', scratch);
   const run = (script: string) => machines.at('m1').run(script);
   const psql = (query: string) => `mesoctl app exec db -- psql -U postgres -Atc "${query}"`;
@@ -50,7 +50,8 @@ export function declarePowerOffTests(scratch: string, release: () => Release): v
   }
 
   machines.step('PostgreSQL runs next to a process 1 that ignores its stop signal', async () => {
-    await machines.boot(['m1'], release);
+    const first = await releases.first();
+    await machines.boot(['m1'], () => first);
     await run('mkdir /srv/images');
     writeFileSync(machines.at('m1').pathOf('/srv/images/postgres.tar'), serverImageArchive('postgres'));
     writeFileSync(machines.at('m1').pathOf('/etc/systemd/system/fake-network.service'), NETWORK_UNIT);
@@ -64,18 +65,19 @@ export function declarePowerOffTests(scratch: string, release: () => Release): v
     await run(psql('create table orders as select generate_series(1, 1000) as id'));
   });
 
-  machines.step('restarting the units and reinstalling the package stop no task', async () => {
+  machines.step('restarting the units and upgrading the package stop no task', async () => {
+    copyFileSync(releases.newest().ownDeb, machines.at('m1').pathOf('/srv/mesoctl.deb'));
     const pids = await run(TASK_PIDS);
     assert.match(pids, /^\/proc\/\d+\/comm\n/);
     await run(`systemctl restart mesoctl-agent 'mesoctl-agent-*'
       systemctl stop 'mesoctl-agent-*'
-      dpkg --install /srv/mesoctl.deb`);
+      dpkg --force-confold --install /srv/mesoctl.deb`);
     await untilSaid(psql('select count(*) from orders'), '1000');
     assert.equal(await run(TASK_PIDS), pids);
     assert.equal(await run(`${countLogged('shutdown request')} || true`), '0');
   });
 
-  // The previous step has left the shutdown unit to the package to start, as an upgrade from 0.2.0 does.
+  // The shutdown unit was stopped or did not exist before the upgrade, so the package must have started it.
   machines.step('a power-off stops PostgreSQL cleanly before the network, and it returns with its data', async () => {
     const agentIds = 'mesoctl agent list --no-header --columns agent';
     const before = await run(agentIds);

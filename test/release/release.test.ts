@@ -135,7 +135,12 @@ test('the Debian package contains the program, units, settings, manual pages and
 
 describe('the systemd units on two machines', () => declareUnitTests(scratch, release));
 
-describe('a machine that powers off', () => declarePowerOffTests(scratch, release));
+describe('a machine that powers off', () => {
+  // The long form upgrades from 0.2.0+142d5a1, which has no shutdown unit. The short form reinstalls this release.
+  const flags = ['--only=deb', `--arch=${process.arch}`, '--quick'];
+  const first = async () => (isLong ? releaseClone(join(scratch, 'before-power-off'), '142d5a1c5', flags) : release());
+  declarePowerOffTests(scratch, { first, newest: release });
+});
 
 if (isLong) {
   test('lintian reports no error or warning', { timeout: BUILD_TIMEOUT_MS }, async () => {
