@@ -20,11 +20,13 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "container.h"
 #include "files.h"
+#include "filesystem/binds.h"
 #include "plan.h"
 #include "process-title.h"
 #include "protocol.h"
@@ -282,6 +284,18 @@ static void reset_scheduling(void) {
   sched_setscheduler(0, SCHED_OTHER, &none);
   setpriority(PRIO_PROCESS, 0, 0);
   syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_PRIO_VALUE(IOPRIO_CLASS_NONE, 0));
+}
+
+/* A task's process is a fork of this one, so its /proc/self/exe leads to the host's file until it has executed the task. */
+void reexec_read_only(char *const argv[]) {
+  struct statvfs info;
+  int own = open("/proc/self/exe", O_PATH | O_CLOEXEC);
+  bool is_writable = own >= 0 && fstatvfs(own, &info) == 0 && !(info.f_flag & ST_RDONLY);
+  /* ST_RDONLY has the value of MS_RDONLY. */
+  int read_only = is_writable ? bind_clone(own, ST_RDONLY) : -1;
+  if (read_only >= 0) syscall(SYS_execveat, read_only, "", argv, environ, AT_EMPTY_PATH);
+  close_quietly(read_only);
+  close_quietly(own);
 }
 
 int serve(char *const *arguments) {

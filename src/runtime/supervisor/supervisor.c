@@ -31,7 +31,10 @@
 int main(int argc, char *argv[]) {
   if (argc >= 2 && strcmp(argv[1], "--tied") == 0) return exec_tied_to_parent(argv + 2);
   title_open(argc, argv);
-  if (argc >= 2 && strcmp(argv[1], "--serve") == 0) return serve(argv + 2);
+  if (argc >= 2 && strcmp(argv[1], "--serve") == 0) {
+    reexec_read_only(argv);
+    return serve(argv + 2);
+  }
   if (argc >= 2 && strcmp(argv[1], "--probe") == 0) return probe(argc > 2 ? argv[2] : "", argc > 3 ? argv[3] : "");
   if (argc >= 2 && strcmp(argv[1], "--ids") == 0) return probe_ids(argv + 2);
   if (argc >= 2 && strcmp(argv[1], "--nodes") == 0) return serve_nodes();

@@ -2,7 +2,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import {
+  accessSync,
   chmodSync,
+  constants,
   copyFileSync,
   cpSync,
   mkdirSync,
@@ -61,6 +63,10 @@ describe.each(VARIANTS)('a container with its own root file system and $name', (
   it('sees its merged layers, with upper layers taking precedence', async () => {
     const root = 'bin dev etc mnt old proc sys tmp'.replaceAll(' ', '\n');
     expect(await run('cat /etc/release; ls /; ls /old')).toEqual({ status: 0, stdout: `two\n${root}\n`, stderr: '' });
+  });
+
+  it("descends from a process whose /proc/self/exe is read-only, because that is the host's file", () => {
+    expect(() => accessSync(`/proc/${agent.containerizer.launcherPid}/exe`, constants.W_OK)).toThrow('EROFS');
   });
 
   it('writes only to its own writable layer', async () => {
