@@ -8,43 +8,49 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Json } from '../harness/api.mjs';
 import type { Daemon } from '../harness/cluster.mjs';
 import { mesoctlPath, sweep } from '../harness/process.mjs';
+import { RELEASES } from '../upgrade/released.js';
 import { readStoredKeys } from '../upgrade/stored-keys.js';
 import { copyFixture, fixtureDirectory, readFiles, readMaster, startStoredMaster } from '../upgrade/stored-state.js';
 import { findBreaks } from '../upgrade/written-surface.js';
 
-describe.each(['30911955'])('the state that %s stored', (commit) => {
-  const readRecorded = (name: string): Json => JSON.parse(readFileSync(join(fixtureDirectory(commit), name), 'utf8'));
+describe.each(RELEASES.filter(({ hasServices }) => hasServices).map(({ commit }) => commit))(
+  'the state that %s stored',
+  (commit) => {
+    const readRecorded = (name: string): Json => JSON.parse(readFileSync(join(fixtureDirectory(commit), name), 'utf8'));
 
-  // Stored JSON is cast to its type without validation, so a renamed optional field would otherwise be lost silently.
-  // To rename one, keep the stored key in a type of its own, name that type in stored-types.ts, and convert when reading.
-  test('has only keys and values that the stored types still declare', () => {
-    expect(findBreaks(readRecorded('stored-keys.json'), readStoredKeys())).toEqual([]);
-  });
-
-  describe('is read back as the release reported it', () => {
-    const reported = readRecorded('reported.json');
-    // The release left out the last task of the spare volume, which Marathon lists.
-    const { tasks } = reported.marathon['/v2/tasks'];
-    const spare = { appId: '/shop/db', state: 'TASK_KILLED', ports: [] };
-    tasks.splice(tasks.findIndex(({ appId }: Json) => appId === spare.appId) + 1, 0, spare);
-    let copy: string;
-    let master: Daemon | undefined;
-    let today: Json;
-
-    beforeAll(async () => {
-      copy = copyFixture(commit);
-      const files = await readFiles(copy, mesoctlPath);
-      master = await startStoredMaster(copy, mesoctlPath);
-      today = { ...files, ...(await readMaster(copy, master)) };
-    }, 300_000);
-
-    afterAll(async () => {
-      await master?.stop();
-      await sweep(copy);
+    // Stored JSON is cast to its type without validation, so a renamed optional field would otherwise be lost silently.
+    // To rename one, keep the stored key in a type of its own, name that type in stored-types.ts, and convert when reading.
+    test('has only keys and values that the stored types still declare', () => {
+      expect(findBreaks(readRecorded('stored-keys.json'), readStoredKeys())).toEqual([]);
     });
 
-    test.each(Object.keys(reported))('%s', (part) => {
-      expect({ [part]: today[part] }).toMatchObject({ [part]: reported[part] });
+    describe('is read back as the release reported it', () => {
+      const reported = readRecorded('reported.json');
+      if (commit === '30911955') {
+        // That release left out the last task of the spare volume, which Marathon lists.
+        const { tasks } = reported.marathon['/v2/tasks'];
+        const spare = { appId: '/shop/db', state: 'TASK_KILLED', ports: [] };
+        tasks.splice(tasks.findIndex(({ appId }: Json) => appId === spare.appId) + 1, 0, spare);
+      }
+      let copy: string;
+      let master: Daemon | undefined;
+      let today: Json;
+
+      beforeAll(async () => {
+        copy = copyFixture(commit);
+        const files = await readFiles(copy, mesoctlPath);
+        master = await startStoredMaster(copy, mesoctlPath);
+        today = { ...files, ...(await readMaster(copy, master)) };
+      }, 300_000);
+
+      afterAll(async () => {
+        await master?.stop();
+        await sweep(copy);
+      });
+
+      test.each(Object.keys(reported))('%s', (part) => {
+        expect({ [part]: today[part] }).toMatchObject({ [part]: reported[part] });
+      });
     });
-  });
-});
+  },
+);

@@ -14,6 +14,7 @@ import { tar } from '../unit/fetcher/archives.js';
 import { ADMIN, ClusterClient, runCommand } from './cluster-client.js';
 import { deployFullDefinitions } from './full-definitions.js';
 import { OldFramework } from './old-framework.js';
+import { addProjectsAndBatchWork } from './record-projects.js';
 import { checkOutRelease, releaseOf } from './released.js';
 import { SERVICES_ARGS, ServicesWorkload } from './services-workload.js';
 import { readStoredKeys } from './stored-keys.js';
@@ -47,7 +48,7 @@ if (process.env.MESOCTL_TEST_RECORDING !== '1') {
   );
 }
 
-const { binPath, commit, dir: releaseDir } = await checkOutRelease(releaseOf(process.argv[2]));
+const { binPath, commit, dir: releaseDir, hasSecrets } = await checkOutRelease(releaseOf(process.argv[2]));
 if (spawnSync('git', ['diff', '--quiet', commit, '--', 'src', ':!*.md'], { cwd: projectRoot }).status !== 0)
   throw new Error(`src/ differs from ${commit}. The fixture must be read back by the release's own code`);
 
@@ -67,7 +68,7 @@ async function addAgents(cluster: Cluster, client: ClusterClient): Promise<Reado
     add(
       'agent',
       'localhost',
-      'cpus:8;mem:4096;disk:1024;ports:[31000-31099]',
+      'cpus:8;mem:4096;disk:4096;ports:[31000-31099]',
       '--attributes',
       'rack:r1',
       '--domain',
@@ -75,13 +76,14 @@ async function addAgents(cluster: Cluster, client: ClusterClient): Promise<Reado
       '--docker-registry',
       registry,
     ),
+    add('second', '127.0.0.4', 'cpus:0.2;mem:64;disk:32', '--attributes', 'disk:new'),
     add('drained', '127.0.0.2', 'cpus:0.01;mem:1;disk:1'),
     add('gone', '127.0.0.3', 'cpus:0.01;mem:1;disk:1'),
   ]);
   return client.until('all agents are registered', async () => {
     const { agents } = await client.call(master, 'GET_AGENTS');
     return (
-      agents.length === 3 &&
+      agents.length === 4 &&
       Object.fromEntries(agents.map(({ agent_info }: Json) => [agent_info.hostname, agent_info.id]))
     );
   });
@@ -137,6 +139,8 @@ async function addOperatorSettings({ master }: Cluster, client: ClusterClient, a
   await call('UPDATE_MAINTENANCE_SCHEDULE', { schedule: { windows: [{ machine_ids: machines, unavailability }] } });
   await call('START_MAINTENANCE', { machines: machines.slice(1) });
   await call('DRAIN_AGENT', { agent_id: agentIds['127.0.0.2'], max_grace_period: { seconds: 5 } });
+  // It gets no tasks until a volume is moved to it.
+  await call('DEACTIVATE_AGENT', { agent_id: agentIds['127.0.0.4'] });
   await call('MARK_AGENT_GONE', { agent_id: agentIds['127.0.0.3'] });
   const changes = [{ key: 'job/report', value: Buffer.from('nightly').toString('base64') }];
   await client.callExtension(master, 'STORE_WRITE', { namespace: 'chronos', changes });
@@ -283,6 +287,7 @@ async function recordFiles(fixture: string): Promise<void> {
     await addContexts(cluster, token);
     await addFrameworks(client, agentIds.localhost.value);
     await addServices(client);
+    if (hasSecrets) await addProjectsAndBatchWork(client, { binPath, scratchDir: cluster.scratchDir, image: IMAGE });
     await addBackups(cluster, client);
     // Until it is flushed, an image is valid only in the boot that pulled it.
     const images = join(cluster.scratchDir, IMAGE_STORE, 'images.json');

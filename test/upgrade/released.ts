@@ -16,11 +16,19 @@ export interface Release {
   readonly version: string;
   /** Whether it has apps, jobs and accounts. */
   readonly hasServices: boolean;
+  /** Whether it has secrets, routes, scopes, Compose files, batch jobs and volume transfers. */
+  readonly hasSecrets?: boolean;
 }
 
 export const RELEASE_0_1: Release = { commit: '650408f', version: '0.1.0', hasServices: false };
 export const RELEASE_0_2: Release = { commit: '30911955', version: '0.2.0+3091195', hasServices: true };
-export const RELEASES: readonly Release[] = [RELEASE_0_1, RELEASE_0_2];
+export const RELEASE_0_2_SECRETS: Release = {
+  commit: '142d5a1c5',
+  version: '0.2.0+142d5a1',
+  hasServices: true,
+  hasSecrets: true,
+};
+export const RELEASES: readonly Release[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_2_SECRETS];
 
 export interface ReleasedCheckout extends Release {
   readonly dir: string;
@@ -29,6 +37,8 @@ export interface ReleasedCheckout extends Release {
 
 /** The timeout of a hook that may have to build a release, or wait for another worker's build. */
 export const BUILD_TIMEOUT_MS = 20 * 60_000;
+
+export const RELEASE_CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'mesoctl-test');
 
 /** The devDependencies that a build uses. */
 const BUILD_TOOLS = /^(typescript|esbuild|oclif|@types\/.*)$/;
@@ -44,11 +54,10 @@ export function releaseOf(commit: string | undefined): Release {
 
 /** Returns the cached build of a release, and builds it first if necessary. Callers must not change the directory. */
 export async function checkOutRelease(release: Release): Promise<ReleasedCheckout> {
-  const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'mesoctl-test');
-  const dir = join(cache, `${release.commit}-node-${process.version}-${process.arch}`);
+  const dir = join(RELEASE_CACHE, `${release.commit}-node-${process.version}-${process.arch}`);
   const isBuilt = () => existsSync(join(dir, COMPLETE_MARKER));
   if (!isBuilt()) {
-    mkdirSync(cache, { recursive: true });
+    mkdirSync(RELEASE_CACHE, { recursive: true });
     await withLock(`${dir}.lock`, async () => {
       if (!isBuilt()) await build(release, dir);
     });

@@ -83,6 +83,28 @@ export const SERVICES_PATHS: readonly string[] = [
     '/mesoctl/v1/jobs/report/suspend',
     '/mesoctl/v1/jobs/report/resume',
   ],
+  ...[
+    'apps/full/routed',
+    'apps/full/secrets',
+    'apps/full/all-agents',
+    'evacuations/AGENT',
+    'volumes',
+    'volumes/reservations/shop/db',
+    'volumes/imports/shop/db',
+    'volumes/orphans/AGENT/INSTANCE',
+    'problems?overview',
+    'routes',
+    'secret-uses',
+    'defaults',
+    'features',
+    'features/used',
+    'queue',
+    'jobs/array',
+    'jobs/array/runs/ARRAY_RUN/members',
+    'jobs/array/priority',
+    'dry-run/apps',
+    'dry-run/jobs/report',
+  ].map((path) => `/mesoctl/v1/${path}`),
 ];
 const EVENT_STREAMS = ['/v2/events', '/mesoctl/v1/events'];
 
@@ -142,6 +164,11 @@ async function deployFailures(client: ClusterClient): Promise<Surface> {
   await send('POST', '/v1/jobs/succeeding/runs', {});
   await send('PUT', '/mesoctl/v1/jobs/failing', { id: 'failing', run: { ...small, cmd: 'exit 3' } });
   await send('POST', '/mesoctl/v1/jobs/failing/runs', { env: { MODE: 'slow' } });
+  await client.services('PUT', '/mesoctl/v1/jobs/array', {
+    id: 'array',
+    run: { ...small, cmd: 'exit 3', array: '0-1' },
+  });
+  await client.services('POST', '/mesoctl/v1/jobs/array/runs', {});
   await send('POST', '/v0/scheduled-jobs', { id: 'too-large', run: { cmd: 'true', cpus: 1000 } });
   await send('POST', '/v1/jobs/too-large/runs', {});
   await client.until('the apps and job runs reach their states', async () => {
@@ -156,17 +183,27 @@ async function deployFailures(client: ClusterClient): Promise<Surface> {
     const hasFailure = apps.some(({ lastFailure }: Json) => lastFailure !== undefined);
     return (
       hasFailure &&
-      ['/checked/app running', 'succeeding succeeded', 'failing failed'].every((state) => states.includes(state))
+      ['/checked/app running', 'succeeding succeeded', 'failing failed', 'array failed'].every((state) =>
+        states.includes(state),
+      )
     );
   });
   return responses;
 }
 
 async function readIds(client: ClusterClient): Promise<Readonly<Record<string, string>>> {
-  const [app, pod, job] = await Promise.all(
-    ['apps/shop/web', 'apps/shop/site', 'jobs/report'].map((path) => client.services('GET', `/mesoctl/v1/${path}`)),
+  const [app, pod, job, array] = await Promise.all(
+    ['apps/shop/web', 'apps/shop/site', 'jobs/report', 'jobs/array'].map((path) =>
+      client.services('GET', `/mesoctl/v1/${path}`),
+    ),
   );
-  return { APP_VERSION: app.version, POD_VERSION: pod.version, RUN: job.runs[0].id };
+  return {
+    APP_VERSION: app.version,
+    POD_VERSION: pod.version,
+    RUN: job.runs[0].id,
+    ARRAY_RUN: array.runs[0].id,
+    AGENT: app.instances[0].place.agentId,
+  };
 }
 
 /** Returns a function that returns all text received so far. */

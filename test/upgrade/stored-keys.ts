@@ -13,6 +13,11 @@ const PRIVATE_TYPES: Readonly<Record<string, readonly [file: string, type: strin
   'containers/network-guest': ['src/runtime/network/container-networks.ts', 'NestedMember'],
   'containers/project': ['src/runtime/disk/projects.ts', 'StoredProject'],
   'containers/cni-plan': ['src/runtime/network/cni/cni-network.ts', 'CniPlan'],
+  'containers/docker-semantics': ['src/runtime/docker-semantics/docker-launches.ts', 'DockerRecord'],
+  'containers/rootless-network': ['src/runtime/network/rootless-networks.ts', 'NetworkRecord'],
+  'containers/live-volumes': ['src/runtime/volumes/live-volumes.ts', 'Attachment'],
+  'agent/forwarding': ['src/runtime/network/bridge/forwarding.ts', 'GuardRecord'],
+  'agent/secret-values': ['src/daemon/agent/shell/secret-value-store.ts', 'StoredSecret'],
 };
 
 const OPTIONS: ts.CompilerOptions = {

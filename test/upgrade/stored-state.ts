@@ -16,6 +16,7 @@ import { RegistryStateMachine } from '../../src/daemon/master/registry/registry-
 import { MIGRATIONS } from '../../src/daemon/master/registry/sqlite/registry-schema.js';
 import { servicesMarkerPath } from '../../src/daemon/master/services-choice.js';
 import { LogStore } from '../../src/raft/sqlite/log-store.js';
+import { ScopeStore } from '../../src/runtime/network/scope-store.js';
 import { ImageList } from '../../src/runtime/provision/store/image-list.js';
 import { ImageUses } from '../../src/runtime/provision/store/image-uses.js';
 import { readLayerMetadata } from '../../src/runtime/provision/store/layer-metadata.js';
@@ -24,6 +25,7 @@ import { ContainerStateStore } from '../../src/runtime/state/container-state-sto
 import type { Json } from '../harness/api.mjs';
 import { type Daemon, startMaster } from '../harness/cluster.mjs';
 import { projectRoot } from '../harness/process.mjs';
+import { silentLogger } from '../unit/http/fixture.js';
 import { ClusterClient, runCommand } from './cluster-client.js';
 import { SERVICES_ARGS } from './services-workload.js';
 
@@ -57,6 +59,7 @@ export async function readFiles(copy: string, binPath: string): Promise<Json> {
     keys: readKeyFiles(copy),
     checkpoint: await readCheckpoint(join(copy, 'agent')),
     containers: readContainers(join(copy, 'agent')),
+    scopes: readScopes(join(copy, 'agent')),
     images: await readImages(join(copy, IMAGE_STORE)),
     contexts: await readContexts(copy, binPath),
     snapshot: await restoreSnapshot(copy, binPath),
@@ -122,6 +125,14 @@ function readContainers(workDir: string): Json {
   const files = new ContainerStateStore(join(checkpointDirectory(workDir), 'containers'));
   const parts = ['environment', 'network', 'network-guest'];
   return Object.fromEntries(parts.map((name) => [name, files.section(name, (content) => content).all()]));
+}
+
+function readScopes(workDir: string): Json {
+  const directory = join(checkpointDirectory(workDir), 'scopes');
+  const store = new ScopeStore(directory, silentLogger);
+  store.load();
+  const keys = existsSync(directory) ? readdirSync(directory) : [];
+  return Object.fromEntries(keys.map((key) => [key, store.servicesOf(key)]));
 }
 
 async function readImages(storeDir: string): Promise<Json> {
@@ -198,6 +209,7 @@ export async function readMaster(copy: string, master: Daemon): Promise<Json> {
   return toJson({
     accounts: await readAccounts(client, master),
     operator: await readOperatorSettings(client, master),
+    secrets: await readSecrets(client, master),
     ...services,
   });
 }
@@ -220,6 +232,17 @@ async function readAccounts(client: ClusterClient, master: Daemon): Promise<Json
   };
 }
 
+/** Decrypts every retained version. */
+async function readSecrets(client: ClusterClient, master: Daemon): Promise<Json> {
+  const { secrets = [] } = await client.callExtension(master, 'LIST_SECRETS', {});
+  const read = async (name: string, version: number) =>
+    (await client.callExtension(master, 'READ_SECRET', { name, version })).secret_value;
+  const values = secrets.flatMap(({ name, versions }: Json) =>
+    versions.map(({ version }: Json) => read(name, version)),
+  );
+  return { list: secrets, values: await Promise.all(values) };
+}
+
 async function readOperatorSettings(client: ClusterClient, master: Daemon): Promise<Json> {
   const { entries } = (await client.callExtension(master, 'STORE_READ', { namespace: 'chronos' })).store_entries;
   return {
@@ -238,7 +261,8 @@ async function readServices(client: ClusterClient): Promise<Json> {
   const readAll = async (paths: readonly string[]) =>
     Object.fromEntries(await Promise.all(paths.map(async (path) => [path, await read(path)])));
   const appIds: readonly string[] = (await read('/mesoctl/v1/apps')).apps.map(({ id }: Json) => id);
-  const jobIds: readonly string[] = (await read('/mesoctl/v1/jobs')).jobs.map(({ spec }: Json) => spec.id);
+  const { jobs } = await read('/mesoctl/v1/jobs');
+  const jobIds: readonly string[] = jobs.map(({ spec }: Json) => spec.id);
   const embed = 'embed=activeRuns&embed=schedules&embed=history';
   return {
     frameworkId: (await read('/v2/info')).frameworkId,
@@ -251,6 +275,16 @@ async function readServices(client: ClusterClient): Promise<Json> {
       '/v2/groups/team',
       '/v2/deployments',
     ]),
+    extensions: await readAll(
+      ['routes', 'volumes', 'secret-uses', 'features/used'].map((path) => `/mesoctl/v1/${path}`),
+    ),
+    members: await readAll(
+      jobs.flatMap(({ spec, runs }: Json) =>
+        spec.run.array === undefined
+          ? []
+          : runs.map(({ id }: Json) => `/mesoctl/v1/jobs/${spec.id}/runs/${id}/members`),
+      ),
+    ),
     // The runs of the job with an enabled schedule depend on the date.
     scheduledJob: (await read('/mesoctl/v1/jobs/scheduled')).spec,
     jobs: await readAll(

@@ -2,6 +2,7 @@
  * The types that are written to disk as JSON, without a schema in between. Their field names and literal values are stored
  * keys: released-state.test.ts compares them with those of the release. Protobuf records are pinned by the released surface.
  */
+
 import type { InitProcessIdentity } from '../../src/runtime/docker/init-process.js';
 import type { OutputProgressRecord } from '../../src/runtime/docker/output/output-record.js';
 import type { BridgeAttachmentPlan } from '../../src/runtime/network/bridge/bridge-plan.js';
@@ -11,9 +12,11 @@ import type { ImageUse } from '../../src/runtime/provision/store/image-uses.js';
 import type { LayerMetadata } from '../../src/runtime/provision/store/layer-metadata.js';
 import type { StoredDriverVolume } from '../../src/runtime/volumes/drivers/volume-drivers.js';
 import type { StoredRecord } from '../../src/services/core/protocol.js';
+import type { Route } from '../../src/services/core/routes/route-types.js';
 import type { ValuePartsRef } from '../../src/services/store/codec.js';
 import type { StoredInstance } from '../../src/services/store/instance-pages.js';
 import type { StoredRuns } from '../../src/services/store/stored-runs.js';
+import type { Scope } from '../../src/wire/gen/mesoctl-scopes.js';
 
 /** The keys are quoted paths, which the recorded lists begin with. Do not rename them. */
 export interface StoredTypes {
@@ -29,4 +32,6 @@ export interface StoredTypes {
   'containers/docker-volume': StoredDriverVolume;
   'docker/first-process': InitProcessIdentity;
   'docker/output': OutputProgressRecord;
+  'agent/scopes': Scope;
+  'ingress/routes': Route;
 }
