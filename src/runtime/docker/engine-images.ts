@@ -17,21 +17,18 @@ import { credentialsAdvice } from '../provision/registry/registry-error.js';
 import type { DockerEngine, EnginePullRequest, EngineRegistryCredentials } from './engine/engine.js';
 
 export interface DockerImageRequest extends Pick<EnginePullRequest, 'image' | 'onProgress'> {
-  /** Whether to pull even if the image is present, because the tag may have moved. */
-  readonly isForced: boolean;
   readonly credentialSources: CredentialSources;
 }
 
 const HUB = 'docker.io';
 const REFUSED = /\b(access denied|unauthorized|authentication required|no basic auth credentials)\b/;
 
-/** Ensures that Docker has the image. Throws Docker's error, or IMAGE_FAILED with advice on credentials. */
-export async function ensureDockerImage(
-  engine: Pick<DockerEngine, 'findImage' | 'pull'>,
-  { credentialSources, image, isForced, onProgress }: DockerImageRequest,
+/** Makes Docker pull the image. Throws Docker's error, or IMAGE_FAILED with advice on credentials. */
+export async function pullDockerImage(
+  engine: Pick<DockerEngine, 'pull'>,
+  { credentialSources, image, onProgress }: DockerImageRequest,
   signal: AbortSignal,
 ): Promise<void> {
-  if (!isForced && (await engine.findImage(image, signal)) !== undefined) return;
   const { registry: name = HUB, repository } = parseImageReference(image);
   const found =
     (await queryCredentialHelper(credentialSources, { name, repository }, signal)) ??

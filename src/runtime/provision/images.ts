@@ -1,6 +1,7 @@
 /** The interface of the agent's image store. */
 import type { Logger } from '../../base/system/logger.js';
 import type { ContainerRootfs } from '../launcher/launch-plan.js';
+import type { ImageOwners } from './image-owners.js';
 
 /** Image settings from the agent's flags. */
 export interface ImageProvisionerOptions {
@@ -42,6 +43,8 @@ export interface ImageRequest {
   readonly dockerConfig?: string | undefined;
   /** Docker configurations among the task's fetched files. They rank between `dockerConfig` and the agent's own. */
   readonly fetchedConfigs?: readonly string[] | undefined;
+  /** See `PullRequester.roles`. Without a role, only stored images that have no owners are used. */
+  readonly roles?: readonly string[] | undefined;
   /** Whether a stored image may be used. If false, the name is resolved again. */
   readonly cached: boolean;
   /** Whether a stored image without `declarations` has to be pulled again. */
@@ -111,6 +114,7 @@ export interface StoredImage {
   readonly createdAtMs?: number | undefined;
   readonly lastUsedAtMs: number;
   readonly containers: readonly string[];
+  readonly owners?: ImageOwners;
   readonly exposedPorts?: readonly ExposedPort[] | undefined;
 }
 

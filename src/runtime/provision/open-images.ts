@@ -7,6 +7,7 @@ import { isOutOfDiskSpace } from '../archive/disk-reserve.js';
 import { type DiskSpace, readDiskSpace } from '../sandbox/disk-space.js';
 import { writableLayersDir } from '../sandbox/paths.js';
 import { describeSystemError } from '../util/system-error.js';
+import { mayUseCachedImage } from './image-owners.js';
 import { ImageFailure } from './image-source.js';
 import type {
   ImageProvisioner,
@@ -184,7 +185,8 @@ class LocalImages implements ImageProvisioner {
     signal: AbortSignal,
   ): Promise<ListedImage> {
     const stored = request.cached ? this.#list.find(name) : undefined;
-    const known = request.needsDeclarations === true && stored?.runtime.declarations === undefined ? undefined : stored;
+    const isIncomplete = request.needsDeclarations === true && stored?.runtime.declarations === undefined;
+    const known = !isIncomplete && mayUseCachedImage(stored?.owners, request.roles ?? []) ? stored : undefined;
     if (known !== undefined) hold(known);
     if (known !== undefined && (await this.#layers.hasAll(known.layers))) return known;
     await this.#makeDirectories();
@@ -212,14 +214,15 @@ class LocalImages implements ImageProvisioner {
 
   /** Removes unreferenced layers and returns whether there were any. */
   async #removeLayers(): Promise<boolean> {
+    this.#pulls.forgetAbandonedLayers();
     return this.#layers.removeUnless(
       (diffId) => this.#list.hasLayer(diffId) || this.#uses.hasLayer(diffId) || this.#pulls.wants(diffId),
     );
   }
 
-  #describe({ bytes, createdAtMs, digest, lastUsedAtMs, names, runtime }: ListedImage): StoredImage {
+  #describe({ bytes, createdAtMs, digest, lastUsedAtMs, names, owners, runtime }: ListedImage): StoredImage {
     const containers = this.#uses.containersOf(digest);
-    return { names, digest, bytes, createdAtMs, lastUsedAtMs, containers, exposedPorts: runtime.exposedPorts };
+    return { names, digest, bytes, createdAtMs, lastUsedAtMs, containers, owners, exposedPorts: runtime.exposedPorts };
   }
 }
 

@@ -6,10 +6,11 @@ import { createHash, randomUUID } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Semaphore } from '../../base/system/semaphore.js';
+import { mayUseCachedImage, ownersAfterPull, type PullRequester } from './image-owners.js';
 import type { ImageProvisionerOptions, ImageRequest } from './images.js';
 import type { ImageLocation } from './pull-messages.js';
 import { runPullProcess } from './pull-process.js';
-import { parseImageReference } from './reference.js';
+import { canonicalName, parseImageReference } from './reference.js';
 import { dockerConfigsByPrecedence, queryCredentialHelper } from './registry/credential-helper.js';
 import type { Credentials } from './registry/docker-config.js';
 import { registryEndpointsOf } from './registry/endpoints.js';
@@ -21,6 +22,9 @@ import type { LayerStore } from './store/layer-store.js';
 import type { Trash } from './store/trash.js';
 
 export type PullRequest = Omit<ImageRequest, 'containerId'>;
+
+/** An image that contains a layer. */
+type LayerOrigin = Pick<ListedImage, 'names' | 'owners'>;
 
 /** Maximum number of concurrent pulls. It allows for a slow registry tying some of them up. */
 const MAX_PULLS = 8;
@@ -44,6 +48,8 @@ export class ImagePuller {
   readonly #claims = new LayerClaims();
   readonly #shared = new SharedPulls();
   readonly #semaphore = new Semaphore(MAX_PULLS);
+  /** The origins of stored layers whose pull is still running or has failed, by diff id. */
+  readonly #unlisted = new Map<string, LayerOrigin>();
 
   constructor(options: ImagePullerOptions) {
     this.#options = options;
@@ -52,6 +58,11 @@ export class ImagePuller {
   /** Whether a running pull depends on the layer. */
   wants(diffId: string): boolean {
     return this.#claims.wants(diffId);
+  }
+
+  /** Forgets the layers of failed pulls. Call it before unreferenced layers are removed. */
+  forgetAbandonedLayers(): void {
+    for (const diffId of this.#unlisted.keys()) if (!this.wants(diffId)) this.#unlisted.delete(diffId);
   }
 
   /**
@@ -64,8 +75,10 @@ export class ImagePuller {
     onImage: (image: ListedImage) => void,
     signal: AbortSignal,
   ): Promise<ListedImage> {
+    const configs = taskConfigsOf(request);
+    // A pull with credentials is shared only within a role, because it records its requester as an owner.
     const secret = createHash('sha256')
-      .update(JSON.stringify(taskConfigsOf(request)))
+      .update(JSON.stringify(configs.length === 0 ? [] : [configs, request.roles]))
       .digest('hex');
     const onProgress = (bytes: number, totalBytes?: number) => request.onProgress?.({ bytes, totalBytes });
     return this.#shared.join(
@@ -81,19 +94,25 @@ export class ImagePuller {
     const releasePermit = await this.#semaphore.take(signal);
     const pull = this.#claims.begin();
     const stagingDir = join(this.#options.stagingDir, randomUUID());
+    const requester = this.#requesterOf(request);
     try {
       await mkdir(stagingDir, { mode: 0o700 });
       const pulled = await runPullProcess(
         { place: await this.#locate(request, signal), stagingDir, layersDir: layers.directory },
         {
           onProgress: (bytes, totalBytes) => waiter.onProgress(bytes, totalBytes),
-          claim: (diffId) => this.#claims.claim(pull, diffId, () => layers.has(diffId)),
-          onStored: (diffId) => this.#claims.stored(diffId),
+          claim: (diffId) =>
+            this.#claims.claim(pull, diffId, async () => this.#mayReuse(diffId, name, requester) && layers.has(diffId)),
+          onStored: (diffId) => {
+            this.#unlisted.set(diffId, { names: [name], owners: ownersAfterPull(requester) });
+            this.#claims.stored(diffId);
+          },
           freeDiskSpace: (packedBytes) => this.#options.freeDiskSpaceFor(packedBytes),
         },
         signal,
       );
-      const image = list.add(name, pulled, Date.now());
+      const image = list.add(name, pulled, requester, Date.now());
+      for (const diffId of image.layers) this.#unlisted.delete(diffId);
       waiter.onImage(image);
       await list.save();
       flusher.schedule();
@@ -103,6 +122,25 @@ export class ImagePuller {
       releasePermit();
       trash.take(stagingDir);
     }
+  }
+
+  #requesterOf(request: PullRequest): PullRequester {
+    const isArchive = this.#options.registry.startsWith('/');
+    return { roles: request.roles ?? [], hasCredentials: !isArchive && taskConfigsOf(request).length > 0 };
+  }
+
+  /**
+   * Whether a pull may skip the download of a stored layer. Any image can claim any diff id, so a manifest proves
+   * access only to the layers that came from its own repository.
+   */
+  #mayReuse(diffId: string, name: string, { roles }: PullRequester): boolean {
+    const listed = this.#options.list.all().filter(({ layers }) => layers.includes(diffId));
+    const repository = repositoryOf(name);
+    return [...listed, this.#unlisted.get(diffId)].some(
+      (origin) =>
+        origin !== undefined &&
+        (mayUseCachedImage(origin.owners, roles) || origin.names.some((other) => repositoryOf(other) === repository)),
+    );
   }
 
   async #locate(request: PullRequest, signal: AbortSignal): Promise<ImageLocation> {
@@ -126,6 +164,11 @@ export class ImagePuller {
       stallTimeoutMs,
     };
   }
+}
+
+function repositoryOf(name: string): string {
+  const { registry, repository } = parseImageReference(name);
+  return canonicalName({ registry, repository });
 }
 
 function taskConfigsOf({ dockerConfig, fetchedConfigs = [] }: PullRequest): readonly string[] {

@@ -37,7 +37,11 @@ function configOf({ password, username }: typeof PERSON): string {
 
 function imagesOf(): DockerEngineImages {
   const client = new DockerEngineClient({ socket: engine.socketPath });
-  return new DockerEngineImages({ engine: client, readAgentConfig: () => Promise.resolve(configOf(AGENT)) });
+  return new DockerEngineImages({
+    engine: client,
+    ownersFile: join(dir, 'owners.json'),
+    readAgentConfig: () => Promise.resolve(configOf(AGENT)),
+  });
 }
 
 function provide(docker: Partial<mesos.ContainerInfo_DockerInfo> = {}, sandboxDir?: string) {
@@ -63,6 +67,19 @@ describe('image pulls through the Docker daemon', () => {
     expect(pulls()).toBe(1);
     await provide({ force_pull_image: true });
     expect(pulls()).toBe(2);
+  });
+
+  it('asks the registry before another role uses an image that was pulled with a secret', async () => {
+    engine.registry.set(IMAGE, { credentials: PERSON });
+    const provideFor = (role: string, dockerConfig?: string) =>
+      imagesOf().provide({ type: 'DOCKER', docker: { image: IMAGE } }, { dockerConfig, roles: [role] }, never);
+    await provideFor('b', configOf(PERSON));
+    await expect(provideFor('a')).rejects.toThrow(IMAGE);
+    await provideFor('c', configOf(PERSON));
+    expect(pulls()).toBe(3);
+    await provideFor('b');
+    await provideFor('c');
+    expect(pulls()).toBe(3);
   });
 
   it("uses credentials from the sandbox, and falls back to the agent's", async () => {

@@ -32,7 +32,7 @@ function passMinute(list: ImageList): void {
 
 test("an image's last-use time survives a restart", async () => {
   const list = await listIn('first');
-  list.add('app', image, 1);
+  list.add('app', image, { roles: [], hasCredentials: false }, 1);
   list.markFlushed(list.all());
   await list.save();
   list.touch(image.digest, 2);
@@ -42,7 +42,7 @@ test("an image's last-use time survives a restart", async () => {
 
 test('an image stays listed after a reboot only once its file system was flushed', async () => {
   const list = await listIn('first');
-  list.add('app', image, 1);
+  list.add('app', image, { roles: [], hasCredentials: false }, 1);
   await list.save();
   expect((await listIn('first')).find('app')).toBeDefined();
   expect((await listIn('second')).find('app')).toBeUndefined();

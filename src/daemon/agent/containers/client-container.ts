@@ -39,6 +39,8 @@ export interface ClientContainerRun extends ClientContainer, ParentContainer {
   /** The parent's containerizer id. Undefined for a standalone container. */
   readonly outerId: string | undefined;
   readonly outerVolumes?: ParentContainer['volumes'];
+  /** The roles of the task that the container is nested in. They are known only during the launch. */
+  readonly roles?: readonly string[] | undefined;
   /** Aborts the launch. */
   readonly launching: AbortController;
   readonly end: Deferred<ContainerExit | undefined>;
@@ -48,7 +50,7 @@ export interface ClientContainerRun extends ClientContainer, ParentContainer {
 
 export type ClientContainerRunInit = Pick<
   ClientContainerRun,
-  'id' | 'containerId' | 'outerId' | 'outerVolumes' | 'sandbox' | 'user'
+  'id' | 'containerId' | 'outerId' | 'outerVolumes' | 'roles' | 'sandbox' | 'user'
 >;
 
 export function createClientContainerRun(run: ClientContainerRunInit): ClientContainerRun {

@@ -31,7 +31,7 @@ export function createClientContainerManager(deps: ClientContainerManagerDeps): 
   const users = new Users(systemClock);
 
   async function prepare(requested: LaunchCall, run: ClientContainerRun): Promise<ContainerSpec> {
-    const { containerId, launching, sandbox, user } = run;
+    const { containerId, launching, roles, sandbox, user } = run;
     const { call, ignored } = stripIgnoredLaunchFields(requested, containerizer.featuresFor(undefined).isolation);
     if (ignored.length > 0)
       logger.warn(
@@ -43,7 +43,7 @@ export function createClientContainerManager(deps: ClientContainerManagerDeps): 
     const { toHostUser } = containerizer.featuresFor(call.container);
     const owner = toHostUser === undefined ? ids : toHostUser(ids);
     const { uris = [] } = call.command ?? {};
-    const image = await images.provide(containerId, call.container, launching.signal);
+    const image = await images.provide(containerId, call.container, launching.signal, { roles });
     const spec = { ...buildClientContainerSpec(call, run, image), imageVolumes: images.findVolumes(containerId) };
     // The fetcher runs outside the parent container, so it needs its own limits.
     const confine = (pid: number) => containerizer.confine(pid, computeLaunchRequestsAndLimits(call, false));

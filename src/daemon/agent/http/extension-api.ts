@@ -36,8 +36,14 @@ async function answer(
   exchange: Exchange,
 ): Promise<api.Response | Rejection> {
   const { findUsage, images, networks } = context;
-  if (type === 'LIST_IMAGES')
-    return { type, images: (await images.list()).map(describeImage), pulls: images.pulls().map(describePull) };
+  if (type === 'LIST_IMAGES') {
+    const isVisible = ({ owners }: Pick<StoredImage, 'owners'>) =>
+      owners === undefined ||
+      exchange.approvesAll('view_roles') ||
+      owners.some((value) => exchange.approves('view_roles', { value }));
+    const stored = (await images.list()).filter(isVisible);
+    return { type, images: stored.map(describeImage), pulls: images.pulls(isVisible).map(describePull) };
+  }
   if (type === 'LIST_NETWORKS') return { type, networks: [...((await networks?.describe()) ?? [])] };
   if (type === 'CONTAINER_USAGE') {
     const id = container_usage?.container_id ?? { value: '' };
@@ -61,7 +67,10 @@ async function answer(
   exchange.onAbandoned(() => left.abort());
   try {
     const { docker_config, name } = pull_image;
-    return { type, images: [describeImage(await images.pull(name, docker_config, left.signal))] };
+    return {
+      type,
+      images: [describeImage(await images.pull(name, docker_config, left.signal, exchange.caller.roles))],
+    };
   } catch (error) {
     return reject('conflict', getErrorMessage(error));
   }

@@ -32,6 +32,7 @@ export function createAgentImages(config: AgentConfig, logger: Logger, override?
     });
   const engineImages = new DockerEngineImages({
     engine: new DockerEngineClient(config.dockerSocket),
+    ownersFile: absolute(workDir, 'docker-image-owners.json'),
     runsHelpers: config.dockerCredentialHelpers,
     readAgentConfig: async () => (dockerConfig === undefined ? undefined : readDockerConfig(dockerConfig)),
   });

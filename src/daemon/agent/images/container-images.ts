@@ -11,6 +11,7 @@ import { decodeText } from '../../../base/text/decode-text.js';
 import { clampTimerDelay } from '../../../base/timer-delay.js';
 import { requireContainerizer, usesDockerDaemon } from '../../../runtime/containerizer-names.js';
 import type { ContainerRootfs } from '../../../runtime/launcher/launch-plan.js';
+import { type ImageOwners, ownersAfterPull } from '../../../runtime/provision/image-owners.js';
 import type {
   ImageDockerSettings,
   ImageProvisioner,
@@ -29,6 +30,7 @@ import { readSandboxDockerConfigs } from './fetched-logins.js';
 
 export interface ImageProgress extends PullProgress {
   readonly name: string;
+  readonly owners?: ImageOwners;
 }
 
 export interface ContainerImagesOptions {
@@ -41,9 +43,12 @@ export interface ContainerImagesOptions {
   readonly watchIntervalMs: number;
 }
 
-interface Measured {
+interface ProvideOptions extends Pick<ImageRequest, 'needsDeclarations' | 'roles'> {
+  readonly sandboxDir?: string;
+}
+
+interface Measured extends Pick<ImageProgress, 'name' | 'owners'> {
   readonly key: string;
-  readonly name: string;
   readonly signal: AbortSignal;
   /** Records the duration of the pull. */
   readonly pulls?: TimingWindow | undefined;
@@ -93,25 +98,28 @@ export class ContainerImages {
     containerId: string,
     container: mesos.ContainerInfo | undefined,
     signal: AbortSignal,
-    { needsDeclarations, sandboxDir }: Pick<ImageRequest, 'needsDeclarations'> & { readonly sandboxDir?: string } = {},
+    { needsDeclarations, roles = [], sandboxDir }: ProvideOptions = {},
   ): Promise<ProvisionedImage | undefined> {
     requireContainerizer(container, this.#containerizers);
+    const fetchedConfigs = await readSandboxDockerConfigs(sandboxDir);
+    const ownersWith = (dockerConfig: string | undefined) =>
+      ownersAfterPull({ roles, hasCredentials: dockerConfig !== undefined || fetchedConfigs.length > 0 });
     if (container !== undefined && usesDockerDaemon(container)) {
       const name = container.docker?.image ?? '';
       const dockerConfig = textOf(pullSecretOf(container)?.value?.data);
-      await this.#measure({ key: containerId, name, signal, pulls: this.#enginePulls }, (onProgress) =>
-        this.#engineImages.provide(container, { dockerConfig, onProgress, sandboxDir }, signal),
+      const owners = ownersWith(dockerConfig);
+      await this.#measure({ key: containerId, name, owners, signal, pulls: this.#enginePulls }, (onProgress) =>
+        this.#engineImages.provide(container, { dockerConfig, onProgress, roles, sandboxDir }, signal),
       );
       return undefined;
     }
-    const fetchedConfigs = await readSandboxDockerConfigs(sandboxDir);
     const provide = (image: mesos.Image | undefined, isVolume: boolean) => {
       const isSystem = !isVolume && isSystemContainer(container);
       const name = image?.docker?.name;
       if (name === undefined) return undefined;
       const dockerConfig = textOf(image?.docker?.config?.value?.data);
       const cached = image?.cached !== false;
-      return this.#measure({ key: containerId, name, signal }, (onProgress) =>
+      return this.#measure({ key: containerId, name, owners: ownersWith(dockerConfig), signal }, (onProgress) =>
         this.#images.provide(
           {
             containerId,
@@ -120,6 +128,7 @@ export class ContainerImages {
             name,
             dockerConfig,
             fetchedConfigs,
+            roles,
             cached,
             needsDeclarations,
             onProgress,
@@ -137,9 +146,15 @@ export class ContainerImages {
    * Pulls an image without a container, contacting the registry even if it is cached. Throws the errors of
    * `ImageProvisioner.pull`.
    */
-  pull(name: string, dockerConfig: Uint8Array | undefined, signal: AbortSignal): Promise<StoredImage> {
-    return this.#measure({ key: randomUuid(), name, signal }, (onProgress) =>
-      this.#images.pull({ name, dockerConfig: textOf(dockerConfig), cached: false, onProgress }, signal),
+  pull(
+    name: string,
+    dockerConfig: Uint8Array | undefined,
+    signal: AbortSignal,
+    roles: readonly string[] = [],
+  ): Promise<StoredImage> {
+    const owners = ownersAfterPull({ roles, hasCredentials: dockerConfig !== undefined });
+    return this.#measure({ key: randomUuid(), name, owners, signal }, (onProgress) =>
+      this.#images.pull({ name, dockerConfig: textOf(dockerConfig), roles, cached: false, onProgress }, signal),
     );
   }
 
@@ -152,9 +167,10 @@ export class ContainerImages {
     return this.#images.prune(excludedNames);
   }
 
-  /** Returns the pulls in progress, one per image. */
-  pulls(): readonly ImageProgress[] {
-    return [...new Map(Array.from(this.#progress.values(), (progress) => [progress.name, progress])).values()];
+  /** Returns the pulls in progress, one per image, that `isVisible` accepts. */
+  pulls(isVisible: (pull: ImageProgress) => boolean = () => true): readonly ImageProgress[] {
+    const visible = [...this.#progress.values()].filter(isVisible);
+    return [...new Map(visible.map((progress) => [progress.name, progress])).values()];
   }
 
   /** Returns the container's image, or undefined if it uses the host file system. */
@@ -201,7 +217,7 @@ export class ContainerImages {
   }
 
   async #measure<T>(
-    { key, name, pulls = this.#pulls, signal }: Measured,
+    { key, name, owners, pulls = this.#pulls, signal }: Measured,
     bring: (onProgress: (progress: PullProgress) => void) => Promise<T>,
   ): Promise<T> {
     const beganAtMs = performance.now();
@@ -209,7 +225,7 @@ export class ContainerImages {
     try {
       const image = await bring((progress) => {
         isPulled = true;
-        this.#progress.set(key, { ...progress, name });
+        this.#progress.set(key, { ...progress, name, owners });
       });
       if (isPulled) pulls.record(performance.now() - beganAtMs);
       return image;

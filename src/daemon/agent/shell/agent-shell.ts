@@ -468,16 +468,17 @@ export class AgentShell {
     const uris = command?.uris ?? [];
     if (uris.length === 0) fetcher.recordEmptyFetch();
     const needsDeclarations = launchesWithDockerSemantics(request);
+    const { roles } = launchToAuthzObject(request);
     const fetchFiles = (signal: AbortSignal) => this.#fetchFiles(request, uris, signal);
     // With Docker Engine or Docker semantics, fetch files first: they may contain registry credentials.
     if ((usesDockerDaemon(container) || launchesWithDockerSemantics(request)) && uris.length > 0)
       return fetchFiles(signal).then((sandboxDir) =>
-        images.provide(containerId, container, signal, { needsDeclarations, sandboxDir }),
+        images.provide(containerId, container, signal, { needsDeclarations, roles, sandboxDir }),
       );
     const steps = [
       ...(uris.length === 0 ? [] : [fetchFiles]),
       ...(needsImages(container)
-        ? [(signal: AbortSignal) => images.provide(containerId, container, signal, { needsDeclarations })]
+        ? [(signal: AbortSignal) => images.provide(containerId, container, signal, { needsDeclarations, roles })]
         : []),
     ];
     return steps.length === 0 ? undefined : runAllOrAbort(steps, signal);
@@ -526,7 +527,9 @@ export class AgentShell {
     const ids = await this.#idsOf(commandOrFrameworkUser(request));
     const { toHostUser } = this.#options.containerizer.featuresFor(container);
     const owner = toHostUser === undefined ? ids : toHostUser(ids);
-    const run = shallowMerge(runIdsOf(request), { access: launchToAuthzObject(request) });
+    // The sandbox of a group task is inside its executor's, which determines the access.
+    const access = request.within === undefined ? launchToAuthzObject(request) : undefined;
+    const run = shallowMerge(runIdsOf(request), { access });
     return { sandboxDir: await this.#options.sandboxes.create(run, owner), owner };
   }
 

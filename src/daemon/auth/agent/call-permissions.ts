@@ -60,7 +60,7 @@ export const EXECUTOR_CALL_PERMISSIONS: CallPermissions<executor.Call_Type> = {
 
 export const EXTENSION_CALL_PERMISSIONS: CallPermissions<api.Call_Type> = {
   UNKNOWN: 'nothing',
-  LIST_IMAGES: 'nothing',
+  LIST_IMAGES: 'filtered',
   PULL_IMAGE: requiresAction('pull_images'),
   PRUNE_IMAGES: requiresAction('prune_images'),
   LIST_NETWORKS: 'nothing',

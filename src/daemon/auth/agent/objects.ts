@@ -29,11 +29,7 @@ export function taskToAuthzObject(info: mesos.FrameworkInfo, task: Pick<TaskView
   };
 }
 
-/**
- * Builds a launch's authorization object. Returns undefined for a group task, whose sandbox is inside its executor's.
- */
-export function launchToAuthzObject({ executor, framework, task, within }: LaunchRequest): ActionObject | undefined {
-  if (within !== undefined) return undefined;
+export function launchToAuthzObject({ executor, framework, task }: LaunchRequest): ActionObject {
   const { command, resources } = executor ?? task;
   const role = allocationRoleOf(resources) ?? allocationRoleOf(task.resources);
   return { ...belongingTo(framework, role), value: command?.user || framework.user || currentUserName() };

@@ -2,10 +2,12 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeDurably } from '../../../base/system/durable-file.js';
+import { type ImageOwners, ownersAfterPull, type PullRequester } from '../image-owners.js';
 import type { PulledImage } from '../pull-messages.js';
 
 export interface ListedImage extends PulledImage {
   readonly names: readonly string[];
+  readonly owners?: ImageOwners;
   readonly pulledAtMs: number;
   readonly lastUsedAtMs: number;
   /** The id of the boot in which the image was pulled. Cleared once its layers are synced to disk. */
@@ -56,11 +58,13 @@ export class ImageList {
   }
 
   /** Adds an image and moves `name` to it. */
-  add(name: string, image: PulledImage, nowMs: number): ListedImage {
+  add(name: string, image: PulledImage, requester: PullRequester, nowMs: number): ListedImage {
     for (const other of this.all())
       this.#images.set(other.digest, { ...other, names: other.names.filter((known) => known !== name) });
-    const names = [...(this.#images.get(image.digest)?.names ?? []), name];
-    const listed = { ...image, names, pulledAtMs: nowMs, lastUsedAtMs: nowMs, unflushedIn: this.#bootId };
+    const cached = this.#images.get(image.digest);
+    const names = [...(cached?.names ?? []), name];
+    const owners = ownersAfterPull(requester, cached);
+    const listed = { ...image, names, owners, pulledAtMs: nowMs, lastUsedAtMs: nowMs, unflushedIn: this.#bootId };
     this.#images.set(image.digest, listed);
     return listed;
   }

@@ -12,6 +12,7 @@ import {
   authorizeContainerAction,
   authorizeContainerLaunch,
 } from '../../../auth/agent/container-rules.js';
+import { findContainerAuthzObject } from '../../../auth/agent/objects.js';
 import type { CallApiResult, ReceivedCall } from '../../../http/handle-call.js';
 import type { ContainerExit } from '../../containers/container-exit.js';
 import { formatContainerId, rootContainerId } from '../../containers/container-id.js';
@@ -73,7 +74,7 @@ async function launch(
     );
   const forbidden = authorizeContainerLaunch(exchange, view, 'container', request);
   if (forbidden !== undefined) return forbidden;
-  const launched = await launchOne(context, request);
+  const launched = await launchOne({ context, view }, request);
   if (isRejection(launched)) return launched;
   if (launched instanceof ContainerCallFailure) sendContainerCallError(exchange, launched);
   else exchange.send({ status: launched === 'taken' ? 202 : 200 });
@@ -81,9 +82,13 @@ async function launch(
 }
 
 /** Launches the container unless a session uses its id. Both share one id space. */
-async function launchOne({ containers, sessions }: AgentHandlerContext, request: agent.Call_LaunchContainer) {
+async function launchOne(
+  { context: { containers, sessions }, view }: ContainerCallContext,
+  request: agent.Call_LaunchContainer,
+) {
   if (sessions.isTaken(request.container_id)) return 'taken';
-  return containers.launch(request).catch((error: unknown) => new ContainerCallFailure(getErrorMessage(error)));
+  const roles = findContainerAuthzObject(view, request.container_id)?.roles;
+  return containers.launch(request, roles).catch((error: unknown) => new ContainerCallFailure(getErrorMessage(error)));
 }
 
 async function launchSession(
