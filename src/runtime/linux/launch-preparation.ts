@@ -3,6 +3,7 @@
  * isolators. The supervisor creates everything else.
  */
 import { lstatSync, mkdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { shallowMerge } from '../../base/merged.js';
@@ -14,6 +15,7 @@ import { DockerLaunchPreparer, type ImageUserSetup, isDockerSpec } from '../dock
 import type { CgroupPaths, LaunchContribution } from '../isolators/isolator.js';
 import type { LaunchPlan } from '../launcher/launch-plan.js';
 import { prepareLxcContainer } from '../lxc/prepare-system.js';
+import { isDirectoryImageName } from '../provision/system-image.js';
 import type { ContainerStateSection } from '../state/container-state-store.js';
 import { readEncodedPrivileges } from '../state/records.js';
 import { getSupervisorPath } from '../supervisor-path.js';
@@ -24,6 +26,7 @@ import { prepareContainerVolumes } from '../volumes/container-volumes.js';
 import { probeIdMappedMounts } from '../volumes/id-mapped-mounts.js';
 import { LiveVolumes } from '../volumes/live-volumes.js';
 import { requestedVolumes } from '../volumes/requested-volumes.js';
+import { requireSearchPermission } from '../volumes/search-permission.js';
 import { allowVolumeAccess, restrictVolumeAccess } from '../volumes/volume-access.js';
 import { buildLaunchPlan, mergeIsolatorEnvironment, resolveUserToSwitchTo } from './build-plan.js';
 import type { Container } from './container.js';
@@ -102,6 +105,7 @@ export class LaunchPreparation {
       const cgroupPaths = { cgroup: cgroups?.own, outerCgroup: isExecSession(spec) ? cgroups?.outer : undefined };
       return buildLaunchPlan(spec, [{ environment }], { ...settings, ...cgroupPaths, joined, userMap, image });
     }
+    await requireDirectoryImageAccess(spec, user);
     const volumes = requestedVolumes(spec);
     const identity = isDockerSpec(spec) ? await this.docker.identify(spec, user) : undefined;
     const contributions: LaunchContribution[] = identity === undefined ? [] : [identity.contribution];
@@ -279,6 +283,13 @@ export class LaunchPreparation {
       within?.size === undefined && within !== undefined ? this.#running.get(within.containerId) : undefined;
     return parent === undefined ? process.checkpoint.sandboxDir : this.#topOf(parent);
   }
+}
+
+/** Throws LAUNCH_FAILED if a system container's image is a host directory that its user cannot reach. */
+async function requireDirectoryImageAccess({ containerInfo }: ContainerSpec, user: UserIds | undefined): Promise<void> {
+  const image = containerInfo?.docker?.image ?? '';
+  if (user !== undefined && isSystemContainer(containerInfo) && isDirectoryImageName(image))
+    await requireSearchPermission(await realpath(image), user, `the image directory '${image}'`);
 }
 
 function persistentDirectories({ volumes = [], within }: ContainerSpec): readonly string[] {

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <linux/bpf.h>
 #include <linux/capability.h>
 #include <linux/filter.h>
@@ -16,6 +17,8 @@
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <sys/fsuid.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
@@ -146,4 +149,33 @@ int probe_ids(char *const directories[]) {
   }
   close(userns);
   return fflush(stdout) == 0 ? 0 : 1;
+}
+
+int probe_search(char *const args[]) {
+  uid_t uid = (uid_t)strtoul(args[0], NULL, 10);
+  static gid_t groups[65536];
+  size_t count = 0;
+  for (char *at = args[1]; *at != '\0' && count < sizeof groups / sizeof *groups; at += *at == ',')
+    groups[count++] = (gid_t)strtoul(at, &at, 10);
+  if (setgroups(count, groups) < 0 || setgid(groups[0]) < 0) {
+    perror("cannot assume the groups of the user");
+    return 1;
+  }
+  for (int index = 0; args[2 + index] != NULL; index++) {
+    int dir = open(args[2 + index], O_PATH | O_DIRECTORY | O_CLOEXEC);
+    /* A nonzero file system uid suspends the capabilities that override permissions. */
+    setfsuid(uid);
+    if ((uid_t)setfsuid((uid_t)-1) != uid) {
+      fputs("cannot assume the uid of the user\n", stderr);
+      return 1;
+    }
+    /* A network file system may deny root what it allows the user. */
+    if (dir < 0) dir = open(args[2 + index], O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int self = dir < 0 ? -1 : openat(dir, ".", O_PATH | O_CLOEXEC);
+    if (self < 0) return printf("%d %d\n", errno, index) < 0 || fflush(stdout) != 0;
+    setfsuid(0);
+    close(self);
+    close(dir);
+  }
+  return 0;
 }

@@ -3,6 +3,7 @@
  * - `--serve [--lock DIR]... [--join CGROUP]`: the launcher, on descriptor 3 (launcher.c)
  * - `--probe CGROUP DIR`: probes kernel features (probe.c)
  * - `--ids DIR...`: probes idmapped mounts (probe.c)
+ * - `--search UID GIDS DIR...`: probes a user's search permission (probe.c)
  * - `--projects`: manages project quotas (project-quotas.c)
  * - `--nodes`: creates extended attributes and device nodes in image layers (layer-nodes.c)
  * - `--networks DIR`: manages network namespaces (netns.c)
@@ -37,6 +38,7 @@ int main(int argc, char *argv[]) {
   }
   if (argc >= 2 && strcmp(argv[1], "--probe") == 0) return probe(argc > 2 ? argv[2] : "", argc > 3 ? argv[3] : "");
   if (argc >= 2 && strcmp(argv[1], "--ids") == 0) return probe_ids(argv + 2);
+  if (argc >= 4 && strcmp(argv[1], "--search") == 0) return probe_search(argv + 2);
   if (argc >= 2 && strcmp(argv[1], "--nodes") == 0) return serve_nodes();
   if (argc >= 2 && strcmp(argv[1], "--projects") == 0) return serve_projects();
   if (argc >= 2 && strcmp(argv[1], "--disk") == 0) return serve_disk();

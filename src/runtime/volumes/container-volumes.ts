@@ -87,7 +87,7 @@ export async function prepareContainerVolumes(
     const path = given.get(wanted) ?? hostPathOf(wanted);
     if (path !== undefined)
       return {
-        source: await resolveOrCreateHostPath(path, rules),
+        source: await resolveOrCreateHostPath(path, { ...rules, isDriverVolume: given.has(wanted) }),
         containerPath,
         readOnly,
         isHostPath: true,

@@ -12,7 +12,8 @@ import { mkdirBeneath, type Owner } from '../sandbox/mkdir-beneath.js';
 import { procFdPath } from '../sandbox/opened-node.js';
 import type { UserIds } from '../users/users.js';
 import { isAtOrBelow } from '../util/path-below.js';
-import { isInOtherUsersVolume } from './volume-access.js';
+import { requireSearchPermission } from './search-permission.js';
+import { findRestrictedVolume, isInGroupOf, isOwnedBy } from './volume-access.js';
 
 /** Returns a volume's host path, or undefined for other volume types. */
 export function hostPathOf({ host_path, source }: mesos.Volume): string | undefined {
@@ -33,6 +34,8 @@ export interface HostPathRules {
    * the directory in which it is created.
    */
   readonly createsMissing?: boolean | undefined;
+  /** Whether a volume driver chose the path, so that the user needs no access to its ancestors. */
+  readonly isDriverVolume?: boolean | undefined;
 }
 
 /** Throws MesoError LAUNCH_FAILED if the host path is relative or contains `..`. */
@@ -46,10 +49,21 @@ export function assertHostPathSyntax(given: string): void {
 
 /** Validates a host path, creates it if allowed, and returns its real path. Throws LAUNCH_FAILED. */
 export async function resolveOrCreateHostPath(given: string, rules: HostPathRules): Promise<string> {
-  const refuse = (why: string, cause?: unknown) =>
-    new MesoError('LAUNCH_FAILED', `the host path '${given}' of a volume ${why}`, { cause });
+  const what = `the host path '${given}' of a volume`;
+  const refuse = (why: string, cause?: unknown) => new MesoError('LAUNCH_FAILED', `${what} ${why}`, { cause });
+  const requireAccess = async (path: string) => {
+    const { hostUser: user, isDriverVolume } = rules;
+    if (user === undefined) return;
+    // The owner and the group of a persistent volume may skip the closed directory above it.
+    const volume = await findRestrictedVolume(path);
+    const owner = volume === undefined ? undefined : await stat(volume).catch(() => ({ uid: 0, gid: 0 }));
+    if (owner !== undefined && !isOwnedBy(owner, user) && !isInGroupOf(owner, user))
+      throw refuse("would expose persistent volumes of other users: run the task as the volume's owner or as root");
+    if (isDriverVolume !== true) await requireSearchPermission(path, user, what, volume);
+  };
   assertHostPathSyntax(given);
   const found = await realpath(given).catch(async (error: NodeJS.ErrnoException) => {
+    await requireAccess(given);
     if (error.code !== 'ENOENT') throw refuse(`cannot be used: ${getErrorMessage(error)}`, error);
     const creationDir = rules.creationDirs.find((directory) => isAtOrBelow(given, directory));
     if (creationDir === undefined && rules.createsMissing !== true)
@@ -63,8 +77,7 @@ export async function resolveOrCreateHostPath(given: string, rules: HostPathRule
     });
   });
   if (rules.hiddenDirs.some((directory) => isAtOrBelow(found, directory))) throw refuse('is hidden from tasks');
-  if (rules.hostUser !== undefined && (await isInOtherUsersVolume(found, rules.hostUser)))
-    throw refuse("would expose persistent volumes of other users: run the task as the volume's owner or as root");
+  await requireAccess(found);
   const stats = await stat(found);
   if (!rules.devices && (stats.isBlockDevice() || stats.isCharacterDevice()))
     throw refuse('is a device, which cannot be mounted into a container with an image');

@@ -3,6 +3,7 @@
  * and can contain root-owned setuid files, so its parent directory is closed to all users except root.
  */
 import { chmod, stat } from 'node:fs/promises';
+import type { Owner } from '../sandbox/mkdir-beneath.js';
 import { isSubordinateId } from '../users/user-map.js';
 import type { UserIds } from '../users/users.js';
 
@@ -28,15 +29,19 @@ export async function allowVolumeAccess(directories: readonly string[]): Promise
   for (const path of rolesDirsOf(directories)) if ((await modeOf(path)) === CLOSED) await chmod(path, OPEN);
 }
 
-/**
- * Whether `path` is below a closed `volumes/roles` and outside the volumes that `user` or one of its groups owns. The
- * agent mounts host volumes as root, so the closed directory alone does not stop them. `path` has no symlinks.
- */
-export async function isInOtherUsersVolume(path: string, user: UserIds): Promise<boolean> {
+/** Returns the directory of the volume that contains `path`, if that is below a closed `volumes/roles`. */
+export async function findRestrictedVolume(path: string): Promise<string | undefined> {
   const [volume, roles] = BELOW_ROLES.exec(path) ?? [];
-  if (volume === undefined || roles === undefined || (await modeOf(roles)) !== CLOSED) return false;
-  const { gid, uid } = await stat(volume);
-  return uid !== user.uid && !isSubordinateId(uid, user) && ![user.gid, ...user.groups].includes(gid);
+  return roles !== undefined && (await modeOf(roles).catch(() => undefined)) === CLOSED ? volume : undefined;
+}
+
+/** Whether a file belongs to `user`, or to a user of its containers. */
+export function isOwnedBy({ uid }: Owner, user: Owner): boolean {
+  return uid === user.uid || isSubordinateId(uid, user);
+}
+
+export function isInGroupOf({ gid }: Owner, user: UserIds): boolean {
+  return gid === user.gid || user.groups.includes(gid);
 }
 
 function rolesDirsOf(directories: readonly string[]): ReadonlySet<string> {

@@ -6,6 +6,7 @@ import type { UserIds } from '../../../src/runtime/users/users.js';
 import { resolveOrCreateHostPath } from '../../../src/runtime/volumes/host-path.js';
 
 const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'mesoctl-host-path-')));
+chmodSync(scratch, 0o755);
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 describe('a host volume below volumes/roles', () => {
