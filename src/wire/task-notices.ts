@@ -1,5 +1,8 @@
-/** The status labels by which an agent reports how it ran a task's image and how it stopped the task. Pure. */
+/** The status labels and the file by which an agent reports how it ran, checked and stopped a task. Pure. */
 import type * as mesos from './gen/mesos.js';
+
+/** The file in a task's sandbox that has the last line of its health check while that fails. */
+export const CHECK_OUTPUT_FILE = '.mesoctl-health-check';
 
 const KILLED_LABEL = 'mesoctl.killed-after-grace-seconds';
 const HEALTH_CHECK_LABEL = 'mesoctl.image-health-check';

@@ -72,7 +72,7 @@ test.concurrent('app show and why app name the command check that keeps killing 
     (await (await requestApi(api, '/mesoctl/v1/apps/sick')).text()).includes('"lastFailure"');
   await until('a task has been killed', hasFailed, API_POLL);
   expect((await mesoctl('app', 'status', 'sick')).stdout).toMatch(/^last failure .*check/im);
-  expect((await mesoctl('why', 'app', 'sick')).stdout).toMatch(/check/i);
+  expect((await mesoctl('why', 'app', 'sick')).stdout).toMatch(/check\s+printed:\s+no\s+database/);
   await requestApi(api, '/v2/apps/sick?force=true', undefined, 'DELETE');
 });
 

@@ -1,10 +1,12 @@
 /** Implements `why app`. */
 
+import type { AppReport } from '../../services/http/reports.js';
 import { explainApp } from '../../views/explain/explain-app.js';
 import { findApp } from '../../views/fields/services/app-name.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
+import { describeCheckOutput } from '../task/check-output.js';
 import { formatWhyExplanation, whyExplanationToJson } from '../why/why-output.js';
 import { parseWhySubject, rejectInapplicableTaskFlags, type TaskFlags } from '../why/why-request.js';
 
@@ -25,15 +27,24 @@ function whyApp(name: string, flags: WhyAppFlags): Promise<void> {
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async (session) => {
     const { cluster, console, services } = session;
-    const { explanation, report } = await withinTimeout(cluster.timeoutMs, 'the response', async (signal) => {
+    const { explanation: cause, report } = await withinTimeout(cluster.timeoutMs, 'the response', async (signal) => {
       const found = findApp(await services.apps(signal), name);
       const one = (await services.app(found.id, signal)) ?? found;
       return { report: one, explanation: await explainApp(one, cluster.client, signal) };
     });
+    const taskId = findUnhealthyTaskId(report);
+    const checkOutput = taskId === undefined ? undefined : await describeCheckOutput(taskId, cluster);
+    const explanation = checkOutput === undefined ? cause : { ...cause, summary: `${cause.summary} ${checkOutput}` };
     const subject = { kind: 'app', id: report.id, state: report.state } as const;
     if (format === 'json' || format === 'yaml')
       return console.print(await formatJsonOrYaml(format, whyExplanationToJson(subject, explanation)));
     if (format === 'name') return console.print(`${explanation.reasons?.[0]?.code ?? report.state}\n`);
     return console.print(formatWhyExplanation(explanation, { agents: flags.agents }));
   });
+}
+
+/** Returns a task that fails its health check, or else the last failed task of an app that lacks ready instances. */
+function findUnhealthyTaskId({ instances = [], lastFailure, ready, wanted }: AppReport): string | undefined {
+  const unhealthy = instances.find(({ health }) => health.some((check) => !check.isAlive && check.lastFailureCause));
+  return unhealthy?.taskId ?? (ready < wanted ? lastFailure?.taskId : undefined);
 }

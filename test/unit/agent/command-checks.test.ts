@@ -1,11 +1,21 @@
 /** Tests of command checks with a fake containerizer. */
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import type { CheckRequest } from '../../../src/daemon/agent/core/protocol.js';
 import { CommandChecks } from '../../../src/daemon/agent/shell/checks/command-checks.js';
+import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { until } from '../http/fixture.js';
 import { frameworkInfo, taskInfo } from './core-harness.js';
 import { FakeContainerizer, FakeMachine } from './fake-containerizer.js';
@@ -25,6 +35,7 @@ beforeEach(() => {
   checks = new CommandChecks({
     containerizer,
     directory,
+    sandboxPath: () => join(directory, '..'),
     processContext: () => ({ environment: { PATH: '/bin', DEEP: '0' }, user: 'web' }),
   });
 });
@@ -46,6 +57,23 @@ async function started(): Promise<string> {
   return containerizer.running[0] ?? '';
 }
 
+const outputFile = () => join(directory, '../.mesoctl-health-check');
+
+/** Runs a check that prints `stderr`, for a task whose environment has the secret. */
+async function runPrinting(stderr: string, secret: mesos.Secret, exitCode = 3) {
+  const variables = [{ name: 'PASSWORD', type: 'SECRET', secret } as const];
+  const task = taskInfo('t', { command: { value: 'serve', environment: { variables } } });
+  const result = checks.run({ ...request(), task }, COMMAND);
+  const containerId = await started();
+  mkdirSync(join(directory, containerId));
+  writeFileSync(join(directory, containerId, 'stderr'), stderr);
+  await machine.end(containerId, { waitStatus: exitCode << 8 });
+  expect(await result).toEqual({ kind: 'exited', exitCode });
+  return existsSync(outputFile()) ? readFileSync(outputFile(), 'utf8') : undefined;
+}
+
+const secretOf = (value: string): mesos.Secret => ({ type: 'VALUE', value: { data: Buffer.from(value) } });
+
 describe('a command check', () => {
   test("joins the task's container with the task's user and environment", async () => {
     const result = checks.run(request(), COMMAND);
@@ -63,14 +91,33 @@ describe('a command check', () => {
     expect(containerizer.specs).toMatchObject([{ user: 'web' }]);
   });
 
-  test('reports the last output line on failure and deletes the output', async () => {
-    const result = checks.run(request(), COMMAND);
-    const containerId = await started();
-    mkdirSync(join(directory, containerId));
-    writeFileSync(join(directory, containerId, 'stderr'), 'looking\nno database\n\n');
-    await machine.end(containerId, { waitStatus: 3 << 8 });
-    expect(await result).toEqual({ kind: 'exited', exitCode: 3, lastOutputLine: 'no database' });
+  test('keeps its last output line in the sandbox until it passes, and deletes the rest', async () => {
+    expect(await runPrinting('looking\nno database\n\n', secretOf('unused'))).toBe('no database\n');
     await until('the container is removed', () => readdirSync(directory).length === 0);
+    expect(await runPrinting('fine\n', secretOf('unused'), 0)).toBeUndefined();
+  });
+
+  test.each([
+    ['as it is', 'p@ss"word\n', 'db://app:p@ss"word@db', 'db://app:***@db'],
+    ['in a URL', 'p@ss"word', 'db://app:p%40ss%22word@db', 'db://app:***@db'],
+    ['in JSON', 'p@ss"word', '{"key":"p@ss\\"word"}', '{"key":"***"}'],
+    ['in base64', 'p@ss"word', `Basic ${btoa('p@ss"word')}`, 'Basic ***'],
+    ['by line', '{\nkey=hunter2\n}', 'bad {line} key=hunter2', 'bad {line} ***'],
+    ['where the line is cut', 'hunter2', `hunter2${'.'.repeat(997)}`, `***${'.'.repeat(997)}`],
+  ])('masks a secret %s', async (_, value, printed, kept) => {
+    expect(await runPrinting(printed, secretOf(value))).toBe(`${kept}\n`);
+  });
+
+  test('keeps no output if the value of a secret is unknown', async () => {
+    expect(await runPrinting('hunter2', { type: 'REFERENCE', reference: { name: 'db' } })).toBeUndefined();
+  });
+
+  test('does not write its output through a link in the sandbox', async () => {
+    const other = join(directory, '../other');
+    writeFileSync(other, 'kept');
+    symlinkSync(other, outputFile());
+    expect(await runPrinting('failed', secretOf('unused'))).toBe('failed\n');
+    expect(readFileSync(other, 'utf8')).toBe('kept');
   });
 
   test('is destroyed on timeout', async () => {

@@ -22,11 +22,16 @@ export async function addFailedTaskLogToError(
   task: FailedTask,
   session: ClusterSession,
 ): Promise<MesoError> {
-  const log = await readLastLines(task.taskId, session);
+  const { describeCheckOutput } = await import('../../task/check-output.js');
+  const [log, checkOutput] = await Promise.all([
+    readLastLines(task.taskId, session),
+    describeCheckOutput(task.taskId, session),
+  ]);
   const cause = simplifyFailureMessage(task.message);
   const lines = [
     error.message,
     ...(task.message === '' || error.message.includes(cause) ? [] : [`Last failure: ${cause}`]),
+    ...(checkOutput === undefined ? [] : [checkOutput]),
     ...(log.length === 0 ? [] : [`Last log lines of task ${task.taskId}:`, ...log.map((line) => `  ${line}`)]),
   ];
   const details = { ...error.details, task: task.taskId, log };

@@ -56,8 +56,7 @@ export type CheckKind = 'check' | 'health';
 
 /** The result of one check run. */
 export type TaskCheckResult =
-  /** `lastOutputLine` is the last line of the command's output. */
-  | { readonly kind: 'exited'; readonly exitCode: number; readonly lastOutputLine?: string | undefined }
+  | { readonly kind: 'exited'; readonly exitCode: number }
   | { readonly kind: 'answered'; readonly statusCode: number }
   | { readonly kind: 'connected'; readonly succeeded: boolean; readonly why?: string | undefined }
   /** The check ran without a result, for example because it timed out. */

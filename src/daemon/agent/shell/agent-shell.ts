@@ -176,6 +176,7 @@ export class AgentShell {
     this.#commandChecks = new CommandChecks({
       containerizer,
       directory: join(config.workDir, 'checks'),
+      sandboxPath: (request) => options.sandboxes.path(runIdsOf(request)),
       processContext: (request) => this.#processContext(request),
     });
     this.#checks = new CheckRunner({
@@ -527,9 +528,7 @@ export class AgentShell {
     const ids = await this.#idsOf(commandOrFrameworkUser(request));
     const { toHostUser } = this.#options.containerizer.featuresFor(container);
     const owner = toHostUser === undefined ? ids : toHostUser(ids);
-    // The sandbox of a group task is inside its executor's, which determines the access.
-    const access = request.within === undefined ? launchToAuthzObject(request) : undefined;
-    const run = shallowMerge(runIdsOf(request), { access });
+    const run = shallowMerge(runIdsOf(request), { access: launchToAuthzObject(request) });
     return { sandboxDir: await this.#options.sandboxes.create(run, owner), owner };
   }
 

@@ -165,7 +165,7 @@ function isHealthy(result: TaskCheckResult): boolean {
 function describeCheckResult(result: TaskCheckResult): string {
   switch (result.kind) {
     case 'exited':
-      return `command exited with status ${result.exitCode}${result.lastOutputLine === undefined ? '' : `: ${result.lastOutputLine}`}`;
+      return `command exited with status ${result.exitCode}`;
     case 'answered':
       return `received HTTP status ${result.statusCode}`;
     case 'connected':

@@ -1,11 +1,11 @@
 /**
  * Runs command checks. Each run joins the task's container, with the task's user and environment, and never outlives
- * it. Its output is stored until it exits, and the last line goes into the result.
+ * it. Its output is stored until it exits, and never goes into the result (check-output.ts).
  *
  * Invariant: a timed-out run is destroyed before it is reported, so runs of one check never overlap.
  */
 import { mkdirSync } from 'node:fs';
-import { open, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage, MesoError } from '../../../../base/error.js';
@@ -19,12 +19,14 @@ import { describeWaitStatus } from '../../core/tasks/wait-status.js';
 import { commandInfoToArgv } from '../container-spec.js';
 import { ExecProcesses } from '../exec-processes.js';
 import { commandEnvironment } from '../task-environment.js';
+import { saveCheckOutput } from './check-output.js';
 import { notStartedResult, timedOutResult } from './results.js';
 
 export interface CommandChecksOptions {
   readonly containerizer: Pick<Containerizer, 'launch' | 'destroy'>;
   /** A directory used only for check output. */
   readonly directory: string;
+  sandboxPath(request: CheckRequest): string;
   /** Returns the task's environment, user and working directory. */
   processContext(request: CheckRequest): Pick<ContainerSpec, 'environment' | 'user' | 'workingDir'>;
 }
@@ -46,8 +48,6 @@ const LATE_MS = 200;
 const STALL_GRACE_MS = 1_000;
 /** How long to wait for a process that the kernel cannot kill. */
 const DESTROY_DEADLINE_MS = 10_000;
-/** Maximum number of bytes read from the end of a run's output. */
-const MAX_OUTPUT_BYTES = 1_000;
 
 export class CommandChecks {
   readonly #options: CommandChecksOptions;
@@ -80,6 +80,12 @@ export class CommandChecks {
       mkdirSync(directory, { recursive: true, mode: 0o700 });
       const result = this.#launch(request, command, run);
       const first = await Promise.race([result, passed(request.timeoutMs, timer.signal)]);
+      const hasFailed = first?.kind === 'exited' && first.exitCode !== 0;
+      // The result stands even if the sandbox is full or gone.
+      if (request.kind === 'health' && first?.kind !== 'unavailable')
+        await saveCheckOutput(this.#options.sandboxPath(request), request.task, hasFailed ? run.logs : undefined).catch(
+          () => undefined,
+        );
       if (first !== undefined) return first;
       if (!run.hasBegun) {
         // Destroying the container prevents the command from starting.
@@ -114,7 +120,7 @@ export class CommandChecks {
     try {
       const { ended } = await this.#execProcesses.launch(parent, program);
       run.hasBegun = true;
-      return await resultOf(await ended, logs);
+      return resultOf(await ended);
     } catch (error) {
       const cannotRun = error instanceof MesoError && exitStatusForExecFailure(error) !== undefined;
       return { kind: cannotRun ? 'failed' : 'unavailable', message: getErrorMessage(error) };
@@ -137,32 +143,9 @@ async function passed(timeoutMs: number, signal: AbortSignal): Promise<undefined
  * Converts an exit into a check result. SIGKILL is inconclusive, because it means that the task is exiting or out of
  * memory.
  */
-async function resultOf({ waitStatus }: ContainerTermination, logs: string): Promise<TaskCheckResult> {
+function resultOf({ waitStatus }: ContainerTermination): TaskCheckResult {
   if (waitStatus === undefined || (waitStatus & 0x7f) === SIGKILL)
     return { kind: 'unavailable', message: 'the check command was killed' };
   if ((waitStatus & 0x7f) !== 0) return { kind: 'failed', message: `command ${describeWaitStatus(waitStatus)}` };
-  const exitCode = (waitStatus >> 8) & 0xff;
-  return { kind: 'exited', exitCode, lastOutputLine: exitCode === 0 ? undefined : await lastLineIn(logs) };
-}
-
-/** Returns the last line of stderr, or of stdout if stderr is empty. */
-async function lastLineIn(logs: string): Promise<string | undefined> {
-  for (const name of ['stderr', 'stdout']) {
-    const line = await lastLineOf(join(logs, name)).catch(() => undefined);
-    if (line !== undefined) return line;
-  }
-  return undefined;
-}
-
-async function lastLineOf(path: string): Promise<string | undefined> {
-  const file = await open(path);
-  try {
-    const { size } = await file.stat();
-    const length = Math.min(size, MAX_OUTPUT_BYTES);
-    const { buffer } = await file.read(Buffer.alloc(length), 0, length, size - length);
-    const line = buffer.toString().trimEnd().split('\n').at(-1)?.trim();
-    return line === '' ? undefined : line;
-  } finally {
-    await file.close();
-  }
+  return { kind: 'exited', exitCode: (waitStatus >> 8) & 0xff };
 }

@@ -1,0 +1,70 @@
+/**
+ * Keeps the last line of a failed health check in the task's sandbox, where the permissions of logs apply. A status
+ * message would be stored by masters and schedulers, and shown to every account that may view the task.
+ */
+import { open, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type * as mesos from '../../../../wire/gen/mesos.js';
+import { mapSecrets } from '../../../../wire/map-secrets.js';
+import { findUnresolvedReference } from '../../../../wire/secret-references.js';
+import { CHECK_OUTPUT_FILE } from '../../../../wire/task-notices.js';
+
+/** Far more is read than kept, so that a secret is masked before the line is cut. */
+const MAX_READ_BYTES = 64 * 1024;
+const MAX_LINE_CHARS = 1_000;
+/** Shorter lines of a secret, such as the braces of a JSON file, occur in ordinary output too. */
+const MIN_PART_CHARS = 4;
+const MASK = '***';
+
+/** Replaces the task's check output with the last line in `logs`, or deletes it if `logs` is undefined. */
+export async function saveCheckOutput(
+  sandboxDir: string,
+  task: mesos.TaskInfo,
+  logs: string | undefined,
+): Promise<void> {
+  // An agent can lose the values of secrets in a restart, and cannot mask them then.
+  const canMask = logs !== undefined && findUnresolvedReference(task) === undefined;
+  const line = canMask ? await findLastLine(logs, task) : undefined;
+  const path = join(sandboxDir, CHECK_OUTPUT_FILE);
+  // The task owns the directory. An exclusive creation follows no link that it puts there.
+  await rm(path, { force: true });
+  if (line !== undefined) await writeFile(path, `${line}\n`, { flag: 'wx', mode: 0o644 });
+}
+
+/** Returns the last line of stderr, or of stdout if stderr is empty. */
+async function findLastLine(logs: string, task: mesos.TaskInfo): Promise<string | undefined> {
+  for (const name of ['stderr', 'stdout']) {
+    const text = await readTail(join(logs, name)).catch(() => '');
+    const line = maskSecrets(text, task).trimEnd().split('\n').at(-1)?.trim();
+    if (line) return line.slice(-MAX_LINE_CHARS);
+  }
+  return undefined;
+}
+
+async function readTail(path: string): Promise<string> {
+  const file = await open(path);
+  try {
+    const { size } = await file.stat();
+    const length = Math.min(size, MAX_READ_BYTES);
+    return (await file.read(Buffer.alloc(length), 0, length, size - length)).buffer.toString();
+  } finally {
+    await file.close();
+  }
+}
+
+/** Masks each secret of the task and each of its lines, also as they are spelled in a URL, in JSON and in base64. */
+function maskSecrets(text: string, task: mesos.TaskInfo): string {
+  const spellings = new Set<string>();
+  mapSecrets(task, (secret) => {
+    const bytes = Buffer.from(secret.value?.data ?? []);
+    const value = bytes.toString().trim();
+    const lines = value.split('\n').map((line) => line.trim());
+    for (const part of [value, ...lines.filter(({ length }) => length >= MIN_PART_CHARS)])
+      spellings.add(part).add(encodeURIComponent(part)).add(JSON.stringify(part).slice(1, -1));
+    spellings.add(bytes.toString('base64'));
+    return secret;
+  });
+  spellings.delete('');
+  const longestFirst = [...spellings].sort((a, b) => b.length - a.length);
+  return longestFirst.reduce((masked, spelling) => masked.replaceAll(spelling, MASK), text);
+}
