@@ -17,6 +17,7 @@ import { removeTree, removeTreeByRawName } from '../sandbox/remove-tree.js';
 import { exists, LOST_AND_FOUND, openDirectory, syncDirectory } from './directory-io.js';
 import { isMountPoint as isMounted } from './disk-roots.js';
 import { ImportStaging } from './transfer/import-staging.js';
+import { VolumeImporters } from './transfer/volume-importers.js';
 import {
   describeVolume,
   diskRootDirectory,
@@ -63,6 +64,10 @@ export class VolumeDirectories {
     return new ImportStaging(this.#options.workDir, volume);
   }
 
+  importersOf(volume: Volume): VolumeImporters {
+    return new VolumeImporters(this.#options.workDir, volume);
+  }
+
   /** Applies a change. On failure, throws DISK and rolls back everything except data deleted from a MOUNT disk. */
   async change({ key, create, destroy }: VolumeChange): Promise<void> {
     await this.#createAll(create);
@@ -73,13 +78,18 @@ export class VolumeDirectories {
 
   /**
    * Sets the owner of a volume's top directory, not recursively, and returns its path. Throws DISK if it is missing,
-   * because recreating it would hide the data loss.
+   * because recreating it would hide the data loss. `user` is the host user of the task.
    */
-  async acquire(volume: Volume, owner: { readonly uid: number; readonly gid: number } | undefined): Promise<string> {
+  async acquire(
+    volume: Volume,
+    owner: { readonly uid: number; readonly gid: number } | undefined,
+    user = 'root',
+  ): Promise<string> {
     const path = this.path(volume);
     try {
       await this.#requireRoot(volume.backingDisk);
       await this.#requireNoTransfer(volume);
+      await this.importersOf(volume).admit(user);
       // Only the operator's path of a MOUNT disk may be a symbolic link.
       const directory = await openDirectory(volume.backingDisk.kind === 'mount' ? `${path}/.` : path);
       try {
@@ -191,6 +201,7 @@ export class VolumeDirectories {
       const names = volumes.map(describeVolume).join(', ');
       throw diskError(`cannot destroy the ${names}: ${getErrorMessage(error)}`, error);
     }
+    for (const volume of volumes) await this.importersOf(volume).clear();
     for (const { to } of moves) await this.#remove(to);
   }
 

@@ -49,10 +49,21 @@ const OWNER_ACTIONS: ReadonlySet<Action> = new Set<Action>([
   'launch_nested_container_sessions_under_parent_with_user',
 ]);
 
-/** Actions that run code as the object's user, and are therefore restricted by `runAs`. */
-const RUNS_AS: ReadonlySet<Action> = new Set<Action>([
+/** Actions that run code as the object's users, or read, stop or delete what is theirs. `runAs` restricts them. */
+const USER_ACTIONS: ReadonlySet<Action> = new Set<Action>([
   'run_tasks',
+  'teardown_frameworks',
+  'destroy_volumes',
+  'resize_volumes',
+  'access_sandboxes',
   'attach_containers_input',
+  'attach_containers_output',
+  'kill_nested_containers',
+  'wait_nested_containers',
+  'remove_nested_containers',
+  'kill_standalone_containers',
+  'wait_standalone_containers',
+  'remove_standalone_containers',
   'launch_nested_containers_as_user',
   'launch_nested_containers_under_parent_with_user',
   'launch_nested_container_sessions_as_user',
@@ -73,16 +84,14 @@ export function levelAllows(account: AccountCaller, action: Action, object: Acti
   return (
     isOfLevel(account, action, object) &&
     isWithinRoles(account, action, object) &&
-    (account.runAs === undefined ||
-      !RUNS_AS.has(action) ||
-      (object.value !== undefined && account.runAs.includes(object.value)))
+    isWithinUsers(account, action, object)
   );
 }
 
 /** Whether `levelAllows` is true for every object. */
 export function levelAllowsAll(account: AccountCaller, action: Action): boolean {
   if (account.level === 'framework' && OWNER_ACTIONS.has(action)) return false;
-  if (account.runAs !== undefined && RUNS_AS.has(action)) return false;
+  if (account.runAs !== undefined && USER_ACTIONS.has(action)) return false;
   return (account.roles === undefined || !belongsToRoles(action)) && levelAllows(account, action);
 }
 
@@ -122,6 +131,12 @@ function isWithinRoles({ roles, principal }: AccountCaller, action: Action, obje
   const ofRule = MESOS_ACTIONS[action].object === 'roles' && object.value !== undefined ? [object.value] : undefined;
   const requested = object.roles ?? ofRule ?? [];
   return requested.length > 0 && requested.every((role) => roles.some((bound) => matchesRolePattern(bound, role)));
+}
+
+function isWithinUsers({ runAs }: AccountCaller, action: Action, { users, value }: ActionObject): boolean {
+  if (runAs === undefined || !isMesosAction(action) || !USER_ACTIONS.has(action)) return true;
+  const needed = users ?? (MESOS_ACTIONS[action].object === 'users' ? [value] : []);
+  return needed.every((user) => user !== undefined && runAs.includes(user));
 }
 
 function belongsToRoles(action: Action): boolean {

@@ -2,7 +2,11 @@
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { toMesosContainerId } from '../../../src/daemon/agent/core/model/container-run.js';
-import { authorizeAttach, authorizeContainerLaunch } from '../../../src/daemon/auth/agent/container-rules.js';
+import {
+  authorizeAttach,
+  authorizeContainerAction,
+  authorizeContainerLaunch,
+} from '../../../src/daemon/auth/agent/container-rules.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';
@@ -152,3 +156,27 @@ it.each([
     );
   },
 );
+
+it.each([
+  ['its own task', 'www', undefined, [], true],
+  ['a task of root', 'root', undefined, [], false],
+  ['a container of root in its own task', 'www', undefined, ['root'], false],
+  ['its own task with added capabilities', 'www', POWERS[0], [], false],
+] as const)('an account of one user and %s', (_, user, container, clientUsers, isAllowed) => {
+  const agent = new CoreHarness();
+  const parent = { value: agent.start('t', { command: { value: 'sleep 9', user } }) };
+  const { view } = agent.core;
+  assertPresent(view.frameworks.get(FRAMEWORK_ID)?.tasks.get('t'), 'the task exists').info.container = container;
+  const caller = operator('www')();
+  const asked = { caller, approves: approver.approves.bind(approver, caller) };
+  const request = { container_id: { value: 'shell', parent }, command: { value: 'id' } };
+  const rejections = [
+    authorizeContainerLaunch(asked, view, 'container_session', request, clientUsers),
+    ...(['input', 'output'] as const).map((stream) => authorizeAttach(asked, view, stream, parent, clientUsers)),
+    ...(['kill', 'wait', 'remove'] as const).map((action) =>
+      authorizeContainerAction(asked, view, action, parent, clientUsers),
+    ),
+  ];
+  expect(rejections.map((rejection) => rejection === undefined)).toEqual(rejections.map(() => isAllowed));
+  expect(authorizeContainerAction(asked, view, 'view', parent, clientUsers)).toBeUndefined();
+});

@@ -148,7 +148,10 @@ describe('access levels', () => {
     expect(may('drain_agents')).toBe(false);
     expect(may('get_maintenance_statuses')).toBe(true);
     expect(may('attach_containers_input', { value: 'root', roles: ['web'] })).toBe(false);
-    expect(may('access_sandboxes', { value: 'root', roles: ['web'] })).toBe(true);
+    expect(may('access_sandboxes', { value: 'root', roles: ['web'] })).toBe(false);
+    expect(may('access_sandboxes', { value: 'www', roles: ['web'] })).toBe(true);
+    expect(may('teardown_frameworks', { value: 'fw', roles: ['web'], users: ['www', 'root'] })).toBe(false);
+    expect(may('view_tasks', { value: 'root', roles: ['web'] })).toBe(true);
   });
 
   it('--acls also apply to accounts, but not to root on a master', () => {

@@ -29,6 +29,8 @@ export interface ClientContainer {
   readonly id: mesos.ContainerID;
   /** The id used by the containerizer. */
   readonly containerId: string;
+  /** Undefined for the agent's user. */
+  readonly user?: string | undefined;
   readonly phase: 'launching' | 'running' | 'over';
   /** Resolves on exit, or to undefined if the container never ran. */
   readonly ended: Promise<ContainerExit | undefined>;

@@ -14,6 +14,7 @@ import {
   volumeDirectory,
   volumeKey,
 } from '../../../runtime/volumes/volume.js';
+import { mayActAsRoot } from '../../../security/rules/root-user.js';
 import { type AgentVolume, TAR_MEDIA_TYPE, TRANSFER_IDLE_TIMEOUT_MS } from '../../../wire/volume-transfer.js';
 import {
   findDeniedVolumeAction,
@@ -149,7 +150,8 @@ function admitTransfer(
   const name = query.get('host_user') ?? query.get('user');
   const isPresumed = access === 'export' && query.get('presumed') === 'true';
   const user = name ? { name, isContainerRoot: query.has('host_user'), isPresumed } : undefined;
-  return { volume, user, signal: untilAbandoned(exchange) };
+  const { caller } = exchange;
+  return { volume, user, runAs: mayActAsRoot(caller) ? undefined : caller.runAs, signal: untilAbandoned(exchange) };
 }
 
 function findVolume(context: AgentHandlerContext, exchange: Exchange, access: VolumeAccess): KnownVolume | Rejection {

@@ -8,6 +8,7 @@ import type { Containerizer, ExecUserScope } from '../../../runtime/containerize
 import type { ContainerStreams } from '../../../runtime/streams/container-streams.js';
 import { findUnsupportedExecField } from '../../../runtime/validation/support.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { hostUserOf } from '../../auth/agent/container-rules.js';
 import { type ContainerExit, toContainerExit } from '../containers/container-exit.js';
 import { formatContainerId } from '../containers/container-id.js';
 import { commandInfoToArgv, findTtyWindowSize } from '../shell/container-spec.js';
@@ -51,6 +52,8 @@ interface Entry {
   readonly id: mesos.ContainerID;
   /** Id of the task's container. */
   readonly targetId: string;
+  /** The host user, if it is not the task's. */
+  readonly user: string | undefined;
   /** Undefined while the session is launching. */
   session: Session | undefined;
   hasEnded: boolean;
@@ -82,7 +85,8 @@ export class ContainerSessionManager {
     );
     if (running.length >= MAX_SESSIONS)
       return reject('unavailable', `The task has reached its limit of ${MAX_SESSIONS} sessions`);
-    const entry: Entry = { id, targetId: target.containerId, session: undefined, hasEnded: false };
+    const user = hostUserOf(spec.user, this.userScopeOf(id));
+    const entry: Entry = { id, user, targetId: target.containerId, session: undefined, hasEnded: false };
     this.#entries.set(path, entry);
     try {
       const session = await this.#start(target, spec);
@@ -99,6 +103,11 @@ export class ContainerSessionManager {
   userScopeOf({ parent }: mesos.ContainerID): ExecUserScope | undefined {
     const target = parent && this.#options.findExecTarget(parent);
     return target && this.#options.containerizer.userScopeOf(target.containerId);
+  }
+
+  /** Returns the session's host user, if it is not the task's. */
+  userOf(id: mesos.ContainerID): string | undefined {
+    return this.#entries.get(formatContainerId(id))?.user;
   }
 
   /** Whether a launching, running or exited session has this id. */

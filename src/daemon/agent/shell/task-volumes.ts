@@ -48,18 +48,20 @@ export class TaskVolumes {
    * missing.
    */
   async prepare(
-    { containerId, executor, task }: LaunchRequest,
+    { containerId, executor, framework, task }: LaunchRequest,
     owner: Owner | undefined,
   ): Promise<readonly ContainerVolume[]> {
+    const user = commandOrFrameworkUser({ executor, framework, task });
     // With Docker semantics a new volume takes its owner from the image, and keeps it.
     const own = await this.#acquire(
       usesOf(executor ?? task),
       containerId,
       launchesWithDockerSemantics({ executor, task }) ? undefined : owner,
+      user,
     );
     if (executor === undefined) return own;
     // As in Mesos, the first task's volumes are attached before the executor starts.
-    const ofTask = await this.#acquire(accepted(volumesToAttachForTask(executor, task)), containerId, owner);
+    const ofTask = await this.#acquire(accepted(volumesToAttachForTask(executor, task)), containerId, owner, user);
     return [...own, ...ofTask.map((volume) => ({ ...volume, isDetachable: true }))];
   }
 
@@ -68,7 +70,7 @@ export class TaskVolumes {
    * have changed it.
    */
   async prepareOuter(
-    { containerId, framework, within }: LaunchRequest,
+    { containerId, framework, task, within }: LaunchRequest,
     idsOf: (user: string | undefined) => Promise<Owner | undefined>,
   ): Promise<readonly ContainerVolume[]> {
     const volumes: ContainerVolume[] = [];
@@ -77,7 +79,14 @@ export class TaskVolumes {
       const tasks = group.map(({ info }) => info);
       const owner = await idsOf(chooseExecutorVolumeOwner(use.containerPath, tasks, framework));
       const hasRun = group.some(({ statuses }) => statuses.some(({ state }) => state === 'TASK_RUNNING'));
-      volumes.push(...(await this.#acquire([use], containerId, hasRun ? undefined : owner)));
+      volumes.push(
+        ...(await this.#acquire(
+          [use],
+          containerId,
+          hasRun ? undefined : owner,
+          commandOrFrameworkUser({ framework, task }),
+        )),
+      );
     }
     return volumes;
   }
@@ -96,10 +105,11 @@ export class TaskVolumes {
     for (const { info: task, isNew } of tasks) {
       try {
         const uses = accepted(volumesToAttachForTask(executor, task));
+        const user = commandOrFrameworkUser({ executor, framework, task });
         // Do not reacquire a running task's volume: the task keeps it even if the directory cannot be opened now, and
         // may have changed its owner.
         const volumes = isNew
-          ? await this.#acquire(uses, containerId, await idsOf(commandOrFrameworkUser({ executor, framework, task })))
+          ? await this.#acquire(uses, containerId, await idsOf(user), user)
           : uses.map((use) => volumeIn(workDir, use));
         for (const volume of volumes) taskIds.set(volume, task.task_id.value);
       } catch (error) {
@@ -121,11 +131,12 @@ export class TaskVolumes {
     uses: readonly VolumeUse[],
     containerId: string,
     owner: Owner | undefined,
+    user: string | undefined,
   ): Promise<readonly ContainerVolume[]> {
     const volumes: ContainerVolume[] = [];
     for (const use of uses) {
       const keepsOwner = use.shared && this.#isUsedByOthers(use, containerId);
-      const source = await this.#directories.acquire(use.volume, keepsOwner ? undefined : owner);
+      const source = await this.#directories.acquire(use.volume, keepsOwner ? undefined : owner, user);
       volumes.push({ source, containerPath: use.containerPath, readOnly: use.readOnly });
     }
     return volumes;

@@ -7,7 +7,7 @@ import { currentUserName } from '../../../base/system/account.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { ExecUserScope } from '../../../runtime/containerizer.js';
 import type { Action } from '../../../security/rules/actions.js';
-import { FORBIDDEN } from '../../../security/rules/approver.js';
+import { type ActionObject, FORBIDDEN } from '../../../security/rules/approver.js';
 import { isRootUser, mayActAsRoot } from '../../../security/rules/root-user.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isDockerEngineContainer } from '../../../wire/system-container.js';
@@ -17,6 +17,8 @@ import type { AgentView } from '../../agent/core/model/view.js';
 import { findContainerAuthzObject } from './objects.js';
 
 type AuthorizationContext = Pick<Exchange, 'approves' | 'caller'>;
+/** The host users of the sessions and client containers from a container up to its root. Only the handler knows them. */
+type ClientUsers = readonly string[];
 type ContainerAction = 'kill' | 'wait' | 'remove' | 'view';
 
 const ACTIONS: Readonly<Record<ContainerAction, { readonly inTask: Action; readonly standalone: Action }>> = {
@@ -46,10 +48,12 @@ export function authorizeContainerAction(
   view: AgentView,
   action: ContainerAction,
   id: mesos.ContainerID,
+  clientUsers: ClientUsers = [],
 ): Rejection | undefined {
-  const object = findContainerAuthzObject(view, id);
+  const object = findObject(view, id, clientUsers);
   const { inTask, standalone } = ACTIONS[action];
-  const isAllowed = object === undefined ? auth.approves(standalone) : auth.approves(inTask, object);
+  const isAllowed =
+    object === undefined ? auth.approves(standalone, { users: clientUsers }) : auth.approves(inTask, object);
   return isAllowed ? undefined : FORBIDDEN;
 }
 
@@ -69,8 +73,14 @@ export function authorizeAttach(
   view: AgentView,
   stream: 'input' | 'output',
   id: mesos.ContainerID,
+  clientUsers: ClientUsers = [],
 ): Rejection | undefined {
-  return auth.approves(`attach_containers_${stream}`, findContainerAuthzObject(view, id)) ? undefined : FORBIDDEN;
+  return auth.approves(`attach_containers_${stream}`, findObject(view, id, clientUsers)) ? undefined : FORBIDDEN;
+}
+
+function findObject(view: AgentView, id: mesos.ContainerID, clientUsers: ClientUsers): ActionObject | undefined {
+  const object = findContainerAuthzObject(view, id);
+  return object && { ...object, users: [object.value ?? '', ...(object.users ?? []), ...clientUsers] };
 }
 
 export interface ContainerLaunchToAuthorize {
@@ -87,11 +97,13 @@ export function authorizeContainerLaunch(
   view: AgentView,
   what: 'container' | 'container_session',
   { command, container, container_id: id, userScope }: ContainerLaunchToAuthorize,
+  clientUsers: ClientUsers = [],
 ): Rejection | undefined {
   // The new container inherits the user of its parent. An executor does not gain the rights of its tasks' users.
-  const object = findContainerAuthzObject(
+  const object = findObject(
     view,
     auth.caller.claims === undefined ? (id.parent ?? id) : rootContainerId(id),
+    clientUsers,
   );
   if (rootEquivalenceReason(container) !== undefined && !mayBeRoot(auth, object?.value)) return FORBIDDEN;
   if (!mayUseDriverVolumes(auth, view, container)) return DRIVER_VOLUME_FORBIDDEN;
@@ -99,12 +111,15 @@ export function authorizeContainerLaunch(
   if (view.forbidsRoot === true && isRootUser(user ?? currentUserName())) return ROOT_FORBIDDEN;
   if (view.forbidsRoot === true && isDockerEngineContainer(container)) return ENGINE_FORBIDDEN;
   if (object === undefined)
-    return auth.approves('launch_standalone_containers', user === undefined ? undefined : { value: user })
+    return auth.approves(
+      'launch_standalone_containers',
+      user === undefined ? undefined : { value: user, users: [user, ...clientUsers] },
+    )
       ? undefined
       : FORBIDDEN;
   const isAllowed =
     auth.approves(`launch_nested_${what}s_under_parent_with_user`, object) &&
-    auth.approves(`launch_nested_${what}s_as_user`, { ...object, value: user });
+    auth.approves(`launch_nested_${what}s_as_user`, { ...object, value: user, users: undefined });
   return isAllowed && mayBecome(auth, object.value, user) ? undefined : FORBIDDEN;
 }
 
@@ -123,7 +138,7 @@ function mayUseDriverVolumes(
 }
 
 /** Returns the host user to authorize, or undefined to use the parent container's user. */
-function hostUserOf(named: string | undefined, scope: ExecUserScope | undefined): string | undefined {
+export function hostUserOf(named: string | undefined, scope: ExecUserScope | undefined): string | undefined {
   if (!named || scope === 'image') return undefined;
   return scope === 'docker' ? 'root' : named;
 }

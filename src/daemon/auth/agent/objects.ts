@@ -6,7 +6,9 @@ import { currentUserName } from '../../../base/system/account.js';
 import type { ActionObject } from '../../../security/rules/approver.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { hasCapability, rolesOfFramework } from '../../../wire/validation/framework-info.js';
+import { rootEquivalenceReason } from '../../../wire/validation/root-equivalence.js';
 import { rootContainerId } from '../../agent/containers/container-id.js';
+import { isBuiltInExecutor } from '../../agent/core/model/executor-run.js';
 import type { AgentView, ExecutorView, FrameworkView, TaskView } from '../../agent/core/model/view.js';
 import type { LaunchRequest } from '../../agent/core/protocol.js';
 
@@ -29,10 +31,12 @@ export function taskToAuthzObject(info: mesos.FrameworkInfo, task: Pick<TaskView
   };
 }
 
-export function launchToAuthzObject({ executor, framework, task }: LaunchRequest): ActionObject {
+/** Builds a launch's authorization object. The tasks of a group share a sandbox, so each adds to its `users`. */
+export function launchToAuthzObject({ executor, framework, task, within }: LaunchRequest): ActionObject {
   const { command, resources } = executor ?? task;
   const role = allocationRoleOf(resources) ?? allocationRoleOf(task.resources);
-  return { ...belongingTo(framework, role), value: command?.user || framework.user || currentUserName() };
+  const user = command?.user || framework.user || currentUserName();
+  return { ...belongingTo(framework, role), ...(within === undefined ? { value: user } : { users: [user] }) };
 }
 
 /** Returns the executor's authorization object. A generated command executor uses that of its task. */
@@ -60,7 +64,11 @@ export function findContainerAuthzObject(view: AgentView, id: mesos.ContainerID)
     const executor = executors.find(({ container }) => container.id === rootContainer);
     if (executor !== undefined) {
       const object = executorToAuthzObject(framework.info, executor);
-      return { ...object, value: userOfGroupTask(framework, id) || object.value };
+      const [first] = executor.tasks.values();
+      const { command, container } = findGroupTask(framework, id)?.info ?? {};
+      const value = command?.user || object.value;
+      const hasRootPower = rootEquivalenceReason(container ?? (executor.info ?? first?.info)?.container) !== undefined;
+      return { ...object, value, users: hasRootPower ? ['root'] : undefined };
     }
     const task = framework.completedTasks.find(
       ({ container }) => (container.parentId ?? container.id) === rootContainer,
@@ -71,15 +79,15 @@ export function findContainerAuthzObject(view: AgentView, id: mesos.ContainerID)
 }
 
 /**
- * Returns the user of the group task that owns a container. It may differ from the executor's user, and nested
+ * Returns the group task that owns a container. Its user may differ from the executor's user, and nested
  * containers inherit it.
  */
-function userOfGroupTask(framework: FrameworkView, id: mesos.ContainerID): string | undefined {
+function findGroupTask(framework: FrameworkView, id: mesos.ContainerID): TaskView | undefined {
   if (id.parent === undefined) return undefined;
-  if (id.parent.parent !== undefined) return userOfGroupTask(framework, id.parent);
+  if (id.parent.parent !== undefined) return findGroupTask(framework, id.parent);
   const { completedTasks, tasks } = framework;
   const isHost = ({ container }: TaskView) => container.parentId === id.parent?.value && container.id === id.value;
-  return [...tasks.values(), ...completedTasks].find(isHost)?.info.command?.user;
+  return [...tasks.values(), ...completedTasks].find(isHost);
 }
 
 /** The ids in a path below the agent's sandbox root. `containerId` is undefined for paths above a run directory. */
@@ -105,11 +113,24 @@ export function findSandboxAuthzObject(
     (containerId === undefined || containerId === (run.container.parentId ?? run.container.id));
   const live = framework.executors.get(executorId);
   const executor = live !== undefined && isMatch(live) ? live : framework.completedExecutors.findLast(isMatch);
-  if (executor !== undefined) return executorToAuthzObject(framework.info, executor);
+  // The built-in executor has no process, so its sandbox belongs to the users of its tasks.
+  const usersOfGroup = () => {
+    const tasks = [...framework.tasks.values(), ...framework.completedTasks].filter(isMatch);
+    const users = tasks.flatMap((one) => taskToAuthzObject(framework.info, one).value ?? []);
+    users.push(...(readRecord()?.users ?? []));
+    return users.length === 0 ? undefined : users;
+  };
+  if (executor !== undefined)
+    return {
+      ...executorToAuthzObject(framework.info, executor),
+      users: isBuiltInExecutor(executor) ? usersOfGroup() : undefined,
+    };
   const task = framework.completedTasks.findLast(isMatch);
-  return task === undefined
-    ? (readRecord() ?? belongingTo(framework.info, undefined))
-    : taskToAuthzObject(framework.info, task);
+  if (task === undefined) return readRecord() ?? belongingTo(framework.info, undefined);
+  return {
+    ...taskToAuthzObject(framework.info, task),
+    users: task.container.parentId === undefined ? undefined : usersOfGroup(),
+  };
 }
 
 /**

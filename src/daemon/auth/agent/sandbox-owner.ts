@@ -21,6 +21,7 @@ export function recordSandboxOwner(executorDir: string, object: ActionObject): v
     owner: object.owner,
     roles: before.roles && object.roles && [...new Set([...before.roles, ...object.roles])],
     value: before.value === object.value ? object.value : undefined,
+    users: before.users && object.users && [...new Set([...before.users, ...object.users])],
   };
   if (JSON.stringify(merged) === JSON.stringify(before)) return;
   try {
@@ -30,9 +31,9 @@ export function recordSandboxOwner(executorDir: string, object: ActionObject): v
   }
 }
 
-function tryCreate(path: string, { owner, roles, value }: ActionObject): boolean {
+function tryCreate(path: string, { owner, roles, users, value }: ActionObject): boolean {
   try {
-    writeFileSync(path, JSON.stringify({ owner, roles, value }), { flag: 'wx', mode: 0o600 });
+    writeFileSync(path, JSON.stringify({ owner, roles, value, users }), { flag: 'wx', mode: 0o600 });
     return true;
   } catch {
     return false;
@@ -42,8 +43,8 @@ function tryCreate(path: string, { owner, roles, value }: ActionObject): boolean
 /** Reads the sandbox owner. Returns undefined if there is no readable record, as for sandboxes of earlier versions. */
 export function readSandboxOwner(executorDir: string): ActionObject | undefined {
   try {
-    const { owner, roles, value } = JSON.parse(readFileSync(`${executorDir}/${FILE}`, 'utf8')) as ActionObject;
-    return { owner, roles, value };
+    const { owner, roles, users, value } = JSON.parse(readFileSync(`${executorDir}/${FILE}`, 'utf8')) as ActionObject;
+    return { owner, roles, value, users };
   } catch {
     return undefined;
   }

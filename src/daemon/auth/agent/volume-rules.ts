@@ -18,10 +18,10 @@ export function findDeniedVolumeAction(
   access: VolumeAccess,
   { creator = '', role }: { readonly role: string; readonly creator?: string | undefined },
 ): Action | undefined {
-  // A volume has no Unix user, so in --acls only a rule for any user grants access_sandboxes.
+  // A volume's Unix user is known only on disk, where the transfer checks it. In --acls, only a rule for any user applies.
   const values = { view_roles: role, create_volumes: role, destroy_volumes: creator, access_sandboxes: undefined };
   return VOLUME_ACTIONS[access].find(
-    (action) => !exchange.approves(action, { value: values[action], owner: creator, roles: [role] }),
+    (action) => !exchange.approves(action, { value: values[action], owner: creator, roles: [role], users: [] }),
   );
 }
 

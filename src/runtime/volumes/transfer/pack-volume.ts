@@ -23,7 +23,9 @@ import { tarPaddingOf } from '../../archive/tar-header.js';
 import { encodeSparseTarHeader, encodeTarEnd, encodeTarHeader, type NewTarEntry } from '../../archive/tar-writer.js';
 import { hintGarbageCollection } from '../../fetcher/gc-hint.js';
 import type { Owner } from '../../sandbox/mkdir-beneath.js';
+import type { UserIds } from '../../users/users.js';
 import { describeSystemError } from '../../util/system-error.js';
+import { isInGroupOf, isOwnedBy } from '../volume-access.js';
 import { exportMapping, type VolumeUser } from './owner-mapping.js';
 
 export interface PackOptions {
@@ -31,6 +33,8 @@ export interface PackOptions {
   /** Top-level names to leave out. */
   readonly excludedNames: readonly string[];
   readonly user: VolumeUser | undefined;
+  /** If set, the export fails at an entry that none of these users can read. */
+  readonly readers?: readonly UserIds[] | undefined;
 }
 
 interface TreeNode {
@@ -58,12 +62,19 @@ export function* packVolume(options: PackOptions): Generator<Buffer> {
     const mode = Number(stats.mode) & 0o7777;
     const entry = { type: '0', path, linkPath: '', size: 0, mode, mtimeNs: stats.mtimeNs, ...mapOwner(ownerOf(stats)) };
     try {
+      if (options.readers?.some((reader) => canRead(stats, reader)) === false)
+        throw new Error('no user of the account may read it');
       yield* packNode(node, entry, links);
     } catch (error) {
       throw readFailure(path, error);
     }
   }
   yield encodeTarEnd();
+}
+
+function canRead(stats: BigIntStats, user: UserIds): boolean {
+  const [owner, mode, needed] = [ownerOf(stats), Number(stats.mode), stats.isDirectory() ? 0o5 : 0o4];
+  return isOwnedBy(owner, user) || ((isInGroupOf(owner, user) ? mode >> 3 : mode) & needed) === needed;
 }
 
 function* packNode(node: TreeNode, entry: NewTarEntry, links: HardLinks): Generator<Buffer> {

@@ -1,11 +1,13 @@
 /** Exports, imports and measures the persistent volumes of an agent. See DESIGN.md. */
+import { stat } from 'node:fs/promises';
 import { getErrorMessage } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { TRANSFER_IDLE_TIMEOUT_MS, type VolumeImportResult } from '../../../wire/volume-transfer.js';
 import { measureDirectory } from '../../disk/disk-meter.js';
-import type { Owner } from '../../sandbox/mkdir-beneath.js';
+import { isUnknownUserError, type UserIds } from '../../users/users.js';
 import type { Volume } from '../volume.js';
+import { isOwnedBy } from '../volume-access.js';
 import type { VolumeDirectories } from '../volume-directories.js';
 import type { VolumeActivity } from '../volume-locks.js';
 import { type ImportStaging, IncompleteImportError } from './import-staging.js';
@@ -18,6 +20,8 @@ export interface TransferRequest {
   readonly volume: Volume;
   /** The user of the volume's tasks, if the client knows it. */
   readonly user: ({ readonly name: string } & Omit<VolumeUser, 'ids'>) | undefined;
+  /** The users that the caller is bound to. Undefined if it may act as any user. */
+  readonly runAs?: readonly string[] | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -29,8 +33,20 @@ interface VolumeTransfersOptions {
   readonly directories: VolumeDirectories;
   readonly logger: Logger;
   /** Resolves to undefined if tasks run as the agent's user. */
-  idsOf(user: string): Promise<Owner | undefined>;
+  idsOf(user: string): Promise<UserIds | undefined>;
 }
+
+interface Transfer {
+  readonly staging: ImportStaging;
+  readonly user: VolumeUser | undefined;
+  /** The ids of `TransferRequest.runAs`. Undefined if the transfer is not restricted. */
+  readonly readers: readonly UserIds[] | undefined;
+  /** Whether a restricted caller was admitted only because the volume is still empty and belongs to root. */
+  readonly isUnclaimed: boolean;
+  readonly signal: AbortSignal;
+}
+
+class OtherUsersVolumeError extends Error {}
 
 /** Limit on transfers, and separately on measurements. Each has a process. */
 const MAX_CONCURRENT = 8;
@@ -48,18 +64,29 @@ export class VolumeTransfers {
   }
 
   export(request: TransferRequest, sink: ArchiveSink): Promise<Rejection | undefined> {
-    return this.#transfer('export', request, async ({ reservedNames, volumeDir }, user, signal) => {
-      await runExport({ directory: volumeDir, excludedNames: reservedNames, user }, sink, signal);
+    return this.#transfer('export', request, async ({ readers, signal, staging, user }) => {
+      await runExport(
+        { directory: staging.volumeDir, excludedNames: staging.reservedNames, readers, user },
+        sink,
+        signal,
+      );
       return undefined;
     });
   }
 
   import(request: ImportRequest, source: ArchiveSource): Promise<VolumeImportResult | Rejection> {
-    const { keepsSetuid, maxBytes, mayReplace } = request;
-    return this.#transfer('import', request, async (staging, user, signal) => {
+    const { keepsSetuid, maxBytes, mayReplace, runAs, volume } = request;
+    return this.#transfer('import', request, async ({ isUnclaimed, signal, staging, user }) => {
       if (!mayReplace && !(await staging.isVolumeEmpty()))
         throw new Error('the volume is not empty: use --replace to delete its files');
-      return staging.replace((directory) => runImport({ directory, keepsSetuid, maxBytes, user }, source, signal));
+      const importers = this.#options.directories.importersOf(volume);
+      const result = await staging.replace(async (directory) => {
+        const imported = await runImport({ directory, keepsSetuid, maxBytes, user }, source, signal);
+        if (isUnclaimed) await importers.record(runAs ?? []);
+        return imported;
+      });
+      if (runAs === undefined) await importers.clear();
+      return result;
     });
   }
 
@@ -100,8 +127,8 @@ export class VolumeTransfers {
   /** Locks the volume synchronously and runs `work`. */
   async #transfer<T>(
     activity: VolumeActivity,
-    { signal, user, volume }: TransferRequest,
-    work: (staging: ImportStaging, user: VolumeUser | undefined, signal: AbortSignal) => Promise<T>,
+    { runAs, signal, user, volume }: TransferRequest,
+    work: (transfer: Transfer) => Promise<T>,
   ): Promise<T | Rejection> {
     const { directories, logger } = this.#options;
     if (directories.locks.size >= MAX_CONCURRENT) return busy('transfers');
@@ -110,14 +137,49 @@ export class VolumeTransfers {
       const result = await directories.locks.hold([volume], activity, async (cancelled) => {
         const staging = await this.#requirePresent(volume);
         await staging.recover();
-        return work(staging, await this.#resolveUser(user), AbortSignal.any([signal, cancelled]));
+        const access = await this.#authorize(staging, { runAs, user });
+        return work({
+          ...access,
+          staging,
+          user: await this.#resolveUser(user),
+          signal: AbortSignal.any([signal, cancelled]),
+        });
       });
       logger.info(fields, `volume ${activity} finished`);
       return result;
     } catch (error) {
       logger.warn({ ...fields, reason: getErrorMessage(error) }, `volume ${activity} failed`);
+      if (error instanceof OtherUsersVolumeError) return reject('forbidden', error.message);
       return reject(error instanceof IncompleteImportError ? 'unknown-outcome' : 'conflict', getErrorMessage(error));
     }
+  }
+
+  /** Throws unless the caller's users include the named one and the owner of the volume's directory. */
+  async #authorize(
+    staging: ImportStaging,
+    { runAs, user }: Pick<TransferRequest, 'runAs' | 'user'>,
+  ): Promise<Pick<Transfer, 'isUnclaimed' | 'readers'>> {
+    const unrestricted = { readers: undefined, isUnclaimed: false };
+    if (runAs === undefined) return unrestricted;
+    const refuse = (owner: string) =>
+      new OtherUsersVolumeError(
+        `the volume belongs to ${owner}, but the account is bound to ${runAs.join(', ')}: use an account that may run tasks as that user`,
+      );
+    if (user !== undefined && !runAs.includes(user.name)) throw refuse(`the user ${user.name}`);
+    const readers: UserIds[] = [];
+    for (const name of runAs) {
+      try {
+        const ids = await this.#options.idsOf(name);
+        if (ids === undefined) return unrestricted;
+        readers.push(ids);
+      } catch (error) {
+        if (!isUnknownUserError(error)) throw error;
+      }
+    }
+    const owner = await stat(staging.volumeDir);
+    const isUnclaimed = owner.uid === 0 && (await staging.isVolumeEmpty());
+    if (!isUnclaimed && !readers.some((reader) => isOwnedBy(owner, reader))) throw refuse(`uid ${owner.uid}`);
+    return { readers, isUnclaimed };
   }
 
   async #resolveUser(user: TransferRequest['user']): Promise<VolumeUser | undefined> {

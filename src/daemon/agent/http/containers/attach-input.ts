@@ -18,9 +18,10 @@ import type { ContainerSessionManager } from '../../sessions/sessions.js';
 import type { InputHandle } from '../../sessions/switchboard.js';
 import type { AgentHandlerContext } from '../handler-context.js';
 import { type ContainerCallFailure, SWITCHBOARD_DISABLED_FAILURE, sendContainerCallError } from './failure.js';
+import { listClientUsers } from './find-container.js';
 
 type AttachError = Rejection | ContainerCallFailure;
-type AttachContext = Pick<AgentHandlerContext, 'findView' | 'sessions'>;
+type AttachContext = Pick<AgentHandlerContext, 'containers' | 'findView' | 'sessions'>;
 
 interface InputOptions {
   /** Returns a rejection if the caller may not attach to the container's input. */
@@ -40,7 +41,7 @@ export async function attachInput(context: AttachContext, exchange: Exchange, fo
       const call = { attach_container_input: { container_id } };
       exchange.setAuditLine(() => auditLineOfCall(TYPE, OPERATOR_CALL_PERMISSIONS[TYPE], call));
       const view = assertPresent(context.findView(), 'the agent must finish recovery before a client attaches');
-      return authorizeAttach(exchange, view, 'input', container_id);
+      return authorizeAttach(exchange, view, 'input', container_id, listClientUsers(context, container_id));
     },
     onEnded: () => stop.abort(),
   });

@@ -19,7 +19,7 @@ import { formatContainerId, rootContainerId } from '../../containers/container-i
 import type { AgentView } from '../../core/model/view.js';
 import type { AgentHandlerContext } from '../handler-context.js';
 import { ContainerCallFailure, SWITCHBOARD_DISABLED_FAILURE, sendContainerCallError } from './failure.js';
-import { type ContainerControlHandle, findContainer } from './find-container.js';
+import { type ContainerControlHandle, findContainer, listClientUsers } from './find-container.js';
 import { ProcessIoStream } from './process-io-stream.js';
 
 const SIGKILL = 9;
@@ -72,7 +72,13 @@ async function launch(
       'unavailable',
       `The agent is under resource pressure and does not accept new containers: ${view.full}`,
     );
-  const forbidden = authorizeContainerLaunch(exchange, view, 'container', request);
+  const forbidden = authorizeContainerLaunch(
+    exchange,
+    view,
+    'container',
+    request,
+    listClientUsers(context, request.container_id),
+  );
   if (forbidden !== undefined) return forbidden;
   const launched = await launchOne({ context, view }, request);
   if (isRejection(launched)) return launched;
@@ -92,15 +98,22 @@ async function launchOne(
 }
 
 async function launchSession(
-  { context: { containers, sessions }, view }: ContainerCallContext,
+  { context, view }: ContainerCallContext,
   { call, exchange }: ReceivedCall<agent.Call>,
 ): ContainerResponse {
+  const { containers, sessions } = context;
   const launch = call.launch_nested_container_session;
   const media = mediaOf(exchange);
   if (launch === undefined) return unknownContainer(undefined);
   if (isRejection(media)) return media;
   const userScope = sessions.userScopeOf(launch.container_id);
-  const forbidden = authorizeContainerLaunch(exchange, view, 'container_session', { ...launch, userScope });
+  const forbidden = authorizeContainerLaunch(
+    exchange,
+    view,
+    'container_session',
+    { ...launch, userScope },
+    listClientUsers(context, launch.container_id),
+  );
   if (forbidden !== undefined) return forbidden;
   const { command, container, container_id: id } = launch;
   const isTaken = containers.find(id) !== undefined;
@@ -112,15 +125,15 @@ async function launchSession(
 }
 
 async function attachOutput(
-  { context: { sessions }, view }: ContainerCallContext,
+  { context, view }: ContainerCallContext,
   { call, exchange }: ReceivedCall<agent.Call>,
 ): ContainerResponse {
   const id = call.attach_container_output?.container_id;
   const media = mediaOf(exchange);
   if (isRejection(media)) return media;
-  const forbidden = id && authorizeAttach(exchange, view, 'output', id);
+  const forbidden = id && authorizeAttach(exchange, view, 'output', id, listClientUsers(context, id));
   if (forbidden !== undefined) return forbidden;
-  const switchboard = id === undefined ? unknownContainer(id) : await sessions.findStreams(id);
+  const switchboard = id === undefined ? unknownContainer(id) : await context.sessions.findStreams(id);
   if (isRejection(switchboard)) return switchboard;
   if (switchboard === 'none') {
     sendContainerCallError(exchange, SWITCHBOARD_DISABLED_FAILURE);
@@ -143,7 +156,7 @@ async function waitForExit(
   exchange: Exchange,
   id: mesos.ContainerID | undefined,
 ): Promise<ContainerExit | Rejection> {
-  const forbidden = id && authorizeContainerAction(exchange, view, 'wait', id);
+  const forbidden = id && authorizeContainerAction(exchange, view, 'wait', id, listClientUsers(context, id));
   if (forbidden !== undefined) return forbidden;
   const container = id && findContainer(context, view, id);
   if (container === undefined) return unknownContainer(id);
@@ -158,7 +171,7 @@ async function kill(
   request: agent.Call_KillContainer | undefined,
 ): ContainerResponse {
   const id = request?.container_id;
-  const forbidden = id && authorizeContainerAction(exchange, view, 'kill', id);
+  const forbidden = id && authorizeContainerAction(exchange, view, 'kill', id, listClientUsers(context, id));
   if (forbidden !== undefined) return forbidden;
   const container = id && findContainer(context, view, id);
   if (container === undefined || container.isOver)
@@ -181,7 +194,7 @@ async function remove(
   request: agent.Call_RemoveContainer | undefined,
 ): ContainerResponse {
   const id = request?.container_id;
-  const forbidden = id && authorizeContainerAction(exchange, view, 'remove', id);
+  const forbidden = id && authorizeContainerAction(exchange, view, 'remove', id, listClientUsers(context, id));
   if (forbidden !== undefined) return forbidden;
   const container = id && findContainer(context, view, id);
   if (id === undefined || (container === undefined && id.parent === undefined)) return unknownContainer(id);

@@ -2,6 +2,7 @@
  * Gives the wait, kill and remove calls one interface to sessions, client containers, and task and executor containers.
  * See docs/protocol.md#agent-calls.
  */
+import { currentUserName } from '../../../../base/system/account.js';
 import { removeTree } from '../../../../runtime/sandbox/remove-tree.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ClientContainerManager } from '../../containers/client-containers.js';
@@ -33,6 +34,19 @@ export function findContainer(
   id: mesos.ContainerID,
 ): ContainerControlHandle | undefined {
   return findSession(context.sessions, id) ?? findOfClient(context.containers, id) ?? findOfTask(context, view, id);
+}
+
+/** Returns the host users of the sessions and client containers from `id` up to its root container. */
+export function listClientUsers(
+  context: Pick<AgentHandlerContext, 'containers' | 'sessions'>,
+  id: mesos.ContainerID | undefined,
+): readonly string[] {
+  if (id === undefined) return [];
+  const container = context.containers.find(id);
+  // A nested container without a user has that of its parent.
+  const fallback = container !== undefined && id.parent === undefined ? currentUserName() : undefined;
+  const user = container?.user ?? context.sessions.userOf(id) ?? fallback;
+  return [...(user === undefined ? [] : [user]), ...listClientUsers(context, id.parent)];
 }
 
 function findSession(sessions: ContainerSessionManager, id: mesos.ContainerID): ContainerControlHandle | undefined {

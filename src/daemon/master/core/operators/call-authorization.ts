@@ -6,6 +6,7 @@
 import { type Caller, SERVICES_PRINCIPAL } from '../../../../security/caller.js';
 import type { MesosActionName } from '../../../../security/rules/actions.js';
 import type * as master from '../../../../wire/gen/master.js';
+import type { FrameworkRecord } from '../model/framework.js';
 import type { FrameworkAuthorizationScope, TaskView } from '../model/view.js';
 import type { Context } from '../step/context.js';
 import { hasAllPermissions, type RequiredPermission, toFrameworkActionObject } from '../validation/authorization.js';
@@ -16,22 +17,27 @@ export function isOperatorCallAllowed(context: Context, caller: Caller, call: ma
 }
 
 /**
- * Returns whether the caller may kill or resize a task of the framework. Authorizes against the task's role, or against
- * any of the framework's roles if `task` is undefined.
+ * Returns whether the caller may kill or resize a task of the framework. Authorizes against the task's role and user, or
+ * against any of the framework's roles if `task` is undefined.
  */
 export function mayKillOrResizeTask(
   { approver }: Context,
   caller: Caller,
   scope: FrameworkAuthorizationScope,
-  task: Pick<TaskView, 'resources'> | undefined,
+  task: Pick<TaskView, 'resources' | 'user'> | undefined,
 ): boolean {
+  const users = task && [task.user || scope.info.user];
   const mayIn = (role: string | undefined) =>
-    approver.approves(caller, 'teardown_frameworks', toFrameworkActionObject(scope, scope.info.principal ?? '', role));
+    approver.approves(caller, 'teardown_frameworks', {
+      ...toFrameworkActionObject(scope, scope.info.principal ?? '', role),
+      users,
+    });
   return task === undefined ? mayIn(undefined) || [...scope.roles].some(mayIn) : mayIn(task.resources.allocationRole);
 }
 
-function tearingDown(scope: FrameworkAuthorizationScope): RequiredPermission {
-  const object = toFrameworkActionObject(scope, scope.info.principal ?? '');
+function tearingDown({ scope, tasks }: FrameworkRecord): RequiredPermission {
+  const users = [...new Set(Array.from(tasks.values(), ({ user }) => user || scope.info.user))];
+  const object = { ...toFrameworkActionObject(scope, scope.info.principal ?? ''), users };
   // The services framework runs the apps and jobs of all teams, so its current roles are ignored.
   return ['teardown_frameworks', object.owner === SERVICES_PRINCIPAL ? { ...object, roles: undefined } : object];
 }
@@ -40,8 +46,8 @@ function tearingDown(scope: FrameworkAuthorizationScope): RequiredPermission {
 function requiredPermissions({ state }: Context, call: master.Call): readonly RequiredPermission[] | undefined {
   switch (call.type) {
     case 'TEARDOWN': {
-      const scope = state.frameworks.get(call.teardown?.framework_id.value ?? '')?.scope;
-      return scope === undefined ? [] : [tearingDown(scope)];
+      const framework = state.frameworks.get(call.teardown?.framework_id.value ?? '');
+      return framework === undefined ? [] : [tearingDown(framework)];
     }
     case 'MARK_AGENT_GONE':
       return [['mark_agents_gone']];

@@ -3,7 +3,7 @@
  * src/master/authorization.cpp). Callers decide how to report a denial. See docs/security.md.
  */
 
-import { type Caller, isServicesCaller } from '../../../../security/caller.js';
+import { type Caller, isServicesCaller, SERVICES_PRINCIPAL } from '../../../../security/caller.js';
 import { FULL_VISIBILITY_ACTIONS, type MesosActionName } from '../../../../security/rules/actions.js';
 import { type ActionObject, ALLOW_ALL_APPROVER, type Approver } from '../../../../security/rules/approver.js';
 import { mayActAsRoot } from '../../../../security/rules/root-user.js';
@@ -134,6 +134,8 @@ export function authorizeLaunch(
   for (const value of usersOfTask(task, info))
     if (!approver.approves(caller, 'run_tasks', { value, owner: info.principal, roles: [role] }))
       return `${nameOf(caller)} is not authorized to run tasks as user '${value}'${userHint(caller, info, task, value)}`;
+  if (!mayActAsRoot(caller) && [...(task.resources ?? []), ...(task.executor?.resources ?? [])].some(isAppVolume))
+    return `${nameOf(caller)} may not run tasks as root, which is required to use the persistent volume of an app`;
   // The services process is exempt: it checks apps on submission, and apps stored by an earlier release must keep
   // running.
   const needsRoot =
@@ -142,6 +144,11 @@ export function authorizeLaunch(
     ? undefined
     : (rootEquivalenceReason(task.container) ?? rootEquivalenceReason(task.executor?.container));
   return privilege === undefined ? undefined : `${nameOf(caller)} may not run tasks as root, and ${privilege}`;
+}
+
+/** Whether the resource is a volume of an app. The master does not know the app's user, so it assumes root. */
+function isAppVolume(resource: mesos.Resource): boolean {
+  return resource.disk?.persistence !== undefined && stackOf(resource).at(-1)?.principal === SERVICES_PRINCIPAL;
 }
 
 /** Returns whether --run-as, --acls and --no-root-submissions allow the caller to run tasks as root. */
@@ -186,12 +193,17 @@ function requiredPermissions(operation: mesos.Offer_Operation): readonly Require
     case 'DESTROY':
       return (destroy?.volumes ?? []).map((volume) => [
         'destroy_volumes',
-        { value: volume.disk?.persistence?.principal ?? '', roles: [roleOf(stackOf(volume).at(-1))] },
+        {
+          value: volume.disk?.persistence?.principal ?? '',
+          roles: [roleOf(stackOf(volume).at(-1))],
+          users: isAppVolume(volume) ? ['root'] : [],
+        },
       ]);
     case 'GROW_VOLUME':
     case 'SHRINK_VOLUME': {
       const volume = grow?.volume ?? shrink?.volume;
-      return [ofRole('resize_volumes', volume === undefined ? undefined : stackOf(volume).at(-1))];
+      const [action, object] = ofRole('resize_volumes', volume === undefined ? undefined : stackOf(volume).at(-1));
+      return [[action, { ...object, users: volume !== undefined && isAppVolume(volume) ? ['root'] : [] }]];
     }
     default:
       // Disk operations need a resource provider and are rejected as unsupported elsewhere.

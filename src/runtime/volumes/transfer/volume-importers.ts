@@ -1,0 +1,39 @@
+/**
+ * Records the users of the restricted account that filled a new volume. Such a volume does not show yet whose it is, so
+ * the import is allowed and the first launch is checked instead.
+ */
+import { createHash } from 'node:crypto';
+import { mkdir, readFile, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { writeDurably } from '../../../base/system/durable-file.js';
+import { type Volume, volumeKey } from '../volume.js';
+
+export class VolumeImporters {
+  readonly #file: string;
+
+  constructor(workDir: string, volume: Volume) {
+    this.#file = `${workDir}/volumes/importers/${createHash('sha256').update(volumeKey(volume)).digest('hex')}`;
+  }
+
+  async record(users: readonly string[]): Promise<void> {
+    await mkdir(dirname(this.#file), { recursive: true });
+    await writeDurably(this.#file, users.join('\n'));
+  }
+
+  clear(): Promise<void> {
+    return rm(this.#file, { force: true });
+  }
+
+  /** Throws unless `user` may run with the imported files. The volume then belongs to that user. */
+  async admit(user: string): Promise<void> {
+    const text = await readFile(this.#file, 'utf8').catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT') throw error;
+    });
+    if (text === undefined) return;
+    if (!text.split('\n').includes(user))
+      throw new Error(
+        `an account that may not run tasks as ${user} imported its files; import them again with --replace`,
+      );
+    await this.clear();
+  }
+}
