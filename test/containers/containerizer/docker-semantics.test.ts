@@ -32,6 +32,7 @@ const agentOptions = () => ({ isolation: [...ACCOUNTING, ...NAMESPACES, 'namespa
 
 beforeAll(async () => {
   dir = mkdtempSync('/var/tmp/mesoctl-image-');
+  chmodSync(dir, 0o755);
   [layer] = makeLayers(dir);
   writeFileSync(join(layer, 'etc/passwd'), `root:x:0:0::/root:/bin/sh\napp:x:${APP}:50::/home/app:/bin/sh\n`);
   writeFileSync(join(layer, 'etc/group'), 'root:x:0:\nstaff:x:50:\nssl:x:60:app\n');
@@ -211,6 +212,7 @@ describe('an image with Docker semantics', () => {
 
   it('creates a missing host path only where its host user could', async () => {
     const parent = mkdtempSync(join(dir, 'host-'));
+    chmodSync(parent, 0o755);
     const run = (user: string) =>
       agent.run('touch /host/made', { ...imageSpec(user), ...hostVolume(join(parent, user, 'new')) });
     await run('root');

@@ -173,6 +173,12 @@ describe('an LXC container', () => {
     );
   });
 
+  it('cannot use a directory as its image if its user cannot reach that', async () => {
+    const docker = { image: join(dir, 'system'), parameters: [{ key: 'runtime', value: 'lxc' }] };
+    await expect(run('true', { user: 'nobody' }, { docker })).rejects.toThrow(`cannot search ${dir}`);
+    expect((await run('true', {}, { docker })).status).toBe(0);
+  });
+
   it('creates nothing outside its root when the image has symlinks that point there', async () => {
     const outside = join(dir, 'outside');
     const names = ['dev', 'proc', 'sys', 'run', 'mnt'];
