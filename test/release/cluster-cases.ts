@@ -1,9 +1,10 @@
 /**
  * A secured cluster of systemd machines with the Debian package. It is bootstrapped, upgraded over ssh with the manual's
- * script, and its masters are rebooted sequentially. Its tasks must keep running throughout.
+ * script, and in the long form its masters are rebooted sequentially. Its tasks must keep running throughout.
  */
 import assert from 'node:assert/strict';
 import { copyFileSync } from 'node:fs';
+import { isLong } from '../harness/long.js';
 import { until } from '../harness/process.mjs';
 import { CLOCK, describeTicks } from './clock-task.js';
 import { Machines, SLOW_POLL, scriptOfManual } from './machines.js';
@@ -11,16 +12,16 @@ import type { Releases } from './make.js';
 
 const MASTERS = ['m1', 'm2', 'm3'] as const;
 /** m3 runs both a master and an agent. */
-const AGENTS = ['a1', 'm3'] as const;
-const NODES = ['m1', 'm2', 'm3', 'a1'] as const;
+const AGENTS = ['a1', 'a2', 'm3'] as const;
+const NODES = ['m1', 'm2', 'm3', 'a1', 'a2'] as const;
 /** The operator's workstation. */
 const WORKSTATION = 'desk';
 const MASTER_LIST = MASTERS.map((name) => `${name}:5050`).join(',');
 
 type Name = (typeof NODES)[number] | typeof WORKSTATION;
 
-export function declareClusterTests(scratch: string, releases: Releases): void {
-  const machines = new Machines<Name>('cluster', scratch);
+export function declareClusterTests(scratch: string, commit: string, releases: Releases): void {
+  const machines = new Machines<Name>(commit.slice(0, 7), scratch);
   /** Names of the tasks that must keep running, one per line. */
   let tasks = '';
 
@@ -48,10 +49,15 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
       systemctl enable --now mesoctl-agent`);
   }
 
-  /** Asserts that the same tasks are running after `act`, and that the clock task was never restarted. */
-  async function assertTasksUndisturbed(act: () => Promise<void>): Promise<string> {
+  /** Asserts that the same tasks are running after `act`, and that those on `agents` are the same processes. */
+  async function assertTasksUndisturbed(agents: readonly Name[], act: () => Promise<void>): Promise<string> {
+    const listSleepers = () =>
+      Promise.all(agents.map((name) => at(name).run("grep -lsa '^sleep.86400' /proc/[0-9]*/cmdline || true")));
+    const sleepers = await listSleepers();
+    assert.ok(!sleepers.includes(''), 'every agent runs a task');
     await at('a1').run(': >/srv/ticks');
     await act();
+    assert.deepEqual(await listSleepers(), sleepers);
     await until('all tasks are reported as running', async () => (await runningTasks()) === tasks, SLOW_POLL);
     assert.equal(await at('a1').run('cat /srv/starts'), 'started');
     return describeTicks(await at('a1').run('cat /srv/ticks'));
@@ -64,9 +70,9 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
       'openssh-server',
     ]);
     await authorizeWorkstation();
-    // The first released package does not create /etc/mesoctl.
-    for (const name of [...NODES, WORKSTATION] as const)
-      await at(name).run('apt-get install -y /srv/mesoctl.deb; mkdir -p /etc/mesoctl');
+    await Promise.all(
+      [...NODES, WORKSTATION].map((name) => at(name as Name).run('apt-get install -y /srv/mesoctl.deb')),
+    );
     const ipOf = (name: Name) => machines.network.ipOf(name);
     const peers = MASTERS.map((name) => `${name}=${ipOf(name)}:5060`).join(',');
     await ask('security init --out /root/cluster.pem');
@@ -85,20 +91,25 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
     await joinAgent('a1');
     await launch('a1', `-d --name clock -- '${CLOCK}'`);
     await ask('app run sleeper -n 2 --timeout 4mins --cpus 0.1 --mem 32 -- sleep 86400');
+    await joinAgent('a2');
+    await launch('a2', '-d --name second -- sleep 86400');
     await joinAgent('m3');
     await launch('m3', '-d --name beside -- sleep 86400');
     tasks = await runningTasks();
-    assert.equal(tasks.split('\n').length, 4);
+    assert.equal(tasks.split('\n').length, 5);
   });
 
   machines.step("the manual's script upgrades the cluster without restarting a task", () =>
-    assertTasksUndisturbed(async () => {
+    assertTasksUndisturbed(AGENTS, async () => {
       const { version } = releases.newest();
       for (const name of NODES)
         copyFileSync(releases.newest().ownDeb, at(name).pathOf(`/tmp/mesoctl_${version}_amd64.deb`));
       assert.doesNotMatch(await listed('master', 'version'), new RegExp(version));
-      const script = scriptOfManual('upgrading.md', 'apt-get install');
-      await at(WORKSTATION).run(script.replace(/^version=\S+/m, `version=${version}`));
+      const output = await at(WORKSTATION).run(scriptOfManual('upgrading.md', 'apt-get install'));
+      // The first report precedes the upgrade, and the last one follows it.
+      const rollbacks = output.match(/^ROLLBACK (.*\n)( .*\n)*/gm) ?? [];
+      for (const report of [rollbacks[0], rollbacks.at(-1)])
+        assert.match(report ?? '', new RegExp(`masters to .*\\+${commit.slice(0, 7)}: yes`));
       const versions = `${await listed('master', 'version')}\n${await listed('agent', 'version')}`.split('\n');
       assert.deepEqual(
         versions.map((one) => one.split('+')[0]),
@@ -107,6 +118,7 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
     }),
   );
 
+  if (!isLong) return;
   for (const [what, how] of [
     ['are rebooted', 'shutDown'],
     ['are killed with their machines', 'powerOff'],
@@ -116,7 +128,7 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
       async () => {
         if (tasks.includes('beside')) await ask('task kill beside --yes');
         tasks = await runningTasks();
-        return assertTasksUndisturbed(async () => {
+        return assertTasksUndisturbed(['a1', 'a2'], async () => {
           for (const name of MASTERS) {
             if (!(await leads(name))) await ask(`master transfer ${name}`);
             await until(`${name} has all tasks`, async () => (await runningTasks()) === tasks, SLOW_POLL);

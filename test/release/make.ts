@@ -1,9 +1,11 @@
 /** Builds the releases under test: a quick one of this checkout, or real ones of fresh clones. */
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { projectRoot } from '../harness/process.mjs';
 import { copyCheckout } from '../other-node/copy-checkout.js';
+import { RELEASE_CACHE, type Release as ReleasedCommit } from '../upgrade/released.js';
 
 export class Release {
   constructor(readonly directory: string) {}
@@ -42,9 +44,13 @@ async function runBuild(directory: string, program: string, args: readonly strin
   await execa(program, args, { env: { TMPDIR } });
 }
 
-/** Packages the current build of this checkout, with uncommitted changes, in a copy at `directory`. */
-export async function releaseCheckout(directory: string, flags: readonly string[]): Promise<Release> {
+/**
+ * Packages the current build of this checkout, with uncommitted changes, in a copy at `directory`. With the `tag` of its
+ * version, the files have the names of a published release.
+ */
+export async function releaseCheckout(directory: string, flags: readonly string[], tag?: string): Promise<Release> {
   await git('clone', '--quiet', '--shared', '--no-checkout', projectRoot, directory);
+  if (tag !== undefined) await git('-C', directory, 'tag', '--force', tag);
   await copyCheckout(directory);
   // The test runner has built dist/ already. An empty build script keeps the release from building it again.
   writeFileSync(join(directory, 'tools/build.mjs'), '');
@@ -60,12 +66,26 @@ export async function releaseClone(
   directory: string,
   commit: string,
   flags: readonly string[],
-  setting = 'true',
+  { setting = 'true', tag }: { readonly setting?: string; readonly tag?: string } = {},
 ): Promise<Release> {
   const script = `${setting} && git clone -q --no-checkout "$1" "$2" && cd "$2" && git checkout -q "$3" && shift 3 &&
-    npm ci --ignore-scripts --no-audit --no-fund && npm run release -- "$@"`;
+    ${tag === undefined ? '' : `git tag --force ${tag} &&`} npm ci --ignore-scripts --no-audit --no-fund && npm run release -- "$@"`;
   await runBuild(directory, 'sh', ['-c', script, 'sh', projectRoot, directory, commit, ...flags]);
   return new Release(join(directory, 'release'));
+}
+
+/** Returns the Debian package of a released commit, with its published version. It is cached with the release's build. */
+export async function releasedDeb({ commit, version }: ReleasedCommit, scratch: string): Promise<Release> {
+  const cached = join(RELEASE_CACHE, `${commit}-deb-${process.arch}`);
+  if (!existsSync(cached)) {
+    const flags = ['--only=deb', `--arch=${process.arch}`, '--quick'];
+    const built = await releaseClone(join(scratch, commit), commit, flags, { tag: `v${version.split('+')[0]}` });
+    const staged = `${cached}.${process.pid}`;
+    cpSync(built.directory, staged, { recursive: true });
+    // Another test file may have filled the cache in the meantime.
+    await rename(staged, cached).catch(() => rm(staged, { recursive: true }));
+  }
+  return new Release(cached);
 }
 
 export async function git(...args: readonly string[]): Promise<string> {

@@ -1,7 +1,7 @@
 /**
  * Builds a release and uses each of its files as the manual describes. The short form builds a quick release for this
  * machine. The long form builds the real release of the last commit twice, in two clones, and also tests the Debian
- * package in a guest and in a cluster of five machines. MESOCTL_RELEASE names a directory with an existing release.
+ * package in a guest. MESOCTL_RELEASE names a directory with an existing release.
  *
  * @duration 240s
  */
@@ -15,7 +15,6 @@ import { afterAll, beforeAll, describe, test, vi } from 'vitest';
 import { cleanEnvironment } from '../harness/cluster.mjs';
 import { isLong } from '../harness/long.js';
 import { projectRoot, sweep } from '../harness/process.mjs';
-import { declareClusterTests } from './cluster-cases.js';
 import { declareDebTests } from './deb-cases.js';
 import { git, Release, releaseCheckout, releaseClone, releaseFirst } from './make.js';
 import { declareNpmTests } from './npm-cases.js';
@@ -70,7 +69,7 @@ if (isLong)
     timeout: BUILD_TIMEOUT_MS,
   }, async () => {
     const setting = 'umask 077 && export TZ=Asia/Tokyo LC_ALL=C.UTF-8';
-    const again = await releaseClone(join(scratch, 'a second clone'), commit, [], setting);
+    const again = await releaseClone(join(scratch, 'a second clone'), commit, [], { setting });
     const [first, second] = [release(), again].map((one) => readFileSync(one.file('SHA256SUMS'), 'utf8'));
     assert.equal(second, first);
   });
@@ -167,6 +166,5 @@ if (isLong) {
 
   let first: Promise<Release> | undefined;
   const releases = { first: () => (first ??= releaseFirst(join(scratch, 'first'))), newest: release };
-  describe('a secured cluster of five machines', () => declareClusterTests(scratch, releases));
   describe('the Debian package in a guest', () => declareDebTests(scratch, releases));
 }

@@ -14,7 +14,7 @@ import { mesoctlPath } from '../harness/process.mjs';
 import { ClusterClient, runCommand } from './cluster-client.js';
 import { readContent, readTasks } from './cluster-content.js';
 import { OldFramework } from './old-framework.js';
-import { RELEASE_0_1, type ReleasedCheckout } from './released.js';
+import type { ReleasedCheckout } from './released.js';
 import { SERVICES_ARGS, ServicesWorkload, WORKLOAD_TASKS } from './services-workload.js';
 import { SteadyWriter } from './steady-writer.js';
 
@@ -123,7 +123,7 @@ export class RollingCluster {
   /** Replaces the daemon by the release. Returns whether that starts, which must be what `upgrade check` predicted. */
   async downgrade(daemon: Daemon, shutdown: Shutdown): Promise<boolean> {
     const { version } = this.#released;
-    const { to, possible, reason } = (await this.checkUpgrade()).back[`${daemon.kind}s`];
+    const predictions = (await this.checkUpgrade()).rollback[`${daemon.kind}s`];
     const hasStarted = await this.replace(daemon, 'old', shutdown).then(
       () => true,
       (error: Error) => {
@@ -131,9 +131,8 @@ export class RollingCluster {
         return false;
       },
     );
-    // The prediction is about the previous version number, so there is none for another build of today's number.
-    if (version === RELEASE_0_1.version || to === version)
-      assert.deepEqual({ to, possible }, { to: version, possible: hasStarted }, reason);
+    const prediction = predictions.find(({ to }: Json) => to === version);
+    assert.equal(prediction?.possible, hasStarted, JSON.stringify(predictions));
     return hasStarted;
   }
 
@@ -235,11 +234,41 @@ export class RollingCluster {
     for (const name of ['detached-1', 'detached-2'])
       await this.run('old', 'task', 'launch', '--name', name, '--mem', '32', '--detach', '--', 'sleep', '100000');
     if (this.#released.hasServices) this.#workload = await ServicesWorkload.deploy(this.#client);
+    const { hasSecrets = false } = this.#released;
+    if (hasSecrets) await this.#deployRoutedApp();
     await this.run('old', 'quota', 'set', 'eng', '--guarantee', 'cpus=1', '--limit', 'cpus=3,mem=1G');
     await this.run('old', 'maintenance', 'schedule', first ?? '', '--start', 'in 2h', '--duration', '1h');
     await this.run('old', 'agent', 'deactivate', second ?? '');
     this.#expected = await this.#read();
-    assert.equal(Object.keys(this.#expected.tasks).length, 5 + (this.#workload === undefined ? 0 : WORKLOAD_TASKS));
+    assert.equal(
+      Object.keys(this.#expected.tasks).length,
+      5 + (this.#workload === undefined ? 0 : WORKLOAD_TASKS) + Number(hasSecrets),
+    );
+  }
+
+  async #deployRoutedApp(): Promise<void> {
+    await this.#client.run(this.#released.binPath, ['secret', 'set', 'api-key'], { stdin: 'example' });
+    const flags = [
+      '--cpus',
+      '0.1',
+      '--mem',
+      '32',
+      '--port',
+      'http',
+      '--route',
+      'http://api.test',
+      '--secret',
+      'KEY=api-key',
+    ];
+    await this.run('old', 'app', 'run', 'api', ...flags, '--', 'test "$KEY" = example && exec sleep 100000');
+  }
+
+  async #readSecretAndRoutes(): Promise<Json> {
+    const { routes } = await this.#client.services('GET', '/mesoctl/v1/routes');
+    return {
+      secret: await this.callExtension('READ_SECRET', { name: 'api-key' }),
+      routes: routes.map(({ key, backends }: Json) => ({ key, backends })),
+    };
   }
 
   async #read(): Promise<Json> {
@@ -249,6 +278,7 @@ export class RollingCluster {
       tasks: await readTasks(this.#client, leader),
       lostWrites: await this.#writer.findLost(leader),
       ...(this.#released.hasServices && { accounts: await this.#readAccounts(leader) }),
+      ...(this.#released.hasSecrets && (await this.#readSecretAndRoutes())),
     };
   }
 
