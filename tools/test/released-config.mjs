@@ -46,6 +46,7 @@ export function releasedConfig(root) {
     test: {
       name: RELEASED_TIER.name,
       include: findCommandTests(root),
+      tags: [{ name: 'no-rerun' }],
       testTimeout: 120_000,
       hookTimeout: 120_000,
       expect: { poll: { timeout: 60_000 } },
