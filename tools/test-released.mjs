@@ -1,16 +1,6 @@
 // Runs the command tests of a released commit against this checkout's build. See USAGE, and docs/testing.md.
 import { execFileSync } from 'node:child_process';
-import {
-  appendFileSync,
-  chmodSync,
-  cpSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { appendFileSync, chmodSync, cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { sweep } from '../test/harness/process.mjs';
@@ -47,7 +37,6 @@ function prepareTree(tree, commit) {
   execFileSync('tar', ['-xf', archive, '--exclude=bin/run.js', '--exclude=vitest.config.ts'], { cwd: tree });
   execFileSync(process.execPath, ['tools/build.mjs'], { cwd: root, stdio: 'inherit' });
   for (const name of PROGRAM) cpSync(join(root, name), join(tree, name), { recursive: true, preserveTimestamps: true });
-  allowAddedFields(join(tree, 'docs/schemas'));
   symlinkSync(join(root, 'node_modules'), join(tree, 'node_modules'));
   const config = JSON.stringify(join(root, 'tools/test/released-config.mjs'));
   writeFileSync(
@@ -56,17 +45,6 @@ function prepareTree(tree, commit) {
   );
   // Some tests run commands as other users.
   chmodSync(tree, 0o755);
-}
-
-/** The tests validate JSON output against schemas that reject unknown fields, but adding a field is compatible. */
-function allowAddedFields(directory) {
-  for (const name of readdirSync(directory).filter((one) => one.endsWith('.json'))) {
-    const path = join(directory, name);
-    writeFileSync(
-      path,
-      readFileSync(path, 'utf8').replaceAll(/("(?:additional|unevaluated)Properties": )false/g, '$1true'),
-    );
-  }
 }
 
 function formatFile(file) {

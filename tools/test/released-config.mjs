@@ -29,6 +29,16 @@ const softAssertions = {
   },
 };
 
+/** The harness rejects JSON fields that the release's schemas lack, but adding a field is compatible. */
+const openSchemas = {
+  name: 'open-schemas',
+  enforce: 'pre',
+  transform(code, id) {
+    if (!id.endsWith('/test/harness/schemas.ts')) return undefined;
+    return { code: code.replace('additionalProperties: false', 'additionalProperties: true'), map: null };
+  },
+};
+
 /** Returns the command tests in the tree of a release, relative to `root`. */
 function findCommandTests(root) {
   const isCommandTest = (name) =>
@@ -41,7 +51,7 @@ function findCommandTests(root) {
 
 export function releasedConfig(root) {
   return {
-    plugins: [softAssertions],
+    plugins: [softAssertions, openSchemas],
     cacheDir: join(root, '.vite'),
     test: {
       name: RELEASED_TIER.name,
@@ -53,6 +63,7 @@ export function releasedConfig(root) {
       // Some of these tests use the default ports, or addresses at which they expect no host.
       pool: privateNetworkPool,
       maxWorkers: 4,
+      strictTags: false,
     },
   };
 }
