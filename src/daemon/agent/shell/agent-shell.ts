@@ -9,48 +9,24 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { unreachable } from '../../../base/assert.js';
-import type { Clock } from '../../../base/clock.js';
-import { getErrorMessage, MesoError } from '../../../base/error.js';
-import { shallowMerge } from '../../../base/merged.js';
+import { getErrorMessage } from '../../../base/error.js';
 import { formatUuid } from '../../../base/random.js';
-import type { Logger } from '../../../base/system/logger.js';
 import { systemRandom } from '../../../base/system/random.js';
-import { hostAndPort } from '../../../net/address.js';
 import type { TlsTrustConfig } from '../../../net/trust.js';
-import type { Containerizer, ContainerSpec, ContainerTermination } from '../../../runtime/containerizer.js';
-import { usesDockerDaemon } from '../../../runtime/containerizer-names.js';
-import { launchesWithDockerSemantics } from '../../../runtime/docker-semantics/run-options.js';
-import type { Fetcher } from '../../../runtime/fetcher/fetcher.js';
+import type { ContainerTermination } from '../../../runtime/containerizer.js';
 import { agentScopeKey, type ScopeStore } from '../../../runtime/network/scope-store.js';
-import { createCursors } from '../../../runtime/sandbox/output-cursor.js';
-import { type UserIds, Users } from '../../../runtime/users/users.js';
-import { findUnsupportedImage } from '../../../runtime/validation/support.js';
 import type { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
-import { issueExecutorToken } from '../../../security/executor-tokens/executor-tokens.js';
-import type * as mesos from '../../../wire/gen/mesos.js';
-import { hasAttachedOutput } from '../../../wire/launch-label.js';
-import { launchToAuthzObject } from '../../auth/agent/objects.js';
-import type { AgentConfig } from '../../config/agent-config.js';
-import type { AdvertisedAddress } from '../../lifecycle/own-address.js';
 import { type LearnedMasterStore, LinkClient } from '../../link/link-client.js';
 import type { CheckpointStore } from '../checkpoint/checkpoint-store.js';
 import type { AgentCore } from '../core/agent-core.js';
-import { containerSize } from '../core/model/container-size.js';
 import type {
   AgentAddress,
   AgentCoreExitReason,
   AgentEvent,
   CheckpointState,
-  LaunchRequest,
   RecoveredContainerState,
-  TaskContainerContext,
 } from '../core/protocol.js';
 import { DriverSessions } from '../drivers/driver-sessions.js';
-import { chooseLibprocessIp } from '../drivers/machine-ip.js';
-import type { ExecutorDriverServer } from '../drivers/open-drivers.js';
-import type { ContainerImages } from '../images/container-images.js';
-import { needsImages } from '../images/image-program.js';
-import { toCheckpointTaskImage } from '../images/image-report.js';
 import { createOversubscription } from '../oversubscription/create-oversubscription.js';
 import type { ResourceUsageReader } from '../oversubscription/gauges.js';
 import type { Oversubscription } from '../oversubscription/oversubscription.js';
@@ -58,23 +34,14 @@ import { UsageMonitor } from '../usage/usage-monitor.js';
 import { CheckRunner } from './checks/checks.js';
 import { CommandChecks } from './checks/command-checks.js';
 import { createTaskPortDialer } from './checks/task-network.js';
-import {
-  commandOrFrameworkUser,
-  containerSpec,
-  requireReachableAgent,
-  resolveProcessUser,
-  resolveTaskWorkingDir,
-} from './container-spec.js';
 import { CoreDriver, type ShellEffect } from './core-driver.js';
 import { ExecutorStreams } from './executor-streams.js';
 import { HostResourceMonitor } from './host-resource-monitor.js';
+import { LaunchPreparer, type LaunchPreparerOptions } from './launch-preparer.js';
 import { ContainerLaunchQueue } from './launches.js';
 import { liveContainerIdsIn, liveScopeKeysIn, liveTasksIn } from './live-tasks.js';
-import { runAllOrAbort } from './run-all-or-abort.js';
-import type { CreateSandboxRequest, Sandboxes } from './sandboxes.js';
 import type { SecretValueStore } from './secret-value-store.js';
-import { taskEnvironment } from './task-environment.js';
-import { requireUriOutputsNotShadowed, TaskVolumes } from './task-volumes.js';
+import { TaskVolumes } from './task-volumes.js';
 
 /** The agent's link channel. It is the only channel on the connection. */
 const CHANNEL = 1;
@@ -86,32 +53,19 @@ const HOST_CHECK_INTERVAL_MS = 5_000;
 /** How long shutdown waits for sent signals to be checkpointed, so that a full disk cannot block it. */
 const SIGNAL_FLUSH_TIMEOUT_MS = 1_000;
 
-export interface AgentShellOptions {
-  readonly config: AgentConfig;
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface AgentShellOptions extends LaunchPreparerOptions {
   readonly core: AgentCore;
   readonly store: Pick<CheckpointStore, 'commit'>;
-  readonly containerizer: Containerizer;
-  readonly sandboxes: Sandboxes;
   readonly volumes: VolumeDirectories;
-  readonly fetcher: Fetcher;
-  readonly images: ContainerImages;
   readonly secretValues: SecretValueStore;
   /** Undefined unless the agent runs as root. */
   readonly scopes?: ScopeStore | undefined;
   readonly gauges: ResourceUsageReader;
-  /** Signs executor tokens. Undefined if none are issued. */
-  readonly executorKey?: Uint8Array | undefined;
-  /** Undefined if v0 drivers are disabled. */
-  readonly drivers?: ExecutorDriverServer | undefined;
   /** How the agent verifies its masters. Undefined in an unsecured cluster. */
   readonly masters?: TlsTrustConfig | undefined;
   readonly discovery: LearnedMasterStore;
   /** Called when the master requests a certificate renewal at any time within `withinMs`. */
   onKeysNotice?(withinMs: number): void;
-  /** Returns the current advertised address. */
-  locate(): AdvertisedAddress;
   onRegistered(agentId: string): void;
   onEnd(end: AgentCoreExitReason): void;
   /** Called on an unrecoverable error. */
@@ -126,7 +80,7 @@ export class AgentShell {
   readonly #driverSessions: DriverSessions | undefined;
   readonly #launches: ContainerLaunchQueue;
   readonly #link: LinkClient;
-  readonly #users: Users;
+  readonly #preparer: LaunchPreparer;
   readonly #volumes: TaskVolumes;
   readonly #hostMonitor: HostResourceMonitor;
   readonly #oversubscription: Oversubscription;
@@ -134,20 +88,16 @@ export class AgentShell {
   readonly usage: UsageMonitor;
   readonly #commandChecks: CommandChecks;
   readonly #checks: CheckRunner;
-  /** Resolves once the agent's sandbox directory exists. */
-  #opened: Promise<void> = Promise.resolve();
   #recovered = false;
   /** SIGTERM deliveries that are not yet checkpointed. The next agent process must know about them. */
   readonly #signalling = new Set<Promise<void>>();
   #destroyErrors = 0;
-  /** Cached, because choosing lists all interfaces of the host, and each bridge task adds one. */
-  #libprocessIp: { readonly advertised: string; readonly chosen: string } | undefined;
 
   constructor(options: AgentShellOptions) {
     const { clock, config, containerizer, core, logger, store } = options;
     this.#options = options;
-    this.#users = new Users(clock);
     this.#volumes = new TaskVolumes(options.volumes, () => liveTasksIn(core.view));
+    this.#preparer = new LaunchPreparer(options, this.#volumes, (event) => this.#driver.post(event));
     this.#driver = new CoreDriver({
       core,
       clock,
@@ -161,23 +111,23 @@ export class AgentShell {
       new DriverSessions({
         ...options.drivers,
         logger,
-        endpoint: () => this.#endpoint(),
+        endpoint: () => this.#preparer.endpoint(),
         post: (event) => this.#driver.post(event),
       });
     this.#launches = new ContainerLaunchQueue({
       containerizer,
       maxConcurrent: MAX_CONCURRENT_LAUNCHES,
-      fetch: (request, signal) => this.#fetch(request, signal),
+      fetch: (request, signal) => this.#preparer.fetch(request, signal),
       downloads: options,
       awaitVolumes: (request, signal) => this.#volumes.awaitTransfers(request, signal),
-      prepare: (request) => this.#prepare(request),
+      prepare: (request) => this.#preparer.prepare(request),
       post: (event) => this.#onLaunchEvent(event),
     });
     this.#commandChecks = new CommandChecks({
       containerizer,
       directory: join(config.workDir, 'checks'),
-      sandboxPath: (request) => options.sandboxes.path(runIdsOf(request)),
-      processContext: (request) => this.#processContext(request),
+      sandboxPath: (request) => this.#preparer.sandboxPath(request),
+      processContext: (request) => this.#preparer.processContext(request),
     });
     this.#checks = new CheckRunner({
       network: createTaskPortDialer(containerizer),
@@ -363,7 +313,7 @@ export class AgentShell {
         void this.#changeVolumes(effect);
         break;
       case 'admitted':
-        void this.#open(effect.agentId);
+        void this.#preparer.openSandboxes(effect.agentId);
         break;
       case 'update-scope':
         this.#options.scopes?.update(agentScopeKey(effect.framework_id.value, effect.scope.id), effect.scope);
@@ -411,7 +361,7 @@ export class AgentShell {
   async #resize(effect: Extract<ShellEffect, { readonly kind: 'resize-container' }>): Promise<void> {
     const { containerId, size, volumes } = effect;
     const { config, containerizer, logger } = this.#options;
-    const deps = { containerizer, workDir: config.workDir, idsOf: (user?: string) => this.#idsOf(user) };
+    const deps = { containerizer, workDir: config.workDir, idsOf: (user?: string) => this.#preparer.idsOf(user) };
     try {
       await containerizer.update(containerId, size);
       const volumeFailures = volumes && (await this.#volumes.attach(containerId, volumes, deps));
@@ -445,161 +395,13 @@ export class AgentShell {
    * Creates the agent's sandbox directory. If that fails, as on a full disk, each launch retries it once before
    * failing.
    */
-  #open(agentId: string): Promise<void> {
-    const { logger, sandboxes } = this.#options;
-    this.#opened = sandboxes.open(agentId);
-    this.#opened.catch((error: unknown) =>
-      logger.error({ reason: getErrorMessage(error) }, 'cannot open the sandbox directory; task launches will fail'),
-    );
-    return this.#opened;
-  }
-
   #retire(effect: Extract<ShellEffect, { readonly kind: 'retire-sandbox' }>): void {
     const agentId = this.#options.core.view.agentInfo.id?.value;
     if (agentId !== undefined) this.#options.sandboxes.retire({ agentId, ...effect });
-  }
-
-  /** Fetches the files and images, concurrently where possible. Returns undefined if the launch needs neither. */
-  #fetch(request: LaunchRequest, signal: AbortSignal): Promise<unknown> | undefined {
-    const { containerId, executor, task } = request;
-    const { containerizer, fetcher, images } = this.#options;
-    const { command, container } = executor ?? task;
-    const unsupported = findUnsupportedImage(container, containerizer.featuresFor(container).isolation);
-    if (unsupported !== undefined) return Promise.reject(unsupportedHere(unsupported));
-    const uris = command?.uris ?? [];
-    if (uris.length === 0) fetcher.recordEmptyFetch();
-    const needsDeclarations = launchesWithDockerSemantics(request);
-    const { roles } = launchToAuthzObject(request);
-    const fetchFiles = (signal: AbortSignal) => this.#fetchFiles(request, uris, signal);
-    // With Docker Engine or Docker semantics, fetch files first: they may contain registry credentials.
-    if ((usesDockerDaemon(container) || launchesWithDockerSemantics(request)) && uris.length > 0)
-      return fetchFiles(signal).then((sandboxDir) =>
-        images.provide(containerId, container, signal, { needsDeclarations, roles, sandboxDir }),
-      );
-    const steps = [
-      ...(uris.length === 0 ? [] : [fetchFiles]),
-      ...(needsImages(container)
-        ? [(signal: AbortSignal) => images.provide(containerId, container, signal, { needsDeclarations, roles })]
-        : []),
-    ];
-    return steps.length === 0 ? undefined : runAllOrAbort(steps, signal);
-  }
-
-  /** Creates the sandbox early, fetches the files into it and returns its path. */
-  async #fetchFiles(
-    request: LaunchRequest,
-    uris: readonly mesos.CommandInfo_URI[],
-    signal: AbortSignal,
-  ): Promise<string> {
-    const { containerId, executor, task } = request;
-    const { containerizer, fetcher, sandboxes } = this.#options;
-    const confine = (pid: number) => containerizer.confine(pid, containerSize(executor, [task]));
-    const freeDiskSpace = () => sandboxes.freeDiskSpace();
-    requireUriOutputsNotShadowed(request);
-    const { owner, sandboxDir } = await this.#makeSandbox(request);
-    await fetcher.fetch({ containerId, uris, sandboxDir, user: owner, confine, freeDiskSpace }, signal);
-    return sandboxDir;
-  }
-
-  async #prepare(request: LaunchRequest): Promise<ContainerSpec> {
-    const { config } = this.#options;
-    requireReachableAgent(request, this.#options.locate().ip);
-    const { sandboxDir } = await this.#makeSandbox(request);
-    if (hasAttachedOutput(request.task.labels)) await createCursors(sandboxDir);
-    const volumes = await this.#volumes.prepare(request, await this.#idsOf(commandOrFrameworkUser(request)));
-    const outerVolumes = await this.#volumes.prepareOuter(request, (user) => this.#idsOf(user));
-    const { environment } = this.#processContext(request, await this.#tokenFor(request));
-    const image = this.#options.images.find(request.containerId);
-    const imageVolumes = this.#options.images.findVolumes(request.containerId);
-    if (launchesWithDockerSemantics(request)) await this.#reportImage(request);
-    const { switchUser } = config;
-    return containerSpec(request, { volumes, outerVolumes, imageVolumes, image, environment, sandboxDir, switchUser });
-  }
-
-  async #reportImage({ containerId, task }: LaunchRequest): Promise<void> {
-    const declarations = await this.#options.images.declarationsOf(containerId, task.container);
-    this.#driver.post({ kind: 'image-inspected', containerId, image: toCheckpointTaskImage(task, declarations) });
-  }
-
-  /** Creates the sandbox. `owner` is undefined if the agent's user owns it. */
-  async #makeSandbox(request: LaunchRequest): Promise<{ sandboxDir: string; owner: UserIds | undefined }> {
-    await this.#opened.catch(() => this.#open(request.agentId));
-    const { container } = request.executor ?? request.task;
-    const ids = await this.#idsOf(commandOrFrameworkUser(request));
-    const { toHostUser } = this.#options.containerizer.featuresFor(container);
-    const owner = toHostUser === undefined ? ids : toHostUser(ids);
-    const run = shallowMerge(runIdsOf(request), { access: launchToAuthzObject(request) });
-    return { sandboxDir: await this.#options.sandboxes.create(run, owner), owner };
-  }
-
-  /**
-   * Resolves the owner for a task's directories. Only root can chown; a non-root agent's tasks run as the agent or fail
-   * in the containerizer.
-   */
-  async #idsOf(user: string | undefined): Promise<UserIds | undefined> {
-    const canChown = this.#options.config.switchUser && process.getuid?.() === 0;
-    return canChown && user ? this.#users.resolve(user) : undefined;
-  }
-
-  /** Issues a token for a custom executor. Tasks get none, because they do not call the agent. */
-  #tokenFor({ containerId, executor, framework }: LaunchRequest): Promise<string> | undefined {
-    const { executorKey } = this.#options;
-    if (executorKey === undefined || executor === undefined) return undefined;
-    const ids = { frameworkId: framework.id?.value ?? '', executorId: executor.executor_id.value, containerId };
-    return issueExecutorToken(ids, executorKey);
-  }
-
-  /** Returns the environment, user and working directory of a task and its checks. */
-  #processContext(
-    request: TaskContainerContext & Pick<LaunchRequest, 'executor'>,
-    token?: string,
-  ): Pick<ContainerSpec, 'environment' | 'user' | 'workingDir'> {
-    const { config, drivers, images, sandboxes } = this.#options;
-    const sandboxDir = sandboxes.path(runIdsOf(request));
-    const image = images.find(request.containerId)?.runtime;
-    const processName = request.executor && drivers?.names.nameFor(request.containerId);
-    const machineIp = this.#machineIp();
-    const endpoint = this.#endpoint();
-    return {
-      environment: taskEnvironment(
-        shallowMerge(request, { config, endpoint, sandboxDir, image, token, processName, machineIp }),
-      ),
-      user: resolveProcessUser(request),
-      workingDir: resolveTaskWorkingDir(request, image),
-    };
-  }
-
-  #machineIp(): string {
-    const { ip } = this.#options.locate();
-    if (this.#libprocessIp?.advertised !== ip)
-      this.#libprocessIp = { advertised: ip, chosen: chooseLibprocessIp(ip, this.#options.config.ip) };
-    return this.#libprocessIp.chosen;
-  }
-
-  #endpoint(): string {
-    const { ip, port } = this.#options.locate();
-    return hostAndPort(ip, port);
   }
 
   #address(): AgentAddress {
     const { ip, hostname } = this.#options.locate();
     return { ip, hostname };
   }
-}
-
-function unsupportedHere(field: string): MesoError {
-  return new MesoError('LAUNCH_FAILED', `${field} is not supported by this agent`);
-}
-
-function runIdsOf(location: TaskContainerContext & Pick<LaunchRequest, 'executor'>): CreateSandboxRequest {
-  const { agentId, containerId, executor, framework, task, within } = location;
-  const taskId = task.task_id.value;
-  return {
-    agentId,
-    frameworkId: framework.id?.value ?? '',
-    executorId: executor?.executor_id.value ?? within?.executorId ?? taskId,
-    containerId,
-    parentId: within?.containerId,
-    taskId,
-  };
 }
