@@ -193,7 +193,7 @@ it('a call reaches a master that needs longer to connect than its share of the t
   });
   await new Promise<void>((resolve) => far.listen(0, '127.0.0.1', resolve));
   const address = `127.0.0.1:${(far.address() as AddressInfo).port}`;
-  const client = new OperatorClient({ masters: [address, address, address].join(), access: accessTo(authority) });
+  const client = new OperatorClient({ masters: address, unreachableTimeoutMs: 400, access: accessTo(authority) });
   open.push(client, far);
   await client.call({ type: 'GET_HEALTH' });
   expect(master.shown).toHaveLength(1);
