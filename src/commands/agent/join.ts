@@ -16,7 +16,7 @@ export default class AgentJoin extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl doctor · mesoctl task launch -- echo hello',
     exits:
-      '1 cannot start now (port in use, directory locked) · 78 permanent failure (isolation missing, newer data) · 2 bad flag. SIGTERM leaves tasks running, SIGUSR2 stops them for a power-off, SIGUSR1 kills them and leaves the cluster',
+      '1 cannot start now (port in use, directory locked) · 78 permanent failure (isolation missing, newer data) · 2 bad flag. SIGTERM leaves tasks running, SIGUSR2 stops them, SIGUSR1 also unregisters',
     files: {
       '/var/lib/mesoctl/agent': 'work directory for root: sandboxes and persistent state; locked while an agent runs',
       '~/.local/state/mesoctl/agent': 'work directory for other users',

@@ -275,10 +275,19 @@ describe('an array', () => {
 
   it('keeps its outcomes for 7 days, and cannot be retried afterwards', () => {
     const world = new MemberSimulation().start({ array: '0-1' }).exit(0, 1).succeed();
-    world.aheadMs = 7 * DAY_MS - 60_000;
-    expect(world.takeOver().members().length).toBe(2);
+    // Nothing expires for ten minutes after a forward step, so the clock steps to eleven minutes before the deadline.
+    world.aheadMs = 7 * DAY_MS - 660_000;
+    expect(world.takeOver().wait(600).members().length).toBe(2);
     expect([world.wait(60).members(), world.storedKinds, world.newest.members?.failed]).toEqual([[], [], 1]);
     expect(retry(world)).toMatchObject({ status: 409, message: expect.stringContaining('expired') });
+  });
+
+  it('keeps its outcomes when the clock is briefly ahead by more than 7 days', () => {
+    const world = new MemberSimulation().start({ array: '0-1' }).exit(0, 1).succeed();
+    world.aheadMs = 8 * DAY_MS;
+    world.takeOver().wait(60);
+    world.aheadMs = 0;
+    expect(world.wait(700).members().length).toBe(2);
   });
 
   it('runs on a schedule, replaces its predecessor, and keeps outcomes only for the runs in the history', () => {

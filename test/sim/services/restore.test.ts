@@ -36,7 +36,8 @@ class RestoredSimulation extends JobSimulation {
     for (const { id, state } of [...this.cluster.tasks.values()]) {
       if (state === 'TASK_FAILED') continue;
       this.launched.push(id);
-      this.cluster.update(id, 'TASK_RUNNING');
+      // An instance that has been ready is replaced by a new one, which has a new UUID.
+      this.cluster.update(id, 'TASK_STARTING');
       this.cluster.update(id, 'TASK_FAILED');
     }
     this.settle();

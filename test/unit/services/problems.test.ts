@@ -49,6 +49,7 @@ function viewOf({
   const view = {
     apps: new Map([[spec.id, app]]),
     instancesOf: () => new Map(instances.map((one, at) => [`i${at}`, { id: `i${at}`, ...ready, ...one }])),
+    agents: new Map(),
     secrets: new SecretCatalog(),
     versionsOf: () => [app],
     awaySinceOf: () => undefined,

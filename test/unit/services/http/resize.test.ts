@@ -1,7 +1,7 @@
 /** Resizing an app with persistent volumes through the real routes and core. */
 import { expect, it } from 'vitest';
 import type { ClusterReleases } from '../../../../src/cli/upgrade/cluster-releases.js';
-import { checkMasterDowngrade } from '../../../../src/cli/upgrade/downgrade-check.js';
+import { checkDowngrades } from '../../../../src/cli/upgrade/downgrade-check.js';
 import { explainResizeWait } from '../../../../src/views/explain/explain-resize.js';
 import { serviceProblemList } from '../../../../src/views/fields/health/problems.js';
 import { POD, startSimulatedPort, WEB } from './simulated-port.js';
@@ -120,7 +120,10 @@ it('reports importing, outdated and orphaned volumes before a downgrade', async 
       registry: { format: 4, contents: ['STORE'] },
       definitions,
     };
-    return checkMasterDowngrade(cluster as unknown as ClusterReleases, { own: '0.2.0', target: '0.2.0+3091195' });
+    return checkDowngrades('masters', cluster as unknown as ClusterReleases, {
+      own: '0.2.0',
+      target: '0.2.0+3091195',
+    })[0];
   };
   const refusal = (text: string) => ({ isPossible: false, reason: expect.stringContaining(text) });
   await put({ instances: 0 });
