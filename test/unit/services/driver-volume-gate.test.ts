@@ -51,6 +51,20 @@ test('the apps of an earlier release keep their volumes, even one that two roles
   expect([await use('c', 'v'), await use('a', 'v'), await use('b', 'v')]).toEqual([TAKEN, 'ok', 'ok']);
 });
 
+test.each(['./v', 'v/', 'x/../v', 'v/sub', '.', '..', 'name=v,size=1', 'v@1024', ' v'])(
+  'a bound account cannot introduce the name "%s", which a driver may resolve to the volume of another role',
+  async (name) => {
+    const { use } = start(withVolume('/b', 'b', 'v'));
+    expect(await use('a', name)).toContain('ask an administrator to use it in role a once');
+    expect(await use('a', 'My_v-1.0')).toBe('ok');
+  },
+);
+
+test('a role keeps using a name with a path that it already owns', async () => {
+  const { use } = start(withVolume('/a', 'a', 'nas/share'));
+  expect([await use('a', 'nas/share'), await use('b', 'nas/share')]).toEqual(['ok', TAKEN]);
+});
+
 test('a dry run takes no volume', async () => {
   const { use } = start();
   const dryRun = () => use('a', 'v', { isDryRun: true });

@@ -14,6 +14,8 @@ const KIND = 'driver-volume';
 const VOLUME_NAMES = countLimit(100_000, 'driver volumes');
 const MAX_ROLES = 100;
 const MAX_ID_LENGTH = 255;
+/** A driver may read any other name as a path or as options, such as `./orders` or `name=orders`, and so reach another volume. */
+const PLAIN_NAME = /^\w[\w.-]*$/;
 
 export class DriverVolumeRecords implements DriverVolumeOwners {
   readonly #records: RecordStore;
@@ -29,6 +31,8 @@ export class DriverVolumeRecords implements DriverVolumeOwners {
     const added = new Set<string>();
     for (const { name, role } of uses) {
       const owners = this.#ownersOf(idOf(name));
+      if (owners.length === 0 && !PLAIN_NAME.test(name))
+        return `the driver may resolve ${quotedExcerpt(name)} to the volume of another role. Choose a name of letters, digits, "_", "." and "-" that starts with a letter or digit, or ask an administrator to use it in role ${role} once`;
       if (owners.length === 0) added.add(idOf(name));
       else if (owners.includes(role)) continue;
       // The message does not name the owner, which the caller may not be allowed to see.
