@@ -121,6 +121,7 @@ function dropTexts({ snapshot, name }: Plan): readonly string[] {
     snapshot.isSecured
       ? 'a new cluster ID is generated: agents re-register with their tasks if the master has the CA from "mesoctl security export"'
       : 'a new cluster ID is generated: agents re-register with their tasks once no master of the old cluster is reachable',
+    'agents that have joined another restore of this cluster do not re-register: save a new snapshot once the agents are back',
     ...(snapshot.hasServices ? [LATER_APPS] : []),
     ...(snapshot.isSecured && snapshot.secretCount > 0 ? [secretsWarning(snapshot.secretCount)] : []),
     `${others} dropped: stop them; to rejoin, each needs an empty work directory, --join and "mesoctl master add"`,

@@ -507,6 +507,7 @@ describe('master snapshot restore', () => {
     const { status, stdout, stderr } = await restore({}, { canPrompt: true, answers: ['m9'] });
     expect(status).toBe(0);
     expect(stderr).toContain('cluster cluster-1 up to log index 2: later changes are lost');
+    expect(stderr).toContain('agents that have joined another restore of this cluster do not re-register');
     expect(stderr).toContain('name-a, name-b are dropped: stop them');
     expect(stdout).toMatch(/^Restored .* \(log index 2\) into .*work: cluster [0-9a-f-]{36}, its only master is m9\n/);
     expect(stdout).toContain(
