@@ -91,3 +91,26 @@ it.each([
   probe(false);
   expect(kills).toHaveLength(1);
 });
+
+it.each([
+  ['YOUNGEST_FIRST', 'a1', 'a1'],
+  ['OLDEST_FIRST', 'a1', 'a2'],
+  ['YOUNGEST_FIRST', 'a2', 'a1'],
+  ['OLDEST_FIRST', 'a2', 'a2'],
+] as const)('scales down %s while an update waits for %s, and keeps the volumes on %s', (killSelection, held, kept) => {
+  const { deploy, sim } = start({ killSelection, constraints: [['hostname', 'UNIQUE']] });
+  const settle = (more: Partial<AppSpec>) => {
+    deploy(more);
+    for (let round = 0; round < 3; round++) {
+      for (const { id, state } of sim.cluster.tasks.values())
+        if (state === 'TASK_STAGING') sim.cluster.update(id, 'TASK_RUNNING');
+      sim.advance(6_000);
+    }
+    return [...sim.core.view.instancesOf('/db').values()].filter(({ phase }) => phase === 'running');
+  };
+  settle({ instances: 2 });
+  sim.tellOf(held, { isDraining: true });
+  const updating = settle({ instances: 2, env: { VERSION: '2' } });
+  expect(new Set(updating.map(({ version }) => version)).size).toBe(2);
+  expect(settle({ instances: 1, env: { VERSION: '2' } })).toMatchObject([{ place: { agentId: kept } }]);
+});

@@ -8,7 +8,7 @@
 
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
-import type { App, Instance, KillReason, ReconcileDecision, Rollout } from '../model.js';
+import type { App, Instance, KillReason, ReconcileDecision, Reservation, Rollout } from '../model.js';
 import { countLive, type InstanceIndex, type InstanceStatus, type InstancesByStatus } from '../state/instance-index.js';
 import { countRestarting, stopBeforeStart } from './stop-before-start.js';
 import { chooseVictims, createAgeComparator, firstInstancesBy } from './victims.js';
@@ -19,6 +19,8 @@ export interface ReconcileInput {
   readonly instanceIndex: InstanceIndex;
   /** Ids of instances that must not be replaced yet. */
   readonly heldIds?: ReadonlySet<string> | undefined;
+  /** The reservations by instance id. Set for an app with persistent volumes. */
+  readonly reservations?: { get(instanceId: string): Reservation | undefined } | undefined;
 }
 
 /** Returns at most `limit` launches and `limit` kills. The next call returns the remainder. */
@@ -55,8 +57,27 @@ function decide(input: ReconcileInput, limit: number): ReconcileDecision {
   // Exclude old instances that are unreachable and already replaced.
   const oldTasks = tally.oldLive + count(tally.old, 'stopping') + count(tally.old, 'leaving');
   const isOnlyScaling = oldTasks === 0 && restoreOld(app.spec, rollout, tally, 1).length === 0;
-  const { launch, end } = isOnlyScaling ? scale(app, tally, limit) : replace(input, tally, limit);
+  const { launch, end } = isOnlyScaling
+    ? scale(app, tally, limit)
+    : (scaleDownResidents(input, tally, limit) ?? replace(input, tally, limit));
   return { launch, end: [...ended, ...end] };
+}
+
+/**
+ * Scales down an app with persistent volumes before its update continues. The choice decides which data stays in use, so
+ * it goes by the age of the volumes, and not by how far the update has come. Returns undefined if there is no surplus.
+ */
+function scaleDownResidents(
+  { app: { spec }, reservations }: ReconcileInput,
+  { latest, latestLive, old, oldLive }: Tally,
+  limit: number,
+): ReconcileDecision | undefined {
+  const all = [latest, ...old];
+  const surplus = latestLive + oldLive - count(all, 'unconfirmed') - spec.instances;
+  if (reservations === undefined || surplus <= 0) return undefined;
+  const createdAt = ({ id, phaseSince }: Instance) => reservations.get(id)?.createdAt ?? phaseSince;
+  const victims = chooseVictims(spec, all, Math.min(limit, surplus), createdAt);
+  return { launch: [], end: victims.map((instance) => ({ instance, why: 'surplus' })) };
 }
 
 /** Whether the rollout is in its canary phase, in which a few new instances run in addition to all old ones. */

@@ -58,11 +58,12 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   applyTimerSettings(context, appEntry);
   const isResident = hasPersistentVolumes(appEntry.app.spec);
   if (isResident) syncResidentInstances(context, appEntry);
+  const reservations = isResident ? context.state.reservations : undefined;
   const { launch, end } =
     appEntry.slots === undefined
       ? withHeldInstances(context, appEntry, (heldIds) =>
           withSecretWait(context.state.secrets, appEntry, (input) =>
-            reconcileApp({ ...input, heldIds }, MAX_ACTIONS_PER_APP),
+            reconcileApp({ ...input, heldIds, reservations }, MAX_ACTIONS_PER_APP),
           ),
         )
       : reconcileAllAgentsApp(context, appEntry, appEntry.slots, MAX_ACTIONS_PER_APP);

@@ -13,11 +13,16 @@ const ORDER: readonly InstanceStatus[] = ['waiting', 'unreachable', 'starting', 
 const PARTIAL_SELECTION_LIMIT = 100;
 
 /** Returns at most `count` instances to stop. Instances with no status since a takeover are never chosen. */
-export function chooseVictims(spec: AppSpec, all: readonly InstancesByStatus[], count: number): readonly Instance[] {
+export function chooseVictims(
+  spec: AppSpec,
+  all: readonly InstancesByStatus[],
+  count: number,
+  timeOf = startTimeOf,
+): readonly Instance[] {
   if (count <= 0) return [];
   const fields = spec.constraints.filter(([, operator]) => operator === 'GROUP_BY').map(([field]) => field);
   const candidates = ORDER.flatMap((status) =>
-    all.flatMap((byStatus) => [...byStatus[status].values()]).sort(createAgeComparator(spec.killSelection)),
+    all.flatMap((byStatus) => [...byStatus[status].values()]).sort(createAgeComparator(spec.killSelection, timeOf)),
   );
   const violators = violatorsOf(spec, candidates);
   const first = candidates.filter((instance) => violators.has(instance)).slice(0, count);
@@ -85,9 +90,12 @@ export function firstInstancesBy(
 }
 
 /** Returns a comparator that sorts instances youngest or oldest first. */
-export function createAgeComparator(selection: AppSpec['killSelection']): (a: Instance, b: Instance) => number {
+export function createAgeComparator(
+  selection: AppSpec['killSelection'],
+  timeOf = startTimeOf,
+): (a: Instance, b: Instance) => number {
   const sign = selection === 'YOUNGEST_FIRST' ? -1 : 1;
-  return (a, b) => sign * (startTimeOf(a) - startTimeOf(b) || (a.id < b.id ? -1 : 1));
+  return (a, b) => sign * (timeOf(a) - timeOf(b) || (a.id < b.id ? -1 : 1));
 }
 
 /** Returns an instance's start time from stored fields, so that the next scheduler chooses the same victims. */
