@@ -67,6 +67,7 @@ const ISOLATION = ['--isolation', 'posix/cpu,posix/mem'];
 
 interface Listed {
   readonly id: string;
+  readonly hostname: string;
   readonly state: string;
 }
 
@@ -258,5 +259,22 @@ describe('a cluster on non-loopback addresses', () => {
     const [agent] = (await agents('r1')).filter(({ state }) => state === 'ACTIVE');
     await expectWell(['security', 'revoke', agent?.id ?? '', '--yes'], 'r1');
     await until('the link is closed', () => daemons.get('a2')?.log().includes('lost connection to the master'));
+  });
+
+  it('prunes the node of an agent that is gone, and keeps that of a connected agent', async () => {
+    await Promise.all([...daemons.keys()].map(stop));
+    const gc = ['--registry-gc-interval', '1secs', '--registry-max-agent-age', '2secs'];
+    await start('p1', ['master', 'start', '--ip', '10.99.0.1', '--name', 'p1', ...gc]);
+    const token = await expectWell(['token', 'create', '--join', 'agent'], 'p1');
+    for (const name of ['a3', 'a4'])
+      await start(name, ['agent', 'join', '10.99.0.1:5050', '--token', token, '--port', '0', ...ISOLATION]);
+    await until('the agents are registered', async () => (await agents('p1')).length === 2, CLI_POLL);
+    const listed = await agents('p1');
+    const [gone = '', stays = ''] = listed.map(({ id }) => id);
+    const show = () => expectWell(['security', 'show', '--json'], 'p1');
+    expect(await show()).toContain(gone);
+    await expectWell(['agent', 'gone', gone, '--confirm', listed[0]?.hostname ?? ''], 'p1');
+    await until('its node is pruned', async () => !(await show()).includes(gone), CLI_POLL);
+    expect(await show()).toContain(stays);
   });
 });
