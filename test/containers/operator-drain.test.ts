@@ -82,7 +82,7 @@ describe('operator calls on real agents', () => {
     expect((await call('START_MAINTENANCE', { start_maintenance: { machines: [{ hostname }] } })).status).toBe(200);
     expect(await task.ended()).toMatchObject({ state: 'TASK_LOST' });
     await agentOf(cluster).exited;
-    expect(agentOf(cluster).log()).toContain('restart it with the same --work-dir once the cause');
+    expect(agentOf(cluster).log()).toContain('restart it with the same --work-dir: it registers under a new ID');
     await cluster.master.kill();
     await cluster.master.restart();
     expect(await read('/maintenance/status')).toEqual({ down_machines: [{ hostname }] });

@@ -87,6 +87,8 @@ test('a pod shares files, restarts as a whole when a container fails, and can be
 
   const [file, orders] = [join(directory, 'site.yaml'), join(directory, 'orders')];
   mkdirSync(orders);
+  // The pod's user needs search permission on the ancestors of its host path.
+  chmodSync(directory, 0o711);
   writeFileSync(file, podOf(orders));
   await requestApi(api, '/v2/pods');
   expect(await app('deploy', file, '--detach')).toMatchObject({ status: 0 });
