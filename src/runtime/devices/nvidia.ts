@@ -5,6 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MesoError } from '../../base/error.js';
+import { runCommand } from '../process/run-command.js';
 import { findDevice, type HostDevice } from './allowed-devices.js';
 
 export interface Gpu {
@@ -37,6 +38,15 @@ const NODES_REMEDY = 'run nvidia-modprobe -u -c 0, and start nvidia-persistenced
 /** The driver prints question marks as the UUID of an uninitialized or broken GPU, so it is not unique. */
 const INITIALIZE_REMEDY =
   'run nvidia-smi to initialize the GPU, and start nvidia-persistenced at boot; exclude a broken GPU with --nvidia-gpu-devices';
+/**
+ * The driver loads its modules and creates its nodes only on first use. nvidia-smi does that for the GPUs, and
+ * nvidia-modprobe for unified memory.
+ */
+const SETUP_COMMANDS = [
+  ['nvidia-smi', '-L'],
+  ['nvidia-modprobe', '-u', '-c', '0'],
+] as const;
+const SETUP_TIMEOUT_MS = 120_000;
 const VENDOR = '0x10de';
 const DISPLAY_CLASS = /^0x03/;
 
@@ -80,6 +90,17 @@ export function requireNvidiaDriver(indexes?: readonly number[], root?: string):
   if (!('missing' in driver)) return driver;
   const code = driver.isTemporary === true ? 'DEVICE_MISSING' : 'ISOLATION_MISSING';
   throw new MesoError(code, `gpu/nvidia: ${driver.missing}`, { suggestions: [driver.remedy] });
+}
+
+/** Like `requireNvidiaDriver`, but first runs NVIDIA's tools if the driver is not ready. */
+export async function initializeNvidiaDriver(indexes?: readonly number[]): Promise<NvidiaDriver> {
+  for (const [program, ...args] of SETUP_COMMANDS) {
+    const driver = findNvidiaDriver('/', indexes);
+    if (!('missing' in driver) || driver.isTemporary !== true) break;
+    // If a tool is missing or fails, the check below names what is still missing and the remedy.
+    await runCommand(program, args, { timeoutMs: SETUP_TIMEOUT_MS }).catch(() => undefined);
+  }
+  return requireNvidiaDriver(indexes);
 }
 
 /** Parses a GPU's information file. Returns nothing for an excluded GPU. */

@@ -14,9 +14,9 @@ import type { UserIds } from '../users/users.js';
 import { createMountPoints } from './create-mount-points.js';
 import { chownIfEmpty } from './drivers/chown-if-empty.js';
 import { stageHostMounts } from './host-mount-points.js';
-import { hostPathOf, resolveOrCreateHostPath } from './host-path.js';
+import { resolveOrCreateHostPath } from './host-path.js';
 import { openImageVolume } from './image-volume.js';
-import { type RequestedVolume, resolveSandboxVolume } from './requested-volumes.js';
+import { hostPathOf, type RequestedVolume, resolveSandboxVolume } from './requested-volumes.js';
 import { planVolumeMounts, type ResolvedVolume } from './volume-mounts.js';
 
 /** Turns the 0750 of a new persistent volume into the 0755 of a Docker volume. */

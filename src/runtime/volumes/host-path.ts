@@ -7,18 +7,13 @@ import { constants, existsSync } from 'node:fs';
 import { mkdir, open, realpath, stat } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
 import { getErrorMessage, MesoError } from '../../base/error.js';
-import type * as mesos from '../../wire/gen/mesos.js';
 import { mkdirBeneath, type Owner } from '../sandbox/mkdir-beneath.js';
 import { procFdPath } from '../sandbox/opened-node.js';
 import type { UserIds } from '../users/users.js';
 import { isAtOrBelow } from '../util/path-below.js';
+import { assertHostPathSyntax } from './requested-volumes.js';
 import { requireSearchPermission } from './search-permission.js';
 import { findRestrictedVolume, isInGroupOf, isOwnedBy } from './volume-access.js';
-
-/** Returns a volume's host path, or undefined for other volume types. */
-export function hostPathOf({ host_path, source }: mesos.Volume): string | undefined {
-  return host_path?.startsWith('/') === true ? host_path : source?.host_path?.path;
-}
 
 export interface HostPathRules {
   /** Directories below which missing host paths are created. */
@@ -36,15 +31,6 @@ export interface HostPathRules {
   readonly createsMissing?: boolean | undefined;
   /** Whether a volume driver chose the path, so that the user needs no access to its ancestors. */
   readonly isDriverVolume?: boolean | undefined;
-}
-
-/** Throws MesoError LAUNCH_FAILED if the host path is relative or contains `..`. */
-export function assertHostPathSyntax(given: string): void {
-  if (!given.startsWith('/') || given.split('/').includes('..'))
-    throw new MesoError(
-      'LAUNCH_FAILED',
-      `the host path '${given}' of a volume must be absolute and must not contain '..'`,
-    );
 }
 
 /** Validates a host path, creates it if allowed, and returns its real path. Throws LAUNCH_FAILED. */

@@ -8,7 +8,6 @@ import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { type ContainerSpec, SANDBOX_PATH_IN_CONTAINER } from '../containerizer.js';
 import { isAtOrBelow } from '../util/path-below.js';
-import { assertHostPathSyntax, hostPathOf } from './host-path.js';
 import { parseContainerPath, parseRelativePath, validateNoMountOverlap } from './volume.js';
 import type { ResolvedVolume } from './volume-mounts.js';
 
@@ -122,4 +121,18 @@ function directoryOf(
 function accept<T>(value: T | Rejection): T {
   if (isRejection(value)) throw new MesoError('LAUNCH_FAILED', value.message);
   return value;
+}
+
+/** Returns a volume's host path, or undefined for other volume types. */
+export function hostPathOf({ host_path, source }: mesos.Volume): string | undefined {
+  return host_path?.startsWith('/') === true ? host_path : source?.host_path?.path;
+}
+
+/** Throws MesoError LAUNCH_FAILED if the host path is relative or contains `..`. */
+export function assertHostPathSyntax(given: string): void {
+  if (!given.startsWith('/') || given.split('/').includes('..'))
+    throw new MesoError(
+      'LAUNCH_FAILED',
+      `the host path '${given}' of a volume must be absolute and must not contain '..'`,
+    );
 }

@@ -1,6 +1,6 @@
 /** Compares the checkpoint with the host at startup. */
 import { formatUuid } from '../../../base/random.js';
-import { initializeNvidiaDriver } from '../../../runtime/devices/nvidia-setup.js';
+import { initializeNvidiaDriver } from '../../../runtime/devices/nvidia.js';
 import { describeLimits } from '../../../runtime/fingerprint/capacity.js';
 import { readCapacity } from '../../../runtime/fingerprint/machine.js';
 import { findVolumeDisks } from '../../../runtime/volumes/volume.js';

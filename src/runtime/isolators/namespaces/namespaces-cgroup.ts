@@ -8,7 +8,7 @@ import type { ContainerSpec } from '../../containerizer.js';
 import type { MountStep } from '../../launcher/launch-plan.js';
 import { isAtOrBelow } from '../../util/path-below.js';
 import { hasOwnLimits } from '../../validation/support.js';
-import { hostPathOf } from '../../volumes/host-path.js';
+import { hostPathOf } from '../../volumes/requested-volumes.js';
 import type { HostIsolatorFactory, IsolatorHostDeps } from '../definition.js';
 import { createIsolator, type Isolator } from '../isolator.js';
 import { CLONE_NEWCGROUP, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY } from './clone-flags.js';
