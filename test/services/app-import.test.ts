@@ -85,7 +85,9 @@ describe('app import', () => {
     const { stderr, stdout } = await mesoctl(['app', 'import', login()], env);
     expect(stdout).toContain('app host: new, 1 instance.\n');
     expect(stdout).toContain('app volumes/csi: cannot run here: ');
-    expect(stderr).toMatch(/^\d+ definitions imported, 1 cannot run here\. See: mesoctl app list\./);
+    expect(stderr).toMatch(
+      /^mesoctl: warning: \/old, .* runs as the host's root.*\n\d+ definitions imported, 1 cannot run here\. See: mesoctl app list\./,
+    );
     expect(stderr).toContain('Try: mesoctl app set APP --user root');
     await running(api, '/host', 1);
     expect(await (await requestApi(api, '/v2/pods')).json()).toMatchObject([

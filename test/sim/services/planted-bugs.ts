@@ -26,7 +26,12 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     "  context.outbox.put({ kind: 'instance', instance: waiting });\n",
     '',
   ),
-  bug('a restarted task reuses its ID', 'instances/instances.ts', 'incarnation: incarnation + 1,', 'incarnation,'),
+  bug(
+    'a restarted task reuses its ID',
+    'instances/instances.ts',
+    'unusedTaskNumber(incarnation + 1,',
+    'unusedTaskNumber(incarnation,',
+  ),
   bug(
     'unknown tasks are not killed',
     'instances/status-updates.ts',
