@@ -12,7 +12,7 @@ int probe(const char *cgroup_parent, const char *directory);
  */
 int probe_ids(char *const directories[]);
 /*
- * Probes a user's search permission on each directory by itself, and prints "errno index" for the first failure. `args`
+ * Probes a user's search permission on each directory in turn, and prints "errno index" for the first failure. `args`
  * are the uid, the comma-separated gids with the primary one first, and the directories. Returns 1 if it cannot probe.
  */
 int probe_search(char *const args[]);

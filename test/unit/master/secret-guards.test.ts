@@ -232,7 +232,7 @@ describe('a key rotation', () => {
     expect([await master(NEW_CA).read('db'), vi.getTimerCount()]).toEqual([value, 0]);
   });
 
-  it('replaces an unsealed key by itself once the last master is secured', async () => {
+  it('replaces an unsealed key automatically once the last master is secured', async () => {
     areAllSecured = false;
     const { set, store } = master(OLD_CA);
     store.onLeadership(true);
