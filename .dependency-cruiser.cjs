@@ -104,7 +104,7 @@ module.exports = {
       comment: 'Views may import only the client, the reports and the pure folders of src/services.',
       severity: 'error',
       from: { path: '^src/views/' },
-      to: { path: '^src/services/', pathNot: '^src/services/((client|core|jobs|placement|spec)/|http/reports)' },
+      to: { path: '^src/services/', pathNot: '^src/services/(api|core|jobs|placement|spec)/' },
     },
     {
       name: 'web-knows-no-terminal',

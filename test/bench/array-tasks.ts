@@ -19,7 +19,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import type { JobReport } from '../../src/services/http/reports.js';
+import type { JobReport } from '../../src/services/api/reports.js';
 import { mesoctlPath, sweep, until } from '../harness/process.mjs';
 import { compare, type Figures, parseCount } from './compare.js';
 import { callJson } from './peers/call-json.js';

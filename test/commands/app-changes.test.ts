@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { AppReport } from '../../src/services/http/reports.js';
+import type { AppReport } from '../../src/services/api/reports.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import {
   API_POLL,

@@ -1,5 +1,5 @@
 /** Sample reports of an array with a failed index and of a waiting gang. */
-import type { JobReport } from '../../src/services/http/reports.js';
+import type { JobReport } from '../../src/services/api/reports.js';
 import type { RunMember } from '../../src/services/jobs/protocol.js';
 import type { QueuedRun } from '../../src/services/jobs/queue-view.js';
 

@@ -6,7 +6,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
-import type { AppHistory, AppReport, JobReport } from '../../src/services/http/reports.js';
+import type { AppHistory, AppReport, JobReport } from '../../src/services/api/reports.js';
 import { createSteps } from '../harness/steps.js';
 import { buildServerImages } from '../images/server-images.js';
 import { IMAGE, MultihostCluster, type User } from './cluster.js';

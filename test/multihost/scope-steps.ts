@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import { promisify } from 'node:util';
 import { expect, onTestFinished } from 'vitest';
 import { checkpointDirectory } from '../../src/daemon/agent/checkpoint/location.js';
-import type { AppReport } from '../../src/services/http/reports.js';
+import type { AppReport } from '../../src/services/api/reports.js';
 import { CLIENTS } from '../failover/network.js';
 import { createSteps } from '../harness/steps.js';
 import { AGENTS, IMAGE, MASTERS, type MultihostCluster, type User } from './cluster.js';

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { dirname, join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
-import type { AppReport } from '../../src/services/http/reports.js';
+import type { AppReport } from '../../src/services/api/reports.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import {
   API_POLL,

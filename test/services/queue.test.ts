@@ -8,7 +8,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import type { RunReport } from '../../src/services/http/reports.js';
+import type { RunReport } from '../../src/services/api/reports.js';
 import {
   API_POLL,
   requestApi,

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import { Store } from '../../src/client/store.js';
-import type { AppReport } from '../../src/services/http/reports.js';
+import type { AppReport } from '../../src/services/api/reports.js';
 import {
   API_POLL,
   idsOf,

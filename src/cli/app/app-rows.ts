@@ -1,8 +1,8 @@
 /** Formats apps as table rows and as JSON records (docs/schemas/app-list.json). */
 
 import { formatAgeSince, formatMegabytes, formatScalar } from '../../base/text/format.js';
-import { compareApps } from '../../services/client/app-order.js';
-import type { AppReport } from '../../services/http/reports.js';
+import { compareApps } from '../../services/api/app-order.js';
+import type { AppReport } from '../../services/api/reports.js';
 import { type Column, sanitizeCell } from '../../views/fields/field.js';
 import type { Severity } from '../../views/fields/rows.js';
 import { oldestVersionUnixSeconds, severityOfApp } from '../../views/fields/services/app.js';

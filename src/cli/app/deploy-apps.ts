@@ -1,7 +1,7 @@
 /** Implements `app deploy`: applies definition files as one deployment, reports what restarts, and waits for it. */
 
 import { sh } from '../../base/text/shell-word.js';
-import type { AppReport } from '../../services/http/reports.js';
+import type { AppReport } from '../../services/api/reports.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
 import { fileEncodingWarnings, formatFileDiff } from '../../views/fields/services/describe-files.js';
 import type { AppDeployPlan } from '../../views/operations/plan-app.js';

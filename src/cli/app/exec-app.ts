@@ -2,7 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { AppReport } from '../../services/http/reports.js';
+import type { AppReport } from '../../services/api/reports.js';
 import { appDisplayName, findAppAndInstance, instanceUuid } from '../../views/fields/services/app-name.js';
 import { INSTANCE_LABEL_LENGTH } from '../../views/fields/services/log-tasks.js';
 import { instanceTaskId, refuseUnknownContainer } from '../../views/fields/services/pod-containers.js';

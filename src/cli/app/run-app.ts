@@ -2,7 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { AppReport } from '../../services/http/reports.js';
+import type { AppReport } from '../../services/api/reports.js';
 import { absoluteId, validateAppId } from '../../services/spec/app-id.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { type ReadAppOptions, readApp } from '../../services/spec/read-app.js';

@@ -1,6 +1,6 @@
 /** Implements `why app`. */
 
-import type { AppReport } from '../../services/http/reports.js';
+import type { AppReport } from '../../services/api/reports.js';
 import { explainApp } from '../../views/explain/explain-app.js';
 import { findApp } from '../../views/fields/services/app-name.js';
 import { withinTimeout } from '../cluster/session.js';

@@ -5,7 +5,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { AppReport } from '../../services/http/reports.js';
+import type { AppReport } from '../../services/api/reports.js';
 import { appDisplayName, findApp, instanceUuid } from '../../views/fields/services/app-name.js';
 import { formatVolumeSizes, shortInstanceId } from '../../views/fields/services/app-volumes.js';
 import { withinTimeout } from '../cluster/session.js';

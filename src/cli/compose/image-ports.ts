@@ -2,7 +2,7 @@
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { canonicalName, parseImageReference } from '../../runtime/provision/reference.js';
 import { parseSecretReference } from '../../security/secrets/secret-rules.js';
-import type { AppReport } from '../../services/http/reports.js';
+import type { AppReport } from '../../services/api/reports.js';
 import { callSecretsApi, unwrapSecretName } from '../../views/operations/secrets.js';
 import type { Call, Image } from '../../wire/gen/mesoctl-agent.js';
 import type { Agent } from '../../wire/gen/mesoctl-api.js';

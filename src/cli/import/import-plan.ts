@@ -3,8 +3,8 @@
  * module is pure.
  */
 
+import type { AppReport, JobReport } from '../../services/api/reports.js';
 import { isDeepEqual } from '../../services/core/apps/configuration.js';
-import type { AppReport, JobReport } from '../../services/http/reports.js';
 import { cycleMessage, parentsFirst } from '../../services/jobs/dependency-graph.js';
 import { describeDockerEngineRequirement } from '../../services/placement/docker-requirements.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';

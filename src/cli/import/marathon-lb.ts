@@ -2,8 +2,9 @@
  * Converts marathon-lb's virtual host labels into routes. The labels stay, so marathon-lb keeps working. Whatever cannot be converted becomes a
  * warning, and never an error. Pure.
  */
+
+import type { AppReport } from '../../services/api/reports.js';
 import { RouteOwners } from '../../services/core/routes/route-owners.js';
-import type { AppReport } from '../../services/http/reports.js';
 import type { AppSpec, RouteSpec } from '../../services/spec/app-spec.js';
 import { formatRoute, normalizeRoute, validateRoutes } from '../../services/spec/network/routes.js';
 import { describeChange } from '../../views/fields/services/describe-change.js';

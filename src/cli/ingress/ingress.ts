@@ -13,7 +13,7 @@ import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
 import { Semaphore } from '../../base/system/semaphore.js';
-import { type FollowRoutesOptions, followRoutes } from '../../services/client/follow-routes.js';
+import { type FollowRoutesOptions, followRoutes } from '../../services/api/follow-routes.js';
 import type { IngressInfo } from '../../services/core/routes/route-types.js';
 import { CertificateDirectory } from './certificate-directory.js';
 import { ExtraConfig } from './extra-config.js';

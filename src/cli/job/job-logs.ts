@@ -2,7 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { JobReport } from '../../services/http/reports.js';
+import type { JobReport } from '../../services/api/reports.js';
 import { parseArrayIndexes } from '../../services/jobs/array-indexes.js';
 import type { Run, RunMember } from '../../services/jobs/protocol.js';
 import { formatMemberId, taskNumberOf } from '../../services/jobs/run-id.js';

@@ -3,7 +3,7 @@
 import { MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { JobReport } from '../../services/http/reports.js';
+import type { JobReport } from '../../services/api/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
 import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE } from '../../services/spec/app-id.js';
 

@@ -1,7 +1,7 @@
 /** Formats jobs and runs as table rows and as JSON records (docs/schemas/job-list.json). */
 
 import { formatAge, formatAgeSince, formatElapsedMs } from '../../base/text/format.js';
-import type { JobReport } from '../../services/http/reports.js';
+import type { JobReport } from '../../services/api/reports.js';
 import type { Run, RunMember } from '../../services/jobs/protocol.js';
 import { describeWaitReason } from '../../services/jobs/queue-messages.js';
 import type { QueuedRun } from '../../services/jobs/queue-view.js';

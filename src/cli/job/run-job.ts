@@ -5,7 +5,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { JobReport } from '../../services/http/reports.js';
+import type { JobReport } from '../../services/api/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
 import { isRunActive, runToRetry } from '../../views/fields/services/job.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';

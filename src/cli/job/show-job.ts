@@ -3,7 +3,7 @@
 import { MesoError } from '../../base/error.js';
 import { formatAgeSince } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { JobReport } from '../../services/http/reports.js';
+import type { JobReport } from '../../services/api/reports.js';
 import type { Run, RunMember } from '../../services/jobs/protocol.js';
 import { RunMemberLoader } from '../../views/control/member-loader.js';
 import { type DetailSection, tableSection } from '../../views/fields/details/details.js';

@@ -2,8 +2,8 @@
 
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { ScheduleControlAction } from '../../services/client/services-client.js';
-import type { JobReport } from '../../services/http/reports.js';
+import type { JobReport } from '../../services/api/reports.js';
+import type { ScheduleControlAction } from '../../services/api/services-client.js';
 import { dueTimeText, isRunActive, isSuspended, scheduleText } from '../../views/fields/services/job.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';

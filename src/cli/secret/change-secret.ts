@@ -3,7 +3,7 @@
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { parseSecretName } from '../../security/secrets/secret-rules.js';
-import type { SecretUse } from '../../services/http/reports.js';
+import type { SecretUse } from '../../services/api/reports.js';
 import {
   describeSetResult,
   formatSecretUsers,

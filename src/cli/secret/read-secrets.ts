@@ -5,7 +5,7 @@ import { MesoError } from '../../base/error.js';
 import { formatAgeSince } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { parseSecretReference, type SecretReference } from '../../security/secrets/secret-rules.js';
-import type { SecretUse } from '../../services/http/reports.js';
+import type { SecretUse } from '../../services/api/reports.js';
 import { formatSecretUsers, secretDetails } from '../../views/fields/details/secret.js';
 import { callSecretsApi, unwrapSecretName } from '../../views/operations/secrets.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';

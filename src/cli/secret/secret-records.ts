@@ -1,5 +1,5 @@
 /** Formats secrets and the apps and jobs that use them, as the JSON of docs/schemas/secret-*.json. Pure. */
-import type { SecretUse } from '../../services/http/reports.js';
+import type { SecretUse } from '../../services/api/reports.js';
 import type { SecretInfo, SecretVersion } from '../../wire/gen/mesoctl-secrets.js';
 
 /** Returns the record of a secret. `uses` is undefined if the scheduler could not be queried. */

@@ -3,7 +3,7 @@
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import type { SecretUse } from '../../services/http/reports.js';
+import type { SecretUse } from '../../services/api/reports.js';
 import { callSecretsApi } from '../../views/operations/secrets.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';

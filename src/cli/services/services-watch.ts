@@ -10,7 +10,7 @@ import { pause } from '../../base/system/pause.js';
 import { systemRandom } from '../../base/system/random.js';
 import { Semaphore } from '../../base/system/semaphore.js';
 import { removeListenerLimit } from '../../base/system/shared-signal.js';
-import type { ServicesClient, ServicesStreamEvent } from '../../services/client/services-client.js';
+import type { ServicesClient, ServicesStreamEvent } from '../../services/api/services-client.js';
 
 /** Delay that coalesces a burst of events into one fetch. */
 const DEBOUNCE_MS = 50;

@@ -1,7 +1,7 @@
 /** The input of an upgrade check: the releases that masters and agents run, and which machines are unavailable. */
 import { compareVersions } from '../../base/release.js';
 import type { AgentVersionGroup } from '../../base/release-groups.js';
-import type { UsedFeaturesReport } from '../../services/http/reports.js';
+import type { UsedFeaturesReport } from '../../services/api/reports.js';
 import type { MemberRow } from '../../views/fields/cluster/member-rows.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 

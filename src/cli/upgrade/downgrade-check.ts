@@ -4,7 +4,7 @@
  */
 import { FIRST_RELEASE, isBuildOf } from '../../base/release.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
-import type { UsedFeaturesReport } from '../../services/http/reports.js';
+import type { UsedFeaturesReport } from '../../services/api/reports.js';
 import { DEFINITION_FEATURE_LEVEL } from '../../services/spec/definition-features.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import {

@@ -1,7 +1,8 @@
 /** The read-only routes below `/mesoctl/v1` for apps and their histories. */
 
 import { hostAndPort } from '../../net/address.js';
-import { appFilter, compareApps } from '../client/app-order.js';
+import { appFilter, compareApps } from '../api/app-order.js';
+import type { AppHistory, AppListPage, AppReport } from '../api/reports.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../core/agents/absent-agents.js';
 import { findHeldInstance } from '../core/agents/restart-blockers.js';
 import { withVersionNumbers } from '../core/apps/releases.js';
@@ -15,7 +16,6 @@ import type { ApiRequest } from './api-request.js';
 import { forEachInTimeSlices, toJsonArrayInTimeSlices } from './in-slices.js';
 import { deploymentsByApp } from './marathon/app-list.js';
 import { appNotFoundReply, ErrorReply, jsonReply, type Reply } from './reply.js';
-import type { AppHistory, AppListPage, AppReport } from './reports.js';
 import { routeFeedOf } from './route-feed.js';
 
 const MAX_ADDRESSES = 20;

@@ -1,5 +1,6 @@
 /** The routes with which `agent drain` moves the instances of apps off an agent and follows their progress. */
 
+import type { EvacuatedTask, EvacuationReport } from '../api/reports.js';
 import type { Permissions } from '../auth/permissions.js';
 import { appsOnAgent, findStayReason } from '../core/agents/evacuation-plan.js';
 import { drainSecondsOf } from '../core/instances/draining.js';
@@ -11,7 +12,6 @@ import { isRunFinished, unitsOf } from '../jobs/run.js';
 import type { ApiRequest } from './api-request.js';
 import { change } from './marathon/change.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from './reply.js';
-import type { EvacuatedTask, EvacuationReport } from './reports.js';
 
 export function showEvacuation({ permissions, services }: ApiRequest, agentId: string): Reply {
   const denial = permissions.whyNotDrainAgents();

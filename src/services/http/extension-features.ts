@@ -1,4 +1,6 @@
 /** Reports which features of definitions (`spec/definition-features.ts`) and which new volume states are in use, for `upgrade check`. */
+
+import type { UsedFeaturesReport } from '../api/reports.js';
 import { needsUnreserve } from '../core/state/reservation-index.js';
 import type { ServicesView } from '../core/view.js';
 import type { RunSpec } from '../jobs/job-spec.js';
@@ -8,7 +10,6 @@ import { newFeaturesOfApp, newFeaturesOfJob, newFeaturesOfRun } from '../spec/de
 import type { ApiRequest } from './api-request.js';
 import { forEachInTimeSlices } from './in-slices.js';
 import { jsonReply, type Reply } from './reply.js';
-import type { UsedFeaturesReport } from './reports.js';
 
 const MAX_EXAMPLES = 5;
 

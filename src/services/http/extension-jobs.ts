@@ -3,6 +3,7 @@
  * lacks.
  */
 
+import type { JobReport, RunMembersPage } from '../api/reports.js';
 import { forbiddenIdMessage } from '../auth/permissions.js';
 import { findSecretAwaitedByRuns, jobSecretStatuses } from '../core/secrets/secret-reports.js';
 import type { BatchSettings } from '../jobs/job-spec.js';
@@ -18,7 +19,6 @@ import { VisibleQueue } from './extension-queue.js';
 import { toJsonArrayInTimeSlices } from './in-slices.js';
 import { jobSpecFromRequest, submitJobChange, visibleRuns } from './metronome/metronome-api.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from './reply.js';
-import type { JobReport, RunMembersPage } from './reports.js';
 import { withWarnings } from './warning-header.js';
 
 /** Maximum number of members that one request reads, because reading a whole array would block the scheduler. */

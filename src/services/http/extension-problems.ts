@@ -1,6 +1,7 @@
 /** GET /mesoctl/v1/problems. The optional overview shares its pass over all apps and jobs, because views poll both. */
 
-import { compareApps } from '../client/app-order.js';
+import { compareApps } from '../api/app-order.js';
+import type { ListHead, OverviewReport, ProblemsReport } from '../api/reports.js';
 import type { App } from '../core/model.js';
 import type { ServiceProblem } from '../core/problems.js';
 import { type AppStatus, appStatusOf, compareProblems, findJobProblem, toOrphanProblem } from '../core/problems.js';
@@ -14,7 +15,6 @@ import { buildJobListEntry } from './extension-jobs.js';
 import { forEachInTimeSlices } from './in-slices.js';
 import { deploymentsByApp } from './marathon/app-list.js';
 import { jsonReply, type Reply } from './reply.js';
-import type { ListHead, OverviewReport, ProblemsReport } from './reports.js';
 
 const MAX_PROBLEMS = 500;
 const MAX_OVERVIEW_ROWS = 12;

@@ -1,4 +1,6 @@
 /** The routes below `/mesoctl/v1/volumes`. Volume data never passes through the scheduler; clients transfer it with the agents. */
+
+import type { VolumeReport, VolumesReport } from '../api/reports.js';
 import type { ServicesChange } from '../core/protocol.js';
 import type { ReservationStatus, ServicesView } from '../core/view.js';
 import { absoluteId } from '../spec/app-id.js';
@@ -8,7 +10,6 @@ import type { ApiRequest } from './api-request.js';
 import { forEachInTimeSlices } from './in-slices.js';
 import { change } from './marathon/change.js';
 import { appNotFoundReply, ErrorReply, isErrorReply, jsonReply, type Reply } from './reply.js';
-import type { VolumeReport, VolumesReport } from './reports.js';
 
 export async function listVolumes({ permissions, services: { view } }: ApiRequest): Promise<Reply> {
   const volumes: VolumeReport[] = [];

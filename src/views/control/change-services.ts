@@ -1,7 +1,7 @@
 /** Sends a view's app and job changes to the services scheduler. Rejections keep the scheduler's own message. */
 import { MesoError } from '../../base/error.js';
-import type { ServicesClient } from '../../services/client/services-client.js';
-import { withLockedAppName } from '../../services/client/services-error.js';
+import type { ServicesClient } from '../../services/api/services-client.js';
+import { withLockedAppName } from '../../services/api/services-error.js';
 import type { AppChange, JobChange } from '../fields/services/service-rows.js';
 
 /** Applies `change` to an app. Resolves once the scheduler has accepted it. */

@@ -1,5 +1,5 @@
 /** Rebuilds a task that the master no longer lists from the records of the services scheduler. */
-import type { ServicesClient } from '../../services/client/services-client.js';
+import type { ServicesClient } from '../../services/api/services-client.js';
 import type { EndedTask } from '../../services/core/instances/ended-tasks.js';
 import { appIdFromInstanceId, formatPodExecutorId, parseTaskId } from '../../services/core/instances/instance-id.js';
 import type { Run, RunState } from '../../services/jobs/protocol.js';

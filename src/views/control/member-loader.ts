@@ -1,6 +1,6 @@
 /** Loads the members that a job's page lists: the first ranks of a gang, or the first failed and active indexes of an array. */
 
-import type { ServicesClient } from '../../services/client/services-client.js';
+import type { ServicesClient } from '../../services/api/services-client.js';
 import type { Run, RunMember } from '../../services/jobs/protocol.js';
 
 const MAX_RANKS = 100;

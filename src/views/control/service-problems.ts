@@ -4,7 +4,7 @@
  */
 
 import { MesoError } from '../../base/error.js';
-import type { ServicesClient } from '../../services/client/services-client.js';
+import type { ServicesClient } from '../../services/api/services-client.js';
 import { NO_PROBLEMS, serviceProblemList, unresponsiveSchedulerProblem } from '../fields/health/problems.js';
 import { toServicesOverview } from '../fields/services/app-rows.js';
 import type { ServicesStatus } from '../fields/services/service-rows.js';

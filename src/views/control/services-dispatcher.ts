@@ -2,7 +2,7 @@
  * Executes the app and job commands of `top`. Follows at most one topic, and none unless a screen shows apps or jobs.
  */
 
-import type { ServicesClient } from '../../services/client/services-client.js';
+import type { ServicesClient } from '../../services/api/services-client.js';
 import type { ExplainClient } from '../explain/explain-app.js';
 import { appChangeAcceptedText, jobChangePrompt } from '../fields/services/change-prompts.js';
 import { changeApp, changeJob } from './change-services.js';

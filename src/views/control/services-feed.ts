@@ -7,7 +7,7 @@
  * the full refresh, so no change is missed.
  */
 
-import type { ServicesClient } from '../../services/client/services-client.js';
+import type { ServicesClient } from '../../services/api/services-client.js';
 import type { ExplainClient } from '../explain/explain-app.js';
 import { queueRow } from '../fields/services/app-rows.js';
 import { failureText, isForbidden } from './failure-text.js';

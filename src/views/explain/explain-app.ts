@@ -3,11 +3,11 @@
 import { formatAge, formatCountWithNoun, formatLocalDateTime } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import type { AppReport } from '../../services/api/reports.js';
 import { formatFailedCheckCause } from '../../services/core/health/failed-check.js';
 import { effectiveHealthChecks } from '../../services/core/instances/image-notices.js';
 import { isLaunchTimeoutMessage } from '../../services/core/instances/launch-timeout.js';
 import { liveTaskIds } from '../../services/core/model.js';
-import type { AppReport } from '../../services/http/reports.js';
 import {
   effectiveRolloutPolicy,
   effectiveUnreachableStrategy,

@@ -2,7 +2,7 @@
 
 import { formatAgeSince, formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { JobReport, RunReport } from '../../services/http/reports.js';
+import type { JobReport, RunReport } from '../../services/api/reports.js';
 import { describeWaitReason } from '../../services/jobs/queue-messages.js';
 import type { QueuedRun } from '../../services/jobs/queue-view.js';
 import { jobIdFromRunId } from '../../services/jobs/run-id.js';

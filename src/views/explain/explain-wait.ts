@@ -5,8 +5,8 @@
 
 import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import type { AppReport } from '../../services/api/reports.js';
 import type { OfferRejectionCount } from '../../services/core/view.js';
-import type { AppReport } from '../../services/http/reports.js';
 import { shortRunName } from '../../services/jobs/queue-messages.js';
 import { relevantRejections } from '../../services/jobs/why-waiting.js';
 import { describeDockerEngineRequirement, needsDockerSemantics } from '../../services/placement/docker-requirements.js';

@@ -1,7 +1,7 @@
 /** Decides what `app deploy` sends for one app of a file, given the app as it is now. Pure. */
 
 import { MesoError } from '../../base/error.js';
-import type { AppReport } from '../../services/http/reports.js';
+import type { AppReport } from '../../services/api/reports.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../../services/spec/instance-count.js';

@@ -2,8 +2,8 @@
 
 import { MesoError } from '../../base/error.js';
 import { withinTimeout } from '../../client/within-timeout.js';
+import type { JobReport } from '../../services/api/reports.js';
 import { isDeepEqual } from '../../services/core/apps/configuration.js';
-import type { JobReport } from '../../services/http/reports.js';
 import { cycleMessage, parentsFirst, unknownParentMessage } from '../../services/jobs/dependency-graph.js';
 import type { JobSpec } from '../../services/jobs/job-spec.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';

@@ -4,7 +4,7 @@ import { LOGIN_REQUIRED_CODES, MesoError } from '../../base/error.js';
 import { isRejection, type Rejection } from '../../base/rejection.js';
 import { outcomeUnknownError } from '../../client/outcome-unknown.js';
 import { withinTimeout } from '../../client/within-timeout.js';
-import type { SecretUse } from '../../services/http/reports.js';
+import type { SecretUse } from '../../services/api/reports.js';
 import { formatSecretUsers } from '../fields/details/secret.js';
 
 /** Returns a parsed name or reference, or throws BAD_INPUT. */

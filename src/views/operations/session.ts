@@ -1,6 +1,6 @@
 /** The connections that operations need. A command's session has them, and the web backend builds them for each request. */
 import type { OperatorClient } from '../../client/operator-client.js';
-import type { ServicesClient } from '../../services/client/services-client.js';
+import type { ServicesClient } from '../../services/api/services-client.js';
 
 export interface MasterSession<Method extends keyof OperatorClient> {
   readonly client: Pick<OperatorClient, Method>;

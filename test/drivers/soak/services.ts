@@ -4,8 +4,8 @@
 import { userInfo } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { OperatorClient } from '../../../src/client/operator-client.js';
-import { waitForSchedulerAddress } from '../../../src/services/client/find-services.js';
-import { ServicesClient } from '../../../src/services/client/services-client.js';
+import { waitForSchedulerAddress } from '../../../src/services/api/find-services.js';
+import { ServicesClient } from '../../../src/services/api/services-client.js';
 import type { Run } from '../../../src/services/jobs/protocol.js';
 import type { Daemon } from '../../harness/cluster.mjs';
 import { until } from '../../harness/process.mjs';

@@ -2,8 +2,8 @@
 import { assertPresent } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { createWhyHandler, type WhyContext } from '../../../src/daemon/master/http/extension/why.js';
+import type { JobReport } from '../../../src/services/api/reports.js';
 import type { ServicesEffect } from '../../../src/services/core/protocol.js';
-import type { JobReport } from '../../../src/services/http/reports.js';
 import type { RunSpec } from '../../../src/services/jobs/job-spec.js';
 import { measureOffers } from '../../../src/services/placement/capacity.js';
 import { matchOffersInTimeSlices } from '../../../src/services/placement/match-offers.js';

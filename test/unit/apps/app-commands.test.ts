@@ -3,7 +3,7 @@ import { buildAppDefinition } from '../../../src/cli/app/app-request.js';
 import { APP_COLUMNS, appRows, appToJson } from '../../../src/cli/app/app-rows.js';
 import { appDetailsToJson, describeApp } from '../../../src/cli/app/show-app.js';
 import { selectLogStreams } from '../../../src/cli/task/task-logs.js';
-import type { AppReport } from '../../../src/services/http/reports.js';
+import type { AppReport } from '../../../src/services/api/reports.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { plainCellFormatContext } from '../../../src/views/fields/field.js';

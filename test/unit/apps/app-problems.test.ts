@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { appToJson } from '../../../src/cli/app/app-rows.js';
 import { RolloutEvaluator, rolloutTimeoutError } from '../../../src/cli/app/rollout/rollout-evaluator.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
-import type { AppReport } from '../../../src/services/http/reports.js';
+import type { AppReport } from '../../../src/services/api/reports.js';
 import { type ExplainClient, explainApp, explainAppState } from '../../../src/views/explain/explain-app.js';
 import { appRow, instanceRows } from '../../../src/views/fields/services/app-rows.js';
 import { describeChange } from '../../../src/views/fields/services/describe-change.js';

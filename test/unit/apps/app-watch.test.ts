@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { type AppObservation, AppWatch, type AppWatchClient } from '../../../src/cli/app/app-watch.js';
-import type { ServicesStreamEvent } from '../../../src/services/client/services-client.js';
-import type { AppReport } from '../../../src/services/http/reports.js';
+import type { AppReport } from '../../../src/services/api/reports.js';
+import type { ServicesStreamEvent } from '../../../src/services/api/services-client.js';
 import { until } from '../http/fixture.js';
 import { reportOf } from './fixtures.js';
 

@@ -1,7 +1,7 @@
 /** The YAML that the views show must be the whole definition: deploying it yields the stored app or job again. */
 
 import { expect, test } from 'vitest';
-import type { AppReport } from '../../../src/services/http/reports.js';
+import type { AppReport } from '../../../src/services/api/reports.js';
 import { readJob } from '../../../src/services/spec/jobs/read-job.js';
 import { readAppOrPod } from '../../../src/services/spec/pods/read-pod.js';
 import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';

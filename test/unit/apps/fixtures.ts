@@ -1,4 +1,4 @@
-import type { AppReport } from '../../../src/services/http/reports.js';
+import type { AppReport } from '../../../src/services/api/reports.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';

@@ -1,6 +1,6 @@
 /** What the app commands print about images. */
 import { expect, test } from 'vitest';
-import type { AppReport } from '../../../src/services/http/reports.js';
+import type { AppReport } from '../../../src/services/api/reports.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { describeChange, formatAppSpecDiff } from '../../../src/views/fields/services/describe-change.js';
 import { collectTaskWarnings } from '../../../src/views/fields/services/task-warnings.js';

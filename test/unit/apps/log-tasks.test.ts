@@ -1,6 +1,6 @@
 /** Which tasks `app logs` reads. */
 import { expect, it } from 'vitest';
-import type { AppReport } from '../../../src/services/http/reports.js';
+import type { AppReport } from '../../../src/services/api/reports.js';
 import { findNewlyFailedTask, listTasksWithLogs } from '../../../src/views/fields/services/log-tasks.js';
 
 const idOf = (uuid: string) => `web.instance-${uuid}`;

@@ -5,7 +5,7 @@ import { pause } from '../../../src/base/system/pause.js';
 import type { ChangeSession } from '../../../src/cli/app/change-session.js';
 import { RolloutWait } from '../../../src/cli/app/rollout/rollout-wait.js';
 import { InterruptSignalListener } from '../../../src/cli/input/interrupts.js';
-import type { AppReport } from '../../../src/services/http/reports.js';
+import type { AppReport } from '../../../src/services/api/reports.js';
 import { reportOf, VERSION } from './fixtures.js';
 
 async function open(report: AppReport) {

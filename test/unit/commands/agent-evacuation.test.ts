@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { type ChangeAgentOptions, changeAgentState } from '../../../src/cli/agent/change-agent.js';
 import type { EvacuationOptions } from '../../../src/cli/agent/evacuation.js';
-import type { EvacuatedTask } from '../../../src/services/http/reports.js';
+import type { EvacuatedTask } from '../../../src/services/api/reports.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { agentOf, FakeCluster } from './support/fake-cluster.js';
 import { FakeConsole } from './support/fake-console.js';

@@ -1,7 +1,7 @@
 /** Tests how references to job runs are resolved. */
 import { expect, test } from 'vitest';
 import { checkJobId, findRun, parseJobRunReference } from '../../../src/cli/job/job-name.js';
-import type { JobReport } from '../../../src/services/http/reports.js';
+import type { JobReport } from '../../../src/services/api/reports.js';
 
 const IDS = ['report.20260103T020000Z-k3x9ab', 'report.20260103T020000Z', 'report.20260102T020000Z'];
 const report = { spec: { id: 'report' }, runs: IDS.map((id) => ({ id })) } as unknown as JobReport;

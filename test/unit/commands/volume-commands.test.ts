@@ -7,7 +7,7 @@ import { AgentVolumes } from '../../../src/cli/volume/agent-volumes.js';
 import { withImportTarget } from '../../../src/cli/volume/import-target.js';
 import type { VolumeCatalog } from '../../../src/cli/volume/volume-catalog.js';
 import { chooseVolume, matchVolumes } from '../../../src/cli/volume/volume-reference.js';
-import type { VolumeReport } from '../../../src/services/http/reports.js';
+import type { VolumeReport } from '../../../src/services/api/reports.js';
 import { toVolumeRows } from '../../../src/views/fields/services/volume-rows.js';
 import { residentSpec } from '../../sim/services/resident-simulation.js';
 import { specOf } from '../apps/fixtures.js';

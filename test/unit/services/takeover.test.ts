@@ -1,7 +1,7 @@
 /** The answers that clients get when the scheduler is cut off or its store is full. The port, the term and the core are real; the store is in memory. */
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import { ServicesClient } from '../../../src/services/client/services-client.js';
+import { ServicesClient } from '../../../src/services/api/services-client.js';
 import { until } from '../http/fixture.js';
 import { MemoryStore } from './memory-store.js';
 import { startScheduler } from './real-scheduler.js';

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { pause } from '../../../src/base/system/pause.js';
-import type { ProblemsReport } from '../../../src/services/http/reports.js';
+import type { ProblemsReport } from '../../../src/services/api/reports.js';
 import { fetchServiceProblems } from '../../../src/views/control/service-problems.js';
 import { serviceProblemList } from '../../../src/views/fields/health/problems.js';
 import { createClusterModel } from '../../../src/views/model/stream-model.js';

@@ -1,9 +1,9 @@
 /** Drives `top` on a cluster with apps and jobs, and answers its subscriptions immediately. */
 
 import { vi } from 'vitest';
-import { compareApps } from '../../../src/services/client/app-order.js';
+import { compareApps } from '../../../src/services/api/app-order.js';
+import type { AppReport, JobReport } from '../../../src/services/api/reports.js';
 import type { App } from '../../../src/services/core/model.js';
-import type { AppReport, JobReport } from '../../../src/services/http/reports.js';
 import {
   appDetailUpdate,
   appListUpdate,

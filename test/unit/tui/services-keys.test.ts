@@ -1,7 +1,7 @@
 /** Tests the key bindings of the app and job screens and the requests that they send to the services. */
 import { describe, expect, it } from 'vitest';
-import { compareApps } from '../../../src/services/client/app-order.js';
-import type { AppReport, JobReport } from '../../../src/services/http/reports.js';
+import { compareApps } from '../../../src/services/api/app-order.js';
+import type { AppReport, JobReport } from '../../../src/services/api/reports.js';
 import { appListUpdate } from '../../../src/views/control/services-updates.js';
 import { NOW_MS } from './mockup-cluster.js';
 import { FRAMEWORK, ServicesDriver } from './services-driver.js';

@@ -1,7 +1,7 @@
 /** Tests the apps and jobs on the overview, and the pages of an app. */
 
 import { describe, expect, it } from 'vitest';
-import type { AppReport } from '../../../src/services/http/reports.js';
+import type { AppReport } from '../../../src/services/api/reports.js';
 import { makeReportAnArray, QUEUED_GANG } from '../../harness/batch-reports.js';
 import { logOf } from './driver.js';
 import { ServicesDriver } from './services-driver.js';

@@ -2,7 +2,7 @@
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import type { AppReport } from '../../../services/http/reports.js';
+import type { AppReport } from '../../../services/api/reports.js';
 import { appDisplayName } from '../../../views/fields/services/app-name.js';
 
 /** Whether the deployment is paused or awaits manual promotion. */

@@ -3,10 +3,10 @@
 import { MesoError } from '../../../base/error.js';
 import { formatCountWithNoun, formatElapsedMs } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import type { AppReport } from '../../../services/api/reports.js';
 import { formatFailedCheckCause } from '../../../services/core/health/failed-check.js';
 import type { Rollout } from '../../../services/core/model.js';
 import { describeUnavailableSecret } from '../../../services/core/secrets/secret-messages.js';
-import type { AppReport } from '../../../services/http/reports.js';
 import { effectiveRolloutPolicy } from '../../../services/spec/app-traits.js';
 import { appDisplayName } from '../../../views/fields/services/app-name.js';
 import { simplifyFailureMessage } from '../../../views/fields/services/plain-cause.js';

@@ -2,7 +2,7 @@
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { formatAmount } from '../../../offers/resources/amount-text.js';
-import type { AppReport } from '../../../services/http/reports.js';
+import type { AppReport } from '../../../services/api/reports.js';
 import { explainResizeWait } from '../../../views/explain/explain-resize.js';
 import { explainAppPlacement } from '../../../views/explain/explain-wait.js';
 import { explainHeldInstance, explainVolumeWait } from '../../../views/fields/services/app-volumes.js';

@@ -1,8 +1,8 @@
 /** Describes an app for `app show`, `top` and the web UI. Pure. */
 
 import { formatAge, formatCountWithNoun } from '../../../base/text/format.js';
+import type { AppReport } from '../../../services/api/reports.js';
 import { describeUnavailableSecret } from '../../../services/core/secrets/secret-messages.js';
-import type { AppReport } from '../../../services/http/reports.js';
 import type { AppSpec, HealthCheck } from '../../../services/spec/app-spec.js';
 import { oldestVersionUnixSeconds, outdatedText, severityOfApp } from '../services/app.js';
 import { eventSection } from '../services/app-events.js';

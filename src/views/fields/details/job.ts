@@ -1,7 +1,7 @@
 /** Describes a job for `job show`, `top` and the web UI. Pure. */
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
-import type { JobReport } from '../../../services/http/reports.js';
+import type { JobReport } from '../../../services/api/reports.js';
 import { maxLatenessMs } from '../../../services/jobs/due-times.js';
 import { UNLIMITED_RETRIES, UNLIMITED_WAIT_SECONDS } from '../../../services/jobs/job-spec.js';
 import { priorityOf } from '../../../services/spec/priority.js';

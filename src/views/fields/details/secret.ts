@@ -3,7 +3,7 @@
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { secretAllowsRole } from '../../../security/secrets/secret-rules.js';
-import type { SecretUse } from '../../../services/http/reports.js';
+import type { SecretUse } from '../../../services/api/reports.js';
 import type { SecretInfo, SetSecret, SetSecretResult } from '../../../wire/gen/mesoctl-secrets.js';
 import { appDisplayName } from '../services/app-name.js';
 import { type Details, detailFields, linkSpan, tableSection, timeSpan } from './details.js';

@@ -1,5 +1,5 @@
 /** Finds the app or job that a task belongs to. Pure. */
-import { SERVICES_FRAMEWORK_NAME } from '../../../services/client/find-services.js';
+import { SERVICES_FRAMEWORK_NAME } from '../../../services/api/find-services.js';
 import { appIdFromInstanceId, parseTaskId } from '../../../services/core/instances/instance-id.js';
 import { runIdFromTaskId } from '../../../services/jobs/run.js';
 import { jobIdFromRunId } from '../../../services/jobs/run-id.js';

@@ -1,7 +1,7 @@
 /** Builds problem list entries and merges app and job problems with cluster problems. Pure. */
 
 import { sh } from '../../../base/text/shell-word.js';
-import type { ProblemsReport } from '../../../services/http/reports.js';
+import type { ProblemsReport } from '../../../services/api/reports.js';
 import type { Response_Why } from '../../../wire/gen/mesoctl-api.js';
 import { replaceControlChars } from '../../text/width.js';
 import type { Problem, ProblemList } from '../rows.js';

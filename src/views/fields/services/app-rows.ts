@@ -1,8 +1,8 @@
 /** Converts scheduler reports to the app, instance, job and run rows that the web UI and `top` display. Pure. */
 
 import { hostAndPort } from '../../../net/address.js';
-import type { AppReport, JobReport, OverviewReport } from '../../../services/http/reports.js';
-import { formatFailedCheckCause } from '../../../services/http/reports.js';
+import type { AppReport, JobReport, OverviewReport } from '../../../services/api/reports.js';
+import { formatFailedCheckCause } from '../../../services/api/reports.js';
 import type { RunMember } from '../../../services/jobs/protocol.js';
 import {
   canNeverStart,

@@ -2,6 +2,7 @@
 
 import { formatCountWithNoun, formatMegabytes } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import type { AppReport } from '../../../services/api/reports.js';
 import type { RestartBlocker } from '../../../services/core/agents/restart-blockers.js';
 import {
   describeAgentObstacle,
@@ -9,7 +10,6 @@ import {
   describeRestartBlocker,
   describeRestoreWait,
 } from '../../../services/core/volumes/reservation-messages.js';
-import type { AppReport } from '../../../services/http/reports.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
 import type { DetailSection } from '../details/details.js';

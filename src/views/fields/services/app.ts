@@ -1,7 +1,7 @@
 /** Severity and status text of apps, shared by lists and detail pages. Pure. */
 
 import { formatAge, formatCountWithNoun } from '../../../base/text/format.js';
-import { type AppReport, describeUnavailableSecret } from '../../../services/http/reports.js';
+import { type AppReport, describeUnavailableSecret } from '../../../services/api/reports.js';
 import { suggestCommandForProblem } from '../health/problems.js';
 import type { Severity } from '../rows.js';
 

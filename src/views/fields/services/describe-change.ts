@@ -1,8 +1,8 @@
 /** Summarizes a change to an app in one line, such as `mem 256 -> 512. Restarts 3 instances, new ones first.` */
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
+import type { AppReport } from '../../../services/api/reports.js';
 import { isDeepEqual, needsNewTasks } from '../../../services/core/apps/configuration.js';
-import type { AppReport } from '../../../services/http/reports.js';
 import { keepServicePorts } from '../../../services/placement/service-ports.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../../services/spec/app-traits.js';

@@ -2,7 +2,7 @@
 
 import { formatCount } from '../../../base/text/format.js';
 import { parseUtcOffset } from '../../../base/text/utc-offset.js';
-import type { JobReport } from '../../../services/http/reports.js';
+import type { JobReport } from '../../../services/api/reports.js';
 import { canNeverStart, describeWaitReason } from '../../../services/jobs/queue-messages.js';
 import { isDownloadMessage } from '../../../wire/download-progress.js';
 import type { Severity } from '../rows.js';

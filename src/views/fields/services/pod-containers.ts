@@ -2,10 +2,10 @@
 
 import { MesoError } from '../../../base/error.js';
 import { formatMegabytes, formatScalar } from '../../../base/text/format.js';
+import type { AppReport } from '../../../services/api/reports.js';
 import { formatContainerTaskId } from '../../../services/core/instances/instance-id.js';
 import { findContainerStatus } from '../../../services/core/instances/pod-status.js';
 import { type Instance, liveContainerNames } from '../../../services/core/model.js';
-import type { AppReport } from '../../../services/http/reports.js';
 import type { PodSpec } from '../../../services/spec/pods/pod-spec.js';
 import type { DetailSection } from '../details/details.js';
 import { tableSection } from '../details/details.js';

@@ -1,6 +1,6 @@
 /** Assembles the contents of the page of an app or job. Without a framework ID, rows have no task keys. Pure. */
 
-import type { AppReport, JobReport } from '../../../services/http/reports.js';
+import type { AppReport, JobReport } from '../../../services/api/reports.js';
 import type { RunMember } from '../../../services/jobs/protocol.js';
 import { appDetails } from '../details/app.js';
 import { jobDetails } from '../details/job.js';

@@ -2,8 +2,8 @@
  * Sortable and filterable table fields of apps, jobs, instances, runs and versions. Default orders match the web UI.
  */
 import { formatAge, formatCount, formatElapsedMs } from '../../../base/text/format.js';
-import { APP_STATE_SORT_RANKS, rankOfApp } from '../../../services/client/app-order.js';
-import type { AppReport, JobReport } from '../../../services/http/reports.js';
+import { APP_STATE_SORT_RANKS, rankOfApp } from '../../../services/api/app-order.js';
+import type { AppReport, JobReport } from '../../../services/api/reports.js';
 import { replaceControlChars } from '../../text/width.js';
 import { type Column, column, type Field, field, problemsFirstSortField, severityField } from '../field.js';
 import type { Severity } from '../rows.js';

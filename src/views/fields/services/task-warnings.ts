@@ -2,7 +2,7 @@
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import type { AppReport } from '../../../services/http/reports.js';
+import type { AppReport } from '../../../services/api/reports.js';
 import { formatFullAgents } from '../../../services/jobs/why-waiting.js';
 import {
   DOCKER_STOP_GRACE_SECONDS,

@@ -1,6 +1,6 @@
 /** Persistent volumes as table rows and JSON records (docs/schemas/volume-list.json). Pure. */
 import { formatMegabytes } from '../../../base/text/format.js';
-import type { VolumeReport } from '../../../services/http/reports.js';
+import type { VolumeReport } from '../../../services/api/reports.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { type Column, sanitizeCell } from '../field.js';
 import type { Severity } from '../rows.js';

@@ -3,7 +3,7 @@
  * scheduler's address. Polling runs only while a client is subscribed.
  */
 
-import type { ServicesClient } from '../../../services/client/services-client.js';
+import type { ServicesClient } from '../../../services/api/services-client.js';
 import { findDisplayServicesClient } from '../../control/display-services.js';
 import { createPollingSubscription, type PollResult } from './polling-subscription.js';
 import type { BrowserClientContext, BrowserSubscription } from './subscription.js';

@@ -1,8 +1,8 @@
 /** A simulated cluster with the real routes, for `instances: all` and drains. n1 and n3 are in rack r1, n2 is in r2, and n4 has 1.5 CPUs. */
 
 import { assertPresent } from '../../../../src/base/assert.js';
+import type { EvacuatedTask } from '../../../../src/services/api/reports.js';
 import type { ServicesEffect } from '../../../../src/services/core/protocol.js';
-import type { EvacuatedTask } from '../../../../src/services/http/reports.js';
 import { LiveCluster, type Task } from '../operator/live-cluster.js';
 import { OperatorApi, type Response } from '../operator/operator-api.js';
 import type { AgentName } from '../operator/scenario.js';

@@ -1,5 +1,5 @@
 /** Compares what `app list`, `why app` and the problem list say about an app with the tasks that really run. */
-import type { AppReport } from '../../../../src/services/http/reports.js';
+import type { AppReport } from '../../../../src/services/api/reports.js';
 import { type Definition, isGood } from './definitions.js';
 import type { LiveCluster, Task } from './live-cluster.js';
 import { Violation } from './reference-model.js';

@@ -2,7 +2,7 @@
 import type { ServerResponse } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
-import { ServicesClient } from '../../../../src/services/client/services-client.js';
+import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import { FakeMaster } from '../../client/fake-master.js';
 
 type Responder = (response: ServerResponse) => void;

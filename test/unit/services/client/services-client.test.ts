@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Address } from '../../../../src/net/address.js';
-import { ServicesClient } from '../../../../src/services/client/services-client.js';
+import { ServicesClient } from '../../../../src/services/api/services-client.js';
 
 /** Starts a fake scheduler. It drops every connection if `frameworkId` is undefined. */
 async function serve(frameworkId: string | undefined): Promise<Address> {

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { ServicesClient } from '../../../../src/services/client/services-client.js';
+import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import type { RunSpec } from '../../../../src/services/jobs/job-spec.js';
 import type { Run } from '../../../../src/services/jobs/protocol.js';
 import { QUEUED_GANG } from '../../../harness/batch-reports.js';

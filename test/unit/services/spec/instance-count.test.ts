@@ -1,7 +1,7 @@
 /** `instances: all` in definitions, on the command line and in the plan of `app deploy`. */
 import { expect, it } from 'vitest';
 import { parseInstanceCount } from '../../../../src/cli/app/instance-count-arg.js';
-import type { AppReport } from '../../../../src/services/http/reports.js';
+import type { AppReport } from '../../../../src/services/api/reports.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { newFeaturesOfApp } from '../../../../src/services/spec/definition-features.js';
 import { readAppOrPod } from '../../../../src/services/spec/pods/read-pod.js';

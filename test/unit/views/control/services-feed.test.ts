@@ -5,7 +5,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
 import { pause } from '../../../../src/base/system/pause.js';
-import type { ServicesStreamEvent } from '../../../../src/services/client/services-client.js';
+import type { ServicesStreamEvent } from '../../../../src/services/api/services-client.js';
 import { ServicesFeed } from '../../../../src/views/control/services-feed.js';
 import type { ServicesTopic, ServicesUpdate } from '../../../../src/views/control/services-updates.js';
 import { reportOf } from '../../apps/fixtures.js';

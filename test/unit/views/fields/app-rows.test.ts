@@ -1,8 +1,8 @@
 /** Tests the display rows of apps and jobs: their order, the reasons for waiting and the available rollout actions. */
 import { expect, test } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
-import { compareApps } from '../../../../src/services/client/app-order.js';
-import type { AppReport, JobReport } from '../../../../src/services/http/reports.js';
+import { compareApps } from '../../../../src/services/api/app-order.js';
+import type { AppReport, JobReport } from '../../../../src/services/api/reports.js';
 import { explainJobState } from '../../../../src/views/explain/explain-job.js';
 import { formatSpecCommand } from '../../../../src/views/fields/details/workload.js';
 import { appStatusNote } from '../../../../src/views/fields/services/app.js';

@@ -1,8 +1,8 @@
 /** Tests the names that `top` and the web UI show for agents and for the tasks of apps and jobs. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
-import { ServicesClient } from '../../../../src/services/client/services-client.js';
-import type { AppReport } from '../../../../src/services/http/reports.js';
+import type { AppReport } from '../../../../src/services/api/reports.js';
+import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import { findDisplayServicesClient } from '../../../../src/views/control/display-services.js';
 import { getDisplayFields } from '../../../../src/views/fields/display-fields.js';
 import { TASK_FIELDS } from '../../../../src/views/fields/entities/task.js';

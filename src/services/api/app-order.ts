@@ -1,5 +1,5 @@
 /** Sort order and text filter for app lists, shared by the CLI, the web UI and the server. Pure. */
-import type { AppReport } from '../http/reports.js';
+import type { AppReport } from './reports.js';
 
 export const APP_STATE_SORT_RANKS: Readonly<Record<AppReport['state'], number>> = {
   failing: 0,

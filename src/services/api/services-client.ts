@@ -6,6 +6,10 @@
 import { MesoError } from '../../base/error.js';
 import type { EvacuationAction } from '../core/protocol.js';
 import type { RoutesReport } from '../core/routes/route-types.js';
+import type { Run, RunMember } from '../jobs/protocol.js';
+import type { QueuedRun } from '../jobs/queue-view.js';
+import type { AccountDefaults } from '../spec/account-defaults.js';
+import type { GroupSettings } from '../spec/read-group.js';
 import type {
   AppHistory,
   AppListPage,
@@ -18,11 +22,7 @@ import type {
   SecretUse,
   UsedFeaturesReport,
   VolumesReport,
-} from '../http/reports.js';
-import type { Run, RunMember } from '../jobs/protocol.js';
-import type { QueuedRun } from '../jobs/queue-view.js';
-import type { AccountDefaults } from '../spec/account-defaults.js';
-import type { GroupSettings } from '../spec/read-group.js';
+} from './reports.js';
 import { SchedulerConnection, type SchedulerConnectionOptions, type SchedulerRequest } from './scheduler-connection.js';
 
 export interface DeploymentRef {

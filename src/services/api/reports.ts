@@ -74,7 +74,7 @@ export interface AppReport {
 
 /**
  * Response of GET /mesoctl/v1/apps?first=100&text=shop: the first apps that match `text`, problems first
- * (client/app-order.ts). The counts are not limited by `first`.
+ * (app-order.ts). The counts are not limited by `first`.
  */
 export interface AppListPage {
   readonly apps: readonly AppReport[];
