@@ -1,0 +1,63 @@
+/** The outcome of an app, a change, a job or a run (docs/verdicts.md). `plan/verdict.ts` decides it, and clients only display it. */
+
+/** The states are fixed. A client acts on the state, because later releases may add codes. */
+export const VERDICT_STATES = ['ok', 'paused', 'pending', 'failed'] as const;
+
+export type VerdictState = (typeof VERDICT_STATES)[number];
+
+export const STATE_OF_VERDICT_CODE = {
+  ready: 'ok',
+  completed: 'ok',
+  stopped: 'ok',
+  'awaiting-promotion': 'paused',
+  paused: 'paused',
+  starting: 'pending',
+  stabilizing: 'pending',
+  stopping: 'pending',
+  queued: 'pending',
+  running: 'pending',
+  'rolling-back': 'pending',
+  'awaiting-dependency': 'pending',
+  unplaced: 'pending',
+  'over-quota': 'pending',
+  'secret-unavailable': 'pending',
+  'volume-unavailable': 'pending',
+  'agent-unreachable': 'pending',
+  'image-unavailable': 'failed',
+  'launch-failed': 'failed',
+  'crash-loop': 'failed',
+  unhealthy: 'failed',
+  'run-failed': 'failed',
+  'deadline-exceeded': 'failed',
+  refused: 'failed',
+  cancelled: 'failed',
+  superseded: 'failed',
+} as const satisfies Readonly<Record<string, VerdictState>>;
+
+export type VerdictCode = keyof typeof STATE_OF_VERDICT_CODE;
+
+export interface VerdictSubject {
+  readonly kind: 'app' | 'job' | 'run';
+  /** The name of the app or job, without a leading slash, or the id of the run. */
+  readonly name: string;
+  /** The task whose output best explains the verdict. */
+  readonly task?: string | undefined;
+}
+
+export interface Verdict {
+  readonly state: VerdictState;
+  readonly code: VerdictCode;
+  readonly subject: VerdictSubject;
+  /** Full sentences that name the subject and the cause. */
+  readonly message: string;
+  /** Commands that show more or remedy the cause, the most useful first. */
+  readonly try: readonly string[];
+}
+
+/** The exit status of a command whose wait ends in each state. A wait ends as `pending` only at its timeout. */
+export const EXIT_STATUS_OF_VERDICT: Readonly<Record<VerdictState, number>> = {
+  ok: 0,
+  paused: 0,
+  pending: 7,
+  failed: 1,
+};
