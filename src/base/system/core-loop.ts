@@ -30,7 +30,7 @@ export interface CoreLoopOptions<Event, Effect> {
   readonly earlyStepBudgetMs?: (() => number) | undefined;
   /**
    * Whether other work is waiting that makes a fixed amount of progress per tick, regardless of the tick's length.
-   * Called once per tick. While it returns true, the loop yields for some ticks after each step (`STEP_YIELD_DELAY`).
+   * Called once per tick. While it returns true, the loop yields for some ticks after each step (`STEP_YIELD_POLICY`).
    */
   readonly isUnderLoad?: (() => boolean) | undefined;
   /**
@@ -47,7 +47,7 @@ export interface CoreLoopOptions<Event, Effect> {
 }
 
 /** How long the loop yields after a step while `isUnderLoad`: `times` the duration of the step, up to `maxMs`. */
-export const STEP_YIELD_DELAY = { times: 4, maxMs: 20 };
+export const STEP_YIELD_POLICY = { times: 4, maxMs: 20 };
 
 export class CoreLoop<Event, Effect> {
   readonly #options: CoreLoopOptions<Event, Effect>;
@@ -184,7 +184,7 @@ export class CoreLoop<Event, Effect> {
       if (this.queueLength > 0) this.#schedule();
       this.#timer.follow(core.nextDeadlineMs());
       this.#yieldUntilMs =
-        now.monotonicMs + Math.min(STEP_YIELD_DELAY.maxMs, STEP_YIELD_DELAY.times * (now.monotonicMs - fromMs));
+        now.monotonicMs + Math.min(STEP_YIELD_POLICY.maxMs, STEP_YIELD_POLICY.times * (now.monotonicMs - fromMs));
     } catch (error) {
       this.fail(error);
     }

@@ -2,7 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { systemClock } from '../../../src/base/system/clock.js';
-import { STEP_YIELD_DELAY } from '../../../src/base/system/core-loop.js';
+import { STEP_YIELD_POLICY } from '../../../src/base/system/core-loop.js';
 import { scheduleFlush } from '../../../src/base/system/flush-scheduler.js';
 import type { MasterCore } from '../../../src/daemon/master/core/master-core.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
@@ -88,8 +88,8 @@ describe('event loop', () => {
   });
 
   test.each([
-    { stepMs: 2, givenMs: 2 * STEP_YIELD_DELAY.times },
-    { stepMs: 500, givenMs: STEP_YIELD_DELAY.maxMs },
+    { stepMs: 2, givenMs: 2 * STEP_YIELD_POLICY.times },
+    { stepMs: 500, givenMs: STEP_YIELD_POLICY.maxMs },
   ])('connections that are being accepted get $givenMs ms after a step of $stepMs', async ({ givenMs, stepMs }) => {
     let isAccepting = true;
     const { core, loop, pass } = runTimed(stepMs, () => isAccepting);
