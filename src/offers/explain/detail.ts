@@ -2,9 +2,9 @@
  * Computes the structured data of a reason for one agent and client. Only called for reasons that are reported. Pure.
  */
 import { assertPresent } from '../../base/assert.js';
-import { roundToThousandths } from '../../base/text/format.js';
 import type { RoleNode } from '../allocator/allocator-state.js';
 import { isResourceVisible, missingCapabilityForKind } from '../allocator/eligibility.js';
+import { shrinkQuotaResources } from '../allocator/shrink.js';
 import { fromMilli } from '../resources/resource-value.js';
 import { Resources } from '../resources/resources.js';
 import { isAllocatableToRole, isStrictSubroleOf } from '../resources/roles.js';
@@ -225,33 +225,28 @@ function holdersOf(
   return holders.sort((a, b) => b.resources.scalarMilli('cpus') - a.resources.scalarMilli('cpus'));
 }
 
-/** Reports the tightest quota limit on the missing resource, among the role and its ancestors. */
+/** Reports the role or ancestor with the tightest limit on the first missing resource, and what else its limits deny. */
 function limitDetail(context: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {
-  const { quota, ledger } = context;
-  const { client, agent } = pair;
-  const free = agent.total.filter((entry) => isResourceVisible(client, entry));
-  const code = 'QUOTA_LIMIT';
-  if (quota === undefined) return { code };
-  const limits = quota.remainingLimits(client.role);
-  const shortages = quotaShortfalls(context, pair, free, limits);
-  const [first] = shortages;
-  if (first === undefined) return { code };
-  const index = ledger.names.indexOf(first.name);
-  const owner = limitOwner(client.role, index, limits[index] ?? 0);
-  const limited = shortages.map((shortage): ResourceShortfall => {
-    const at = ledger.names.indexOf(shortage.name);
-    const limit = owner?.quota?.limits.get(at);
-    return limit === undefined
-      ? shortage
-      : { ...shortage, limit: fromMilli(limit), consumed: fromMilli(owner?.consumed(at) ?? 0) };
+  const { names } = context.ledger;
+  const { role } = pair.client;
+  const limits = assertPresent(context.quota, 'a limit is a quota').remainingLimits(role);
+  const ownerOf = (name: string) => limitOwner(role, names.names.indexOf(name), limits);
+  const shortages = quotaShortfalls(context, pair, limits);
+  // Without a minimum offer size, a request for any offer names no resource.
+  const owner = [...shortages.map(({ name }) => name), ...pair.agent.total.names()].map(ownerOf).find(Boolean) ?? role;
+  const limited = shortages.flatMap((shortage): readonly ResourceShortfall[] => {
+    const index = names.indexOf(shortage.name);
+    const limit = owner.quota?.limits.get(index);
+    if (limit === undefined || ownerOf(shortage.name) !== owner) return [];
+    return [{ ...shortage, limit: fromMilli(limit), consumed: fromMilli(owner.consumed(index)) }];
   });
-  return { code, role: owner?.path, shortages: limited };
+  return { code: 'QUOTA_LIMIT', role: owner.path, shortages: limited };
 }
 
-function limitOwner(role: RoleNode, index: number, left: number): RoleNode | undefined {
+function limitOwner(role: RoleNode, index: number, remaining: Float64Array): RoleNode | undefined {
   for (let at: RoleNode | undefined = role; at !== undefined; at = at.parent) {
     const limit = at.quota?.limits.get(index);
-    if (limit !== undefined && Math.max(0, limit - at.consumed(index)) <= left) return at;
+    if (limit !== undefined && Math.max(0, limit - at.consumed(index)) <= (remaining[index] ?? 0)) return at;
   }
   return undefined;
 }
@@ -261,10 +256,8 @@ function headroomDetail(context: ExplainQueryContext, pair: AgentClientPair): Re
   const { quota, ledger } = context;
   const code = 'HEADROOM';
   if (quota === undefined) return { code };
-  const { client, agent } = pair;
-  const free = agent.total.filter((entry) => isResourceVisible(client, entry));
-  const spare = quota.boundByHeadroom(quota.remainingLimits(client.role));
-  const shortages = quotaShortfalls(context, pair, free, spare);
+  const { client } = pair;
+  const shortages = quotaShortfalls(context, pair, quota.allowance(client.role));
   const names = new Set(shortages.map(({ name }) => name));
   const holders: ResourceHolder[] = [];
   for (const role of ledger.tree.all()) {
@@ -280,27 +273,15 @@ function headroomDetail(context: ExplainQueryContext, pair: AgentClientPair): Re
   return { code, shortages, holders: holders.slice(0, MAX_HOLDERS) };
 }
 
-/** Returns the request's shortfalls when unreserved, non-revocable scalars are capped at `allowance`. */
+/** Returns what the request lacks only because quota caps an offer of the idle agent at `allowance`. */
 function quotaShortfalls(
   context: ExplainQueryContext,
-  { client }: AgentClientPair,
-  free: Resources,
+  { agent, client }: AgentClientPair,
   allowance: Float64Array,
 ): readonly ResourceShortfall[] {
-  const { names } = context.ledger;
-  const request = resourceRequestForClient(context, client);
-  const wanted = findResourceShortfalls(request, Resources.empty);
-  return wanted.flatMap(({ name, wanted: amount }) => {
-    const index = names.names.indexOf(name);
-    const left = index < 0 ? Number.POSITIVE_INFINITY : (allowance[index] ?? Number.POSITIVE_INFINITY);
-    const bound = free.filter(
-      ({ kind }) => kind.reservations.length === 0 && !kind.revocable && kind.type === 'SCALAR',
-    );
-    const has = fromMilli(
-      free.quantityMilli(name) - bound.quantityMilli(name) + Math.min(left, bound.quantityMilli(name)),
-    );
-    return has >= amount ? [] : [{ name, wanted: amount, has, lacks: roundToThousandths(amount - has) }];
-  });
+  const whole = agent.total.filter((entry) => isResourceVisible(client, entry));
+  const fitting = resourceRequestForClient(context, client).filter((needs) => isRequestMet([needs], whole));
+  return findResourceShortfalls(fitting, shrinkQuotaResources(whole, allowance, context.ledger.names));
 }
 
 function filterDetail(context: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {

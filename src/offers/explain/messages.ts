@@ -101,7 +101,7 @@ export function formatReason(context: ReasonMessageContext): string {
         return `${agents} ${context.isSingle ? 'has' : 'have'} no revocable resources`;
       return `${agents} ${is} too small even when idle: ${nearest(context)} has ${formatShortfalls(detail.shortages)}`;
     case 'RESERVED':
-      return `${agents} ${context.isSingle ? 'has' : 'have'} enough resources only with other roles' reservations: ${best} reserves ${holdersText(detail.holders, 'for role')}`;
+      return `${agents} ${context.isSingle ? 'has' : 'have'} enough resources only with other roles' reservations${holdersText(detail.holders, `: ${best} reserves `)}`;
     case 'OFFER_FRACTION':
       return `one offer holds at most ${formatShare(detail.fraction ?? 1)} of an agent: on ${context.isSingle ? context.best : `the closest match, ${context.best},`} that is ${formatShortfalls(detail.shortages)}`;
     case 'IN_USE':
@@ -113,7 +113,7 @@ export function formatReason(context: ReasonMessageContext): string {
     case 'QUOTA_LIMIT':
       return `the quota limit of role ${detail.role} leaves ${limitText(detail.shortages)}`;
     case 'HEADROOM':
-      return `free resources are held for unmet quota guarantees: ${holdersText(detail.holders, 'for role')}; that leaves ${formatShortfalls(detail.shortages)}`;
+      return `free resources are held for unmet quota guarantees${holdersText(detail.holders, ': ')}; that leaves ${formatShortfalls(detail.shortages)}`;
     case 'BELOW_MINIMUM':
       return `${agents} ${context.isSingle ? 'has' : 'have'} less free than the minimum offer: ${best} has ${formatShortfalls(detail.shortages)}`;
     case 'FILTERED':
@@ -232,12 +232,12 @@ export function recommendedStepFor(
       );
     case 'QUOTA_LIMIT':
       return step(
-        `Raise the limit of role ${detail.role} to ${raisedText(detail.shortages)}${orFree(detail.shortages)}.`,
+        `Raise the limit of role ${detail.role}${raisedText(detail.shortages)}${orFree(detail.shortages)}.`,
         'mesoctl role list',
       );
     case 'HEADROOM':
       return step(
-        `Add agents, or lower the guarantee of role ${detail.holders?.[0]?.role ?? 'with the unmet quota'}.`,
+        `Add agents, or lower the ${detail.holders?.[0] === undefined ? 'guarantees of other roles' : `guarantee of role ${detail.holders[0].role}`}.`,
         'mesoctl role list',
       );
     case 'BELOW_MINIMUM':
@@ -336,7 +336,8 @@ function offeredSentence(context: ReasonMessageContext, agents: string, is: stri
   const since = `${offerText(holder)}${forText(holder?.sinceUnixMs, context)}${rescindText(holder, context)}`;
   if (detail.isOwn === true)
     return `${agents} ${is} already offered to ${context.subjectName}${isSingle ? '' : `: ${best}`}${since}`;
-  const to = holder === undefined ? 'others' : `${holderName(holder)} in role ${holder.role}`;
+  if (holder === undefined) return `${agents} ${is} offered to others${named(context)}`;
+  const to = `${holderName(holder)} in role ${holder.role}`;
   return isSingle
     ? `${agents} is offered to ${to}${since}`
     : `${agents} ${is} offered to others: ${best} to ${to}${since}`;
@@ -428,9 +429,14 @@ function limitText(shortages: readonly ResourceShortfall[] = []): string {
     const { name, limit, consumed = 0 } = shortage;
     if (limit === undefined) return ofWanted(shortage);
     const [used, maximum] = formatExactAmounts(name, consumed, limit);
-    return `${ofWanted(shortage)} (${used} of ${maximum} consumed)`;
+    return `${ofWanted(shortage)} (${used} of ${maximum} consumed${isIndivisible(shortage) ? ', and a MOUNT disk cannot be split' : ''})`;
   });
   return texts.join(', ') || 'too little for an offer';
+}
+
+/** Whether the limit has room for the request, but not for the whole disk that would serve it. */
+function isIndivisible({ consumed = 0, limit, name, wanted }: ResourceShortfall): boolean {
+  return name === 'disk' && limit !== undefined && limit - consumed >= wanted;
 }
 
 /** Suggests freeing resources, unless the request alone exceeds the limit. */
@@ -441,15 +447,17 @@ function orFree(shortages: readonly ResourceShortfall[] = []): string {
 
 /** Formats the limits that the request would need. Consumption may already exceed a limit that was set later. */
 function raisedText(shortages: readonly ResourceShortfall[] = []): string {
-  const raised = shortages.flatMap(({ name, limit, consumed = 0, lacks }) =>
-    limit === undefined ? [] : [[name, Math.max(limit, consumed) + lacks] as const],
-  );
-  return formatAmounts(raised) || 'more';
+  const raised = shortages.flatMap((shortage) => {
+    const { name, limit, consumed = 0, lacks } = shortage;
+    return limit === undefined || isIndivisible(shortage) ? [] : [[name, Math.max(limit, consumed) + lacks] as const];
+  });
+  return raised.length === 0 ? '' : ` to ${formatAmounts(raised)}`;
 }
 
-function holdersText(holders: readonly ResourceHolder[] | undefined, word: string): string {
-  if (holders === undefined || holders.length === 0) return 'others';
-  return holders.map(({ role, resources }) => `${formatResourceAmounts(resources)} ${word} ${role}`).join(', ');
+/** Returns '' if the caller may see none of the holders. */
+function holdersText(holders: readonly ResourceHolder[] | undefined, prefix: string): string {
+  const texts = (holders ?? []).map(({ role, resources }) => `${formatResourceAmounts(resources)} for role ${role}`);
+  return texts.length === 0 ? '' : `${prefix}${texts.join(', ')}`;
 }
 
 function usedText(holders: readonly ResourceHolder[] | undefined): string {

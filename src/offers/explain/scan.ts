@@ -14,6 +14,7 @@ import { buildReasonDetail } from './detail.js';
 import { FairShareOrder } from './fair-share-order.js';
 import { requestFitRatio } from './resource-request.js';
 import type { AbsentAgent, ExplainReasonCode, ReasonDetail } from './types.js';
+import { visibleDetail } from './visible-detail.js';
 
 const DEFAULT_LISTED = 20;
 /** Budget of agent-client pairs per query, roughly 100 ms of work. */
@@ -265,10 +266,11 @@ export class ExplainScan {
    */
   #matchingClients(): readonly FrameworkRoleClient[] {
     const { ledger, query } = this.#context;
-    const { frameworkId, role, agentId, wanted } = query;
+    const { frameworkId, role, agentId, viewer, wanted } = query;
     const isMatching = (client: FrameworkRoleClient): boolean =>
       (frameworkId === undefined || client.frameworkId === frameworkId) &&
       (role === undefined || client.role.path === role || isStrictSubroleOf(client.role.path, role)) &&
+      viewer?.seesOffer({ frameworkId: client.frameworkId, role: client.role.path }) !== false &&
       ledger.frameworks.get(client.frameworkId)?.roles.has(client.role.path) === true;
     const isForAnyFramework = frameworkId === undefined && !wanted.isEmpty;
     if (isForAnyFramework || (role === undefined && frameworkId === undefined && agentId === undefined)) {
@@ -449,9 +451,9 @@ export class ExplainScan {
     if (evaluation.absent !== undefined) return evaluation.absent;
     const { pair } = evaluation;
     if (pair === undefined) return { code };
-    if (code === 'DRF_ORDER') return this.#orderDetail(pair);
     if (FRAMEWORK_BLOCKING_CODES.includes(code)) return this.clientDetail(code, pair.client);
-    return buildReasonDetail(this.#context, code, pair);
+    const detail = code === 'DRF_ORDER' ? this.#orderDetail(pair) : buildReasonDetail(this.#context, code, pair);
+    return visibleDetail(detail, this.#context.query.viewer);
   }
 
   #orderDetail(pair: AgentClientPair): ReasonDetail {

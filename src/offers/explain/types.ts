@@ -68,6 +68,16 @@ export interface ExplainQuery {
   readonly hasLimits?: boolean | undefined;
   /** Maximum number of agents or frameworks to list individually. */
   readonly listed?: number | undefined;
+  /** Undefined if the caller may view the whole cluster. */
+  readonly viewer?: ExplainViewer | undefined;
+}
+
+/** What a restricted caller may view. The result names no other role or framework. */
+export interface ExplainViewer {
+  seesRole(role: string): boolean;
+  seesQuota(role: string): boolean;
+  /** Whether the caller may view what the framework has under that role. */
+  seesOffer(client: { readonly frameworkId: string; readonly role: string }): boolean;
 }
 
 /** The shortfall of one resource: the amounts requested, available (`has`) and missing (`lacks`). */

@@ -72,6 +72,18 @@ describe('the WHY handler', () => {
     expect(await ask(site, {}, neverAbandoned)).toMatchObject({ summary: 'No action needed.' });
   });
 
+  it('leaves a quarter of the queue to others, and answers a restricted caller only about its roles', async () => {
+    const site = new FakeWhyContext();
+    const ask = createWhyHandler();
+    const viewer = { seesRole: (role: string) => role === 'shop', seesQuota: () => true, seesOffer: () => true };
+    const askAs = (owner: string, role?: string) => ask(site, { role }, neverAbandoned, { owner, viewer });
+    const flood = Array.from({ length: 40 }, () => askAs('a', 'shop'));
+    expect(await askAs('b', 'shop')).toHaveProperty('summary');
+    expect((await Promise.all(flood)).filter((answer) => 'summary' in answer)).toHaveLength(24);
+    expect(await askAs('a', 'bank')).toMatchObject({ code: 'forbidden' });
+    expect(await askAs('a')).toMatchObject({ code: 'forbidden' });
+  });
+
   it.each([
     ['the deadline passes', 'unavailable', /too busy/, (site: FakeWhyContext) => (site.nowMs += 11_000)],
     [

@@ -32,9 +32,13 @@ export class VisibilityFilter {
   of(view: MasterView): MasterView {
     const known = this.#clusters.get(view);
     if (known !== undefined) return known;
-    const visible = filterCluster(view, new ViewAuthorizer(this.#approver, this.#caller, view));
+    const visible = filterCluster(view, this.authorizerOf(view));
     this.#clusters.set(view, visible);
     return visible;
+  }
+
+  authorizerOf(view: MasterView): ViewAuthorizer {
+    return new ViewAuthorizer(this.#approver, this.#caller, view);
   }
 
   canViewFlags(): boolean {

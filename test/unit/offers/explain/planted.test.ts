@@ -41,6 +41,10 @@ const revocable = (text: string) =>
       .toWire()
       .map((resource) => ({ ...resource, revocable: {} })),
   );
+const mountDisk = (value: number) =>
+  Resources.of([
+    { name: 'disk', type: 'SCALAR', scalar: { value }, disk: { source: { type: 'MOUNT', mount: { root: '/mnt/a' } } } },
+  ]);
 const lacks = (name: string, wanted: number, has: number) => [{ name, wanted, has, lacks: wanted - has }];
 const where = (...texts: readonly string[]) => ({ constraints: { role_constraints: { '*': constraints(...texts) } } });
 
@@ -801,6 +805,49 @@ const SITUATIONS: Readonly<Record<string, Scenario>> = {
     ask: { frameworkId: 'f', wanted: res('cpus:4') },
     cause: 'QUOTA_LIMIT',
     numbers: { role: 'eng', shortages: [{ name: 'cpus', wanted: 4, has: 2, lacks: 2, limit: 5, consumed: 3 }] },
+  },
+  'a limit on the only resource that the agent has': {
+    plant: () => new ExplainCluster().agent('a', 'mem:4096').framework('f', ['ops']).quota('ops', {}, { mem: 16 }),
+    ask: { frameworkId: 'f' },
+    cause: 'QUOTA_LIMIT',
+    numbers: { role: 'ops', shortages: [{ name: 'mem', wanted: 32, has: 16, lacks: 16, limit: 16, consumed: 0 }] },
+  },
+  'a limit that leaves nothing, without a minimum offer': {
+    plant: () =>
+      new ExplainCluster({ minAllocatable: [] })
+        .agent('a', 'cpus:4')
+        .framework('f', ['ops'])
+        .quota('ops', {}, { cpus: 0 }),
+    ask: { frameworkId: 'f' },
+    cause: 'QUOTA_LIMIT',
+    says: /limit of role ops leaves too little/,
+  },
+  'a limit that is smaller than a MOUNT disk': {
+    plant: () =>
+      new ExplainCluster()
+        .agent('a', res('cpus:4').add(mountDisk(1000)))
+        .framework('f', ['ops'])
+        .quota('ops', {}, { disk: 500 }),
+    ask: { frameworkId: 'f', wanted: res('disk:100') },
+    cause: 'QUOTA_LIMIT',
+    says: /limit of role ops leaves .* a MOUNT disk cannot be split/,
+    first: /^Raise the limit of role ops,/,
+  },
+  'limits of two roles on different resources': {
+    plant: () =>
+      new ExplainCluster()
+        .agent('a', 'cpus:8;mem:4096')
+        .quota('eng', {}, { mem: 64 })
+        .quota('eng/web', {}, { cpus: 1 }),
+    ask: { role: 'eng/web', wanted: res('cpus:2;mem:128') },
+    cause: 'QUOTA_LIMIT',
+    numbers: { role: 'eng/web', shortages: [{ name: 'cpus', wanted: 2, has: 1, lacks: 1, limit: 1, consumed: 0 }] },
+  },
+  'headroom that leaves a role its own guarantee': {
+    plant: () => new ExplainCluster().agent('a', 'cpus:8;mem:4096').quota('eng', { cpus: 6 }).quota('ops', { cpus: 1 }),
+    ask: { role: 'ops', wanted: res('cpus:4') },
+    cause: 'HEADROOM',
+    numbers: { shortages: lacks('cpus', 4, 2) },
   },
   'a limit on a role without frameworks': {
     plant: () => new ExplainCluster().agent('a', 'cpus:8;mem:4096').quota('eng', {}, { cpus: 2 }),

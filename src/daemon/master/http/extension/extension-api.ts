@@ -72,13 +72,9 @@ async function answer(
   if (call.type === 'SET_PREEMPTIBLE') return setPreemptible(context, call, exchange);
   if (call.type === 'OWN_DRIVER_VOLUMES') return ownDriverVolumes(context, call, caller);
   if (call.type === 'WHY') {
-    // The explanation names competing frameworks and roles.
-    if (context.visibilityFilters.of(caller) !== undefined)
-      return reject(
-        'forbidden',
-        'Explaining offers requires permission to view all roles and frameworks. For your own app or job, use mesoctl why app or mesoctl why job',
-      );
-    const why = await explain(context, call.why ?? {}, () => exchange.isClosed);
+    const viewer = context.visibilityFilters.of(caller)?.authorizerOf(context.view());
+    const restricted = viewer && { viewer, owner: caller.roles?.join() ?? caller.principal ?? '' };
+    const why = await explain(context, call.why ?? {}, () => exchange.isClosed, restricted);
     // Check leadership again, because the query may have taken a long time.
     if (!requireLeader(context, exchange)) return undefined;
     return isRejection(why) ? why : { type: 'WHY', why };

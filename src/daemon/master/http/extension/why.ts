@@ -12,12 +12,14 @@ import type {
   ExplainQuery,
   ExplainReason,
   ExplainResult,
+  ExplainViewer,
   IncrementalExplain,
   ResourceHolder,
   ShareRank,
 } from '../../../../offers/explain/types.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import { validateResources } from '../../../../offers/resources/validation.js';
+import { shareOf } from '../../../../security/rules/shares.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type { MasterView } from '../../core/model/view.js';
 import { createExplainMasterState } from '../../core/read/explain-context.js';
@@ -40,6 +42,17 @@ const TIMED_OUT = reject(
 );
 const LEADER_CHANGED = reject('unavailable', 'The leader changed during the request: try again');
 
+const OTHER_ROLE = reject(
+  'forbidden',
+  'Explaining offers requires permission to view all roles and frameworks, unless the query names a role that the account may view',
+);
+
+/** A caller that may not view the whole cluster. Those with the same `owner` have one share of the queue. */
+interface RestrictedCaller {
+  readonly owner: string;
+  readonly viewer: ExplainViewer;
+}
+
 /**
  * Handles a validated WHY call (wire/validation/extension-call). `isDisconnected` returns whether the client has disconnected.
  */
@@ -47,18 +60,26 @@ export type WhyHandler = (
   context: WhyContext,
   call: api.Call_Why,
   isDisconnected: () => boolean,
+  restricted?: RestrictedCaller,
 ) => Promise<api.Response_Why | Rejection>;
 
 /** Creates a master's WHY handler with its queue. */
 export function createWhyHandler(): WhyHandler {
-  let waiting = 0;
+  /** The owner of each queued or running query. */
+  const owners: (string | undefined)[] = [];
   let last: Promise<unknown> = Promise.resolve();
-  return async (context, call, isDisconnected) => {
-    if (waiting >= MAX_QUERIES) return BUSY;
-    waiting++;
+  return async (context, call, isDisconnected, restricted) => {
+    const { owner, viewer } = restricted ?? {};
+    if (viewer !== undefined && (call.role === undefined || !viewer.seesRole(call.role))) return OTHER_ROLE;
+    const own = owners.filter((other) => other === owner).length;
+    if (owners.length >= MAX_QUERIES || (owner !== undefined && own >= shareOf(MAX_QUERIES, owners.length - own)))
+      return BUSY;
+    owners.push(owner);
     const untilMs = context.clock.now().monotonicMs + DEADLINE_MS;
-    const result = last.then(() => explainOffers(context, call, () => abortReasonOf(context, untilMs, isDisconnected)));
-    last = result.catch(() => undefined).finally(() => waiting--);
+    const result = last.then(() =>
+      explainOffers(context, call, viewer, () => abortReasonOf(context, untilMs, isDisconnected)),
+    );
+    last = result.catch(() => undefined).finally(() => owners.shift());
     return await result;
   };
 }
@@ -71,12 +92,13 @@ function abortReasonOf(context: WhyContext, untilMs: number, isDisconnected: () 
 async function explainOffers(
   context: WhyContext,
   call: api.Call_Why,
+  viewer: ExplainViewer | undefined,
   findAbortReason: () => Rejection | undefined,
 ): Promise<api.Response_Why | Rejection> {
   const view = context.view();
   const first = findAbortReason() ?? queryOf(view, call);
   if (isRejection(first)) return first;
-  const work = context.explainInSlices(first, context.clock.now(), createExplainMasterState(view));
+  const work = context.explainInSlices({ ...first, viewer }, context.clock.now(), createExplainMasterState(view));
   for (let resumedAt: Instant | undefined; ; resumedAt = context.clock.now()) {
     const result = runSlice(context.clock, work, resumedAt);
     if (result !== undefined) return describeResult(result);
