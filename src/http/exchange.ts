@@ -52,13 +52,13 @@ export interface ExchangeResponse {
 /** A server's common response headers and error format. */
 export interface ResponseHeadersAndErrorFormat {
   readonly headers: Readonly<Record<string, string>>;
-  /** Formats an error message. */
-  message(text: string): { readonly contentType: string; readonly body: string };
+  /** Builds the response for an error message. */
+  message(status: number, text: string, exchange: Exchange): Omit<ExchangeResponse, 'headers'>;
 }
 
 const MESOS_STYLE: ResponseHeadersAndErrorFormat = {
   headers: {},
-  message: (body) => ({ contentType: TEXT_PLAIN, body }),
+  message: (status, body) => ({ status, contentType: TEXT_PLAIN, body }),
 };
 
 /** Request target after parsing. */
@@ -234,7 +234,7 @@ export class Exchange {
 
   /** Responds with a human-readable error message. */
   sendMessage(status: number, text: string, headers: Readonly<Record<string, string>> = {}): void {
-    this.send({ status, ...this.#responseStyle.message(text), headers });
+    this.send({ ...this.#responseStyle.message(status, text, this), headers });
   }
 
   /** Streams another server's response to the client. `headers` must not include hop-by-hop headers. */

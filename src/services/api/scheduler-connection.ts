@@ -38,6 +38,8 @@ export interface SchedulerConnectionOptions {
 export type SchedulerRequest = Pick<HttpRequest, 'path' | 'method'> & {
   /** Request body, sent as JSON. */
   readonly json?: unknown;
+  /** True if the request changes nothing although it has a body. */
+  readonly isReadOnly?: boolean | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
 };
 
@@ -303,8 +305,8 @@ export class SchedulerConnection {
   }
 }
 
-function isChange({ json, method }: SchedulerRequest): boolean {
-  return json !== undefined || method !== undefined;
+function isChange({ isReadOnly, json, method }: SchedulerRequest): boolean {
+  return isReadOnly !== true && (json !== undefined || method !== undefined);
 }
 
 function addressOf(location: string | undefined): Address | undefined {
@@ -315,6 +317,6 @@ function addressOf(location: string | undefined): Address | undefined {
 }
 
 function outcomeUnknown(message: string, { path }: SchedulerRequest, cause?: unknown): MesoError {
-  const suggestions = [/^\/(mesoctl\/)?v1\/jobs\//.test(path) ? 'mesoctl job list' : 'mesoctl app list'];
+  const suggestions = [/^\/(mesoctl\/)?v[12]\/(jobs\/|runs$)/.test(path) ? 'mesoctl job list' : 'mesoctl app list'];
   return new MesoError('OUTCOME_UNKNOWN', message, { cause, suggestions });
 }

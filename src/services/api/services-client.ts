@@ -10,6 +10,7 @@ import type { Run, RunMember } from '../jobs/protocol.js';
 import type { QueuedRun } from '../jobs/queue-view.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import type { GroupSettings } from '../spec/read-group.js';
+import { HttpNativeClient, type NativeClient } from './native-client.js';
 import type {
   AppHistory,
   AppListPage,
@@ -72,6 +73,11 @@ export class ServicesClient {
 
   get address(): string {
     return this.#connection.address;
+  }
+
+  /** Returns the client of the native API. */
+  native(_signal: AbortSignal): Promise<NativeClient> {
+    return Promise.resolve(new HttpNativeClient(this.#connection));
   }
 
   async apps(signal: AbortSignal): Promise<readonly AppReport[]> {

@@ -2,6 +2,7 @@
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { type HttpResponse, readBody } from '../../client/http-request.js';
 import { formatAddress } from '../../net/address.js';
+import type { ErrorResponse } from './changes.js';
 
 const MAX_BYTES = 2 ** 20;
 const TIMEOUT_MS = 5_000;
@@ -26,7 +27,7 @@ const UNKNOWN_IN_EARLIER_RELEASES = /look at what became of the change|a change 
 /** Placeholder for the app name, which a 409 response does not include. */
 const UNNAMED = 'one of these apps';
 
-interface ErrorBody {
+interface ErrorBody extends Partial<ErrorResponse> {
   readonly message?: unknown;
   readonly details?: unknown;
   readonly deployments?: readonly { readonly id: string }[];
@@ -38,6 +39,14 @@ export async function readServicesError(response: HttpResponse, what: string): P
   const refused = parseErrorBody(text);
   const code = CODES[status] ?? 'PROTOCOL';
   const details = { status, address: formatAddress(address), ...refused };
+  if (refused.error?.code !== undefined && status !== 401) {
+    const { error } = refused;
+    // The connection retries by the status, and decides whether the outcome of a change is unknown.
+    return new MesoError(status >= 500 ? code : error.code, error.message, {
+      details: { status, address: details.address, ...error.details },
+      suggestions: status === 403 ? [...error.try, 'mesoctl whoami'] : error.try,
+    });
+  }
   const [deployment] = refused.deployments ?? [];
   if (status === 409 && deployment !== undefined)
     return new MesoError('REFUSED', `${UNNAMED} is locked by deployment ${deployment.id}`, {

@@ -1,4 +1,5 @@
 /** Route responses and Marathon's error formats. Clients match on these bodies. */
+import type { MesoError } from '../../base/error.js';
 import type { BodyPart } from '../../http/body-parts.js';
 
 export interface Reply {
@@ -15,9 +16,11 @@ export class ErrorReply implements Reply {
 
   constructor(
     readonly status: number,
-    message: string,
-    more: Readonly<Record<string, unknown>> = {},
+    readonly message: string,
+    readonly more: Readonly<Record<string, unknown>> = {},
     readonly headers: Readonly<Record<string, string>> = {},
+    /** Supplies the code, details and remedies of the native API's format. */
+    readonly cause?: MesoError,
   ) {
     this.body = JSON.stringify({ message, ...more });
   }

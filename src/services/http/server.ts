@@ -1,5 +1,5 @@
 /**
- * HTTP server for the Marathon, Metronome and extension APIs, with the same request guards as the masters (../../http).
+ * HTTP server for the native, Marathon, Metronome and extension APIs, with the same request guards as the masters (../../http).
  * The active scheduler handles requests; standbys forward them.
  */
 import type { Logger } from '../../base/system/logger.js';
@@ -17,6 +17,7 @@ import { type Address, formatAddress, hostAndPort } from '../../net/address.js';
 import type { TlsListenerConfig } from '../../net/secure-port.js';
 import type { TlsTrustConfig } from '../../net/trust.js';
 import type { Caller } from '../../security/caller.js';
+import { NATIVE_API_PATH } from '../api/native-client.js';
 import type { AccessControl } from '../auth/access-control.js';
 import { Permissions, type Workload } from '../auth/permissions.js';
 import { createRemoteAccessControl } from '../auth/remote-access-control.js';
@@ -35,6 +36,8 @@ import { jsonMetricsReply, prometheusMetricsReply } from './metrics.js';
 import { showMetronomeInfo } from './metronome/info.js';
 import { handleMetronomeRequest } from './metronome/metronome-api.js';
 import { extractRequestTargetIds } from './named-ids.js';
+import { isNativeRequest, toNativeReply } from './native/errors.js';
+import { handleNativeRequest } from './native/router.js';
 import { ErrorReply, isErrorReply, type Reply } from './reply.js';
 import { routeFeedOf } from './route-feed.js';
 import { forwardToScheduler, readinessReply, type StandbyOptions } from './standby.js';
@@ -83,7 +86,12 @@ const RESPONSE_STYLE: ResponseHeadersAndErrorFormat = {
     Pragma: 'no-cache',
     Expires: '0',
   },
-  message: (message) => ({ contentType: 'application/json', body: JSON.stringify({ message }) }),
+  message: (status, message, exchange) => {
+    const reply = new ErrorReply(status, message);
+    return isNativeRequest(exchange)
+      ? toNativeReply(reply)
+      : { status, contentType: 'application/json', body: reply.body };
+  },
 };
 const OPEN: RouteAccess = { realm: 'open', permission: 'nothing' };
 /** Only the process that schedules knows the caller, so `admit` checks the level and src/services/auth/authorize-change.ts the object. */
@@ -219,6 +227,7 @@ class ServicesHttpServer {
         return handleExtensionRequest(request, path);
       }),
     );
+    router.add(NATIVE_API_PATH, this.#route(NATIVE_API_PATH, handleNativeRequest));
     return router;
   }
 
@@ -237,7 +246,8 @@ class ServicesHttpServer {
         const path = pathBelow(at, exchange.path);
         if (!(await admit(request, at, path))) return;
         const reply = await runRouteDurably(request, () => handler(request, path));
-        if (reply !== undefined) send(exchange, reply, this.#leaderHeader);
+        if (reply !== undefined)
+          send(exchange, at === NATIVE_API_PATH ? toNativeReply(reply) : reply, this.#leaderHeader);
       },
     };
   }

@@ -12,6 +12,7 @@ import type { Exchange } from '../../http/exchange.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import { startHttpRequest } from '../../net/dial.js';
 import type { TlsTrustConfig } from '../../net/trust.js';
+import { isNativeRequest } from './native/errors.js';
 import { jsonReply, type Reply } from './reply.js';
 
 export const MARATHON_VIA_HEADER = 'X-Marathon-Via';
@@ -71,7 +72,7 @@ export async function forwardToScheduler(exchange: Exchange, options: StandbyOpt
   const holder = await findHolder(options, self, exchange, untilMs);
   if (options.isScheduling()) return 'ours';
   if (holder === undefined) exchange.sendMessage(503, NO_LEADER_MESSAGE, RETRY_AFTER);
-  else if (/\/(?:v2|mesoctl\/v1)\/events\/?$/.test(exchange.path))
+  else if (!isNativeRequest(exchange) && /\/(?:v2|mesoctl\/v1)\/events\/?$/.test(exchange.path))
     exchange.send({
       status: 302,
       headers: {

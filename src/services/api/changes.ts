@@ -1,0 +1,170 @@
+/** Schemas of the `/mesoctl/v2` routes that change things, and of errors. Clients import only the types. */
+import { z } from 'zod';
+import { EXIT_STATUS_OF_ERROR, type MesoErrorCode } from '../../base/error.js';
+import { MAX_PARENTS } from '../jobs/job-spec.js';
+import { batchSchemas } from '../spec/jobs/batch-settings.js';
+import { stringMap } from '../spec/schema.js';
+
+const name = z.string().min(1);
+const path = z.array(z.union([z.string(), z.int()])).describe('The keys and indexes from the root of the request.');
+const document = z
+  .record(z.string(), z.unknown())
+  .describe('An app, pod or job in the native format. Without `kind`, an app, pod, group or job in the older format.');
+const force = z.boolean().optional().describe('Replaces a deployment that is in progress.');
+const ifVersion = name.optional().describe('Refuses the change unless the object has this version.');
+const ifVersionOrAbsent = name
+  .nullable()
+  .optional()
+  .describe('Refuses the change unless each object has this version. With null, none may exist yet.');
+
+export const errorSchema = z.object({
+  error: z.object({
+    code: z.enum(Object.keys(EXIT_STATUS_OF_ERROR) as MesoErrorCode[]),
+    message: z.string(),
+    details: z.looseObject({
+      fields: z
+        .array(z.object({ path, message: z.string() }))
+        .optional()
+        .describe('Every invalid value.'),
+      reason: z
+        .enum(['locked', 'exists', 'version-mismatch'])
+        .optional()
+        .describe('Set if a deployment in progress or `if_version` caused the conflict.'),
+    }),
+    try: z.array(z.string()).describe('Possible remedies.'),
+  }),
+});
+
+export const applyRequestSchema = z.strictObject({
+  documents: z.array(document).min(1),
+  force,
+  if_version: ifVersionOrAbsent,
+});
+
+export const planRequestSchema = applyRequestSchema.extend({
+  pending_secrets: z
+    .array(z.strictObject({ name, roles: z.array(name) }))
+    .optional()
+    .describe('Secrets that the client will set before it applies the documents.'),
+});
+
+const changedObjectSchema = z.object({
+  kind: z.enum(['app', 'job', 'run', 'volume']).describe('Pods count as apps.'),
+  name: z.string(),
+  version: z.string().optional().describe('The version of an app or job to wait for.'),
+  deployment: z.string().optional().describe('The id of the deployment that changes the app, if there is one.'),
+});
+
+const appliedChangeSchema = changedObjectSchema.extend({
+  kind: z.enum(['app', 'job']).describe('Pods count as apps.'),
+  version: z.string().describe('The version to wait for. An unchanged object keeps its version.'),
+  change: z
+    .enum(['create', 'update', 'scale', 'restart', 'retry', 'none'])
+    .describe(
+      '`update` keeps the tasks, and `restart` replaces them. `retry` repeats the failed or cancelled deployment of an unchanged definition.',
+    ),
+  keys: z.array(z.string()).describe('The top-level native keys whose values change.'),
+  restarts: z.boolean().describe('Whether existing instances are replaced.'),
+  summary: z.string().describe('The change in words, without the name.'),
+  warnings: z.array(z.string()),
+});
+
+const plannedChangeSchema = appliedChangeSchema.extend({
+  version: z.string().optional().describe('The current version. Absent for a new object.'),
+  files: z
+    .array(
+      z.object({
+        path: z.string(),
+        change: z.enum(['create', 'update', 'delete']),
+        diff: z.array(z.string()).describe('The lines of a unified diff.'),
+      }),
+    )
+    .describe('The files that differ.'),
+  definition: document.describe('The resulting definition in the native format.'),
+});
+
+const warnings = z
+  .array(z.object({ path: path.optional(), message: z.string() }))
+  .describe('Warnings about a part of a document, which have a path, and about the request as a whole.');
+
+export const planResponseSchema = z.object({ changes: z.array(plannedChangeSchema), warnings });
+export const applyResponseSchema = z.object({ changes: z.array(appliedChangeSchema), warnings });
+
+const attachment = {
+  attached: z.boolean().optional().describe('The client reads the output, so the task waits for it before it ends.'),
+  attached_ranks: z.int().min(0).optional().describe('The number of gang members whose output the client reads.'),
+};
+const appAction = { kind: z.literal('app'), name, if_version: ifVersion };
+
+export const actionRequestSchema = z.discriminatedUnion('kind', [
+  z.discriminatedUnion('action', [
+    z.strictObject({
+      ...appAction,
+      action: z.literal('scale'),
+      instances: z.union([z.int().min(0), z.literal('all')]),
+      force,
+    }),
+    z.strictObject({
+      ...appAction,
+      action: z.literal('rollback'),
+      version: name.optional().describe('The default is the last healthy version before the current one.'),
+      force,
+    }),
+    z.strictObject({
+      ...appAction,
+      action: z.enum(['restart', 'stop', 'start']).describe('`stop` scales to 0, and `start` undoes that.'),
+      force,
+    }),
+    z.strictObject({ ...appAction, action: z.enum(['promote', 'pause', 'resume', 'abort']) }),
+  ]),
+  z.strictObject({
+    kind: z.literal('job'),
+    name,
+    action: z
+      .enum(['pause', 'resume', 'stop'])
+      .describe('`pause` suspends the triggers. `stop` stops the active runs.'),
+    if_version: ifVersion,
+  }),
+  z.discriminatedUnion('action', [
+    z.strictObject({ kind: z.literal('run'), name, action: z.literal('stop') }),
+    z.strictObject({ kind: z.literal('run'), name, action: z.literal('retry'), ...attachment }),
+  ]),
+]);
+
+export const deleteQuerySchema = z.strictObject({ if_version: ifVersion });
+
+export const runRequestSchema = z.strictObject({
+  job: name.optional().describe('The name of a stored job. Excludes `document`.'),
+  document: document.optional().describe('A job to store and run. Without a name, it is deleted a day after the run.'),
+  if_version: ifVersionOrAbsent,
+  args: z.array(z.string()).optional().describe('Replaces the command for this run.'),
+  env: stringMap.optional().describe('Adds variables for this run.'),
+  ...batchSchemas,
+  after: z
+    .array(
+      z.strictObject({
+        job: name,
+        run: name.optional().describe('The default is the newest run of the job.'),
+        on: z.enum(['success', 'failure', 'any']).default('success'),
+      }),
+    )
+    .max(MAX_PARENTS)
+    .optional()
+    .describe('The runs that must end first.'),
+  ...attachment,
+});
+
+export const changeResponseSchema = changedObjectSchema.extend({
+  job: z.string().optional().describe('The job of a run.'),
+  warnings: warnings.optional(),
+});
+
+export type ErrorResponse = z.infer<typeof errorSchema>;
+export type ApplyRequest = z.input<typeof applyRequestSchema>;
+export type ApplyResponse = z.infer<typeof applyResponseSchema>;
+export type PlanRequest = z.input<typeof planRequestSchema>;
+export type PlanResponse = z.infer<typeof planResponseSchema>;
+export type ActionRequest = z.input<typeof actionRequestSchema>;
+export type RunRequest = z.input<typeof runRequestSchema>;
+/** The object that an action, a deletion or a submission changed. For a retry it is the new run. */
+export type ChangeResponse = z.infer<typeof changeResponseSchema>;

@@ -1,0 +1,64 @@
+/** The client of `/mesoctl/v2`. It imports only the types of the schemas, so that commands start without zod. */
+import type {
+  ActionRequest,
+  ApplyRequest,
+  ApplyResponse,
+  ChangeResponse,
+  PlanRequest,
+  PlanResponse,
+  RunRequest,
+} from './changes.js';
+import type { SchedulerConnection, SchedulerRequest } from './scheduler-connection.js';
+
+export const NATIVE_API_PATH = '/mesoctl/v2';
+
+export interface DeleteRequest {
+  readonly kind: 'app' | 'job' | 'volume';
+  /** The name of an app or job, or the id of a volume. */
+  readonly name: string;
+  readonly if_version?: string | undefined;
+}
+
+/**
+ * Methods reject with a MesoError that has the code and `details` of the API's error. A change is applied at most once,
+ * even if it is resent during a failover. Warnings without a path also go to the connection's `onWarning`.
+ */
+export interface NativeClient {
+  /** Changes nothing, and rejects if `apply` would. */
+  plan(request: PlanRequest, signal: AbortSignal): Promise<PlanResponse>;
+  apply(request: ApplyRequest, signal: AbortSignal): Promise<ApplyResponse>;
+  act(request: ActionRequest, signal: AbortSignal): Promise<ChangeResponse>;
+  /** Deleting an app cancels its deployment, and deleting a job stops its runs. */
+  delete(request: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse>;
+  submitRun(request: RunRequest, signal: AbortSignal): Promise<ChangeResponse>;
+}
+
+export class HttpNativeClient implements NativeClient {
+  constructor(private readonly connection: SchedulerConnection) {}
+
+  plan(json: PlanRequest, signal: AbortSignal): Promise<PlanResponse> {
+    return this.#request({ path: 'plan', json, isReadOnly: true }, signal);
+  }
+
+  apply(json: ApplyRequest, signal: AbortSignal): Promise<ApplyResponse> {
+    return this.#request({ path: 'apply', json }, signal);
+  }
+
+  act(json: ActionRequest, signal: AbortSignal): Promise<ChangeResponse> {
+    return this.#request({ path: 'actions', json }, signal);
+  }
+
+  delete({ if_version, kind, name }: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse> {
+    const query = if_version === undefined ? '' : `?${new URLSearchParams({ if_version })}`;
+    return this.#request({ path: `${kind}s/${encodeURIComponent(name)}${query}`, method: 'DELETE' }, signal);
+  }
+
+  submitRun(json: RunRequest, signal: AbortSignal): Promise<ChangeResponse> {
+    return this.#request({ path: 'runs', json }, signal);
+  }
+
+  async #request<Response>(request: SchedulerRequest, signal: AbortSignal): Promise<Response> {
+    const path = `${NATIVE_API_PATH}/${request.path}`;
+    return (await this.connection.request({ ...request, path }, signal)) as Response;
+  }
+}

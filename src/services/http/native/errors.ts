@@ -1,0 +1,55 @@
+/**
+ * The error format of `/mesoctl/v2`. The server and the handlers that all APIs share report an error by its status, from
+ * which the code follows. Native handlers throw a MesoError, from whose code the status follows.
+ */
+import type { MesoError, MesoErrorCode } from '../../../base/error.js';
+import type { Exchange } from '../../../http/exchange.js';
+import type { ErrorResponse } from '../../api/changes.js';
+import { ErrorReply, isErrorReply, type Reply } from '../reply.js';
+
+const NATIVE_PATH = /^(?:\/service\/(?:marathon|metronome))?\/mesoctl\/v2(?:[/?]|$)/;
+
+/** Every status that an error of this API can have, with its usual code. */
+export const CODE_OF_ERROR_STATUS: ReadonlyMap<number, MesoErrorCode> = new Map([
+  [401, 'NOT_AUTHENTICATED'],
+  [403, 'NOT_ALLOWED'],
+  [404, 'NOT_FOUND'],
+  [422, 'BAD_INPUT'],
+  [405, 'BAD_INPUT'],
+  [409, 'REFUSED'],
+  [429, 'OVERLOADED'],
+  [500, 'INTERNAL'],
+  [503, 'NO_LEADER'],
+  [504, 'OUTCOME_UNKNOWN'],
+]);
+
+/** An unparsable target has no path, so the target itself is tested too. */
+export function isNativeRequest({ originalTarget, path }: Pick<Exchange, 'originalTarget' | 'path'>): boolean {
+  return NATIVE_PATH.test(path) || NATIVE_PATH.test(originalTarget);
+}
+
+/** Converts an error that a handler threw before it changed anything. Codes without a status mean that a dependency failed. */
+export function errorReplyOf(error: MesoError): ErrorReply {
+  const [status = 503] = [...CODE_OF_ERROR_STATUS].find(([, code]) => code === error.code) ?? [];
+  return new ErrorReply(status, error.message, {}, {}, error);
+}
+
+/** Gives an error reply the native format. Other replies are returned unchanged. */
+export function toNativeReply(reply: Reply): Reply {
+  if (reply.status < 400) return reply;
+  // The receipt of a change whose handler failed has only a status.
+  const { cause, message, more } = isErrorReply(reply) ? reply : new ErrorReply(reply.status, 'The request failed');
+  const status = cause?.code === 'OVERLOADED' ? 429 : nativeStatusOf(reply.status);
+  const error: ErrorResponse['error'] = {
+    code: cause?.code ?? CODE_OF_ERROR_STATUS.get(status) ?? 'INTERNAL',
+    message: typeof more.details === 'string' ? `${message}: ${more.details}` : message,
+    details: { ...cause?.details },
+    try: [...(cause?.suggestions ?? [])],
+  };
+  return { status, contentType: 'application/json', body: JSON.stringify({ error }), headers: reply.headers };
+}
+
+function nativeStatusOf(status: number): number {
+  if (CODE_OF_ERROR_STATUS.has(status)) return status;
+  return status >= 500 || status === 408 ? 503 : 422;
+}

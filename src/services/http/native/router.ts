@@ -1,0 +1,46 @@
+/** Dispatches a request below `/mesoctl/v2`: finds its route, validates its query and body, and calls the handler. */
+import type { z } from 'zod';
+import { MesoError } from '../../../base/error.js';
+import { invalidFieldsError } from '../../api/invalid-fields.js';
+import { NATIVE_API_PATH } from '../../api/native-client.js';
+import { parseWithSchema } from '../../spec/schema.js';
+import type { FieldError } from '../../spec/spec-errors.js';
+import type { ApiRequest } from '../api-request.js';
+import { matchRoute, type RouteTable } from '../match-route.js';
+import { isErrorReply, type Reply } from '../reply.js';
+import { errorReplyOf } from './errors.js';
+import type { NativeRoute } from './route.js';
+import { NATIVE_ROUTES } from './routes.js';
+
+export const NATIVE_ROUTE_TABLE: RouteTable<NativeRoute> = [...new Set(NATIVE_ROUTES.map(({ path }) => path))].map(
+  (path) => [
+    new RegExp(`^${path.replaceAll('.', '\\.').replace(/\{\w+\}$/, '(.+)')}$`, 's'),
+    Object.fromEntries(NATIVE_ROUTES.filter((route) => route.path === path).map((route) => [route.method, route])),
+  ],
+);
+
+/** `path` is relative to `/mesoctl/v2`, without leading or trailing slashes. */
+export async function handleNativeRequest(request: ApiRequest, path: string): Promise<Reply> {
+  const found = matchRoute(NATIVE_ROUTE_TABLE, { base: NATIVE_API_PATH, method: request.method, path });
+  if (isErrorReply(found)) return found;
+  const { first: name, handler: route } = found;
+  const json = route.body && (await request.readJson());
+  if (isErrorReply(json)) return json;
+  try {
+    // A parameter such as `?dry_run=true` must not be ignored by a route that changes things.
+    if (route.query === undefined && request.method !== 'GET' && request.query.size > 0)
+      throw new MesoError('BAD_INPUT', `${request.method} ${route.path} takes no query parameters`);
+    const query = route.query && parse(route.query, Object.fromEntries(request.query));
+    const body = route.body && parse(route.body, json?.value);
+    return await route.handle(request, { name, query, body });
+  } catch (error) {
+    if (error instanceof MesoError) return errorReplyOf(error);
+    throw error;
+  }
+}
+
+function parse(schema: z.ZodType, value: unknown): unknown {
+  const parsed = parseWithSchema(schema, value);
+  if (Array.isArray(parsed)) throw invalidFieldsError(parsed as readonly FieldError[]);
+  return parsed;
+}
