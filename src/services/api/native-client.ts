@@ -1,4 +1,5 @@
 /** The client of `/mesoctl/v2`. It imports only the types of the schemas, so that commands start without zod. */
+import { MesoError } from '../../base/error.js';
 import type {
   ActionRequest,
   ApplyRequest,
@@ -8,7 +9,9 @@ import type {
   PlanResponse,
   RunRequest,
 } from './changes.js';
+import type { AppResource, JobResource, RunResource } from './resources.js';
 import type { SchedulerConnection, SchedulerRequest } from './scheduler-connection.js';
+import { MAX_WAIT_MS } from './wait-parameter.js';
 
 export const NATIVE_API_PATH = '/mesoctl/v2';
 
@@ -19,11 +22,28 @@ export interface DeleteRequest {
   readonly if_version?: string | undefined;
 }
 
+export interface ReadRequest {
+  /** The name of an app or job, or the id of a run. */
+  readonly name: string;
+  /** Delays the response while the verdict is pending, for at most this long or a minute. */
+  readonly waitMs?: number | undefined;
+}
+
+export interface AppReadRequest extends ReadRequest {
+  /** Selects the verdict of the change that created this version. */
+  readonly version?: string | undefined;
+}
+
 /**
  * Methods reject with a MesoError that has the code and `details` of the API's error. A change is applied at most once,
  * even if it is resent during a failover. Warnings without a path also go to the connection's `onWarning`.
  */
 export interface NativeClient {
+  /** Resolves to undefined if the app does not exist, as `job` and `run` do. */
+  app(request: AppReadRequest, signal: AbortSignal): Promise<AppResource | undefined>;
+  job(request: ReadRequest, signal: AbortSignal): Promise<JobResource | undefined>;
+  /** Returns the first 100 tasks of an array or gang. */
+  run(request: ReadRequest, signal: AbortSignal): Promise<RunResource | undefined>;
   /** Changes nothing, and rejects if `apply` would. */
   plan(request: PlanRequest, signal: AbortSignal): Promise<PlanResponse>;
   apply(request: ApplyRequest, signal: AbortSignal): Promise<ApplyResponse>;
@@ -35,6 +55,18 @@ export interface NativeClient {
 
 export class HttpNativeClient implements NativeClient {
   constructor(private readonly connection: SchedulerConnection) {}
+
+  app(request: AppReadRequest, signal: AbortSignal): Promise<AppResource | undefined> {
+    return this.#read('apps', request, signal);
+  }
+
+  job(request: ReadRequest, signal: AbortSignal): Promise<JobResource | undefined> {
+    return this.#read('jobs', request, signal);
+  }
+
+  run(request: ReadRequest, signal: AbortSignal): Promise<RunResource | undefined> {
+    return this.#read('runs', request, signal);
+  }
 
   plan(json: PlanRequest, signal: AbortSignal): Promise<PlanResponse> {
     return this.#request({ path: 'plan', json, isReadOnly: true }, signal);
@@ -55,6 +87,21 @@ export class HttpNativeClient implements NativeClient {
 
   submitRun(json: RunRequest, signal: AbortSignal): Promise<ChangeResponse> {
     return this.#request({ path: 'runs', json }, signal);
+  }
+
+  async #read<Resource>(
+    collection: string,
+    { name, version, waitMs: wantedMs = 0 }: AppReadRequest,
+    signal: AbortSignal,
+  ): Promise<Resource | undefined> {
+    const waitMs = Math.min(Math.ceil(wantedMs), MAX_WAIT_MS);
+    const query = new URLSearchParams({ ...(version && { version }), ...(waitMs > 0 && { wait: `${waitMs}ms` }) });
+    try {
+      return await this.#request({ path: `${collection}/${encodeURIComponent(name)}?${query}`, waitMs }, signal);
+    } catch (error) {
+      if (error instanceof MesoError && error.code === 'NOT_FOUND') return undefined;
+      throw error;
+    }
   }
 
   async #request<Response>(request: SchedulerRequest, signal: AbortSignal): Promise<Response> {

@@ -40,6 +40,8 @@ export type SchedulerRequest = Pick<HttpRequest, 'path' | 'method'> & {
   readonly json?: unknown;
   /** True if the request changes nothing although it has a body. */
   readonly isReadOnly?: boolean | undefined;
+  /** How long the scheduler may hold the request on purpose. */
+  readonly waitMs?: number | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
 };
 
@@ -281,7 +283,7 @@ export class SchedulerConnection {
   }
 
   #httpRequestOf(request: SchedulerRequest): Omit<HttpRequest, 'address'> {
-    const { headers, json, method, path } = request;
+    const { headers, json, method, path, waitMs = 0 } = request;
     const { access, message } = this.#options;
     return {
       method,
@@ -298,7 +300,7 @@ export class SchedulerConnection {
       // Pass a Buffer: with a string body, Node would apply the body's encoding to the headers too.
       body: json === undefined ? undefined : Buffer.from(JSON.stringify(json)),
       connectTimeoutMs: CONNECT_MS,
-      responseTimeoutMs: RESPONSE_TIMEOUT_MS,
+      responseTimeoutMs: RESPONSE_TIMEOUT_MS + waitMs,
       isChange: isChange(request),
       access: accessForRole('master', access),
     };

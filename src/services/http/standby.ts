@@ -12,6 +12,7 @@ import type { Exchange } from '../../http/exchange.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import { startHttpRequest } from '../../net/dial.js';
 import type { TlsTrustConfig } from '../../net/trust.js';
+import { parseWaitMs } from '../api/wait-parameter.js';
 import { isNativeRequest } from './native/errors.js';
 import { jsonReply, type Reply } from './reply.js';
 
@@ -169,7 +170,7 @@ function send(
   const onConnected = () => {
     isConnected = true;
     clearTimeout(timer);
-    timer = setTimeout(timeOut, RESPONSE_TIMEOUT_MS);
+    timer = setTimeout(timeOut, RESPONSE_TIMEOUT_MS + parseWaitMs(exchange.query.get('wait')));
   };
   // A network partition does not close the connection. Detect it by the masters reporting another scheduler, or none.
   const watch = setInterval(() => {
