@@ -63,7 +63,7 @@ module.exports = {
       name: 'core-is-pure',
       severity: 'error',
       from: {
-        path: '^src/(offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|jobs|spec))/',
+        path: '^src/(offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|jobs|spec|api/(records|messages)))/',
       },
       to: { dependencyTypes: ['core'] },
     },
@@ -71,7 +71,7 @@ module.exports = {
       name: 'core-knows-no-system',
       severity: 'error',
       from: {
-        path: '^src/(wire|offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|jobs|spec))/',
+        path: '^src/(wire|offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|jobs|spec|api/(records|messages)))/',
       },
       to: { path: '^src/(base/system|net/(?!address))' },
     },
@@ -100,11 +100,24 @@ module.exports = {
       to: { path: '^src/views/' },
     },
     {
-      name: 'views-ask-services',
-      comment: 'Views may import only the client, the reports and the pure folders of src/services.',
+      name: 'clients-use-the-api',
+      comment: 'Clients may import only src/services/api. The exception is the file that starts the scheduler.',
       severity: 'error',
-      from: { path: '^src/views/' },
-      to: { path: '^src/services/', pathNot: '^src/services/(api|core|jobs|placement|spec)/' },
+      from: { path: '^src/(cli|commands|views)/', pathNot: '^src/cli/services/run-services\\.ts$' },
+      to: { path: '^src/services/', pathNot: '^src/services/api/' },
+    },
+    {
+      name: 'api-knows-no-scheduler',
+      comment: 'Within src/services, the API may import only spec, and compat on demand.',
+      severity: 'error',
+      from: { path: '^src/services/api/' },
+      to: { path: '^src/services/', pathNot: '^src/services/(api|spec|compat)/' },
+    },
+    {
+      name: 'api-loads-compat-lazily',
+      severity: 'error',
+      from: { path: '^src/services/api/' },
+      to: { path: '^src/services/compat/', dynamic: false },
     },
     {
       name: 'web-knows-no-terminal',

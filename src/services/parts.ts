@@ -16,10 +16,10 @@ import { type DnsOptions, startDns } from './dns/start-dns.js';
 import { startHttp } from './http/server.js';
 import { JobScheduler } from './jobs/job-scheduler.js';
 import { RUN_DEADLINE_SETTLE_MS } from './jobs/run-clock.js';
-import { nextDue } from './jobs/schedule/next-due.js';
 import type { ServicesDeps } from './main.js';
 import { matchOffersInTimeSlices } from './placement/match-offers.js';
-import { assignServicePorts } from './placement/service-ports.js';
+import { assignServicePorts } from './spec/network/service-ports.js';
+import { nextDue } from './spec/schedule/next-due.js';
 
 export interface ServicesDepsOptions {
   readonly masters: readonly Address[];

@@ -7,7 +7,8 @@
 import { execFile } from 'node:child_process';
 import { openSync, readSync } from 'node:fs';
 import { promisify } from 'node:util';
-import type { App, Instance } from '../../src/services/core/model.js';
+import type { App } from '../../src/services/api/records/apps.js';
+import type { Instance } from '../../src/services/api/records/instances.js';
 import { startHttp } from '../../src/services/http/server.js';
 import { FakeMaster } from '../unit/services/http/fake-master.js';
 import { FakeServices } from '../unit/services/http/fake-services.js';

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { seededRandom } from '../../src/base/random.js';
 import { OperatorClient } from '../../src/client/operator-client.js';
-import type { Run } from '../../src/services/jobs/protocol.js';
+import type { Run } from '../../src/services/api/records/jobs.js';
 import {
   killServices,
   lastApiOf,

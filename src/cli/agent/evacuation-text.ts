@@ -1,7 +1,6 @@
 /** Describes the plan and the progress of moving apps off an agent. Pure. */
 import { formatCountWithNoun, formatElapsedMs } from '../../base/text/format.js';
-import type { EvacuatedTask } from '../../services/api/reports.js';
-import type { StayReason } from '../../services/core/agents/evacuation-plan.js';
+import type { EvacuatedTask, StayReason } from '../../services/api/reports.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
 
 const STAY_TEXTS: Readonly<Record<StayReason, string>> = {

@@ -6,8 +6,8 @@
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { formatAgeSince } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { formatContainerTaskId, parseTaskId } from '../../services/api/records/instance-id.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { formatContainerTaskId, parseTaskId } from '../../services/core/instances/instance-id.js';
 import { appDisplayName, findAppAndInstance } from '../../views/fields/services/app-name.js';
 import type { LabelledTaskId } from '../../views/fields/services/log-tasks.js';
 import {

@@ -1,8 +1,8 @@
 /** Watches apps and counts their task failures and exits. */
 
+import { parseTaskId } from '../../services/api/records/instance-id.js';
 import type { AppReport } from '../../services/api/reports.js';
 import type { ServicesClient, ServicesStreamEvent } from '../../services/api/services-client.js';
-import { parseTaskId } from '../../services/core/instances/instance-id.js';
 import { ServicesWatch } from '../services/services-watch.js';
 
 /** Launch statistics of an app since the watch was opened. */

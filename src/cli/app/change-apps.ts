@@ -6,12 +6,11 @@
 import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { buildInstanceCountRequest, hasPersistentVolumes, type InstanceCount } from '../../services/api/definitions.js';
+import { previousReleaseOf, withInferredHealth, withVersionNumbers } from '../../services/api/records/app-versions.js';
 import type { AppHistory, AppReport } from '../../services/api/reports.js';
 import type { DeploymentRef, RolloutControlAction } from '../../services/api/services-client.js';
 import { rethrowWithLockedApp } from '../../services/api/services-error.js';
-import { previousReleaseOf, withInferredHealth, withVersionNumbers } from '../../services/core/apps/releases.js';
-import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
-import { buildInstanceCountRequest, type InstanceCount } from '../../services/spec/instance-count.js';
 import { appDisplayName, findApp, findApps } from '../../views/fields/services/app-name.js';
 import { unmountedVolumeWarnings } from '../../views/fields/services/app-volumes.js';
 import { withinTimeout } from '../cluster/session.js';

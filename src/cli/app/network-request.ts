@@ -1,6 +1,5 @@
 /** Converts `--route`, `--scope` and `--alias` into the keys of a definition. Pure. */
-import type { AppSpec, RouteSpec } from '../../services/spec/app-spec.js';
-import { parseRouteUrl, routeKey } from '../../services/spec/network/routes.js';
+import { type AppSpec, parseRouteUrl, type RouteSpec, routeKey } from '../../services/api/definitions.js';
 import { unwrapParsedFlag } from '../args/bad-flag.js';
 
 /** For an existing app, an empty scope removes the scope, and a trailing "-" removes a route or an alias. */

@@ -2,12 +2,15 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
+import { type ReadAppOptions, readApp } from '../../services/api/definition-formats.js';
+import {
+  type AppSpec,
+  absoluteId,
+  isSpecErrors,
+  secretReferencesOf,
+  validateAppId,
+} from '../../services/api/definitions.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { absoluteId, validateAppId } from '../../services/spec/app-id.js';
-import type { AppSpec } from '../../services/spec/app-spec.js';
-import { type ReadAppOptions, readApp } from '../../services/spec/read-app.js';
-import { secretReferencesOf } from '../../services/spec/secrets/secret-references.js';
-import { isSpecErrors } from '../../services/spec/spec-errors.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
 import { fileEncodingWarnings } from '../../views/fields/services/describe-files.js';
 import { fetchAppDefaults } from '../../views/operations/app-defaults.js';

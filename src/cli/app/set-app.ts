@@ -1,8 +1,7 @@
 /** Implements `app set`: updates fields of an app from flags, reports what restarts, and waits for the deployment. */
 import { MesoError } from '../../base/error.js';
-import { readApp } from '../../services/spec/read-app.js';
-import { hasFiles } from '../../services/spec/secrets/file-map.js';
-import { isSpecErrors } from '../../services/spec/spec-errors.js';
+import { readApp } from '../../services/api/definition-formats.js';
+import { hasFiles, isSpecErrors } from '../../services/api/definitions.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
 import { describeChange } from '../../views/fields/services/describe-change.js';
 import { fileEncodingWarnings, formatFileDiff } from '../../views/fields/services/describe-files.js';

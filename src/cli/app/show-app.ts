@@ -1,8 +1,8 @@
 /** Implements `app show`: prints an app's state, instances and last failure, and suggests a next step. */
 
 import { sh } from '../../base/text/shell-word.js';
+import { withVersionNumbers } from '../../services/api/records/app-versions.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { withVersionNumbers } from '../../services/core/apps/releases.js';
 import { appDetails } from '../../views/fields/details/app.js';
 import { type DetailSection, tableSection, timeSpan } from '../../views/fields/details/details.js';
 import { suggestCommandForProblem } from '../../views/fields/health/problems.js';

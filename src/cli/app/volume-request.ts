@@ -1,6 +1,6 @@
 /** Applies `--volume` to the volumes of an app. A source that is a name, as in `pgdata:/var/lib/postgresql`, is a persistent volume. Pure. */
 import { parseMegabytes } from '../../base/text/size.js';
-import type { AppVolume } from '../../services/spec/app-spec.js';
+import type { AppVolume } from '../../services/api/definitions.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { parseTaskVolume } from '../launch/request/task-volume.js';
 

@@ -7,11 +7,14 @@ import { readTextFileSync } from '../../base/system/read-text.js';
 import { isScalar, isSeq, type YAMLMap } from '../../base/text/yaml.js';
 import { type ParsedYamlDocument, yamlErrorAtOffset } from '../../base/text/yaml-text.js';
 import { SECRET_LIMITS } from '../../security/secrets/secret-rules.js';
-import { routesOf } from '../../services/spec/network/routes.js';
-import { readAppOrPod } from '../../services/spec/pods/read-pod.js';
-import { parseDefinitionDocument } from '../../services/spec/read-files.js';
-import { type FieldError, type FieldPath, isSpecErrors } from '../../services/spec/spec-errors.js';
-import { formatWarning } from '../../services/spec/warnings.js';
+import { parseDefinitionDocument, readAppOrPod } from '../../services/api/definition-formats.js';
+import {
+  type FieldError,
+  type FieldPath,
+  formatWarning,
+  isSpecErrors,
+  routesOf,
+} from '../../services/api/definitions.js';
 import { type DefinitionWithFile, nodeAt } from '../../views/operations/parse-definitions.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { validateRole } from '../../wire/validation/roles.js';

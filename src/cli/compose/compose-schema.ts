@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { parseSize } from '../../base/text/size.js';
-import { mapSchema, strictSchemaFactory } from '../../services/spec/schema.js';
+import { mapSchema, strictSchemaFactory } from '../../services/api/definition-formats.js';
 import { type CommandWords, splitCommand } from './variables.js';
 
 export const EXTENSION_KEY = 'x-mesoctl';

@@ -1,7 +1,6 @@
 /** Converts a service's ports, names and Traefik labels to port mappings, aliases and routes. Pure. */
 import { posix } from 'node:path';
-import type { RouteSpec } from '../../services/spec/app-spec.js';
-import { isServiceName } from '../../services/spec/network/scope.js';
+import { isServiceName, type RouteSpec } from '../../services/api/definitions.js';
 import { EXTENSION_KEY } from './compose-schema.js';
 import type { Diagnostics, Project, Service, ServiceContext } from './project.js';
 

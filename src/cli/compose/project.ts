@@ -6,10 +6,14 @@ import { isJsonObject } from '../../base/json-object.js';
 import { isRejection, type Rejection } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
 import type { YAMLMap } from '../../base/text/yaml.js';
-import { ID_SEGMENT_PATTERN, validateAppId } from '../../services/spec/app-id.js';
-import { parseWithSchema } from '../../services/spec/schema.js';
-import type { FieldError, FieldPath } from '../../services/spec/spec-errors.js';
-import { isEmpty } from '../../services/spec/warnings.js';
+import { parseWithSchema } from '../../services/api/definition-formats.js';
+import {
+  type FieldError,
+  type FieldPath,
+  ID_SEGMENT_PATTERN,
+  isEmpty,
+  validateAppId,
+} from '../../services/api/definitions.js';
 import { pairsOf } from '../../views/operations/parse-definitions.js';
 import type { FileEntry } from '../config-files/local-files.js';
 import {

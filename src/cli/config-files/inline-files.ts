@@ -3,7 +3,7 @@
 import { isAbsolute } from 'node:path';
 import { isJsonObject } from '../../base/json-object.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
-import type { FieldError, FieldPath } from '../../services/spec/spec-errors.js';
+import type { FieldError, FieldPath } from '../../services/api/definitions.js';
 import { directoryPrefix, type FileEntry, readLocalFiles } from './local-files.js';
 
 type Json = Readonly<Record<string, unknown>>;

@@ -5,14 +5,16 @@
 
 import { MesoError } from '../../base/error.js';
 import { isJsonObject } from '../../base/json-object.js';
-import { absoluteId } from '../../services/spec/app-id.js';
-import { appSchemas } from '../../services/spec/app-schema.js';
-import { chronosNameToJobId, isChronosJob } from '../../services/spec/jobs/chronos-job.js';
-import { withMetronomeDefaults } from '../../services/spec/jobs/metronome-job.js';
-import { podSchemas } from '../../services/spec/pods/pod-schema.js';
-import { lenientSchemaFactory } from '../../services/spec/schema.js';
-import { withoutStatusKeys } from '../../services/spec/status-keys.js';
-import { isEmpty } from '../../services/spec/warnings.js';
+import {
+  appSchemas,
+  chronosNameToJobId,
+  isChronosJob,
+  lenientSchemaFactory,
+  podSchemas,
+  withMetronomeDefaults,
+  withoutStatusKeys,
+} from '../../services/api/definition-formats.js';
+import { absoluteId, isEmpty } from '../../services/api/definitions.js';
 
 export type Json = Readonly<Record<string, unknown>>;
 

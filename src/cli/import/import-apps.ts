@@ -5,7 +5,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
-import { hasFiles } from '../../services/spec/secrets/file-map.js';
+import { hasFiles } from '../../services/api/definitions.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { parseTimeoutFlag } from '../args/client-flags.js';

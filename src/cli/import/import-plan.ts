@@ -3,22 +3,31 @@
  * module is pure.
  */
 
+import {
+  convertChronosJob,
+  type GroupSettings,
+  jobWarnings,
+  readAppOrPod,
+} from '../../services/api/definition-formats.js';
+import {
+  type AccountDefaults,
+  type AppSpec,
+  cycleMessage,
+  describeDockerEngineRequirement,
+  formatWarning,
+  hasDockerSemantics,
+  hasPersistentVolumes,
+  type ImageWorkload,
+  isDeepEqual,
+  isSpecErrors,
+  isWithinGroup,
+  type OnWarnings,
+  parentsFirst,
+  type SpecErrors,
+  type SpecWithSecrets,
+  secretReferencesOf,
+} from '../../services/api/definitions.js';
 import type { AppReport, JobReport } from '../../services/api/reports.js';
-import { isDeepEqual } from '../../services/core/apps/configuration.js';
-import { cycleMessage, parentsFirst } from '../../services/jobs/dependency-graph.js';
-import { describeDockerEngineRequirement } from '../../services/placement/docker-requirements.js';
-import type { AccountDefaults } from '../../services/spec/account-defaults.js';
-import { isWithinGroup } from '../../services/spec/app-id.js';
-import type { AppSpec } from '../../services/spec/app-spec.js';
-import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
-import { hasDockerSemantics, type ImageWorkload } from '../../services/spec/images/image-semantics.js';
-import { convertChronosJob } from '../../services/spec/jobs/chronos-job.js';
-import { jobWarnings } from '../../services/spec/jobs/job-warnings.js';
-import { readAppOrPod } from '../../services/spec/pods/read-pod.js';
-import type { GroupSettings } from '../../services/spec/read-group.js';
-import { type SpecWithSecrets, secretReferencesOf } from '../../services/spec/secrets/secret-references.js';
-import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
-import { formatWarning, type OnWarnings } from '../../services/spec/warnings.js';
 import { describeChange } from '../../views/fields/services/describe-change.js';
 import { normalizeJobDefinition } from '../../views/operations/normalize-job.js';
 import type { ImportedDefinition, Json } from './extract-definitions.js';

@@ -3,10 +3,15 @@
  * warning, and never an error. Pure.
  */
 
+import {
+  type AppSpec,
+  formatRoute,
+  normalizeRoute,
+  RouteOwners,
+  type RouteSpec,
+  validateRoutes,
+} from '../../services/api/definitions.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { RouteOwners } from '../../services/core/routes/route-owners.js';
-import type { AppSpec, RouteSpec } from '../../services/spec/app-spec.js';
-import { formatRoute, normalizeRoute, validateRoutes } from '../../services/spec/network/routes.js';
 import { describeChange } from '../../views/fields/services/describe-change.js';
 import type { ImportItem } from './import-plan.js';
 

@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { getErrorMessage } from '../../base/error.js';
 import { splitList } from '../../base/text/split-list.js';
 import { defaultWorkDir } from '../../daemon/config/work-dir.js';
-import type { IngressInfo } from '../../services/core/routes/route-types.js';
+import type { IngressInfo } from '../../services/api/records/routes.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 
 export interface IngressFlags {

@@ -2,10 +2,10 @@
 import { z } from 'zod';
 import { type Group, groupBy } from '../../base/group-by.js';
 import { hostAndPort } from '../../net/address.js';
-import { wildcardOf } from '../../services/core/routes/match-request.js';
-import { AMBIGUOUS_PATH, findPathGuards, type PathGuard, spellingsOf } from '../../services/core/routes/path-guards.js';
-import { isAcmeHost } from '../../services/core/routes/route-serving.js';
+import { wildcardOf } from '../../services/api/definitions.js';
+import { isAcmeHost } from '../../services/api/records/routes.js';
 import type { IngressOptions } from './ingress-options.js';
+import { AMBIGUOUS_PATH, findPathGuards, type PathGuard, spellingsOf } from './path-guards.js';
 
 const port = z.int().min(1).max(65535);
 /** An agent may have any hostname. Omitting the whole route for it would pass the requests to a shorter route. */

@@ -2,10 +2,8 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { BatchSettings } from '../../services/jobs/job-spec.js';
-import type { RequestedRunCondition } from '../../services/jobs/protocol.js';
-import { readRunRequest } from '../../services/spec/jobs/batch-settings.js';
-import { isSpecErrors } from '../../services/spec/spec-errors.js';
+import { readRunRequest } from '../../services/api/definition-formats.js';
+import { type BatchSettings, isSpecErrors, type RequestedRunCondition } from '../../services/api/definitions.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import type { ServicesSession } from '../services/services-session.js';
 import { findRun, parseJobRunReference } from './job-name.js';

@@ -1,7 +1,6 @@
 /** Submits the jobs in the files of `app deploy`. Unlike apps, they have no deployment to wait for. */
 
-import { nextJobDueTime } from '../../services/jobs/due-times.js';
-import { nextDue } from '../../services/jobs/schedule/next-due.js';
+import { nextDue, nextJobDueTime } from '../../services/api/schedules.js';
 import { fileEncodingWarnings, formatFileDiff } from '../../views/fields/services/describe-files.js';
 import { describeJobPlan, type JobDeployPlan } from '../../views/operations/plan-jobs.js';
 import { withinTimeout } from '../cluster/session.js';

@@ -2,10 +2,10 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
+import { parseArrayIndexes } from '../../services/api/definitions.js';
+import type { Run, RunMember } from '../../services/api/records/jobs.js';
+import { formatMemberId, taskNumberOf } from '../../services/api/records/run-id.js';
 import type { JobReport } from '../../services/api/reports.js';
-import { parseArrayIndexes } from '../../services/jobs/array-indexes.js';
-import type { Run, RunMember } from '../../services/jobs/protocol.js';
-import { formatMemberId, taskNumberOf } from '../../services/jobs/run-id.js';
 import { memberNoun } from '../../views/fields/services/job.js';
 import type { AppLogFlags } from '../app/app-logs.js';
 import { withinTimeout } from '../cluster/session.js';

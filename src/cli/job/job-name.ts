@@ -3,9 +3,9 @@
 import { MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
+import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE } from '../../services/api/definitions.js';
+import type { Run } from '../../services/api/records/jobs.js';
 import type { JobReport } from '../../services/api/reports.js';
-import type { Run } from '../../services/jobs/protocol.js';
-import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE } from '../../services/spec/app-id.js';
 
 /** Returns the job with the given name. Throws NOT_FOUND if there is none. */
 export function findJob<Found extends { readonly spec: { readonly id: string } }>(

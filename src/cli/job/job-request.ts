@@ -1,6 +1,6 @@
 /** Converts the flags of `job run` and `job schedule` into a job definition. */
-import { durationSecondsSchema } from '../../services/spec/file-schemas.js';
-import { ROOT_USER } from '../../services/spec/images/image-semantics.js';
+import { durationSecondsSchema } from '../../services/api/definition-formats.js';
+import { ROOT_USER } from '../../services/api/definitions.js';
 import { buildAppDefinition } from '../app/app-request.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import { parseImageOptions } from '../launch/request/image-request.js';

@@ -1,13 +1,12 @@
 /** Formats jobs and runs as table rows and as JSON records (docs/schemas/job-list.json). */
 
 import { formatAge, formatAgeSince, formatElapsedMs } from '../../base/text/format.js';
+import { priorityOf } from '../../services/api/definitions.js';
+import { describeWaitReason } from '../../services/api/messages/queue-messages.js';
+import type { Run, RunMember } from '../../services/api/records/jobs.js';
+import type { QueuedRun } from '../../services/api/records/queues.js';
 import type { JobReport } from '../../services/api/reports.js';
-import type { Run, RunMember } from '../../services/jobs/protocol.js';
-import { describeWaitReason } from '../../services/jobs/queue-messages.js';
-import type { QueuedRun } from '../../services/jobs/queue-view.js';
-import { priorityOf } from '../../services/spec/priority.js';
-import type { Column } from '../../views/fields/field.js';
-import { sanitizeCell } from '../../views/fields/field.js';
+import { type Column, sanitizeCell } from '../../views/fields/field.js';
 import type { Severity } from '../../views/fields/rows.js';
 import {
   compareJobs,

@@ -1,6 +1,5 @@
 /** Checks the secrets of a job that flags describe. */
-import type { JobSpec } from '../../services/jobs/job-spec.js';
-import { isSpecErrors } from '../../services/spec/spec-errors.js';
+import { isSpecErrors, type JobSpec } from '../../services/api/definitions.js';
 import { fetchAppDefaults } from '../../views/operations/app-defaults.js';
 import { normalizeJobDefinition } from '../../views/operations/normalize-job.js';
 import { requireUsableSecrets } from '../../views/operations/require-secrets.js';

@@ -5,8 +5,8 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
+import type { Run } from '../../services/api/records/jobs.js';
 import type { JobReport } from '../../services/api/reports.js';
-import type { Run } from '../../services/jobs/protocol.js';
 import { isRunActive, runToRetry } from '../../views/fields/services/job.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';

@@ -3,10 +3,9 @@
 import { MesoError } from '../../base/error.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { Schedule } from '../../services/jobs/job-spec.js';
-import { keepsAmbiguousDayFields } from '../../services/jobs/schedule/cron-dialect.js';
-import { nextDue, validateSchedule } from '../../services/jobs/schedule/next-due.js';
-import { writeJob } from '../../services/spec/jobs/write-job.js';
+import { writeJob } from '../../services/api/definition-formats.js';
+import type { Schedule } from '../../services/api/definitions.js';
+import { keepsAmbiguousDayFields, nextDue, validateSchedule } from '../../services/api/schedules.js';
 import { dueTimeText, isSuspended, scheduleText } from '../../views/fields/services/job.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';

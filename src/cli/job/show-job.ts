@@ -3,8 +3,8 @@
 import { MesoError } from '../../base/error.js';
 import { formatAgeSince } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import type { Run, RunMember } from '../../services/api/records/jobs.js';
 import type { JobReport } from '../../services/api/reports.js';
-import type { Run, RunMember } from '../../services/jobs/protocol.js';
 import { RunMemberLoader } from '../../views/control/member-loader.js';
 import { type DetailSection, tableSection } from '../../views/fields/details/details.js';
 import { jobDetails } from '../../views/fields/details/job.js';

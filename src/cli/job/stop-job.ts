@@ -4,7 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun, formatElapsedMs } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../base/timer-delay.js';
-import type { Run } from '../../services/jobs/protocol.js';
+import type { Run } from '../../services/api/records/jobs.js';
 import { forcedKillText } from '../../views/fields/services/failure-remedy.js';
 import { isRunActive, RUN_OUTCOME_PHRASES } from '../../views/fields/services/job.js';
 import { type ChangeSession, withChangeSession } from '../app/change-session.js';

@@ -3,13 +3,12 @@ import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { typoDistance } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
+import { hostPatternsOf, matchRequest, type RouteAddress, routeKey } from '../../services/api/definitions.js';
+import { type Route, type RoutesReport, routeStateOf } from '../../services/api/records/routes.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { hostPatternsOf, matchRequest } from '../../services/core/routes/match-request.js';
-import { isPathRejected } from '../../services/core/routes/path-guards.js';
-import { type Route, type RoutesReport, routeStateOf } from '../../services/core/routes/route-types.js';
-import { type RouteAddress, routeKey } from '../../services/spec/network/routes.js';
 import type { WhyExplanation } from '../../views/fields/health/problems.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
+import { isPathRejected } from '../ingress/path-guards.js';
 import type { WhySubject } from '../why/why-output.js';
 
 interface ExplainedApp {

@@ -1,6 +1,6 @@
 /** Implements `route list` (docs/schemas/route-list.json). */
 import { hostAndPort } from '../../net/address.js';
-import { type Route, type RouteServing, routeStateOf } from '../../services/core/routes/route-types.js';
+import { type Route, type RouteServing, routeStateOf } from '../../services/api/records/routes.js';
 import { type Column, sanitizeCell } from '../../views/fields/field.js';
 import type { Severity } from '../../views/fields/rows.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';

@@ -1,7 +1,7 @@
 /** Formats the URLs of an app and the warnings about routes. Pure. */
 import { formatCountWithNoun } from '../../base/text/format.js';
+import type { Route, RouteServing } from '../../services/api/records/routes.js';
 import type { AppReport } from '../../services/api/reports.js';
-import type { Route, RouteServing } from '../../services/core/routes/route-types.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
 
 /** Returns one line for each distinct problem, however many routes have it. */

@@ -2,9 +2,13 @@
  * Applies the secret and file flags to the JSON of an app or of a job's `run`. The result equals that of the short forms in
  * a definition file, so moving from flags to a file restarts nothing. Pure.
  */
-import type { AppSpec } from '../../services/spec/app-spec.js';
-import type { FileMap, FileSpec, SecretDeclarations } from '../../services/spec/common-spec.js';
-import { secretSourceOf } from '../../services/spec/secrets/secret-references.js';
+import {
+  type AppSpec,
+  type FileMap,
+  type FileSpec,
+  type SecretDeclarations,
+  secretSourceOf,
+} from '../../services/api/definitions.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import { directoryPrefix } from '../config-files/local-files.js';
 import type { SecretInput } from './secret-input.js';

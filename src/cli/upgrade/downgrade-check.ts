@@ -4,8 +4,8 @@
  */
 import { FIRST_RELEASE, isBuildOf } from '../../base/release.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
+import { DEFINITION_FEATURE_LEVEL } from '../../services/api/definitions.js';
 import type { UsedFeaturesReport } from '../../services/api/reports.js';
-import { DEFINITION_FEATURE_LEVEL } from '../../services/spec/definition-features.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import {
   agentGroupsMatchingVersion,

@@ -7,7 +7,7 @@ import { accessForRole } from '../../client/access.js';
 import { type HttpRequest, type HttpResponse, readBody, sendRequest } from '../../client/http-request.js';
 import { connectionFailureToError, readResponseError } from '../../client/response-error.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
-import { hasDockerSemantics } from '../../services/spec/images/image-semantics.js';
+import { hasDockerSemantics } from '../../services/api/definitions.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 import { volumeInUseError } from '../../views/operations/volumes.js';
 import {

@@ -2,8 +2,7 @@
 import { MesoError } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { AppSpec } from '../../services/spec/app-spec.js';
-import { persistentVolumesOf, volumeMountPathOf } from '../../services/spec/app-traits.js';
+import { type AppSpec, persistentVolumesOf, volumeMountPathOf } from '../../services/api/definitions.js';
 import { appDisplayName, findAppAndInstance } from '../../views/fields/services/app-name.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 import { volumeInUseError } from '../../views/operations/volumes.js';

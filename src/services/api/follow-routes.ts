@@ -10,14 +10,8 @@ import { deferred } from '../../base/system/deferred.js';
 import { pause } from '../../base/system/pause.js';
 import type { Access } from '../../client/access.js';
 import type { Address } from '../../net/address.js';
-import {
-  compareRoutes,
-  type IngressInfo,
-  type Route,
-  type RouteFeedLine,
-  STREAM_LEASE_MS,
-} from '../core/routes/route-types.js';
 import { type FeedRequest, readFeed, sendFeedRequest } from './read-feed.js';
+import { compareRoutes, type IngressInfo, type Route, type RouteFeedLine, STREAM_LEASE_MS } from './records/routes.js';
 
 export interface FollowRoutesOptions {
   /** Returns the active scheduler's address, or undefined if there is none. Called before each connection. */

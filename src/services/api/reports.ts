@@ -1,20 +1,14 @@
 /** Response types of the `/mesoctl/v1` API, used by `mesoctl app`, `mesoctl job`, `top` and the web UI. */
 
-import type { StayReason } from '../core/agents/evacuation-plan.js';
-import type { RestartBlocker } from '../core/agents/restart-blockers.js';
-import type { AppEvent } from '../core/events/app-event.js';
-import type { EndedTask } from '../core/instances/ended-tasks.js';
-import type { App, ChangeAuthorAndMessage, Instance, Rollout, TaskFailure } from '../core/model.js';
-import type { AppState, ServiceProblem } from '../core/problems.js';
-import type { RouteServing } from '../core/routes/route-types.js';
-import type { SecretStatus, UnavailableSecret } from '../core/secrets/secret-status.js';
-import type { LaunchQueueStatus, ReservationStatus } from '../core/view.js';
-import type { Job, Run, RunMember } from '../jobs/protocol.js';
-import type { QueuedRun } from '../jobs/queue-view.js';
 import type { AppSpec } from '../spec/app-spec.js';
-
-export { formatFailedCheckCause } from '../core/health/failed-check.js';
-export { describeUnavailableSecret } from '../core/secrets/secret-messages.js';
+import type { App, AppEvent, ChangeAuthorAndMessage, Rollout } from './records/apps.js';
+import type { EndedTask, Instance, TaskFailure } from './records/instances.js';
+import type { Job, Run, RunMember } from './records/jobs.js';
+import type { AppState, ServiceProblem } from './records/problems.js';
+import type { LaunchQueueStatus, QueuedRun } from './records/queues.js';
+import type { ReservationStatus, RestartBlocker } from './records/reservations.js';
+import type { RouteServing } from './records/routes.js';
+import type { SecretStatus, UnavailableSecret } from './records/secrets.js';
 
 interface InstanceReport extends Instance {
   readonly taskId: string;
@@ -209,3 +203,17 @@ export interface VolumeReport
   /** True for an orphaned volume whose instance still has other volumes. */
   readonly isPartial?: boolean | undefined;
 }
+
+/** Why an instance stays on its agent until the drain. */
+export type StayReason =
+  | 'all-agents'
+  | 'persistent-volumes'
+  /** Its replacement must not run at the same time, so it starts after the drain. */
+  | 'stops-first'
+  | 'no-other-agent';
+
+/**
+ * The steps before the drain of a deactivated agent. `move` replaces its instances elsewhere. `withdraw` stops those that
+ * remain, if their requests can go to other instances.
+ */
+export type EvacuationAction = 'move' | 'withdraw';

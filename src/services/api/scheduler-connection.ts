@@ -13,9 +13,13 @@ import {
   sendRequest,
 } from '../../client/http-request.js';
 import { type Address, formatAddress } from '../../net/address.js';
-import { CHANGE_MESSAGE_HEADER, encodeChangeMessage } from '../http/change-message.js';
-import { IDEMPOTENCY_KEY_HEADER, IDEMPOTENCY_STATUS_HEADER } from '../http/idempotency-headers.js';
-import { parseChangeWarnings } from '../http/warning-header.js';
+import {
+  CHANGE_MESSAGE_HEADER,
+  encodeChangeMessage,
+  IDEMPOTENCY_KEY_HEADER,
+  IDEMPOTENCY_STATUS_HEADER,
+  parseChangeWarnings,
+} from './headers.js';
 import { isTimeout, type RetryableRequest, withRetries } from './retries.js';
 import { isOutcomeUnknown, readServicesError } from './services-error.js';
 

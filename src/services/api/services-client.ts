@@ -4,17 +4,17 @@
  */
 
 import { MesoError } from '../../base/error.js';
-import type { EvacuationAction } from '../core/protocol.js';
-import type { RoutesReport } from '../core/routes/route-types.js';
-import type { Run, RunMember } from '../jobs/protocol.js';
-import type { QueuedRun } from '../jobs/queue-view.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import type { GroupSettings } from '../spec/read-group.js';
 import { HttpNativeClient, type NativeClient } from './native-client.js';
+import type { Run, RunMember } from './records/jobs.js';
+import type { QueuedRun } from './records/queues.js';
+import type { RoutesReport } from './records/routes.js';
 import type {
   AppHistory,
   AppListPage,
   AppReport,
+  EvacuationAction,
   EvacuationReport,
   JobReport,
   ListHead,

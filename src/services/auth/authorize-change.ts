@@ -3,11 +3,12 @@
  * so no route can skip a check. Authorization covers both the definitions that a change replaces and those that it
  * creates or restores. Pure.
  */
-import { isDeepEqual } from '../core/apps/configuration.js';
-import { findLastHealthyVersion } from '../core/apps/releases.js';
+
+import { findLastHealthyVersion } from '../api/records/app-versions.js';
+import type { App } from '../api/records/apps.js';
+import { appIdFromInstanceId } from '../api/records/instance-id.js';
 import { buildGroupRevertChanges } from '../core/apps/revert.js';
-import { appIdFromInstanceId } from '../core/instances/instance-id.js';
-import type { App, Deployment } from '../core/model.js';
+import type { Deployment } from '../core/model.js';
 import type { AppChange, GroupChange, ServicesChange } from '../core/protocol.js';
 import { isRolloutHalted } from '../core/rollouts/rollouts.js';
 import { isReservationRetained } from '../core/state/reservation-index.js';
@@ -15,6 +16,7 @@ import type { ServicesView } from '../core/view.js';
 import { canViewGroup, findGroupRoles, HIDDEN_MEMBERS_MESSAGE, type RolesByGroupId } from '../http/group-roles.js';
 import type { JobChange, JobsView } from '../jobs/protocol.js';
 import { parentGroupId } from '../spec/app-id.js';
+import { isDeepEqual } from '../spec/configuration.js';
 import { forbiddenIdMessage, type Permissions } from './permissions.js';
 
 type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;

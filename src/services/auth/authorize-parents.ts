@@ -1,8 +1,9 @@
 /** Authorizes the references of a job or run to other jobs. A hidden job is reported exactly like one that does not exist. Pure. */
 import { ErrorReply } from '../http/reply.js';
-import { unknownParentMessage } from '../jobs/dependency-graph.js';
-import type { JobChange, JobsView, RequestedRunCondition } from '../jobs/protocol.js';
+import type { JobChange, JobsView } from '../jobs/protocol.js';
 import { conditionsOfRetry, unknownParentRunMessage } from '../jobs/run-conditions.js';
+import { unknownParentMessage } from '../spec/jobs/dependency-graph.js';
+import type { RequestedRunCondition } from '../spec/jobs/job-spec.js';
 import type { Permissions } from './permissions.js';
 
 export function authorizeParents(permissions: Permissions, jobs: JobsView, change: JobChange): ErrorReply | undefined {

@@ -9,9 +9,9 @@ import type { Action } from '../../security/rules/actions.js';
 import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { matchesRolePattern } from '../../security/rules/matching.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
-import { dockerEngineOnlyFields, mayUseDockerEngine } from '../placement/docker-requirements.js';
 import type { CallerDefaults } from '../spec/account-defaults.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
+import { dockerEngineOnlyFields, mayUseDockerEngine } from '../spec/images/docker-requirements.js';
 import {
   gainsCapabilities,
   hasDockerSemantics,

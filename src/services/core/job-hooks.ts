@@ -5,8 +5,8 @@
 import type { Instant } from '../../base/clock.js';
 import type { TaskPriority } from '../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { OfferRejectionCount, TaskSize, WaitReason } from '../api/records/queues.js';
 import type { JobEvent, JobRecord, JobRecordId, JobsView } from '../jobs/protocol.js';
-import type { TaskSize, WaitReason } from '../jobs/queue-view.js';
 import type { ClusterCapacity, OffersByRole } from '../placement/capacity.js';
 import type { PlacedTask, PlacementDemand, RoleClaim } from '../placement/placement.js';
 import type { ResourceProfile } from '../placement/resource-profile.js';
@@ -14,7 +14,6 @@ import type { AppSpec } from '../spec/app-spec.js';
 import type { KillRequest } from './instances/kills.js';
 import type { ServicesEffect, ServicesEvent, TaskToReconcile } from './protocol.js';
 import type { SecretCatalogView } from './secrets/secret-catalog.js';
-import type { OfferRejectionCount } from './view.js';
 
 /** Core operations that the job scheduler may use during a call from the core. */
 export interface JobSchedulerContext {

@@ -4,87 +4,30 @@
  */
 
 import { formatCountWithNoun } from '../../base/text/format.js';
-import type { Job, JobsView, Run } from '../jobs/protocol.js';
-import { canNeverStart, describeWaitReason } from '../jobs/queue-messages.js';
-import { isRunFinished } from '../jobs/run.js';
-import { describeOfferRejections, formatFullAgents } from '../jobs/why-waiting.js';
-import { isAgentDisconnected, isInstanceStateUnknown } from './agents/absent-agents.js';
-import { findHeldInstance } from './agents/restart-blockers.js';
-import { findFailedCheck } from './health/failed-check.js';
-import { uuidOf } from './instances/instance-id.js';
-import type { App, Instance, Rollout } from './model.js';
-import { hasRolloutEnded, STALLED_MS } from './rollouts/rollouts.js';
-import type { SecretCatalogView } from './secrets/secret-catalog.js';
-import { describeSecretUpdate, describeUnavailableSecret } from './secrets/secret-messages.js';
-import { appSecretStatuses, findSecretAwaitedByApp, findSecretAwaitedByRuns } from './secrets/secret-reports.js';
-import { desiredInstancesOf, type LaunchQueueStatus, type OrphanedReservation, type ServicesView } from './view.js';
+import { findFailedCheck } from '../api/messages/failed-check.js';
+import { formatFullAgents } from '../api/messages/offer-rejections.js';
+import { canNeverStart, describeWaitReason } from '../api/messages/queue-messages.js';
 import {
   describeAgentObstacle,
   describeResize,
   describeRestartBlocker,
   describeRestoreWait,
-} from './volumes/reservation-messages.js';
-
-/**
- * App states, in order of precedence. `outdated` means that instances run an earlier definition and no deployment is
- * replacing them.
- */
-export type AppState =
-  | 'deleting'
-  | 'deploying'
-  | 'failing'
-  | 'waiting'
-  | 'suspended'
-  | 'degraded'
-  | 'outdated'
-  | 'running';
-
-/** All kinds of problems, most urgent first, with their severity. */
-const SEVERITIES = {
-  /** An app wants instances, and none is ready. */
-  down: 'bad',
-  /** The tasks of an app keep failing, so a replacement waits for a long back-off. */
-  failing: 'bad',
-  /** Fewer instances are ready than the app wants. */
-  degraded: 'bad',
-  /** The last deployment failed, and the app was not rolled back. */
-  'deployment-failed': 'bad',
-  /** The last run of a job failed, timed out or was missed. */
-  'run-failed': 'bad',
-  /** New tasks cannot launch, because a secret is missing, forbidden or lost. */
-  'secret-unavailable': 'waiting',
-  outdated: 'waiting',
-  /** A deployment has made no progress for `STALLED_MS`. */
-  stalled: 'waiting',
-  /** An instance, or a run that can never fit, has waited for an agent for `PLACEMENT_GRACE_MS`. */
-  unplaced: 'waiting',
-  /** A task failed within `RECENT_FAILURE_MS`, although enough instances are ready now. */
-  restarted: 'waiting',
-  /** An app stays on an old version of a secret, because the rollout of the newest was rolled back. */
-  'secret-outdated': 'waiting',
-  /** The last deployment failed within `RECENT_OUTCOME_MS`, and the previous version runs again. */
-  'rolled-back': 'waiting',
-  /** A job skips its scheduled runs because an earlier run has not ended. */
-  'run-skipped': 'waiting',
-  /** A reservation or a volume belongs to no app, and is retained until an operator deletes it. */
-  orphaned: 'waiting',
-} as const;
-
-type ProblemCode = keyof typeof SEVERITIES;
-
-export interface ServiceProblem {
-  readonly kind: 'app' | 'job' | 'volume';
-  readonly id: string;
-  readonly code: ProblemCode;
-  readonly severity: 'bad' | 'waiting';
-  /** Text to display after the app or job name, such as `is down: 0 of 1 instance ready`. */
-  readonly summary: string;
-  /** The cause, such as `its volumes are on node-3, which is drained or deactivated`. Undefined if unknown. */
-  readonly cause?: string | undefined;
-  readonly since: number;
-  /** The agent of an orphaned volume. */
-  readonly agentId?: string | undefined;
-}
+} from '../api/messages/reservation-messages.js';
+import { describeSecretUpdate, describeUnavailableSecret } from '../api/messages/secret-messages.js';
+import type { App, Rollout } from '../api/records/apps.js';
+import { uuidOf } from '../api/records/instance-id.js';
+import type { Instance } from '../api/records/instances.js';
+import { isRunFinished, type Job, type Run } from '../api/records/jobs.js';
+import { type AppState, SEVERITIES, type ServiceProblem } from '../api/records/problems.js';
+import type { LaunchQueueStatus } from '../api/records/queues.js';
+import type { JobsView } from '../jobs/protocol.js';
+import { describeOfferRejections } from '../jobs/why-waiting.js';
+import { isAgentDisconnected, isInstanceStateUnknown } from './agents/absent-agents.js';
+import { findHeldInstance } from './agents/restart-blockers.js';
+import { hasRolloutEnded, STALLED_MS } from './rollouts/rollouts.js';
+import type { SecretCatalogView } from './secrets/secret-catalog.js';
+import { appSecretStatuses, findSecretAwaitedByApp, findSecretAwaitedByRuns } from './secrets/secret-reports.js';
+import { desiredInstancesOf, type OrphanedReservation, type ServicesView } from './view.js';
 
 export interface AppStatus {
   readonly state: AppState;

@@ -8,25 +8,16 @@ import type { BoundRoles } from '../../security/rules/shares.js';
 import type * as claims from '../../wire/gen/mesoctl-claims.js';
 import type { ScopeID } from '../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { RunSpec } from '../jobs/job-spec.js';
+import type { App, AppEvent, ChangeAuthorAndMessage, Rollout } from '../api/records/apps.js';
+import type { EndedTask, Instance, TaskFailure } from '../api/records/instances.js';
+import type { TaskSize } from '../api/records/queues.js';
+import type { Reservation } from '../api/records/reservations.js';
+import type { EvacuationAction } from '../api/reports.js';
 import type { JobEffect, JobEvent, JobRecord, JobRecordId } from '../jobs/protocol.js';
-import type { TaskSize } from '../jobs/queue-view.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../spec/app-spec.js';
+import type { RunSpec } from '../spec/jobs/job-spec.js';
 import type { FieldPath, SpecErrors } from '../spec/spec-errors.js';
-import type { AppEvent } from './events/app-event.js';
-import type { EndedTask } from './instances/ended-tasks.js';
-import type {
-  AgentUpdate,
-  App,
-  ArchiveEntry,
-  ChangeAuthorAndMessage,
-  Deployment,
-  Group,
-  Instance,
-  Reservation,
-  Rollout,
-  TaskFailure,
-} from './model.js';
+import type { AgentUpdate, ArchiveEntry, Deployment, Group } from './model.js';
 import type { ScopeAddresses } from './scopes/scope-index.js';
 import type { SecretListChange } from './secrets/secret-catalog.js';
 
@@ -201,12 +192,6 @@ export interface AppChange {
 }
 
 export type GroupChange = Omit<Group, 'version'> | { readonly id: string; readonly isGone: true };
-
-/**
- * The steps before the drain of a deactivated agent. `move` replaces its instances elsewhere. `withdraw` stops those that
- * remain, if their requests can go to other instances.
- */
-export type EvacuationAction = 'move' | 'withdraw';
 
 /** A change, with the roles that its caller is bound to. They determine its share of the cluster's limits. */
 export type ServicesChange = ServicesOperation & { readonly boundRoles?: BoundRoles };

@@ -4,10 +4,12 @@
  */
 
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { App, AppEvent, Rollout } from '../api/records/apps.js';
+import type { EndedTask, Instance, TaskFailure } from '../api/records/instances.js';
+import type { LaunchQueueStatus, OfferRejectionReason } from '../api/records/queues.js';
+import type { ReservationStatus, ReservedVolume } from '../api/records/reservations.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import type { AppEvent } from './events/app-event.js';
-import type { EndedTask } from './instances/ended-tasks.js';
-import type { App, ArchiveEntry, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
+import type { ArchiveEntry, Deployment, Group } from './model.js';
 import type { SchedulerAgent } from './protocol.js';
 import type { ScopeIndexView } from './scopes/scope-index.js';
 import type { SecretCatalogView } from './secrets/secret-catalog.js';
@@ -90,62 +92,6 @@ export function desiredInstancesOf(view: Pick<ServicesView, 'agentCountOf'>, spe
   return (spec.allAgents && view.agentCountOf(spec.id)) ?? spec.instances;
 }
 
-/** Why an agent starts no task. `draining` includes an agent that is deactivated or full. */
-export type AgentObstacle = 'absent' | 'away' | 'draining' | 'maintenance';
-
-export interface ReservationStatus extends Reservation {
-  /** Why no task can currently start on the reservation's agent. */
-  readonly obstacle?: AgentObstacle | undefined;
-  /** The exhausted host resource, if that is why the agent is deactivated. */
-  readonly full?: string | undefined;
-  /** The volumes that exist. After a rollback they can exceed the definition. Undefined if the master does not report them. */
-  readonly volumes?: readonly ReservedVolume[] | undefined;
-  /** Set while no task may start on the reservation, because its record comes from a snapshot. */
-  readonly restoreHold?: RestoreHold | undefined;
-  /** True if the record comes from a snapshot, and the agent does not have the reservation. */
-  readonly isMissing?: true | undefined;
-  /** Set while the reservation is too small for its app. */
-  readonly resize?: ResizeStatus | undefined;
-}
-
-export interface RestoreHold {
-  /** The volumes of the same app that may have newer data. If there are none, agents are still returning. */
-  readonly otherCopies: readonly { readonly instanceId: string; readonly host: string }[];
-}
-
-export interface ReservedVolume {
-  readonly id: string;
-  readonly containerPath: string;
-  /** The size in MB. */
-  readonly size: number;
-}
-
-export interface ResizeStatus {
-  /** The resources to add. Undefined once they are reserved. */
-  readonly needed?: ResourceShortage | undefined;
-  /** The part of `needed` that the agent's last offer lacked. Undefined if there was no such offer. */
-  readonly missing?: ResourceShortage | undefined;
-  readonly obstacle?: ResizeObstacle | undefined;
-  /** The error message of the last failed operation. */
-  readonly failure?: string | undefined;
-}
-
-/** Amounts of resources. `mem` and `disk` are in MB, and a port of 0 stands for any port. */
-export interface ResourceShortage {
-  readonly cpus: number;
-  readonly mem: number;
-  readonly disk: number;
-  readonly gpus: number;
-  readonly ports: readonly number[];
-}
-
-/** A reason why a resize cannot finish, however much capacity the agent has. */
-export interface ResizeObstacle {
-  readonly kind: 'mount-disk' | 'other-principal' | 'volume-missing' | 'unlisted' | 'growth-failed';
-  /** The container path of the affected volume. */
-  readonly volume?: string | undefined;
-}
-
 /** A reservation, or some of its volumes, that no app knows. */
 export interface OrphanedReservation {
   readonly instanceId: string;
@@ -161,53 +107,8 @@ export interface OrphanedReservation {
   readonly volumes: readonly ReservedVolume[];
 }
 
-export interface LaunchQueueStatus {
-  readonly count: number;
-  readonly since: number;
-  /** Remaining launch backoff in ms; 0 if the instances wait only for offers. */
-  readonly delayLeftMs: number;
-  /** `instances: all` only: the agents that lack the resources for their instance. Undefined if there are none. */
-  readonly fullAgents?: FullAgents | undefined;
-  readonly offers: {
-    readonly processed: number;
-    readonly unused: number;
-    readonly lastUnusedAt?: number | undefined;
-    readonly lastUsedAt?: number | undefined;
-    /** Rejection counts of the last placement pass that had an offer for the app's role, with Marathon's order, names and counting. */
-    readonly rejects: readonly OfferRejectionCount[];
-  };
-}
-
-export interface FullAgents {
-  readonly count: number;
-  /** The first few. `reason` is undefined if no offer of the agent was recorded. */
-  readonly first: readonly {
-    readonly agentId: string;
-    readonly host: string;
-    readonly reason?: OfferRejectionReason | undefined;
-  }[];
-}
-
-export type OfferRejectionReason =
-  | 'UnfulfilledRole'
-  | 'UnfulfilledConstraint'
-  | 'NoCorrespondingReservationFound'
-  | 'AgentMaintenance'
-  | 'InsufficientCpus'
-  | 'InsufficientMemory'
-  | 'InsufficientDisk'
-  | 'InsufficientGpus'
-  | 'InsufficientPorts'
-  | 'DeclinedScarceResources';
-
 export interface UnusedOffer {
   readonly offer: mesos.Offer;
   readonly reason: OfferRejectionReason;
   readonly at: number;
-}
-
-export interface OfferRejectionCount {
-  readonly reason: OfferRejectionReason;
-  readonly declined: number;
-  readonly processed: number;
 }

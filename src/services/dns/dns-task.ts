@@ -1,10 +1,10 @@
 /** Decides which tasks are published in DNS, and with which names, addresses and ports. Pure. */
 
+import { type Instance, type InstancePlacement, taskIdOf } from '../api/records/instances.js';
+import type { Run } from '../api/records/jobs.js';
 import { isServing, toBackend } from '../core/instances/backends.js';
 import { routableAddressesOf } from '../core/instances/task-addresses.js';
-import { type Instance, type InstancePlacement, taskIdOf } from '../core/model.js';
 import type { ServicesView } from '../core/view.js';
-import type { Run } from '../jobs/protocol.js';
 import { protocolsOf } from '../placement/task/task-ports.js';
 import { taskNameOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';

@@ -4,9 +4,10 @@ import { HTTP_STATUS_OF_REJECTION, isRejection } from '../../base/rejection.js';
 import { decodeText } from '../../base/text/decode-text.js';
 import { formatCount } from '../../base/text/format.js';
 import type { Exchange } from '../../http/exchange.js';
+import { CHANGE_MESSAGE_HEADER, decodeChangeMessage } from '../api/headers.js';
+import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
 import { appIdsInChange, authorizeAppChanges, authorizeJobChange, jobIdInChange } from '../auth/authorize-change.js';
 import type { Permissions } from '../auth/permissions.js';
-import type { ChangeAuthorAndMessage } from '../core/model.js';
 import type { PublishedEvent, ServicesChange } from '../core/protocol.js';
 import type { JobChange } from '../jobs/protocol.js';
 import type { ActiveScheduler, OnAccepted } from '../shell/services.js';
@@ -14,7 +15,6 @@ import type { AppSpec } from '../spec/app-spec.js';
 import { measureDefinition, measureJson } from '../spec/definition-size.js';
 import type { OnWarnings, SpecWarning } from '../spec/warnings.js';
 import { buildAuditLine } from './audit-line.js';
-import { CHANGE_MESSAGE_HEADER, decodeChangeMessage } from './change-message.js';
 import { ErrorReply, isErrorReply, wrongJsonTypeReply } from './reply.js';
 
 /** An unvalidated JSON object from a request. */

@@ -7,9 +7,9 @@ import { createHash } from 'node:crypto';
 import { isRejection } from '../../base/rejection.js';
 import { joinParts } from '../../http/body-parts.js';
 import type { Exchange } from '../../http/exchange.js';
+import { IDEMPOTENCY_KEY_HEADER, IDEMPOTENCY_STATUS_HEADER } from '../api/headers.js';
 import type { ActiveScheduler, OnAccepted } from '../shell/services.js';
 import type { IdempotencyReceipt } from '../store/receipts.js';
-import { IDEMPOTENCY_KEY_HEADER, IDEMPOTENCY_STATUS_HEADER } from './idempotency-headers.js';
 import { ErrorReply, type Reply } from './reply.js';
 
 export interface DurableRequest {

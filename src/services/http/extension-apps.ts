@@ -2,12 +2,13 @@
 
 import { hostAndPort } from '../../net/address.js';
 import { appFilter, compareApps } from '../api/app-order.js';
+import { withVersionNumbers } from '../api/records/app-versions.js';
+import type { App } from '../api/records/apps.js';
+import { type Instance, taskIdOf } from '../api/records/instances.js';
 import type { AppHistory, AppListPage, AppReport } from '../api/reports.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../core/agents/absent-agents.js';
 import { findHeldInstance } from '../core/agents/restart-blockers.js';
-import { withVersionNumbers } from '../core/apps/releases.js';
 import { findReachableEndpoint } from '../core/instances/task-addresses.js';
-import { type App, type Instance, taskIdOf } from '../core/model.js';
 import { appStatusOf } from '../core/problems.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../core/secrets/secret-reports.js';
 import { desiredInstancesOf, type ServicesView } from '../core/view.js';

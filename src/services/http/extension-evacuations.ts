@@ -1,14 +1,16 @@
 /** The routes with which `agent drain` moves the instances of apps off an agent and follows their progress. */
 
+import type { App } from '../api/records/apps.js';
+import type { Instance } from '../api/records/instances.js';
+import { isRunFinished } from '../api/records/jobs.js';
 import type { EvacuatedTask, EvacuationReport } from '../api/reports.js';
 import type { Permissions } from '../auth/permissions.js';
 import { appsOnAgent, findStayReason } from '../core/agents/evacuation-plan.js';
 import { drainSecondsOf } from '../core/instances/draining.js';
-import type { App, Instance } from '../core/model.js';
 import { describeMissingInstances } from '../core/problems.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobsView } from '../jobs/protocol.js';
-import { isRunFinished, unitsOf } from '../jobs/run.js';
+import { unitsOf } from '../jobs/run.js';
 import type { ApiRequest } from './api-request.js';
 import { change } from './marathon/change.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from './reply.js';

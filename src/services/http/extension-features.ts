@@ -1,12 +1,12 @@
 /** Reports which features of definitions (`spec/definition-features.ts`) and which new volume states are in use, for `upgrade check`. */
 
+import { isRunBlocked } from '../api/records/jobs.js';
 import type { UsedFeaturesReport } from '../api/reports.js';
 import { needsUnreserve } from '../core/state/reservation-index.js';
 import type { ServicesView } from '../core/view.js';
-import type { RunSpec } from '../jobs/job-spec.js';
-import { isRunBlocked } from '../jobs/run.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { newFeaturesOfApp, newFeaturesOfJob, newFeaturesOfRun } from '../spec/definition-features.js';
+import type { RunSpec } from '../spec/jobs/job-spec.js';
 import type { ApiRequest } from './api-request.js';
 import { forEachInTimeSlices } from './in-slices.js';
 import { jsonReply, type Reply } from './reply.js';

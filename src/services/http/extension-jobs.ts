@@ -3,14 +3,14 @@
  * lacks.
  */
 
+import { isRunFinished, type Job, type RunMember } from '../api/records/jobs.js';
 import type { JobReport, RunMembersPage } from '../api/reports.js';
 import { forbiddenIdMessage } from '../auth/permissions.js';
 import { findSecretAwaitedByRuns, jobSecretStatuses } from '../core/secrets/secret-reports.js';
-import type { BatchSettings } from '../jobs/job-spec.js';
 import { toRunMember } from '../jobs/outcome-pages.js';
-import type { Job, JobChangeResult, RunMember } from '../jobs/protocol.js';
-import { isRunFinished } from '../jobs/run.js';
+import type { JobChangeResult } from '../jobs/protocol.js';
 import { readRunRequest } from '../spec/jobs/batch-settings.js';
+import type { BatchSettings } from '../spec/jobs/job-spec.js';
 import { jobWarnings } from '../spec/jobs/job-warnings.js';
 import { mapJobFiles, withoutContent } from '../spec/secrets/file-map.js';
 import { isSpecErrors } from '../spec/spec-errors.js';

@@ -1,13 +1,13 @@
 /** GET /mesoctl/v1/problems. The optional overview shares its pass over all apps and jobs, because views poll both. */
 
 import { compareApps } from '../api/app-order.js';
+import type { App } from '../api/records/apps.js';
+import type { Job } from '../api/records/jobs.js';
+import type { ServiceProblem } from '../api/records/problems.js';
 import type { ListHead, OverviewReport, ProblemsReport } from '../api/reports.js';
-import type { App } from '../core/model.js';
-import type { ServiceProblem } from '../core/problems.js';
 import { type AppStatus, appStatusOf, compareProblems, findJobProblem, toOrphanProblem } from '../core/problems.js';
 import { hasRolloutEnded } from '../core/rollouts/rollouts.js';
 import { desiredInstancesOf } from '../core/view.js';
-import type { Job } from '../jobs/protocol.js';
 import { routesOf } from '../spec/network/routes.js';
 import type { ApiRequest } from './api-request.js';
 import { buildAppReport } from './extension-apps.js';

@@ -1,8 +1,7 @@
 /** GET /mesoctl/v1/queue?role=ROLE&first=100: the waiting runs that the caller may see, with their reasons. */
 
-import type { QueuedRun, WaitReason } from '../jobs/queue-view.js';
-import { runIdFromTaskId } from '../jobs/run.js';
-import { jobIdFromRunId } from '../jobs/run-id.js';
+import type { QueuedRun, WaitReason } from '../api/records/queues.js';
+import { jobIdFromRunId, runIdFromTaskId } from '../api/records/run-id.js';
 import type { ApiRequest } from './api-request.js';
 import { toJsonArrayInTimeSlices } from './in-slices.js';
 import { visibleRuns } from './metronome/metronome-api.js';

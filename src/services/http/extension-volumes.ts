@@ -1,8 +1,9 @@
 /** The routes below `/mesoctl/v1/volumes`. Volume data never passes through the scheduler; clients transfer it with the agents. */
 
+import type { ReservationStatus } from '../api/records/reservations.js';
 import type { VolumeReport, VolumesReport } from '../api/reports.js';
 import type { ServicesChange } from '../core/protocol.js';
-import type { ReservationStatus, ServicesView } from '../core/view.js';
+import type { ServicesView } from '../core/view.js';
 import { absoluteId } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { persistentVolumesOf, volumeMountPathOf } from '../spec/app-traits.js';

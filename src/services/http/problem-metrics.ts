@@ -1,6 +1,8 @@
 /** Prometheus metrics for single apps and jobs: their instance counts and their problems. The rules in monitoring/alerts.yml use them. */
-import { appStatusOf, compareProblems, findJobProblem, type ServiceProblem } from '../core/problems.js';
-import { ROUTE_STATES, type RoutesReport, routeStateOf } from '../core/routes/route-types.js';
+
+import type { ServiceProblem } from '../api/records/problems.js';
+import { ROUTE_STATES, type RoutesReport, routeStateOf } from '../api/records/routes.js';
+import { appStatusOf, compareProblems, findJobProblem } from '../core/problems.js';
 import { desiredInstancesOf, type ServicesView } from '../core/view.js';
 import type { JobsView } from '../jobs/protocol.js';
 

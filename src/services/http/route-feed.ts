@@ -5,9 +5,6 @@
  */
 import { systemClock } from '../../base/system/clock.js';
 import { pause } from '../../base/system/pause.js';
-import type { Permissions } from '../auth/permissions.js';
-import { evaluateServing } from '../core/routes/route-serving.js';
-import { type RouteEntry, RouteTable } from '../core/routes/route-table.js';
 import {
   compareRoutes,
   type IngressReport,
@@ -15,7 +12,10 @@ import {
   type RouteFeedLine,
   type RoutesReport,
   STREAM_LEASE_MS,
-} from '../core/routes/route-types.js';
+} from '../api/records/routes.js';
+import type { Permissions } from '../auth/permissions.js';
+import { evaluateServing } from '../core/routes/route-serving.js';
+import { type RouteEntry, RouteTable } from '../core/routes/route-table.js';
 import type { ActiveScheduler } from '../shell/services.js';
 
 const POLL_INTERVAL_MS = 100;

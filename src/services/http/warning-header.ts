@@ -18,13 +18,6 @@ export function withChangeWarnings(reply: Reply, warnings: readonly string[]): R
   return addWarnings(reply, 199, warnings);
 }
 
-/** Returns the warnings about the change in the value of a `Warning` header. */
-export function parseChangeWarnings(header: string | undefined): readonly string[] {
-  return [...(header ?? '').matchAll(/(\d{3}) - "([^"]*)"/g)].flatMap(([, code, text = '']) =>
-    code === '199' ? text : [],
-  );
-}
-
 function addWarnings(reply: Reply, code: keyof typeof MAX_WARNINGS, warnings: readonly string[]): Reply {
   if (warnings.length === 0 || reply.status >= 400) return reply;
   const texts = warnings.slice(0, MAX_WARNINGS[code]);

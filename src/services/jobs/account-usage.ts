@@ -2,10 +2,12 @@
  * The recent usage of each account in each role: its dominant share of the cluster, summed over minutes, with a
  * half-life of one day. A launch is charged at once for its first minute, and later minutes when they end.
  */
+
+import type { Run } from '../api/records/jobs.js';
+import type { TaskSize } from '../api/records/queues.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
 import { buildTaskSize, SCALAR_NAMES } from '../placement/capacity.js';
-import type { Run, UsageRecord } from './protocol.js';
-import type { TaskSize } from './queue-view.js';
+import type { UsageRecord } from './protocol.js';
 
 const MINUTE_MS = 60_000;
 const HALF_LIFE_MS = 24 * 60 * MINUTE_MS;

@@ -3,13 +3,13 @@
  * All of that happens in the step that stores the end, so a crash neither loses nor repeats it. Pure.
  */
 import type { Random } from '../../base/random.js';
+import { isRunBlocked, type Job, type Run } from '../api/records/jobs.js';
+import { manualRunId } from '../api/records/run-id.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
-import { type JobSpec, MAX_PARENTS } from './job-spec.js';
+import { type JobSpec, MAX_PARENTS } from '../spec/jobs/job-spec.js';
 import type { JobTable } from './job-table.js';
-import type { Job, Run } from './protocol.js';
-import { isRunBlocked, newRun } from './run.js';
+import { newRun } from './run.js';
 import { applyParentOutcome, findNewestRun } from './run-conditions.js';
-import { manualRunId } from './run-id.js';
 import type { RunTracker } from './run-tracker.js';
 
 type IdsByParent = Map<string, Set<string>>;

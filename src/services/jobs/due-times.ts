@@ -1,8 +1,6 @@
 /** Decides which due times of a job start a run and which were missed. Pure. */
-import type { JobSpec, Schedule } from './job-spec.js';
-import type { CronSpec } from './schedule/next-due.js';
-
-export type NextDueTimeFn = (when: CronSpec, after: number) => number | undefined;
+import type { JobSpec, Schedule } from '../spec/jobs/job-spec.js';
+import { maxLatenessMs, type NextDueTimeFn, nextJobDueTime } from '../spec/schedule/job-due-time.js';
 
 export interface DueTime {
   readonly at: number;
@@ -11,18 +9,10 @@ export interface DueTime {
   readonly isMissed: boolean;
 }
 
-/** Minimum allowed lateness of a run, because timers are imprecise and many jobs may be due at once. */
-export const MIN_ALLOWED_LATENESS_MS = 60_000;
 /** Minimum interval between two due times. */
 const MIN_INTERVAL_MS = 60_000;
 /** Maximum number of missed runs recorded at once. Only the earliest are recorded. */
 const MAX_MISSED_RUNS = 20;
-
-/** Returns the next due time across all enabled schedules, or undefined if there is none. */
-export function nextJobDueTime({ schedules }: JobSpec, after: number, nextDue: NextDueTimeFn): number | undefined {
-  const times = schedules.flatMap((schedule) => (schedule.enabled ? (nextDue(schedule, after) ?? []) : []));
-  return times.length === 0 ? undefined : Math.min(...times);
-}
 
 export interface DueTimes {
   /** Elapsed due times, oldest first. Only the newest may run; the others were missed. */
@@ -47,11 +37,6 @@ export function listElapsedDueTimes(spec: JobSpec, first: number, now: number, n
 function dueAt(spec: JobSpec, at: number, now: number, nextDue: NextDueTimeFn): DueTime {
   const schedule = scheduleAt(spec, at, nextDue);
   return { at, schedule, isMissed: now - at > maxLatenessMs(schedule) };
-}
-
-/** Returns the maximum allowed delay between a run's due time and its start, in ms. */
-export function maxLatenessMs({ startingDeadlineSeconds }: Schedule): number {
-  return Math.max(MIN_ALLOWED_LATENESS_MS, startingDeadlineSeconds * 1000);
 }
 
 /** Finds the latest past due time by binary search, because the scheduler may have been down for weeks. */

@@ -2,21 +2,22 @@
 import { groupBy } from '../../base/group-by.js';
 import type { Random } from '../../base/random.js';
 import { type BoundRoles, countLimit, findExceededLimit, isBoundTo, shareOf } from '../../security/rules/shares.js';
+import { isRunFinished, type Job, type Run } from '../api/records/jobs.js';
+import { manualRunId } from '../api/records/run-id.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
+import { cycleMessage, hasChildrenMessage, parentsFirst, unknownParentMessage } from '../spec/jobs/dependency-graph.js';
+import type { JobSpec, RunSettings, RunSpec, Schedule } from '../spec/jobs/job-spec.js';
 import { validateBatchSettings, validateJobDependencies } from '../spec/rules/batch-rules.js';
+import { type NextDueTimeFn, nextJobDueTime } from '../spec/schedule/job-due-time.js';
+import { readSchedules } from '../spec/schedule/read-schedules.js';
 import { type FieldError, isSpecErrors, SpecErrors } from '../spec/spec-errors.js';
-import { cycleMessage, hasChildrenMessage, parentsFirst, unknownParentMessage } from './dependency-graph.js';
 import type { DependencyTracker } from './dependency-tracker.js';
-import { type NextDueTimeFn, nextJobDueTime } from './due-times.js';
-import type { JobSpec, RunSettings, RunSpec, Schedule } from './job-spec.js';
 import type { JobTable } from './job-table.js';
 import { type ArrayRest, findArrayRest } from './member-rules.js';
-import type { Job, JobChange, JobChangeResult, Run } from './protocol.js';
-import { isRunFinished, newRun } from './run.js';
+import type { JobChange, JobChangeResult } from './protocol.js';
+import { newRun } from './run.js';
 import { conditionsOfRetry, withConditions } from './run-conditions.js';
-import { manualRunId } from './run-id.js';
 import type { RunTracker } from './run-tracker.js';
-import { readSchedules } from './schedule/read-schedules.js';
 import { withNextDueTime } from './served-times.js';
 
 export interface JobRequestContext {

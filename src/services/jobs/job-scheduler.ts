@@ -9,17 +9,20 @@ import type { ClockStepDetector } from '../../base/clock-steps.js';
 import type { Random } from '../../base/random.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { Job } from '../api/records/jobs.js';
+import { jobIdFromRunId, runIdFromTaskId, scheduledRunId, unitIdFromTaskId } from '../api/records/run-id.js';
 import { classifyTaskStatus } from '../core/instances/statuses.js';
 import type { JobSchedulerContext, JobSchedulerHooks } from '../core/job-hooks.js';
 import type { ServicesEvent, TaskToReconcile } from '../core/protocol.js';
 import { FIRST_ROUND_AT_MAX_BACKOFF, reconcileRetryDelayMs } from '../core/takeover/reconcile-retry.js';
 import type { PlacedTask } from '../placement/placement.js';
+import type { Schedule } from '../spec/jobs/job-spec.js';
+import { maxLatenessMs, type NextDueTimeFn } from '../spec/schedule/job-due-time.js';
 import { DependencyTracker } from './dependency-tracker.js';
-import { listElapsedDueTimes, maxLatenessMs, type NextDueTimeFn } from './due-times.js';
+import { listElapsedDueTimes } from './due-times.js';
 import { handleJobRequest } from './job-requests.js';
-import type { Schedule } from './job-spec.js';
 import { JobTable } from './job-table.js';
-import type { Job, JobEvent, JobRecord, JobsView } from './protocol.js';
+import type { JobEvent, JobRecord, JobsView } from './protocol.js';
 import {
   applyRunStatus,
   createMissedOrSkippedRun,
@@ -27,10 +30,8 @@ import {
   isGang,
   type NewRunOptions,
   newRun,
-  runIdFromTaskId,
   withLateExitStatus,
 } from './run.js';
-import { jobIdFromRunId, scheduledRunId, unitIdFromTaskId } from './run-id.js';
 import { RunTracker } from './run-tracker.js';
 import { hasFutureTimes, isServed, resumeSchedule, withNextDueTime, withServedTime } from './served-times.js';
 

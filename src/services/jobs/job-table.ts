@@ -1,11 +1,12 @@
 /** In-memory state of jobs and runs. Every record change goes through this class, which also stores it. */
+
+import { isRunFinished, type Job, type Run, type RunMember } from '../api/records/jobs.js';
+import { splitMemberId } from '../api/records/run-id.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
 import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
 import { addToHistory, removeFromHistory } from './history.js';
 import { MemberTable } from './member-table.js';
-import type { Job, JobRecord, JobsView, Run, RunMember } from './protocol.js';
-import { isRunFinished } from './run.js';
-import { splitMemberId } from './run-id.js';
+import type { JobRecord, JobsView } from './protocol.js';
 import { RunQueue } from './run-queue.js';
 
 const NONE: ReadonlyMap<string, Run> = new Map();

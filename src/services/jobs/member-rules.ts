@@ -1,12 +1,12 @@
 /** Decides which members of an array or gang may start, and derives the run's state from theirs. Pure; times are Unix ms. */
 import { assertPresent } from '../../base/assert.js';
-import { formatArrayIndexes } from './array-indexes.js';
+import type { Run } from '../api/records/jobs.js';
+import type { RunHold } from '../api/records/queues.js';
+import { formatMemberId, taskNumberOf } from '../api/records/run-id.js';
+import { formatArrayIndexes } from '../spec/jobs/array-indexes.js';
 import type { MemberSet } from './member-set.js';
-import type { Run } from './protocol.js';
-import type { RunHold } from './queue-view.js';
 import { endTask, finishRun, hasNeverRun, isGang, placeRun } from './run.js';
 import { backoffLeftMs } from './run-clock.js';
-import { formatMemberId, taskNumberOf } from './run-id.js';
 
 /** The maximum number of an array's indexes that have a task or wait for a retry. */
 const MAX_LIVE_INDEXES = 1_000;

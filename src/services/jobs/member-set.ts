@@ -5,10 +5,10 @@
  * Invariant: the indexes of an array that have no record or outcome are exactly those from position `created` on.
  */
 import { groupBy } from '../../base/group-by.js';
-import { type ArrayIndexes, memberIndexesOf } from './array-indexes.js';
+import { isRunFinished, type MemberCounts, type Run, type RunMember } from '../api/records/jobs.js';
+import { type ArrayIndexes, memberIndexesOf } from '../spec/jobs/array-indexes.js';
 import { decodeOutcomePage, encodeOutcomePage, OUTCOMES_PER_PAGE, outcomeOf, toRunMember } from './outcome-pages.js';
-import type { MemberCounts, OutcomePage, Run, RunMember } from './protocol.js';
-import { isRunFinished } from './run.js';
+import type { OutcomePage } from './protocol.js';
 
 export class MemberSet {
   /** The run when the set was created. Only its id, owner and indexes are current. */

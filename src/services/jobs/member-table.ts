@@ -1,12 +1,13 @@
 /** Stores the members and outcomes of all arrays and gangs, and deletes the outcomes of finished runs when they expire. */
 import type { Instant } from '../../base/clock.js';
+import type { Run } from '../api/records/jobs.js';
+import { splitMemberId } from '../api/records/run-id.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
 import { MemberLimit } from './member-limit.js';
 import { MemberSet } from './member-set.js';
 import { outcomePageId } from './outcome-pages.js';
-import type { JobRecord, Run } from './protocol.js';
+import type { JobRecord } from './protocol.js';
 import { isGang } from './run.js';
-import { splitMemberId } from './run-id.js';
 
 /** The number of ended indexes that move into pages together. Rewriting a page for each would cost far more than its record. */
 const COMPACTION_BATCH = 100;

@@ -2,8 +2,10 @@
  * The compact form of the outcomes of ended members. A page stays one string in memory, so that a takeover does not
  * parse it and an outcome takes about 25 bytes. The store deflates it.
  */
-import type { OutcomeCounts, OutcomePage, Run, RunMember, RunState } from './protocol.js';
-import { formatMemberId, taskNumberOf } from './run-id.js';
+
+import type { OutcomeCounts, Run, RunMember, RunState } from '../api/records/jobs.js';
+import { formatMemberId, taskNumberOf } from '../api/records/run-id.js';
+import type { OutcomePage } from './protocol.js';
 
 export const OUTCOMES_PER_PAGE = 1_000;
 /** Only the first distinct results of a page keep their message, because messages may differ for every task. */

@@ -1,5 +1,5 @@
 /** Time-based transitions of a run: backoff, start deadline and timeout. Pure; times are Unix ms. */
-import type { Run } from './protocol.js';
+import type { Run } from '../api/records/jobs.js';
 import { finishRun, MAX_RUN_BACKOFF_MS } from './run.js';
 
 /** How long timeouts and start deadlines are postponed after a forward step of the clock, which may be corrected. */

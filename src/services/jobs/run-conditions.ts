@@ -1,7 +1,10 @@
 /** Resolves and evaluates the conditions with which a run waits for other runs (`--after`). Pure. */
-import { unknownParentMessage } from './dependency-graph.js';
-import type { JobsView, RequestedRunCondition, Run, RunCondition } from './protocol.js';
-import { finishRun, isRunFinished } from './run.js';
+
+import { isRunFinished, type Run } from '../api/records/jobs.js';
+import { unknownParentMessage } from '../spec/jobs/dependency-graph.js';
+import type { RequestedRunCondition, RunCondition } from '../spec/jobs/job-spec.js';
+import type { JobsView } from './protocol.js';
+import { finishRun } from './run.js';
 
 /** Returns the run that was created last. A due time that was skipped because of an active run does not count. */
 export function findNewestRun(runs: readonly Run[], now: number): Run | undefined {

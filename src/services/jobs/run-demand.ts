@@ -1,10 +1,10 @@
 /** Presents a run to placement as an app instance, with extra environment variables that identify the run. */
 import { ATTACHED_OUTPUT_LABEL } from '../../wire/launch-label.js';
-import type { InstancePlacement } from '../core/model.js';
+import type { InstancePlacement } from '../api/records/instances.js';
+import type { Run } from '../api/records/jobs.js';
 import type { PlacementDemand, WaitingTask } from '../placement/placement.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import type { JobSpec } from './job-spec.js';
-import type { Run } from './protocol.js';
+import type { JobSpec } from '../spec/jobs/job-spec.js';
 
 /** Converted specs are reused, because placement caches its results by spec identity. */
 const specs = new WeakMap<JobSpec, AppSpec>();

@@ -4,8 +4,9 @@
  */
 import { assertPresent } from '../../base/assert.js';
 import type { TaskPriority } from '../../wire/gen/mesoctl-claims.js';
+import type { Run } from '../api/records/jobs.js';
+import type { OfferRejectionCount, QueuedRun, RunHold, WaitReason } from '../api/records/queues.js';
 import type { ClaimCandidate, JobQueueHooks, JobSchedulerContext } from '../core/job-hooks.js';
-import type { OfferRejectionCount } from '../core/view.js';
 import { buildTaskSize, type OffersByRole } from '../placement/capacity.js';
 import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand, RoleClaim, SchedulingTraits } from '../placement/placement.js';
@@ -13,8 +14,8 @@ import { resourceProfileOf } from '../placement/resource-profile.js';
 import { effectiveKillGraceSeconds } from '../spec/app-traits.js';
 import { priorityOf } from '../spec/priority.js';
 import { AccountUsage, dominantShareOf } from './account-usage.js';
-import type { JobRecord, Run } from './protocol.js';
-import type { QueuedRun, QueueView, RunHold, WaitReason } from './queue-view.js';
+import type { JobRecord } from './protocol.js';
+import type { QueueView } from './queue-view.js';
 import { appSpecOf } from './run-demand.js';
 import {
   isOlder,

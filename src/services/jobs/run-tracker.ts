@@ -5,12 +5,16 @@
 import { assertPresent } from '../../base/assert.js';
 import type { ClockStepDetector } from '../../base/clock-steps.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
-import { launchTimeoutMessage } from '../core/instances/launch-timeout.js';
+import { launchTimeoutMessage } from '../api/messages/launch-timeout.js';
+import { canNeverStart, describeWaitReason, UNSCHEDULABLE_PREFIX } from '../api/messages/queue-messages.js';
+import { describeUnavailableSecret } from '../api/messages/secret-messages.js';
+import type { InstancePlacement } from '../api/records/instances.js';
+import { isRunBlocked, isRunFinished, type Run } from '../api/records/jobs.js';
+import type { RunHold } from '../api/records/queues.js';
+import { splitMemberId, unitIdFromTaskId } from '../api/records/run-id.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
-import type { InstancePlacement } from '../core/model.js';
 import type { TaskToReconcile } from '../core/protocol.js';
 import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
-import { describeUnavailableSecret } from '../core/secrets/secret-messages.js';
 import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand } from '../placement/placement.js';
 import type { JobTable } from './job-table.js';
@@ -23,23 +27,9 @@ import {
   newMember,
   type StartableMembers,
 } from './member-rules.js';
-import type { Run } from './protocol.js';
-import { canNeverStart, describeWaitReason, UNSCHEDULABLE_PREFIX } from './queue-messages.js';
-import type { RunHold } from './queue-view.js';
-import {
-  endTask,
-  hasWaitingTask,
-  isGang,
-  isRunBlocked,
-  isRunFinished,
-  placeRun,
-  stopRun,
-  unitsOf,
-  withUnusedTaskId,
-} from './run.js';
+import { endTask, hasWaitingTask, isGang, placeRun, stopRun, unitsOf, withUnusedTaskId } from './run.js';
 import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
 import { buildRunPlacementDemand } from './run-demand.js';
-import { splitMemberId, unitIdFromTaskId } from './run-id.js';
 
 /** How long a task may be unreachable before its attempt fails. */
 const UNREACHABLE_MS = 10 * 60_000;

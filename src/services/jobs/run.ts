@@ -11,14 +11,15 @@ import { parseFailureCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../wire/task-notices.js';
 import { isDroppedAtLaunch } from '../../wire/task-state.js';
+import type { InstancePlacement } from '../api/records/instances.js';
+import { isRunFinished, type Run, type RunState, type TaskEnd } from '../api/records/jobs.js';
+import { taskNumberOf } from '../api/records/run-id.js';
 import { withEndedTasks } from '../core/instances/ended-tasks.js';
 import { classifyTaskStatus } from '../core/instances/statuses.js';
-import type { InstancePlacement } from '../core/model.js';
 import { unusedTaskNumber } from '../core/takeover/restore.js';
-import { memberIndexesOf } from './array-indexes.js';
-import { type JobSpec, UNLIMITED_RETRIES } from './job-spec.js';
-import type { JobsView, Run, RunState, TaskEnd } from './protocol.js';
-import { taskNumberOf } from './run-id.js';
+import { memberIndexesOf } from '../spec/jobs/array-indexes.js';
+import { type JobSpec, UNLIMITED_RETRIES } from '../spec/jobs/job-spec.js';
+import type { JobsView } from './protocol.js';
 
 /** Maximum delay before a run's next task. */
 export const MAX_RUN_BACKOFF_MS = 60_000;
@@ -76,23 +77,6 @@ export function unitsOf(run: Run, view: Pick<JobsView, 'activeMembersOf'>): read
 export function hasWaitingTask(run: Run): boolean {
   const { ending, members, state } = run;
   return state === 'waiting' || ((members?.waiting ?? 0) > 0 && ending === undefined && !isRunFinished(run));
-}
-
-export function isRunFinished({ state }: Run): boolean {
-  return state !== 'waiting' && state !== 'starting' && state !== 'running';
-}
-
-/** Whether the run waits for other runs. It then has no place in the queue and no start deadline. */
-export function isRunBlocked({ blockedBy, state }: Run): boolean {
-  return state === 'waiting' && blockedBy !== undefined;
-}
-
-/**
- * Extracts the run id from a task id such as "report.20260102T030405Z.2". Undefined if the task does not belong to a
- * job.
- */
-export function runIdFromTaskId(taskId: string): string | undefined {
-  return /^(.+\.\d{8}T\d{6}Z(?:-[a-z0-9]+)?)(?:_\d+)?\.\d+$/.exec(taskId)?.[1];
 }
 
 /**

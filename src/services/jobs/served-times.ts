@@ -3,9 +3,10 @@
  * cannot tell, because it is trimmed. A single high-water mark cannot either: one run under a clock that is a week ahead
  * would cancel that week. Pure.
  */
-import { maxLatenessMs, type NextDueTimeFn, nextJobDueTime } from './due-times.js';
-import type { Job, Run, ServedRange } from './protocol.js';
-import { scheduledRunId, taskNumberOf } from './run-id.js';
+
+import type { Job, Run, ServedRange } from '../api/records/jobs.js';
+import { scheduledRunId, taskNumberOf } from '../api/records/run-id.js';
+import { maxLatenessMs, type NextDueTimeFn, nextJobDueTime } from '../spec/schedule/job-due-time.js';
 
 /** Maximum number of ranges of a job. Downtime, a suspension or a clock step starts a new one, and evicts the earliest. */
 const MAX_RANGES = 10;

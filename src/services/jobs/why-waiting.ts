@@ -1,8 +1,10 @@
 /** Formats the reason why no offer matched a run or instance. */
-import type { FullAgents, OfferRejectionCount, OfferRejectionReason } from '../core/view.js';
+
+import { relevantRejections } from '../api/messages/offer-rejections.js';
+import type { OfferRejectionCount, OfferRejectionReason } from '../api/records/queues.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import type { RunSpec } from '../spec/jobs/job-spec.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
-import type { RunSpec } from './job-spec.js';
 
 const REASON_TEXTS: Readonly<Record<OfferRejectionReason, string>> = {
   UnfulfilledRole: 'were for another role',
@@ -16,12 +18,6 @@ const REASON_TEXTS: Readonly<Record<OfferRejectionReason, string>> = {
   InsufficientPorts: 'had too few ports',
   DeclinedScarceResources: 'came from GPU agents, which are kept for GPU workloads',
 };
-
-/** Returns the reasons that declined an offer. Offers for other roles are left out if there is another reason. */
-export function relevantRejections(rejects: readonly OfferRejectionCount[] = []): readonly OfferRejectionCount[] {
-  const all = rejects.filter(({ declined }) => declined > 0);
-  return all.length > 1 ? all.filter(({ reason }) => reason !== 'UnfulfilledRole') : all;
-}
 
 /** Describes the most frequent rejection reason, such as "3 of 4 offers had too few cpus". */
 export function describeOfferRejections(
@@ -44,22 +40,4 @@ function reasonText(reason: OfferRejectionReason, spec: AppSpec | RunSpec): stri
     return `${text}, or came from agents without scopes, which need root and a current release`;
   if (reason !== 'UnfulfilledConstraint' || !usesSecretsOrFiles(spec)) return text;
   return `${text}, or came from agents of a release without secrets and files`;
-}
-
-const AGENT_REASON_TEXTS: Readonly<Partial<Record<OfferRejectionReason, string>>> = {
-  // The agent meets the constraints, or the app would not wait for it.
-  UnfulfilledConstraint: 'needs a Docker engine, a newer release, or root for a scope',
-  InsufficientCpus: 'too few free cpus',
-  InsufficientMemory: 'too little free memory',
-  InsufficientDisk: 'too little free disk',
-  InsufficientGpus: 'too few free GPUs',
-  InsufficientPorts: 'the required ports are not available',
-};
-
-/** Lists agents with their reasons, such as "node-3 (too few free cpus) and 2 more". */
-export function formatFullAgents({ count, first }: FullAgents): string {
-  const named = first.map(
-    ({ host, reason }) => `${host} (${(reason && AGENT_REASON_TEXTS[reason]) ?? 'no sufficient offer'})`,
-  );
-  return `${named.join(', ')}${count > first.length ? ` and ${count - first.length} more` : ''}`;
 }

@@ -2,8 +2,8 @@
 
 import { groupBy } from '../../base/group-by.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
+import type { TaskSize } from '../api/records/queues.js';
 import type { SchedulerAgent } from '../core/protocol.js';
-import type { TaskSize } from '../jobs/queue-view.js';
 import { isAgentLeaving, type OpenOffer, openOffer } from './open-offer.js';
 import type { PlacementInput } from './placement.js';
 import { agentSuitsProfile, fitsOffer, type ResourceProfile } from './resource-profile.js';

@@ -2,9 +2,10 @@
 
 import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { InstancePlacement } from '../core/model.js';
+import type { InstancePlacement } from '../api/records/instances.js';
+import type { OfferRejectionCount } from '../api/records/queues.js';
 import type { SchedulerAgent } from '../core/protocol.js';
-import type { OfferRejectionCount, UnusedOffer } from '../core/view.js';
+import type { UnusedOffer } from '../core/view.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { ReservingFramework } from './reserved-resources.js';
 import type { ConstraintValues } from './spread.js';

@@ -2,7 +2,8 @@
  * Explains why instances remain unplaced after a pass, by counting each offer's first rejection reason in Marathon's
  * order.
  */
-import type { OfferRejectionCount, OfferRejectionReason, UnusedOffer } from '../core/view.js';
+import type { OfferRejectionCount, OfferRejectionReason } from '../api/records/queues.js';
+import type { UnusedOffer } from '../core/view.js';
 import { constraintValuesOf } from './field-value.js';
 import type { OpenOffer } from './open-offer.js';
 import type { PendingApp } from './pending-app.js';

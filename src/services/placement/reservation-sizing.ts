@@ -3,8 +3,8 @@
 import { RemainingOffer, scalarToMilli } from '../../client/remaining-offer.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { InstancePlacement } from '../core/model.js';
-import type { ReservedVolume } from '../core/view.js';
+import type { InstancePlacement } from '../api/records/instances.js';
+import type { ReservedVolume } from '../api/records/reservations.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
 import { type HostPortRequirement, hostPortRequirements } from './host-ports.js';

@@ -5,13 +5,14 @@
 
 import { assertPresent } from '../../base/assert.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { appIdFromInstanceId, uuidOf } from '../core/instances/instance-id.js';
-import type { InstancePlacement } from '../core/model.js';
+import { appIdFromInstanceId, uuidOf } from '../api/records/instance-id.js';
+import type { InstancePlacement } from '../api/records/instances.js';
+import { FRAMEWORK_LABEL, labelOf } from '../api/records/reservations.js';
 import { formatPersistenceId } from '../spec/rules/resident-rules.js';
 
 /** The start of every framework id that the services generate. */
 export const FRAMEWORK_ID_PREFIX = 'services-';
-const FRAMEWORK_LABEL = 'marathon_framework_id';
+
 const INSTANCE_LABEL = 'marathon_task_id';
 const STEPS = ['reserve', 'create', 'unreserve'] as const;
 
@@ -47,16 +48,6 @@ export function reservedResourcesByInstance({
     found.set(instanceId, reserved);
   }
   return found;
-}
-
-/** Reads a reservation label, in either the legacy or the refined reservation format. */
-function labelOf({ reservation, reservations }: mesos.Resource, name: string): string | undefined {
-  return (reservations?.at(-1) ?? reservation)?.labels?.labels?.find(({ key }) => key === name)?.value;
-}
-
-/** Returns the id of the framework that reserved the resource for an instance, if any. */
-export function reservingFrameworkOf(resource: mesos.Resource): string | undefined {
-  return labelOf(resource, FRAMEWORK_LABEL);
 }
 
 export function isVolume({ disk }: mesos.Resource): boolean {

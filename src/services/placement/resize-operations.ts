@@ -4,7 +4,7 @@ import type { Random } from '../../base/random.js';
 import { isReservedResource, RemainingOffer, scalarToMilli } from '../../client/remaining-offer.js';
 import { fromMilli } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { ResourceShortage } from '../core/view.js';
+import type { ResourceShortage } from '../api/records/reservations.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { OfferDisks } from './offer-disks.js';
 import {

@@ -5,17 +5,17 @@
 
 import type { AcceptedReservationKinds } from '../../client/remaining-offer.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
-import type { OfferRejectionReason } from '../core/view.js';
+import type { OfferRejectionReason } from '../api/records/queues.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
 import type { Constraint, PersistentVolume } from '../spec/common-spec.js';
-import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 import {
   type AgentDockerSupport,
   dockerEngineOnlyFields,
   mayUseDockerEngine,
   needsDockerSemantics,
-} from './docker-requirements.js';
+} from '../spec/images/docker-requirements.js';
+import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 import type { AgentProperties } from './field-value.js';
 import { agentMeetsConstraint, isAgentOnlyConstraint } from './fixed-constraints.js';
 import { hostPortRequirements } from './host-ports.js';

@@ -1,5 +1,5 @@
 /** Collects the constraint values of usable agents, which are the candidates for GROUP_BY without a group count. */
-import type { AgentDockerSupport } from './docker-requirements.js';
+import type { AgentDockerSupport } from '../spec/images/docker-requirements.js';
 import { type AgentProperties, constraintValuesOf } from './field-value.js';
 import { isAgentLeaving, type OpenOffer } from './open-offer.js';
 import type { PlacementInput } from './placement.js';

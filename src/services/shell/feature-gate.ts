@@ -7,7 +7,6 @@ import type * as extension from '../../wire/gen/mesoctl-api.js';
 import { jobIdInChange } from '../auth/authorize-change.js';
 import type { AppChange, ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
-import type { JobSpec } from '../jobs/job-spec.js';
 import type { JobChange, JobsView } from '../jobs/protocol.js';
 import {
   DEFINITION_FEATURE_LEVEL,
@@ -15,6 +14,7 @@ import {
   newFeaturesOfJob,
   newFeaturesOfRun,
 } from '../spec/definition-features.js';
+import type { JobSpec } from '../spec/jobs/job-spec.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 
 type Master = Pick<extension.Response_Member, 'features' | 'name'>;

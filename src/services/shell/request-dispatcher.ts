@@ -7,8 +7,8 @@
 import { MesoError } from '../../base/error.js';
 import { formatBytes } from '../../base/text/format.js';
 import type { BoundRoles } from '../../security/rules/shares.js';
+import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
 import { jobIdInChange } from '../auth/authorize-change.js';
-import type { ChangeAuthorAndMessage } from '../core/model.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange, ServicesEvent } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobChange, JobChangeResult, JobsView } from '../jobs/protocol.js';

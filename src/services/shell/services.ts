@@ -1,6 +1,6 @@
 /** The interface of the active scheduler for HTTP routes. A standby has none and forwards requests. */
 
-import type { ChangeAuthorAndMessage } from '../core/model.js';
+import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobChange, JobChangeResult, JobsView } from '../jobs/protocol.js';

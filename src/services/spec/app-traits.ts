@@ -100,3 +100,7 @@ export function effectiveRolloutPolicy({
 export function effectiveUnreachableStrategy(spec: AppSpec): AppSpec['unreachableStrategy'] {
   return spec.allAgents === true ? 'disabled' : spec.unreachableStrategy;
 }
+
+export function isSchedulerCheck(check: HealthCheck): boolean {
+  return !isAgentCheck(check);
+}

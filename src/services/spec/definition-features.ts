@@ -3,8 +3,8 @@
  * and `upgrade check` reports the definitions that use one before a downgrade. Pure.
  */
 
-import type { BatchSettings, JobSpec, RunSpec } from '../jobs/job-spec.js';
 import type { AppSpec } from './app-spec.js';
+import type { BatchSettings, JobSpec, RunSpec } from './jobs/job-spec.js';
 import { changesReservation } from './rules/resident-rules.js';
 import { hasFiles } from './secrets/file-map.js';
 import { secretReferencesOf } from './secrets/secret-references.js';

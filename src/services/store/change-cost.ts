@@ -1,13 +1,15 @@
 /** Estimates how much a request adds to the store. Requests that delete, stop, restart or scale down cost nothing, so a full store admits them. */
-import { isDeepEqual } from '../core/apps/configuration.js';
+
+import type { Job } from '../api/records/jobs.js';
 import type { ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
-import { parseArrayIndexes } from '../jobs/array-indexes.js';
-import type { RunSpec } from '../jobs/job-spec.js';
 import { OUTCOMES_PER_PAGE } from '../jobs/outcome-pages.js';
-import type { Job, JobChange, JobsView } from '../jobs/protocol.js';
-import { assignServicePorts } from '../placement/service-ports.js';
+import type { JobChange, JobsView } from '../jobs/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import { isDeepEqual } from '../spec/configuration.js';
+import { parseArrayIndexes } from '../spec/jobs/array-indexes.js';
+import type { RunSpec } from '../spec/jobs/job-spec.js';
+import { assignServicePorts } from '../spec/network/service-ports.js';
 import { listFiles, mapFiles, mapJobFiles, type SpecWithFiles } from '../spec/secrets/file-map.js';
 import { encodeValue } from './codec.js';
 import { toStoredFile } from './file-contents.js';

@@ -4,7 +4,7 @@
  *
  * Invariants: an instance never moves to another page. An empty page is dropped once its deletion has been encoded.
  */
-import type { Instance } from '../core/model.js';
+import type { Instance } from '../api/records/instances.js';
 
 const PER_PAGE = 200;
 /** Limits the page size for instances with many ports, because the whole page is rewritten whenever one changes. */

@@ -5,8 +5,9 @@
  * value exceeds the store's size limit.
  */
 
-import { findLastHealthyVersion } from '../core/apps/releases.js';
-import type { Deployment, Instance } from '../core/model.js';
+import { findLastHealthyVersion } from '../api/records/app-versions.js';
+import type { Instance } from '../api/records/instances.js';
+import type { Deployment } from '../core/model.js';
 import type { ServicesEffect, StoredRecord, StoredRecordId } from '../core/protocol.js';
 import { storedRecordIdOf } from '../core/state/record-name.js';
 import { decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';

@@ -4,11 +4,11 @@
  */
 
 import { findSchedulerConnection, type ServicesLookupOptions } from '../../services/api/find-client.js';
+import type { Run, RunMember } from '../../services/api/records/jobs.js';
+import type { ServiceProblem } from '../../services/api/records/problems.js';
 import type { AppListPage, AppReport, JobReport, ProblemsReport } from '../../services/api/reports.js';
 import type { SchedulerConnectionOptions } from '../../services/api/scheduler-connection.js';
 import { type RunMemberQuery, ServicesClient } from '../../services/api/services-client.js';
-import type { ServiceProblem } from '../../services/core/problems.js';
-import type { Run, RunMember } from '../../services/jobs/protocol.js';
 import type { DisplayedHost } from '../fields/services/app-name.js';
 import type { AgentNameLookup } from '../model/agent-display-names.js';
 import type { ClusterModel } from '../model/cluster-model.js';

@@ -1,9 +1,9 @@
 /** Loads the page of one app or job repeatedly. It caches the history and the explanation, which cost more than the report. */
 
 import { MesoError } from '../../base/error.js';
+import { findFailedCheck } from '../../services/api/messages/failed-check.js';
 import type { AppReport, JobReport } from '../../services/api/reports.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
-import { findFailedCheck } from '../../services/core/health/failed-check.js';
 import type { ExplainClient } from '../explain/explain-app.js';
 import { explainApp } from '../explain/explain-app.js';
 import { explainJob } from '../explain/explain-job.js';

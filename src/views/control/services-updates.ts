@@ -1,7 +1,7 @@
 /** The app and job topics that a screen can subscribe to, and the updates that it receives. */
 
+import type { RunMember } from '../../services/api/records/jobs.js';
 import type { AppReport, JobReport } from '../../services/api/reports.js';
-import type { RunMember } from '../../services/jobs/protocol.js';
 import { appDetail, jobDetail } from '../fields/services/service-details.js';
 import { type ListedApp, type ListedJob, toListedApp, toListedJob } from '../fields/services/service-fields.js';
 import type { AppDetail, JobDetail, QueueRow } from '../fields/services/service-rows.js';

@@ -2,9 +2,8 @@
 import { sh } from '../../base/text/shell-word.js';
 import { createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import { dockerEngineOnlyFields, isBridge } from '../../services/api/definitions.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { dockerEngineOnlyFields } from '../../services/placement/docker-requirements.js';
-import { isBridge } from '../../services/spec/app-traits.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { replaceControlChars } from '../text/width.js';
 

@@ -3,16 +3,15 @@
 import { formatAge, formatCountWithNoun, formatLocalDateTime } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import type { AppReport } from '../../services/api/reports.js';
-import { formatFailedCheckCause } from '../../services/core/health/failed-check.js';
-import { effectiveHealthChecks } from '../../services/core/instances/image-notices.js';
-import { isLaunchTimeoutMessage } from '../../services/core/instances/launch-timeout.js';
-import { liveTaskIds } from '../../services/core/model.js';
 import {
   effectiveRolloutPolicy,
   effectiveUnreachableStrategy,
   hasPersistentVolumes,
-} from '../../services/spec/app-traits.js';
+} from '../../services/api/definitions.js';
+import { formatFailedCheckCause } from '../../services/api/messages/failed-check.js';
+import { isLaunchTimeoutMessage } from '../../services/api/messages/launch-timeout.js';
+import { effectiveHealthChecks, liveTaskIds } from '../../services/api/records/instances.js';
+import type { AppReport } from '../../services/api/reports.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { outdatedText, rolloutText } from '../fields/services/app.js';

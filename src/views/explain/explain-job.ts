@@ -2,10 +2,10 @@
 
 import { formatAgeSince, formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { describeWaitReason } from '../../services/api/messages/queue-messages.js';
+import type { QueuedRun } from '../../services/api/records/queues.js';
+import { jobIdFromRunId } from '../../services/api/records/run-id.js';
 import type { JobReport, RunReport } from '../../services/api/reports.js';
-import { describeWaitReason } from '../../services/jobs/queue-messages.js';
-import type { QueuedRun } from '../../services/jobs/queue-view.js';
-import { jobIdFromRunId } from '../../services/jobs/run-id.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import {
   dueTimeText,

@@ -3,9 +3,9 @@
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import { describeGrowth, describeResize } from '../../services/api/messages/reservation-messages.js';
+import type { ReservationStatus, ResizeObstacle } from '../../services/api/records/reservations.js';
 import type { AppReport } from '../../services/api/reports.js';
-import type { ReservationStatus, ResizeObstacle } from '../../services/core/view.js';
-import { describeGrowth, describeResize } from '../../services/core/volumes/reservation-messages.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { advertisedHostOf, appDisplayName } from '../fields/services/app-name.js';
 import { shortInstanceId } from '../fields/services/app-volumes.js';

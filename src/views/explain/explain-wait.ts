@@ -5,15 +5,18 @@
 
 import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import {
+  type AppSpec,
+  describeDockerEngineRequirement,
+  needsDockerSemantics,
+  persistentVolumesOf,
+  priorityOf,
+  usesSecretsOrFiles,
+} from '../../services/api/definitions.js';
+import { relevantRejections } from '../../services/api/messages/offer-rejections.js';
+import { shortRunName } from '../../services/api/messages/queue-messages.js';
+import type { OfferRejectionCount } from '../../services/api/records/queues.js';
 import type { AppReport } from '../../services/api/reports.js';
-import type { OfferRejectionCount } from '../../services/core/view.js';
-import { shortRunName } from '../../services/jobs/queue-messages.js';
-import { relevantRejections } from '../../services/jobs/why-waiting.js';
-import { describeDockerEngineRequirement, needsDockerSemantics } from '../../services/placement/docker-requirements.js';
-import type { AppSpec } from '../../services/spec/app-spec.js';
-import { persistentVolumesOf } from '../../services/spec/app-traits.js';
-import { priorityOf } from '../../services/spec/priority.js';
-import { usesSecretsOrFiles } from '../../services/spec/secrets/secret-references.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import type { ClaimStatus } from '../../wire/gen/mesoctl-claims.js';
 import { offerRejectionText } from '../fields/services/app.js';

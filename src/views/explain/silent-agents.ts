@@ -5,9 +5,9 @@
 import { MesoError } from '../../base/error.js';
 import { AGENT_QUERY_TIMEOUT_MS, createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import { isSchedulerCheck } from '../../services/api/definitions.js';
+import { findFailedCheck } from '../../services/api/messages/failed-check.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { isSchedulerCheck } from '../../services/core/health/check-targets.js';
-import { findFailedCheck } from '../../services/core/health/failed-check.js';
 
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
 

@@ -1,7 +1,7 @@
 /** The part of `why app` that concerns secrets. Pure. */
 import { sh } from '../../base/text/shell-word.js';
+import { describeSecretUpdate } from '../../services/api/messages/secret-messages.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { describeSecretUpdate } from '../../services/core/secrets/secret-messages.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { appDisplayName } from '../fields/services/app-name.js';
 import { explainUnavailableSecret, firstUnavailableSecret } from '../fields/services/secret-explanations.js';

@@ -1,8 +1,8 @@
 /** Fetches what the scheduler uses to complete a definition, so that a command can predict an app's role and user. */
 
 import { withinTimeout } from '../../client/within-timeout.js';
-import { segmentsOf } from '../../services/spec/app-id.js';
-import type { ReadAppOptions } from '../../services/spec/read-app.js';
+import type { ReadAppOptions } from '../../services/api/definition-formats.js';
+import { segmentsOf } from '../../services/api/definitions.js';
 import type { DeploySession } from './session.js';
 
 export interface AppDefaults {

@@ -2,12 +2,10 @@
  * Validates a job locally and returns it as the scheduler would store it, so that errors appear before anything is
  * submitted.
  */
-import type { JobSpec } from '../../services/jobs/job-spec.js';
-import { readSchedules } from '../../services/jobs/schedule/read-schedules.js';
-import type { AccountDefaults } from '../../services/spec/account-defaults.js';
-import { readJob } from '../../services/spec/jobs/read-job.js';
-import { preserveJobExtensions } from '../../services/spec/jobs/write-job.js';
-import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
+
+import { preserveJobExtensions, readJob } from '../../services/api/definition-formats.js';
+import { type AccountDefaults, isSpecErrors, type JobSpec, type SpecErrors } from '../../services/api/definitions.js';
+import { readSchedules } from '../../services/api/schedules.js';
 
 export function normalizeJobDefinition(
   json: unknown,

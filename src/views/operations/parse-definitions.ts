@@ -3,9 +3,8 @@
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { isMap, isScalar, isSeq, type Node, type YAMLMap } from '../../base/text/yaml.js';
 import { type ParsedYamlDocument, parseYamlDocuments, yamlErrorAtOffset } from '../../base/text/yaml-text.js';
-import { type AppOrJobDefinition, parseDefinitionDocument } from '../../services/spec/read-files.js';
-import type { FieldError, FieldPath } from '../../services/spec/spec-errors.js';
-import { formatWarning } from '../../services/spec/warnings.js';
+import { type AppOrJobDefinition, parseDefinitionDocument } from '../../services/api/definition-formats.js';
+import { type FieldError, type FieldPath, formatWarning } from '../../services/api/definitions.js';
 
 export type LocatedDefinition = AppOrJobDefinition & {
   /** Prefixes a message with the position of the first of `paths` that the file has, or else of the definition. */

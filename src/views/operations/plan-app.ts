@@ -1,14 +1,18 @@
 /** Decides what `app deploy` sends for one app of a file, given the app as it is now. Pure. */
 
 import { MesoError } from '../../base/error.js';
+import { readAppOrPod } from '../../services/api/definition-formats.js';
+import {
+  type AccountDefaults,
+  type AppSpec,
+  buildInstanceCountRequest,
+  hasFiles,
+  type InstanceCount,
+  instanceCountOf,
+  isSpecErrors,
+  withoutShortPortLabels,
+} from '../../services/api/definitions.js';
 import type { AppReport } from '../../services/api/reports.js';
-import type { AccountDefaults } from '../../services/spec/account-defaults.js';
-import type { AppSpec } from '../../services/spec/app-spec.js';
-import { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../../services/spec/instance-count.js';
-import { readAppOrPod } from '../../services/spec/pods/read-pod.js';
-import { hasFiles } from '../../services/spec/secrets/file-map.js';
-import { withoutShortPortLabels } from '../../services/spec/short-forms.js';
-import { isSpecErrors } from '../../services/spec/spec-errors.js';
 import { appDisplayName } from '../fields/services/app-name.js';
 import { canUpdateWithoutRestart, describeChange } from '../fields/services/describe-change.js';
 import type { DefinitionWithFile, LocatedDefinition } from './parse-definitions.js';

@@ -2,8 +2,8 @@
 
 import { MesoError } from '../../base/error.js';
 import { withinTimeout } from '../../client/within-timeout.js';
+import { hasFiles } from '../../services/api/definitions.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { hasFiles } from '../../services/spec/secrets/file-map.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
 import { fetchAppDefaults } from './app-defaults.js';
 import type { DefinitionWithFile, Warn } from './parse-definitions.js';

@@ -2,15 +2,18 @@
 
 import { MesoError } from '../../base/error.js';
 import { withinTimeout } from '../../client/within-timeout.js';
+import { jobWarnings, writeBatchSettings } from '../../services/api/definition-formats.js';
+import {
+  type AccountDefaults,
+  cycleMessage,
+  formatWarning,
+  isDeepEqual,
+  isSpecErrors,
+  type JobSpec,
+  parentsFirst,
+  unknownParentMessage,
+} from '../../services/api/definitions.js';
 import type { JobReport } from '../../services/api/reports.js';
-import { isDeepEqual } from '../../services/core/apps/configuration.js';
-import { cycleMessage, parentsFirst, unknownParentMessage } from '../../services/jobs/dependency-graph.js';
-import type { JobSpec } from '../../services/jobs/job-spec.js';
-import type { AccountDefaults } from '../../services/spec/account-defaults.js';
-import { writeBatchSettings } from '../../services/spec/jobs/batch-settings.js';
-import { jobWarnings } from '../../services/spec/jobs/job-warnings.js';
-import { isSpecErrors } from '../../services/spec/spec-errors.js';
-import { formatWarning } from '../../services/spec/warnings.js';
 import { dueTimeText } from '../fields/services/job.js';
 import { normalizeJobDefinition } from './normalize-job.js';
 import type { DefinitionWithFile, LocatedDefinition, Warn } from './parse-definitions.js';

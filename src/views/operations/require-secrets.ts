@@ -9,11 +9,11 @@ import {
   secretAllowsRole,
 } from '../../security/secrets/secret-rules.js';
 import {
+  type FieldPath,
   type SecretField,
   type SpecWithSecrets,
   secretReferencesOf,
-} from '../../services/spec/secrets/secret-references.js';
-import type { FieldPath } from '../../services/spec/spec-errors.js';
+} from '../../services/api/definitions.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
 import { callSecretsApi, unwrapSecretName } from './secrets.js';
 import type { MasterSession } from './session.js';

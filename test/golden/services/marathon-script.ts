@@ -13,8 +13,8 @@
 import { expect } from 'vitest';
 import type { ServicesEffect, ServicesEvent } from '../../../src/services/core/protocol.js';
 import { matchOffersInTimeSlices } from '../../../src/services/placement/match-offers.js';
-import { assignServicePorts } from '../../../src/services/placement/service-ports.js';
 import { RequestDispatcher } from '../../../src/services/shell/request-dispatcher.js';
+import { assignServicePorts } from '../../../src/services/spec/network/service-ports.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { ServicesSimulation } from '../../sim/services/services-simulation.js';
 import { startPort, type TestPort } from '../../unit/services/http/fixture.js';

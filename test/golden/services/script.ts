@@ -30,10 +30,10 @@
 import { assertPresent } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { parseDuration } from '../../../src/base/text/duration.js';
-import { previousReleaseOf, withInstanceCount } from '../../../src/services/core/apps/releases.js';
+import { previousReleaseOf } from '../../../src/services/api/records/app-versions.js';
+import { parseTaskId } from '../../../src/services/api/records/instance-id.js';
+import { type Instance, liveTaskIds } from '../../../src/services/api/records/instances.js';
 import { marathonConditionOf } from '../../../src/services/core/events/condition.js';
-import { parseTaskId } from '../../../src/services/core/instances/instance-id.js';
-import { type Instance, liveTaskIds } from '../../../src/services/core/model.js';
 import { appStatusOf } from '../../../src/services/core/problems.js';
 import type {
   AppChange,
@@ -45,6 +45,7 @@ import type {
 } from '../../../src/services/core/protocol.js';
 import type { AppSpec, RolloutSpec } from '../../../src/services/spec/app-spec.js';
 import type { Constraint } from '../../../src/services/spec/common-spec.js';
+import { withInstanceCount } from '../../../src/services/spec/scaled-app.js';
 import { ServicesSimulation } from '../../sim/services/services-simulation.js';
 import { appSpec, httpCheck, podKeys } from '../../sim/services/specs.js';
 import type { GoldenScript } from '../replay.js';

@@ -34,8 +34,9 @@ import { isRejection } from '../../../src/base/rejection.js';
 import { parseDuration } from '../../../src/base/text/duration.js';
 import { applyOperation } from '../../../src/offers/resources/operations.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
-import { appIdFromInstanceId, parseTaskId } from '../../../src/services/core/instances/instance-id.js';
-import { taskIdOf } from '../../../src/services/core/model.js';
+import { describeResize } from '../../../src/services/api/messages/reservation-messages.js';
+import { appIdFromInstanceId, parseTaskId } from '../../../src/services/api/records/instance-id.js';
+import { taskIdOf } from '../../../src/services/api/records/instances.js';
 import { appStatusOf } from '../../../src/services/core/problems.js';
 import type {
   SchedulerAgent,
@@ -43,7 +44,6 @@ import type {
   ServicesEffect,
   StoredRecord,
 } from '../../../src/services/core/protocol.js';
-import { describeResize } from '../../../src/services/core/volumes/reservation-messages.js';
 import { buildReserveOperations } from '../../../src/services/placement/reserved-resources.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';

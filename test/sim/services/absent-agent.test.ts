@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { MesoError } from '../../../src/base/error.js';
 import { chooseInstance, translateTaskNotFoundError } from '../../../src/cli/app/exec-app.js';
-import { type Instance, taskIdOf } from '../../../src/services/core/model.js';
+import { type Instance, taskIdOf } from '../../../src/services/api/records/instances.js';
 import { dnsChangeOfInstance } from '../../../src/services/dns/dns-task.js';
 import { buildAppReport, buildInstanceReports } from '../../../src/services/http/extension-apps.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';

@@ -3,9 +3,9 @@
  * two effects, and users keep changing apps. Invariants are checked at each effect and after the faults stop.
  */
 import { type Random, seededRandom } from '../../../src/base/random.js';
-import { parseTaskId } from '../../../src/services/core/instances/instance-id.js';
+import { parseTaskId } from '../../../src/services/api/records/instance-id.js';
+import { type Instance, liveTaskIds } from '../../../src/services/api/records/instances.js';
 import { isPodTerminating } from '../../../src/services/core/instances/pod-status.js';
-import { type Instance, liveTaskIds } from '../../../src/services/core/model.js';
 import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol.js';
 import { minReadyInstances } from '../../../src/services/core/rollouts/reconcile-app.js';
 import type { PlacementInput, PlacementResult } from '../../../src/services/placement/placement.js';

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { parentsFirst } from '../../../src/services/jobs/dependency-graph.js';
-import type { JobSpec } from '../../../src/services/jobs/job-spec.js';
-import type { RequestedRunCondition } from '../../../src/services/jobs/protocol.js';
-import { isRunBlocked } from '../../../src/services/jobs/run.js';
+import { isRunBlocked } from '../../../src/services/api/records/jobs.js';
+import { parentsFirst } from '../../../src/services/spec/jobs/dependency-graph.js';
+import type { JobSpec, RequestedRunCondition } from '../../../src/services/spec/jobs/job-spec.js';
 import type { TaskState } from '../../../src/wire/gen/mesos.js';
 import { JobSimulation, jobSpec, schedule } from './job-simulation.js';
 

@@ -2,12 +2,13 @@
 
 import { ClockStepDetector } from '../../../src/base/clock-steps.js';
 import { seededRandom } from '../../../src/base/random.js';
+import type { Run } from '../../../src/services/api/records/jobs.js';
+import { runIdFromTaskId } from '../../../src/services/api/records/run-id.js';
 import { JobScheduler } from '../../../src/services/jobs/job-scheduler.js';
-import type { JobSpec, RunSpec, Schedule } from '../../../src/services/jobs/job-spec.js';
-import type { JobChange, JobChangeResult, Run } from '../../../src/services/jobs/protocol.js';
-import { runIdFromTaskId } from '../../../src/services/jobs/run.js';
+import type { JobChange, JobChangeResult } from '../../../src/services/jobs/protocol.js';
 import { RUN_DEADLINE_SETTLE_MS } from '../../../src/services/jobs/run-clock.js';
-import { nextDue } from '../../../src/services/jobs/schedule/next-due.js';
+import type { JobSpec, RunSpec, Schedule } from '../../../src/services/spec/jobs/job-spec.js';
+import { nextDue } from '../../../src/services/spec/schedule/next-due.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type { FakeTask } from './cluster.js';
 import { ServicesSimulation, type ServicesSimulationOptions, START_UNIX_MS } from './services-simulation.js';

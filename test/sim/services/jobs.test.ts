@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import type { Run } from '../../../src/services/jobs/protocol.js';
+import type { Run } from '../../../src/services/api/records/jobs.js';
 import { remedyForRun } from '../../../src/views/fields/services/run-remedy.js';
 import { JobSimulation, jobSpec, type runSpec, schedule } from './job-simulation.js';
 

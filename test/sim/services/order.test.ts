@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Random, seededRandom, shuffle } from '../../../src/base/random.js';
-import { type Instance, taskIdOf } from '../../../src/services/core/model.js';
+import { type Instance, taskIdOf } from '../../../src/services/api/records/instances.js';
 import type { ServicesEvent } from '../../../src/services/core/protocol.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { ServicesSimulation, type ServicesSimulationOptions } from './services-simulation.js';

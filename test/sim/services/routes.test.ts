@@ -1,7 +1,7 @@
 /** The route table and the ownership of routes, with the real core and placement. */
 import { describe, expect, it, vi } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { taskIdOf } from '../../../src/services/core/model.js';
+import { taskIdOf } from '../../../src/services/api/records/instances.js';
 import type { SchedulerAgent, ServicesChange } from '../../../src/services/core/protocol.js';
 import { RouteTable } from '../../../src/services/core/routes/route-table.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';

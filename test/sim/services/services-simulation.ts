@@ -4,8 +4,8 @@
  * starts from the stored records.
  */
 import { seededRandom } from '../../../src/base/random.js';
+import type { Instance } from '../../../src/services/api/records/instances.js';
 import type { JobSchedulerHooks } from '../../../src/services/core/job-hooks.js';
-import type { Instance } from '../../../src/services/core/model.js';
 import type {
   AppChangeResult,
   ServicesChange,

@@ -1,7 +1,7 @@
 /** A takeover during which one agent does not re-register. */
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { taskIdOf } from '../../../src/services/core/model.js';
+import { taskIdOf } from '../../../src/services/api/records/instances.js';
 import { appStatusOf } from '../../../src/services/core/problems.js';
 import { dnsChangeOfInstance } from '../../../src/services/dns/dns-task.js';
 import { TaskIndex } from '../../../src/services/dns/task-index.js';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { taskIdOf } from '../../../src/services/core/model.js';
+import { taskIdOf } from '../../../src/services/api/records/instances.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
 import { ServicesSimulation } from './services-simulation.js';

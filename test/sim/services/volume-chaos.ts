@@ -1,7 +1,7 @@
 /** A seeded chaos simulation of apps with persistent volumes: random requests and faults, checked by `VolumeRules`. */
 
 import { type Random, seededRandom } from '../../../src/base/random.js';
-import type { App } from '../../../src/services/core/model.js';
+import type { App } from '../../../src/services/api/records/apps.js';
 import type { ServicesChange } from '../../../src/services/core/protocol.js';
 import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
 import { Violation } from './chaos.js';

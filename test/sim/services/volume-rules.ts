@@ -3,8 +3,9 @@
  * of the scheduler against that record and against the resources that the agents have confirmed.
  */
 import { Resources } from '../../../src/offers/resources/resources.js';
-import { appIdFromInstanceId, parseTaskId } from '../../../src/services/core/instances/instance-id.js';
-import { type Instance, liveTaskIds, type Reservation } from '../../../src/services/core/model.js';
+import { appIdFromInstanceId, parseTaskId } from '../../../src/services/api/records/instance-id.js';
+import { type Instance, liveTaskIds } from '../../../src/services/api/records/instances.js';
+import type { Reservation } from '../../../src/services/api/records/reservations.js';
 import type { ServicesChange, ServicesEffect, StoredRecord } from '../../../src/services/core/protocol.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';

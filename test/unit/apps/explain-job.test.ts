@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { describeJob } from '../../../src/cli/job/show-job.js';
-import { describeWaitReason } from '../../../src/services/jobs/queue-messages.js';
+import { describeWaitReason } from '../../../src/services/api/messages/queue-messages.js';
 import { explainJob, explainJobState } from '../../../src/views/explain/explain-job.js';
 import { QUEUED_GANG } from '../../harness/batch-reports.js';
 import { jobOf } from '../../harness/fake-services.js';

@@ -1,7 +1,7 @@
 /** Tests the explanation of a waiting app when the master knows only that the scheduler declined an offer. */
 import { expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import type { OfferRejectionCount } from '../../../src/services/core/view.js';
+import type { OfferRejectionCount } from '../../../src/services/api/records/queues.js';
 import { explainAppPlacement, withSchedulerReasons } from '../../../src/views/explain/explain-wait.js';
 import type * as extension from '../../../src/wire/gen/mesoctl-api.js';
 import { appSpec } from '../../sim/services/specs.js';

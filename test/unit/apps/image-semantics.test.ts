@@ -7,14 +7,14 @@ import { type AppDefinitionInput, buildAppDefinition } from '../../../src/cli/ap
 import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
 import { buildJobRunSpec, updateJobRunSpec } from '../../../src/cli/job/job-request.js';
 import { parseTaskRequest } from '../../../src/cli/launch/request/task-request.js';
-import { needsNewTasks } from '../../../src/services/core/apps/configuration.js';
-import type { JobSpec } from '../../../src/services/jobs/job-spec.js';
 import { newRun } from '../../../src/services/jobs/run.js';
 import { buildRunPlacementDemand } from '../../../src/services/jobs/run-demand.js';
-import type { AgentDockerSupport } from '../../../src/services/placement/docker-requirements.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../../src/services/placement/resource-profile.js';
 import { buildTaskInfo } from '../../../src/services/placement/task/task-info.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { needsNewTasks } from '../../../src/services/spec/configuration.js';
+import type { AgentDockerSupport } from '../../../src/services/spec/images/docker-requirements.js';
+import type { JobSpec } from '../../../src/services/spec/jobs/job-spec.js';
 import { jobWarnings } from '../../../src/services/spec/jobs/job-warnings.js';
 import { readJob } from '../../../src/services/spec/jobs/read-job.js';
 import { writeJob, writeMetronomeJob } from '../../../src/services/spec/jobs/write-job.js';

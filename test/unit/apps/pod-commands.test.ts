@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
 import { planImport } from '../../../src/cli/import/import-plan.js';
-import type { Instance } from '../../../src/services/core/model.js';
+import type { Instance } from '../../../src/services/api/records/instances.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readPod } from '../../../src/services/spec/pods/read-pod.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';

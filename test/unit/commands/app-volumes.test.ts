@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { parseAppEdit } from '../../../src/cli/app/app-edit.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
+import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
-import type { ReservationStatus } from '../../../src/services/core/view.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { appRow } from '../../../src/views/fields/services/app-rows.js';
 import {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { parseIngressFlags } from '../../../src/cli/ingress/ingress-options.js';
 import { buildTraefikConfig } from '../../../src/cli/ingress/traefik-config.js';
-import { matchRequest } from '../../../src/services/core/routes/match-request.js';
+import { matchRequest } from '../../../src/services/spec/network/match-request.js';
 import { forwardRequest } from '../../harness/traefik-model.js';
 
 const OPTIONS = parseIngressFlags({ 'http-port': 80, 'https-port': 8443, name: 'edge', listen: ['5432,6379'] }, []);

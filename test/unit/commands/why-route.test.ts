@@ -2,10 +2,10 @@
 import { expect, it } from 'vitest';
 import { explainRoute, parseRequest } from '../../../src/cli/route/explain-route.js';
 import { formatAppUrls, formatRouteWarnings } from '../../../src/cli/route/route-messages.js';
+import type { IngressInfo, Route } from '../../../src/services/api/records/routes.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
-import { matchRequest } from '../../../src/services/core/routes/match-request.js';
 import { evaluateServing } from '../../../src/services/core/routes/route-serving.js';
-import type { IngressInfo, Route } from '../../../src/services/core/routes/route-types.js';
+import { matchRequest } from '../../../src/services/spec/network/match-request.js';
 
 const EDGE = {
   name: 'edge',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { buildFileVolumes } from '../../../src/services/placement/task/task-secrets.js';
+import { buildFileVolumes } from '../../../src/services/spec/secrets/secret-volumes.js';
 import { ServicesSimulation } from '../../sim/services/services-simulation.js';
 import { simpleMatch } from '../../sim/services/simple-match.js';
 import { appSpec } from '../../sim/services/specs.js';

@@ -4,12 +4,15 @@ import { isRejection } from '../../../src/base/rejection.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
+import type { App, Rollout } from '../../../src/services/api/records/apps.js';
+import type { Job } from '../../../src/services/api/records/jobs.js';
+import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import { authorizeAppChanges, authorizeJobChange } from '../../../src/services/auth/authorize-change.js';
 import { Permissions, type Workload } from '../../../src/services/auth/permissions.js';
-import type { App, Deployment, Rollout } from '../../../src/services/core/model.js';
+import type { Deployment } from '../../../src/services/core/model.js';
 import type { GroupChange, ServicesChange } from '../../../src/services/core/protocol.js';
-import type { OrphanedReservation, ReservationStatus } from '../../../src/services/core/view.js';
-import type { Job, JobChange } from '../../../src/services/jobs/protocol.js';
+import type { OrphanedReservation } from '../../../src/services/core/view.js';
+import type { JobChange } from '../../../src/services/jobs/protocol.js';
 import { appSpec, podKeys } from '../../sim/services/specs.js';
 import { FakeServices } from './http/fake-services.js';
 

@@ -1,7 +1,7 @@
 /** How the contents of configuration files are stored, counted and reported. */
 import { randomBytes } from 'node:crypto';
 import { expect, it } from 'vitest';
-import type { App } from '../../../src/services/core/model.js';
+import type { App } from '../../../src/services/api/records/apps.js';
 import type { StoredRecord } from '../../../src/services/core/protocol.js';
 import { storedRecordIdOf } from '../../../src/services/core/state/record-name.js';
 import { costOfChange } from '../../../src/services/store/change-cost.js';

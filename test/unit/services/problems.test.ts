@@ -1,13 +1,15 @@
 /** The state and the problem that are derived for an app or a job, and the metrics that are made from them. */
 
 import { describe, expect, test } from 'vitest';
-import type { App, Instance, Rollout, TaskFailure } from '../../../src/services/core/model.js';
+import type { App, Rollout } from '../../../src/services/api/records/apps.js';
+import type { Instance, TaskFailure } from '../../../src/services/api/records/instances.js';
+import type { Job, Run } from '../../../src/services/api/records/jobs.js';
+import type { LaunchQueueStatus, QueuedRun } from '../../../src/services/api/records/queues.js';
+import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import { appStatusOf, findJobProblem } from '../../../src/services/core/problems.js';
 import { SecretCatalog } from '../../../src/services/core/secrets/secret-catalog.js';
-import type { LaunchQueueStatus, ReservationStatus, ServicesView } from '../../../src/services/core/view.js';
+import type { ServicesView } from '../../../src/services/core/view.js';
 import { formatProblemMetrics } from '../../../src/services/http/problem-metrics.js';
-import type { Job, Run } from '../../../src/services/jobs/protocol.js';
-import type { QueuedRun } from '../../../src/services/jobs/queue-view.js';
 import { specOf, VERSION } from '../apps/fixtures.js';
 
 const NOW = Date.parse(VERSION) + 2 * 3_600_000;

@@ -1,7 +1,8 @@
 /** The reconciler has separate rules for launching and for stopping. If two of them disagree, the scheduler loops forever. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { App, Instance, Rollout } from '../../../src/services/core/model.js';
+import type { App, Rollout } from '../../../src/services/api/records/apps.js';
+import type { Instance } from '../../../src/services/api/records/instances.js';
 import { reconcileApp } from '../../../src/services/core/rollouts/reconcile-app.js';
 import { InstanceIndex } from '../../../src/services/core/state/instance-index.js';
 import { specOf } from '../apps/fixtures.js';

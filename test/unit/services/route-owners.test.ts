@@ -1,7 +1,7 @@
 /** The ownership of hosts when several apps and roles have routes in one domain. */
 import { expect, it } from 'vitest';
-import { RouteOwners } from '../../../src/services/core/routes/route-owners.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { RouteOwners } from '../../../src/services/spec/network/route-owners.js';
 import { appSpec } from '../../sim/services/specs.js';
 
 function routed(id: string, role: string, ...urls: string[]): AppSpec {

@@ -2,9 +2,9 @@
 import { describe, expect, test } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { seededRandom } from '../../../src/base/random.js';
+import { taskIdOf } from '../../../src/services/api/records/instances.js';
 import { drainSecondsOf } from '../../../src/services/core/instances/draining.js';
 import { findReachableEndpoint } from '../../../src/services/core/instances/task-addresses.js';
-import { taskIdOf } from '../../../src/services/core/model.js';
 import type { ServicesEffect } from '../../../src/services/core/protocol.js';
 import { dnsChangeOfInstance } from '../../../src/services/dns/dns-task.js';
 import { hostPortRequirements } from '../../../src/services/placement/host-ports.js';

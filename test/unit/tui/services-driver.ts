@@ -2,8 +2,8 @@
 
 import { vi } from 'vitest';
 import { compareApps } from '../../../src/services/api/app-order.js';
+import type { App } from '../../../src/services/api/records/apps.js';
 import type { AppReport, JobReport } from '../../../src/services/api/reports.js';
-import type { App } from '../../../src/services/core/model.js';
 import {
   appDetailUpdate,
   appListUpdate,

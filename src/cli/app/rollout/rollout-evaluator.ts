@@ -3,11 +3,11 @@
 import { MesoError } from '../../../base/error.js';
 import { formatCountWithNoun, formatElapsedMs } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
+import { effectiveRolloutPolicy } from '../../../services/api/definitions.js';
+import { formatFailedCheckCause } from '../../../services/api/messages/failed-check.js';
+import { describeUnavailableSecret } from '../../../services/api/messages/secret-messages.js';
+import type { Rollout } from '../../../services/api/records/apps.js';
 import type { AppReport } from '../../../services/api/reports.js';
-import { formatFailedCheckCause } from '../../../services/core/health/failed-check.js';
-import type { Rollout } from '../../../services/core/model.js';
-import { describeUnavailableSecret } from '../../../services/core/secrets/secret-messages.js';
-import { effectiveRolloutPolicy } from '../../../services/spec/app-traits.js';
 import { appDisplayName } from '../../../views/fields/services/app-name.js';
 import { simplifyFailureMessage } from '../../../views/fields/services/plain-cause.js';
 import type { AppObservation } from '../app-watch.js';

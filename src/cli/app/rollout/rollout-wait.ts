@@ -9,8 +9,8 @@ import { createSharedAbortController, removeListenerLimit } from '../../../base/
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../../base/timer-delay.js';
+import { describeUnavailableSecret } from '../../../services/api/messages/secret-messages.js';
 import type { AppReport } from '../../../services/api/reports.js';
-import { describeUnavailableSecret } from '../../../services/core/secrets/secret-messages.js';
 import { explainBlockedBridge } from '../../../views/explain/blocked-bridge.js';
 import { appDisplayName } from '../../../views/fields/services/app-name.js';
 import { collectTaskWarnings, formatTaskWarning } from '../../../views/fields/services/task-warnings.js';

@@ -1,10 +1,6 @@
 /** Parses the flags that override what an image declares. Pure. */
 import { parseMegabytes } from '../../../base/text/size.js';
-import {
-  type ImageOptions,
-  toDockerParameterName,
-  validateImageOptions,
-} from '../../../services/spec/images/image-options.js';
+import { type ImageOptions, toDockerParameterName, validateImageOptions } from '../../../services/api/definitions.js';
 import { invalidFlagError, unwrapParsedFlag } from '../../args/bad-flag.js';
 
 export interface ImageInput {

@@ -1,10 +1,11 @@
 /** Adds the secrets and files of the flags to a task. The task holds only references, which the master resolves. Pure. */
+
 import {
   buildFileModeLabels,
   buildFileVolumes,
   buildSecretReference,
-} from '../../../services/placement/task/task-secrets.js';
-import { validateFileMap } from '../../../services/spec/rules/file-rules.js';
+  validateFileMap,
+} from '../../../services/api/definitions.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { invalidFlagError } from '../../args/bad-flag.js';
 import { requireImageForPullSecret } from '../../secret/secret-edit.js';

@@ -1,21 +1,16 @@
 /** Decides which instances can be replaced before their agent is drained. The core and the progress report share it. Pure. */
+
+import type { App } from '../../api/records/apps.js';
+import type { Instance } from '../../api/records/instances.js';
+import type { StayReason } from '../../api/reports.js';
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { isAgentLeaving } from '../../placement/open-offer.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
-import type { App, Instance } from '../model.js';
 import { maxRunningInstances } from '../rollouts/reconcile-app.js';
 import type { ServicesView } from '../view.js';
-
-/** Why an instance stays on its agent until the drain. */
-export type StayReason =
-  | 'all-agents'
-  | 'persistent-volumes'
-  /** Its replacement must not run at the same time, so it starts after the drain. */
-  | 'stops-first'
-  | 'no-other-agent';
 
 interface AppOnAgent {
   readonly app: App;

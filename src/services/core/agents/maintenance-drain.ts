@@ -10,13 +10,15 @@
  * drain that follows does. Reactivating the agent cancels it.
  */
 
+import type { Instance } from '../../api/records/instances.js';
+import type { EvacuationAction } from '../../api/reports.js';
 import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
 import { followAgents } from '../all-agents/follow-agents.js';
 import type { ServicesContext } from '../context.js';
 import { recordInstanceEvent } from '../events/record-events.js';
 import { drainMsOf, put, routeDrainMsOf, stopInstance } from '../instances/instances.js';
-import { type Instance, MAINTENANCE_LEAD_MS } from '../model.js';
-import type { AppChangeResult, EvacuationAction, SchedulerAgent } from '../protocol.js';
+import { MAINTENANCE_LEAD_MS } from '../model.js';
+import type { AppChangeResult, SchedulerAgent } from '../protocol.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { KnownAgent } from '../state/services-state.js';
 import { RECONNECT_GRACE_MS } from './absent-agents.js';

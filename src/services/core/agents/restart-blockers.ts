@@ -1,20 +1,13 @@
 /** Decides whether a task could start again if it were stopped now. The core and the reports share it. Pure. */
+
+import type { App } from '../../api/records/apps.js';
+import type { Instance } from '../../api/records/instances.js';
+import type { RestartBlocker } from '../../api/records/reservations.js';
 import { lacksCapabilityFor, resourceProfileOf } from '../../placement/resource-profile.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
-import type { App, Instance } from '../model.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
-import type { AgentObstacle, ServicesView } from '../view.js';
+import type { ServicesView } from '../view.js';
 import { hasOtherAgent } from './evacuation-plan.js';
-
-/** Why the only agent that an instance can use would not start its next task. */
-export interface RestartBlocker {
-  readonly instanceId: string;
-  readonly host: string;
-  /** `unsupported` means that the agent lacks a feature that the definition needs. */
-  readonly obstacle: AgentObstacle | 'unsupported';
-  /** The exhausted host resource, if that is why the agent is deactivated. */
-  readonly full?: string | undefined;
-}
 
 /** Returns undefined if the instance has no live task, or if a task of `app` could replace it. `now` is in Unix ms. */
 export function findRestartBlocker(

@@ -1,6 +1,7 @@
 /** Passes changes of agents to the `instances: all` apps. It costs nothing if there are no such apps. */
+
+import { liveTaskIds } from '../../api/records/instances.js';
 import type { ServicesContext } from '../context.js';
-import { liveTaskIds } from '../model.js';
 import type { TaskToReconcile } from '../protocol.js';
 
 /** Maximum number of tasks per RECONCILE call. */

@@ -5,6 +5,8 @@
  * Invariant: at most one agent is being updated. The next one follows when all new instances are ready, so a version
  * that fails or does not fit affects one agent.
  */
+
+import type { Instance } from '../../api/records/instances.js';
 import { isAgentLeaving } from '../../placement/open-offer.js';
 import {
   agentMeetsProfileConstraints,
@@ -13,7 +15,7 @@ import {
 } from '../../placement/resource-profile.js';
 import { storeApp } from '../apps/history.js';
 import type { ServicesContext } from '../context.js';
-import type { Instance, ReconcileDecision } from '../model.js';
+import type { ReconcileDecision } from '../model.js';
 import { isRolloutHeld } from '../rollouts/reconcile-app.js';
 import { type AgentSlots, NO_AGENT, type SlotState } from '../state/agent-slots.js';
 import type { AppEntry } from '../state/app-entry.js';

@@ -4,7 +4,7 @@
  * Invariants: an instance is queued only on an agent that has none, not even a stopping or unreachable one. A task that
  * has been ready is stopped only while its agent is the one being updated.
  */
-import type { Instance } from '../model.js';
+import type { Instance } from '../../api/records/instances.js';
 import { createAgeComparator } from '../rollouts/victims.js';
 import type { SlotState } from '../state/agent-slots.js';
 

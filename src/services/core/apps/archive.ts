@@ -3,10 +3,12 @@
  * Invariant: the archive is size-limited, and every eviction leaves a gap marker, so that a rollback fails instead of
  * restoring partial state.
  */
+
+import type { App } from '../../api/records/apps.js';
 import { parentGroupId } from '../../spec/app-id.js';
 import { listFiles, mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import type { ServicesContext } from '../context.js';
-import type { App, ArchiveEntry, Group } from '../model.js';
+import type { ArchiveEntry, Group } from '../model.js';
 import { ancestorGroupIds } from './dependencies.js';
 import { MAX_PREVIOUS_VERSIONS } from './history.js';
 

@@ -1,17 +1,18 @@
 /** Applies a request to one app: creates, reconfigures, scales or deletes it. */
 
+import { findLastHealthyVersion } from '../../api/records/app-versions.js';
+import type { App, ChangeAuthorAndMessage, Rollout } from '../../api/records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import { instanceCountOf } from '../../spec/instance-count.js';
 import type { ServicesContext } from '../context.js';
-import type { App, ChangeAuthorAndMessage, DeploymentAction, Rollout } from '../model.js';
+import type { DeploymentAction } from '../model.js';
 import { hasRolloutEnded, setRollout } from '../rollouts/rollouts.js';
 import { inheritSecretState, newerSecretVersions } from '../secrets/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { archiveApp } from './archive.js';
-import { isDeepEqual, needsNewTasks } from './configuration.js';
 import { setCurrentAppVersion, storeApp } from './history.js';
-import { findLastHealthyVersion } from './releases.js';
 
 export interface AppChangeOutcome {
   readonly appId: string;

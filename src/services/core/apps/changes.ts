@@ -4,10 +4,12 @@
  */
 
 import { isRejection } from '../../../base/rejection.js';
+import type { App, ChangeAuthorAndMessage, Rollout } from '../../api/records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import type { ServicesContext } from '../context.js';
 import { publishEvent } from '../events/publish.js';
-import type { App, ChangeAuthorAndMessage, Deployment, Group, GroupBeforeDeployment, Rollout } from '../model.js';
+import type { Deployment, Group, GroupBeforeDeployment } from '../model.js';
 import type { AppChange, AppChangeResult, ServicesChange } from '../protocol.js';
 import { beginDeployment, cancelDeployment, planDeploymentSteps } from '../rollouts/deployments.js';
 import { findScopeConflict } from '../scopes/scope-conflicts.js';
@@ -15,7 +17,6 @@ import { ServicePorts } from '../state/service-ports.js';
 import { validateResidentAppChange } from '../volumes/resident-changes.js';
 import { archiveGroup, trimArchive } from './archive.js';
 import { type AppChangeOutcome, changeApp, predictOutcome } from './change-app.js';
-import { isDeepEqual } from './configuration.js';
 import { DependencyResolver } from './dependencies.js';
 import { findIdClash } from './id-clashes.js';
 import { checkSharedLimits } from './shared-limits.js';

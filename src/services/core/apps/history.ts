@@ -1,11 +1,11 @@
 /** Version history of apps: the 50 newest previous versions, plus any that tasks still use. */
 
+import { findLastHealthyVersion, withVersionNumbers } from '../../api/records/app-versions.js';
+import type { App } from '../../api/records/apps.js';
 import type { ServicesContext } from '../context.js';
 import { recordNewVersion } from '../events/record-events.js';
 import { storeBackendAddresses } from '../instances/instances.js';
-import type { App } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { findLastHealthyVersion, withVersionNumbers } from './releases.js';
 
 export const MAX_PREVIOUS_VERSIONS = 50;
 

@@ -3,11 +3,11 @@
  * this.
  */
 
+import { findLastHealthyVersion, withInferredHealth } from '../../api/records/app-versions.js';
 import type { ServicesContext } from '../context.js';
 import { hasRolloutEnded } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { storeApp } from './history.js';
-import { findLastHealthyVersion, withInferredHealth } from './releases.js';
 
 /** Infers the version health of every app. Call after all records are loaded. */
 export function inferLegacyVersionHealth(context: ServicesContext): void {

@@ -1,11 +1,15 @@
 /** Handles one change request. The response is sent after the change is stored. */
 
 import { unreachable } from '../../../base/assert.js';
+import { findLastHealthyVersion } from '../../api/records/app-versions.js';
+import type { ChangeAuthorAndMessage } from '../../api/records/apps.js';
+import type { Instance } from '../../api/records/instances.js';
+import type { Reservation } from '../../api/records/reservations.js';
+import { withInstanceCount } from '../../spec/scaled-app.js';
 import { evacuateAgent } from '../agents/maintenance-drain.js';
 import type { ServicesContext } from '../context.js';
 import { recordInstanceEvent } from '../events/record-events.js';
 import { routeDrainMsOf, stopInstance } from '../instances/instances.js';
-import type { ChangeAuthorAndMessage, Instance, Reservation } from '../model.js';
 import type { AppChange, AppChangeResult, ServicesChange } from '../protocol.js';
 import { cancelDeployment } from '../rollouts/deployments.js';
 import { beginRollback, isRolloutHalted, setRollout } from '../rollouts/rollouts.js';
@@ -15,7 +19,6 @@ import { isReservationRetained } from '../state/reservation-index.js';
 import { releaseReservation } from '../volumes/reservations.js';
 import { createReservation, deleteOrphan, finishImport } from '../volumes/volume-requests.js';
 import { changeApps } from './changes.js';
-import { findLastHealthyVersion, withInstanceCount } from './releases.js';
 import { buildAppRevertChanges, buildGroupRevertChanges } from './revert.js';
 
 export function handleChangeRequest(

@@ -8,9 +8,9 @@ import {
   type SharedLimit,
 } from '../../../security/rules/shares.js';
 import { SCOPE_WIRE_LIMITS } from '../../../wire/scopes.js';
-import { countServicePorts, SERVICE_PORT_COUNT } from '../../placement/service-ports.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { measureDefinition } from '../../spec/definition-size.js';
+import { countServicePorts, SERVICE_PORT_COUNT } from '../../spec/network/service-ports.js';
 import type { ServicesContext } from '../context.js';
 import type { AppChange, AppChangeResult } from '../protocol.js';
 import { countDeclaredEntries, countScopes, countVipLabels } from '../scopes/scope-conflicts.js';

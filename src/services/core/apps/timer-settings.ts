@@ -2,11 +2,11 @@
 
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveRolloutPolicy, effectiveUnreachableStrategy } from '../../spec/app-traits.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import type { ServicesContext } from '../context.js';
 import { updateReadiness } from '../health/health.js';
 import { startUnreachableTimers } from '../instances/status-updates.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { isDeepEqual } from './configuration.js';
 
 export function applyTimerSettings(context: ServicesContext, appEntry: AppEntry): void {
   const { spec, lastConfigChangeAt } = appEntry.app;

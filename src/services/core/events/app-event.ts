@@ -1,31 +1,6 @@
 /** The bounded list of an app's recent events, which `app show` prints. Pure. */
 
-export type AppEventType =
-  /** A new version was accepted. */
-  | 'changed'
-  /** A rollout completed. */
-  | 'deployed'
-  /** A rollout was paused, resumed, cancelled or rolled back, or it failed. */
-  | 'rollout'
-  /** The scheduler stopped an instance as planned or requested. */
-  | 'stopped'
-  | 'check-failed'
-  /** A task was killed for a fault, or without a request to the scheduler. */
-  | 'killed'
-  | 'exited'
-  | 'unreachable';
-
-export interface AppEvent {
-  readonly type: AppEventType;
-  /** Text for people. Programs select on `type`. */
-  readonly message: string;
-  /** Time of the latest occurrence, in Unix ms. `taskId` and `host` belong to that occurrence. */
-  readonly at: number;
-  readonly taskId?: string | undefined;
-  readonly host?: string | undefined;
-  /** Set if the event has occurred more than once. */
-  readonly repeats?: { readonly count: number; readonly firstAt: number } | undefined;
-}
+import type { AppEvent, AppEventType } from '../../api/records/apps.js';
 
 /** Together, these limits keep the list at a few kilobytes in the store. */
 const MAX_EVENTS = 30;

@@ -1,8 +1,9 @@
 /** Marathon's events about individual health checks. Marathon publishes none of them for pods. */
+
+import type { App } from '../../api/records/apps.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
 import { serializeHealthCheck } from '../../spec/write-app.js';
 import type { ServicesContext } from '../context.js';
-import type { App } from '../model.js';
 import { publishEvent } from './publish.js';
 
 /**

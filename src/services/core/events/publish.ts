@@ -1,7 +1,9 @@
 /** Publishes events to the event streams, with Marathon's names and fields. Rollout events are a mesoctl extension. */
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { Rollout } from '../../api/records/apps.js';
+import type { Instance } from '../../api/records/instances.js';
 import type { ServicesContext } from '../context.js';
-import type { Deployment, Instance, Rollout } from '../model.js';
+import type { Deployment } from '../model.js';
 import type { PublishedEvent } from '../protocol.js';
 import { marathonConditionOf } from './condition.js';
 import { createIsPodPredicate, deploymentStepToJson } from './pod-actions.js';

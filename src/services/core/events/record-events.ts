@@ -1,13 +1,15 @@
 /** Records what happens to an app in its recent events. They are stored with the app, so they survive a takeover. */
 
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { App, AppEvent, AppEventType, Rollout } from '../../api/records/apps.js';
+import { type Instance, taskIdOf } from '../../api/records/instances.js';
+import type { Reservation } from '../../api/records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import { instanceCountOf } from '../../spec/instance-count.js';
-import { isDeepEqual } from '../apps/configuration.js';
 import type { ServicesContext } from '../context.js';
-import { type App, type Instance, type Reservation, type Rollout, taskIdOf } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { type AppEvent, type AppEventType, withAppEvent } from './app-event.js';
+import { withAppEvent } from './app-event.js';
 
 function record(context: ServicesContext, appEntry: AppEntry, event: Omit<AppEvent, 'at'>): void {
   appEntry.events = withAppEvent(appEntry.events, { ...event, at: context.now.unixMs });

@@ -4,11 +4,11 @@
  * The scheduler runs HTTP, HTTPS and TCP checks. It cannot reach a port on an agent-local network that has no host port, so it delegates such a
  * check to the agent, which probes from inside the task's network. An agent runs one health check per task.
  */
+
+import { effectiveHealthChecks, type InstancePlacement } from '../../api/records/instances.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
-import { isAgentCheck, isOnHostNetwork } from '../../spec/app-traits.js';
-import { effectiveHealthChecks } from '../instances/image-notices.js';
+import { isOnHostNetwork, isSchedulerCheck } from '../../spec/app-traits.js';
 import { isOnAgentLocalNetwork } from '../instances/task-addresses.js';
-import type { InstancePlacement } from '../model.js';
 
 /** Host ports, in the order of the app's ports. Null for a mapping without a host port. */
 type HostPorts = InstancePlacement['ports'];
@@ -17,10 +17,6 @@ export interface CheckTarget {
   readonly on: 'agent' | 'task';
   /** Port to probe. For a task target, 0 means that the port was picked at launch and is unknown to the scheduler. */
   readonly port: number;
-}
-
-export function isSchedulerCheck(check: HealthCheck): boolean {
-  return !isAgentCheck(check);
 }
 
 /**

@@ -6,6 +6,13 @@
  * Every kill for a failed probe first passes the guard against mass kills (`health/probed-tasks.ts`).
  */
 
+import {
+  effectiveHealthChecks,
+  type HealthResult,
+  IMAGE_HEALTHCHECK_PLACEHOLDER,
+  type Instance,
+  taskIdOf,
+} from '../../api/records/instances.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
 import { effectiveRolloutPolicy, isAgentCheck } from '../../spec/app-traits.js';
 import { findRestartBlocker } from '../agents/restart-blockers.js';
@@ -13,9 +20,7 @@ import type { ServicesContext } from '../context.js';
 import { publishFailedCheck } from '../events/health-check-events.js';
 import { publishEvent } from '../events/publish.js';
 import { recordInstanceEvent } from '../events/record-events.js';
-import { effectiveHealthChecks, IMAGE_HEALTHCHECK_PLACEHOLDER } from '../instances/image-notices.js';
 import { put, stopInstance } from '../instances/instances.js';
-import { type HealthResult, type Instance, taskIdOf } from '../model.js';
 import type { ProbeResult } from '../protocol.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ProbeOutcome } from './probed-tasks.js';

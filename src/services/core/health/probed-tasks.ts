@@ -7,8 +7,8 @@
  *
  * After a takeover the first results come from the apps with the shortest intervals. A kill waits while the missing results could trip the guard.
  */
-import { appIdFromInstanceId } from '../instances/instance-id.js';
-import type { Instance } from '../model.js';
+import { appIdFromInstanceId } from '../../api/records/instance-id.js';
+import type { Instance } from '../../api/records/instances.js';
 
 const LARGE_INSTANCES = 20;
 const LARGE_APPS = 3;

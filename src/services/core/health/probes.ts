@@ -2,13 +2,15 @@
  * Starts and stops the HTTP and TCP probes that the shell runs against a task: its health checks, and its readiness
  * check until that passes.
  */
+
+import type { Instance } from '../../api/records/instances.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
+import { isSchedulerCheck } from '../../spec/app-traits.js';
 import type { ServicesContext } from '../context.js';
 import { preferredAddressOf, routableAddressesOf } from '../instances/task-addresses.js';
-import type { Instance } from '../model.js';
 import type { ProbeTarget } from '../protocol.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { agentCheckIndexOf, isSchedulerCheck, resolveCheckTarget } from './check-targets.js';
+import { agentCheckIndexOf, resolveCheckTarget } from './check-targets.js';
 
 type Check = ProbeTarget['checks'][number];
 

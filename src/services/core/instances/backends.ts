@@ -1,9 +1,11 @@
 /** Decides which instances get traffic, and at which address. DNS, routes and scopes share these rules. Pure. */
+
+import type { Instance, InstancePlacement } from '../../api/records/instances.js';
+import type { TaskEndpoint } from '../../api/records/routes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import type { Instance, InstancePlacement } from '../model.js';
 import { scopeClaimsOf } from '../scopes/scope-claims.js';
 import type { ServicesView } from '../view.js';
-import { preferredAddressOf, routableAddressesOf, type TaskEndpoint } from './task-addresses.js';
+import { preferredAddressOf, routableAddressesOf } from './task-addresses.js';
 
 export interface Backend {
   readonly instance: Instance;

@@ -2,22 +2,10 @@
  * Tracks the most recently terminated tasks of an app or job run. Masters keep terminated tasks only in memory, so
  * these records provide a task's sandbox location and outcome after a leader change. Pure.
  */
-import type { TaskState, TaskStatus, TaskStatus_Reason } from '../../../wire/gen/mesos.js';
+import type { TaskStatus } from '../../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../../wire/task-notices.js';
-import type { Instance } from '../model.js';
-import { formatContainerTaskId } from './instance-id.js';
-
-export interface EndedTask {
-  readonly taskId: string;
-  readonly agentId: string;
-  readonly state: TaskState;
-  readonly reason?: TaskStatus_Reason | undefined;
-  readonly message?: string | undefined;
-  /** The grace period that expired before the agent sent SIGKILL. */
-  readonly killedAfterGraceSeconds?: number | undefined;
-  /** Time of termination, in Unix ms. */
-  readonly at: number;
-}
+import { formatContainerTaskId } from '../../api/records/instance-id.js';
+import type { EndedTask, Instance } from '../../api/records/instances.js';
 
 /** Together, these limits keep the list at a few kilobytes in the store. */
 const MAX_ENDED_TASKS = 20;

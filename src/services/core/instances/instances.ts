@@ -6,6 +6,10 @@
  * stored too. The record is deleted when the last task has terminated.
  */
 
+import { launchTimeoutMessage } from '../../api/messages/launch-timeout.js';
+import { formatInstanceId } from '../../api/records/instance-id.js';
+import { type Instance, type InstancePlacement, liveTaskIds, taskIdOf } from '../../api/records/instances.js';
+import type { Reservation } from '../../api/records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
 import type { ServicesContext } from '../context.js';
@@ -14,15 +18,12 @@ import { publishEvent, publishInstanceChange, publishStatusUpdate } from '../eve
 import { recordInstanceEvent } from '../events/record-events.js';
 import { findCheckDelegatedToAgent } from '../health/check-targets.js';
 import { endProbes } from '../health/probes.js';
-import { type Instance, type InstancePlacement, liveTaskIds, type Reservation, taskIdOf } from '../model.js';
 import { launchedSecretVersions } from '../secrets/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { instanceStatusOf } from '../state/instance-index.js';
 import { unusedTaskNumber } from '../takeover/restore.js';
 import { publishesBackends, withLastAddresses } from './backends.js';
 import { drainSecondsOf } from './draining.js';
-import { formatInstanceId } from './instance-id.js';
-import { launchTimeoutMessage } from './launch-timeout.js';
 
 /** Replaces an instance record, publishes the resulting events, and marks the app for reconciliation if needed. */
 export function put(context: ServicesContext, appEntry: AppEntry, given: Instance): Instance {

@@ -5,15 +5,11 @@
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../../wire/task-notices.js';
+import { formatContainerTaskId } from '../../api/records/instance-id.js';
+import { findContainerStatus, type Instance, liveContainerNames } from '../../api/records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { HealthCheckReport } from '../health/health.js';
-import { type ContainerStatusDetails, type Instance, liveContainerNames } from '../model.js';
-import { formatContainerTaskId } from './instance-id.js';
 import { buildTaskStatusDetails, classifyTaskStatus, isFailure } from './statuses.js';
-
-export function findContainerStatus({ containers }: Instance, name: string): ContainerStatusDetails | undefined {
-  return containers?.find((details) => details.name === name);
-}
 
 /** Returns the instance with a status update applied to container `name`. */
 export function withContainerStatus(instance: Instance, name: string, status: mesos.TaskStatus, at: number): Instance {

@@ -7,6 +7,8 @@
 
 import { parseFailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from '../../api/records/instance-id.js';
+import { findContainerStatus, type Instance, liveTaskIds } from '../../api/records/instances.js';
 import { effectiveUnreachableStrategy, isSingleInstance } from '../../spec/app-traits.js';
 import { storeApp } from '../apps/history.js';
 import type { ServicesContext } from '../context.js';
@@ -15,14 +17,12 @@ import { recordInstanceEvent, recordTaskExit } from '../events/record-events.js'
 import { agentCheckIndexOf } from '../health/check-targets.js';
 import { handleHealthCheckReport, recordUnhealthyKill, updateReadiness } from '../health/health.js';
 import { beginProbes, endProbes } from '../health/probes.js';
-import { type Instance, liveTaskIds } from '../model.js';
 import { hasRolloutEnded } from '../rollouts/rollouts.js';
 import { breaksConstraintOnReturn } from '../rollouts/victims.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { verifyReservation } from '../volumes/restored-reservations.js';
 import { buildEndedTasks, withEndedTasks } from './ended-tasks.js';
 import { withImageInfoFromStatus } from './image-notices.js';
-import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from './instance-id.js';
 import {
   put,
   queueKills,
@@ -34,7 +34,6 @@ import {
 } from './instances.js';
 import {
   aggregatePodStatus,
-  findContainerStatus,
   haveAllContainersReported,
   isPodTerminating,
   podHealthReportsOf,

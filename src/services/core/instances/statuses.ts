@@ -1,7 +1,7 @@
 /** Classifies task status updates, independently of which master sent them. */
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../wire/task-state.js';
-import type { ContainerStatusDetails, Instance, TaskStatusDetails } from '../model.js';
+import type { ContainerStatusDetails, Instance, TaskStatusDetails } from '../../api/records/instances.js';
 import { agentLocalAddressesIn } from './task-addresses.js';
 
 export type TaskStatusClass = 'starting' | 'running' | 'unreachable' | 'ended';

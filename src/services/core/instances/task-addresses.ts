@@ -6,14 +6,10 @@
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { getNetworkScopeLabel, isAgentLocalNetwork, SCOPE_LABEL } from '../../../wire/network-scope.js';
+import type { Instance, TaskStatusDetails } from '../../api/records/instances.js';
+import type { TaskEndpoint } from '../../api/records/routes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isOnHostNetwork } from '../../spec/app-traits.js';
-import type { Instance, TaskStatusDetails } from '../model.js';
-
-export interface TaskEndpoint {
-  readonly host: string;
-  readonly port: number;
-}
 
 /** Whether the definition alone shows that the tasks have only agent-local addresses. */
 export function isOnAgentLocalNetwork({ networks }: Pick<AppSpec, 'networks'>): boolean {

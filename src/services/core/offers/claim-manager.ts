@@ -7,7 +7,7 @@
 import { groupBy } from '../../../base/group-by.js';
 import { CLAIM_LIMITS } from '../../../wire/claims.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
-import type { WaitReason } from '../../jobs/queue-view.js';
+import type { WaitReason } from '../../api/records/queues.js';
 import type { PlacementDemand, RoleClaim } from '../../placement/placement.js';
 import type { ClaimHandler, ServicesContext } from '../context.js';
 import type { ClaimCandidate, ClaimsView } from '../job-hooks.js';

@@ -4,7 +4,7 @@ import { CLAIM_LIMITS } from '../../../wire/claims.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
-import type { ClaimProgress, WaitReason } from '../../jobs/queue-view.js';
+import type { ClaimProgress, WaitReason } from '../../api/records/queues.js';
 import { type ClusterCapacity, SCALAR_NAMES } from '../../placement/capacity.js';
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { agentConstraintValue, constraintValuesOf } from '../../placement/field-value.js';

@@ -2,6 +2,8 @@
 
 import { assertPresent } from '../../../base/assert.js';
 import type { TaskPriority } from '../../../wire/gen/mesoctl-claims.js';
+import { formatInstanceId } from '../../api/records/instance-id.js';
+import { type Instance, type InstancePlacement, taskIdOf } from '../../api/records/instances.js';
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
 import { pinnedProfileOf } from '../../placement/pinned-placement.js';
 import type { PlacementDemand, WaitingTask } from '../../placement/placement.js';
@@ -9,9 +11,7 @@ import { resourceProfileOf } from '../../placement/resource-profile.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
 import { priorityOf } from '../../spec/priority.js';
-import { formatInstanceId } from '../instances/instance-id.js';
 import type { ClaimCandidate } from '../job-hooks.js';
-import { type Instance, type InstancePlacement, taskIdOf } from '../model.js';
 import { requestedSecretVersions } from '../secrets/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { InstanceStatus, InstancesByStatus } from '../state/instance-index.js';

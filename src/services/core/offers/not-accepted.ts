@@ -1,6 +1,7 @@
 /** Handles an ACCEPT that the master rejected or whose outcome is unknown. */
+
+import { parseTaskId } from '../../api/records/instance-id.js';
 import type { ServicesContext } from '../context.js';
-import { parseTaskId } from '../instances/instance-id.js';
 import { requeueWithBackoff } from '../instances/instances.js';
 import type { ServicesEvent, TaskToReconcile } from '../protocol.js';
 

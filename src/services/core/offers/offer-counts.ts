@@ -1,5 +1,6 @@
 /** Offer matching statistics of one app since this process became the scheduler, for `/v2/queue` and `why app`. */
-import type { LaunchQueueStatus, OfferRejectionCount, UnusedOffer } from '../view.js';
+import type { LaunchQueueStatus, OfferRejectionCount } from '../../api/records/queues.js';
+import type { UnusedOffer } from '../view.js';
 
 export class OfferCounts {
   lastUnused: readonly UnusedOffer[] = [];

@@ -7,13 +7,13 @@
 
 import { groupBy } from '../../../base/group-by.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { appIdFromInstanceId, parseTaskId } from '../../api/records/instance-id.js';
+import { taskIdOf } from '../../api/records/instances.js';
 import { measureOffers } from '../../placement/capacity.js';
 import type { PlacedTask, PlacementDemand, PlacementResult } from '../../placement/placement.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
 import type { OfferHandler, ServicesContext } from '../context.js';
-import { appIdFromInstanceId, parseTaskId } from '../instances/instance-id.js';
 import { markInstancePlaced } from '../instances/instances.js';
-import { taskIdOf } from '../model.js';
 import { recordReservation } from '../volumes/reservations.js';
 import { ClaimManager } from './claim-manager.js';
 import { buildAppOfferDemand, buildAppPlacementDemands } from './demand.js';

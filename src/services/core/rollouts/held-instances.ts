@@ -2,9 +2,11 @@
  * Keeps the reconciler from stopping an instance whose replacement could not start, because its agent accepts no task or
  * its reservation is too small. The rule does not depend on the state of a rollout.
  */
+
+import type { Instance } from '../../api/records/instances.js';
 import { findRestartBlocker } from '../agents/restart-blockers.js';
 import type { ServicesContext } from '../context.js';
-import type { Instance, ReconcileDecision } from '../model.js';
+import type { ReconcileDecision } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { awaitsResize } from '../volumes/resize-rollout.js';
 import { createAgeComparator } from './victims.js';

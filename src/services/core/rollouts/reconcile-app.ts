@@ -6,9 +6,12 @@
  * stays ready. An instance with no status since a takeover is killed only if the desired count is zero.
  */
 
+import type { App, Rollout } from '../../api/records/apps.js';
+import type { Instance } from '../../api/records/instances.js';
+import type { Reservation } from '../../api/records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
-import type { App, Instance, KillReason, ReconcileDecision, Reservation, Rollout } from '../model.js';
+import type { KillReason, ReconcileDecision } from '../model.js';
 import { countLive, type InstanceIndex, type InstanceStatus, type InstancesByStatus } from '../state/instance-index.js';
 import { countRestarting, stopBeforeStart } from './stop-before-start.js';
 import { chooseVictims, createAgeComparator, firstInstancesBy } from './victims.js';

@@ -5,15 +5,15 @@
  * A rollback is never rolled back: if it fails, the rollout has failed.
  */
 
+import type { App, Rollout, RolloutState } from '../../api/records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveRolloutPolicy } from '../../spec/app-traits.js';
 import { formatRoute } from '../../spec/network/routes.js';
+import { withInstanceCount } from '../../spec/scaled-app.js';
 import { markConfigurationHealthy, setCurrentAppVersion, storeApp } from '../apps/history.js';
-import { withInstanceCount } from '../apps/releases.js';
 import type { ServicesContext } from '../context.js';
 import { publishRolloutChange } from '../events/publish.js';
 import { recordRolloutChange } from '../events/record-events.js';
-import type { App, Rollout, RolloutState } from '../model.js';
 import { inheritSecretState } from '../secrets/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { countLive, type InstancesByStatus } from '../state/instance-index.js';

@@ -4,8 +4,10 @@
  * Invariants: a task that is killed in order to be replaced ends before its replacement starts. A single-instance app launches a task only when
  * its previous task has ended, was given up under `unreachableStrategy`, or was killed by an operator while it was unreachable.
  */
+
+import type { App } from '../../api/records/apps.js';
 import { isSingleInstance } from '../../spec/app-traits.js';
-import type { App, ReconcileDecision } from '../model.js';
+import type { ReconcileDecision } from '../model.js';
 import { countLive, type InstanceIndex, type InstancesByStatus, LIVE_STATUSES } from '../state/instance-index.js';
 import { createAgeComparator } from './victims.js';
 

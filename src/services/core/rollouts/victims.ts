@@ -3,8 +3,9 @@
  * that serve no requests (waiting, unreachable, starting, not ready); with GROUP_BY, those in the largest group; then
  * by `killSelection`. Ties are broken by id, so the result does not depend on event order.
  */
+
+import type { Instance } from '../../api/records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import type { Instance } from '../model.js';
 import { type InstanceStatus, type InstancesByStatus, instanceStatusOf } from '../state/instance-index.js';
 
 const ORDER: readonly InstanceStatus[] = ['waiting', 'unreachable', 'starting', 'unready', 'ready'];

@@ -1,7 +1,14 @@
 /** Compares a route with what the ingresses have announced, to find which of them serve it and what they lack. Pure. */
 import { hostAndPort } from '../../../net/address.js';
-import { wildcardOf } from './match-request.js';
-import type { IngressInfo, IngressReport, Route, RouteProblem, RouteServing } from './route-types.js';
+import {
+  type IngressInfo,
+  type IngressReport,
+  isAcmeHost,
+  type Route,
+  type RouteProblem,
+  type RouteServing,
+} from '../../api/records/routes.js';
+import { wildcardOf } from '../../spec/network/match-request.js';
 
 const DEFAULT_PORTS = { http: 80, https: 443 };
 
@@ -57,11 +64,6 @@ function findMiddlewareProblem(route: Route, { middlewares, name }: IngressInfo)
     message: `Ingress ${name} does not have the middleware ${missing}.`,
     remedy: 'Define it in the --extra-config directory of that ingress, or remove it from the route.',
   };
-}
-
-/** The HTTP-01 challenge cannot validate wildcards, and public CAs do not issue for single labels or private addresses. */
-export function isAcmeHost(host: string): boolean {
-  return /^[^*]+\.[a-z]/.test(host);
 }
 
 function findCertificateProblems(host: string, ingresses: readonly IngressInfo[]): readonly RouteProblem[] {

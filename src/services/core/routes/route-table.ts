@@ -1,12 +1,12 @@
 /** The routes of all apps with their backends. A refresh reads only the apps that have changed since the last one. */
+
+import type { Route, TaskEndpoint } from '../../api/records/routes.js';
 import type { AppSpec, PortDefinition, PortMapping } from '../../spec/app-spec.js';
 import { declaredPortsOf } from '../../spec/app-traits.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import { routesOf } from '../../spec/network/routes.js';
-import { isDeepEqual } from '../apps/configuration.js';
 import { backendEndpointOf, backendsOf } from '../instances/backends.js';
-import type { TaskEndpoint } from '../instances/task-addresses.js';
 import type { BackendWatch, ServicesView } from '../view.js';
-import type { Route } from './route-types.js';
 
 export interface RouteEntry {
   /** The same object for as long as the route and its backends are unchanged. */

@@ -3,9 +3,9 @@ import { isIpv4 } from '../../../base/subnet.js';
 import type { Port, Scope, ScopeID, Service } from '../../../wire/gen/mesoctl-scopes.js';
 import { SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
 import { countScopeEntries } from '../../../wire/validation/scope-call.js';
+import { taskIdOf } from '../../api/records/instances.js';
 import { isServiceName } from '../../spec/network/scope.js';
 import { backendEndpointOf, backendsOf } from '../instances/backends.js';
-import { taskIdOf } from '../model.js';
 import type { ServicesView } from '../view.js';
 import { type ScopeClaim, scopeClaimsOf } from './scope-claims.js';
 

@@ -2,9 +2,9 @@
 import { groupBy } from '../../../base/group-by.js';
 import { formatCount } from '../../../base/text/format.js';
 import { DEFAULT_SCOPE, SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
+import type { App } from '../../api/records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isServiceName } from '../../spec/network/scope.js';
-import type { App } from '../model.js';
 import type { AppChange } from '../protocol.js';
 import { namedScopeClaimOf, type ScopeClaim, scopeClaimsOf } from './scope-claims.js';
 

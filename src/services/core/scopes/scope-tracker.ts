@@ -3,7 +3,7 @@ import { assertPresent } from '../../../base/assert.js';
 import { parseSubnet, type Subnet } from '../../../base/subnet.js';
 import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE_SUBNET, scopeKey } from '../../../wire/scopes.js';
-import { isDeepEqual } from '../apps/configuration.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import { storeApp } from '../apps/history.js';
 import type { ServicesContext } from '../context.js';
 import type { AppEntry } from '../state/app-entry.js';

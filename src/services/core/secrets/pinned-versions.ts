@@ -1,8 +1,10 @@
 /** Decides which secret versions a configuration runs with, and whether a newer version is due to replace it. Pure. */
+
+import { findLastHealthyVersion } from '../../api/records/app-versions.js';
+import type { App, Rollout } from '../../api/records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { isDeepEqual, needsNewTasks } from '../apps/configuration.js';
-import { findLastHealthyVersion } from '../apps/releases.js';
-import type { App, Rollout, SecretVersions } from '../model.js';
+import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
+import type { SecretVersions } from '../../spec/secrets/secret-references.js';
 import type { SecretCatalogView } from './secret-catalog.js';
 
 export function restartsOnSecretChange({ rollout }: AppSpec): boolean {

@@ -6,11 +6,10 @@ import {
   type SecretReference,
   secretAllowsRole,
 } from '../../../security/secrets/secret-rules.js';
-import type { RunSpec } from '../../jobs/job-spec.js';
+import type { SecretUnavailability, UnavailableSecret } from '../../api/records/secrets.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { secretReferencesOf } from '../../spec/secrets/secret-references.js';
-import type { SecretVersions } from '../model.js';
-import type { SecretUnavailability, UnavailableSecret } from './secret-status.js';
+import type { RunSpec } from '../../spec/jobs/job-spec.js';
+import { type SecretVersions, secretReferencesOf } from '../../spec/secrets/secret-references.js';
 
 export interface SecretMetadata {
   readonly name: string;

@@ -1,15 +1,16 @@
 /** Derives the state of the secrets of an app or job from the view. Pure. */
 import type { SecretReference } from '../../../security/secrets/secret-rules.js';
-import type { RunSpec } from '../../jobs/job-spec.js';
-import type { Run } from '../../jobs/protocol.js';
+import { findLastHealthyVersion } from '../../api/records/app-versions.js';
+import type { App } from '../../api/records/apps.js';
+import type { Run } from '../../api/records/jobs.js';
+import type { SecretStatus, SecretUpdate, UnavailableSecret } from '../../api/records/secrets.js';
 import { hasWaitingTask } from '../../jobs/run.js';
-import { findLastHealthyVersion } from '../apps/releases.js';
-import { type App, secretVersionIn } from '../model.js';
+import type { RunSpec } from '../../spec/jobs/job-spec.js';
+import { secretVersionIn } from '../../spec/secrets/secret-references.js';
 import { isRolloutHalted } from '../rollouts/rollouts.js';
 import type { ServicesView } from '../view.js';
 import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from './pinned-versions.js';
 import { type SecretCatalogView, secretsNamedBy } from './secret-catalog.js';
-import type { SecretStatus, SecretUpdate, UnavailableSecret } from './secret-status.js';
 
 /** Returns undefined if the job names no secret. */
 export function jobSecretStatuses(catalog: SecretCatalogView, spec: RunSpec): readonly SecretStatus[] | undefined {

@@ -2,18 +2,20 @@
  * Pins secret versions, and deploys newer ones. The decision compares stored state with the masters' list, and the new
  * versions are stored in the same write as their deployment, so a takeover neither skips nor repeats an update.
  */
+
+import { describeSecretChanges } from '../../api/messages/secret-messages.js';
+import type { App, ChangeAuthorAndMessage, Rollout } from '../../api/records/apps.js';
+import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import { changeApp } from '../apps/change-app.js';
 import { beginRestartDeployment } from '../apps/changes.js';
-import { isDeepEqual, needsNewTasks } from '../apps/configuration.js';
 import { storeApp } from '../apps/history.js';
 import type { ServicesContext } from '../context.js';
 import { publishEvent } from '../events/publish.js';
-import type { App, ChangeAuthorAndMessage, Deployment, Rollout } from '../model.js';
+import type { Deployment } from '../model.js';
 import { beginRollout, hasRolloutEnded, MAX_FAILED_LAUNCHES, STALLED_MS, setRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from './pinned-versions.js';
 import { type SecretListChange, secretsNamedBy } from './secret-catalog.js';
-import { describeSecretChanges } from './secret-messages.js';
 
 /** Applies a change of the masters' list, and marks the apps that it concerns. They are reconciled within the step budget. */
 export function handleSecretListChange(context: ServicesContext, change: SecretListChange): void {

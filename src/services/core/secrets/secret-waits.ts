@@ -3,7 +3,10 @@
  *
  * Invariant: no task is stopped to make way for one that cannot launch, whatever the upgrade strategy allows.
  */
-import type { Instance, ReconcileDecision, Rollout } from '../model.js';
+
+import type { Rollout } from '../../api/records/apps.js';
+import type { Instance } from '../../api/records/instances.js';
+import type { ReconcileDecision } from '../model.js';
 import type { ReconcileInput } from '../rollouts/reconcile-app.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { SecretCatalogView } from './secret-catalog.js';

@@ -4,11 +4,11 @@
  */
 
 import type { TimerHandle } from '../../../base/timers.js';
+import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
+import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import type { AppEvent } from '../events/app-event.js';
-import type { EndedTask } from '../instances/ended-tasks.js';
 import { LaunchBackoff } from '../instances/launch-backoff.js';
-import type { AgentUpdate, App, Instance, Rollout, TaskFailure } from '../model.js';
+import type { AgentUpdate } from '../model.js';
 import { OfferCounts } from '../offers/offer-counts.js';
 import type { StoredRecord } from '../protocol.js';
 import { ProgressClock } from '../rollouts/progress-clock.js';

@@ -1,9 +1,9 @@
 /** Index of all reservations, including those of deleted apps. Records are immutable. */
 
-import { uuidOf } from '../instances/instance-id.js';
-import { MAINTENANCE_LEAD_MS, type Reservation } from '../model.js';
+import { uuidOf } from '../../api/records/instance-id.js';
+import type { AgentObstacle, Reservation } from '../../api/records/reservations.js';
+import { MAINTENANCE_LEAD_MS } from '../model.js';
 import type { SchedulerAgent } from '../protocol.js';
-import type { AgentObstacle } from '../view.js';
 
 const NONE: ReadonlyMap<string, Reservation> = new Map();
 

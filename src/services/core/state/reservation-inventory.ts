@@ -3,10 +3,11 @@
  * includes resources that are in use and roles to which the framework is not subscribed. Masters of earlier releases
  * report nothing, so a missing entry never justifies deleting data.
  */
+
+import type { Reservation } from '../../api/records/reservations.js';
 import { type ReservationContents, reservationContentsOf } from '../../placement/reservation-sizing.js';
 import { type InstanceReservedResources, reservedResourcesByInstance } from '../../placement/reserved-resources.js';
-import { isDeepEqual } from '../apps/configuration.js';
-import type { Reservation } from '../model.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import type { SchedulerAgent } from '../protocol.js';
 
 /** The resources of one instance on one agent. The entry is replaced only when they change. */

@@ -2,8 +2,9 @@
  * Tracks the service ports in use. Two apps may explicitly request the same port, but automatically assigned ports are
  * unique.
  */
-import type { TakenPorts } from '../../placement/service-ports.js';
+
 import type { AppSpec } from '../../spec/app-spec.js';
+import type { TakenPorts } from '../../spec/network/service-ports.js';
 
 export class ServicePorts {
   /** Reference count by port. */

@@ -1,27 +1,19 @@
 /** The complete in-memory state of the services core. Other modules read it through `ServicesView`. */
 
 import type { TimerHandle } from '../../../base/timers.js';
+import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
+import { appIdFromInstanceId } from '../../api/records/instance-id.js';
+import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
+import type { FullAgents, LaunchQueueStatus } from '../../api/records/queues.js';
+import type { Reservation, ReservationStatus, ResizeStatus, RestoreHold } from '../../api/records/reservations.js';
 import { listReservedVolumes } from '../../placement/reservation-sizing.js';
-import type { AppEvent } from '../events/app-event.js';
+import { RouteOwners } from '../../spec/network/route-owners.js';
 import { ProbedTasks } from '../health/probed-tasks.js';
-import type { EndedTask } from '../instances/ended-tasks.js';
-import { appIdFromInstanceId } from '../instances/instance-id.js';
-import type { App, ArchiveEntry, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from '../model.js';
+import type { ArchiveEntry, Deployment, Group } from '../model.js';
 import type { SchedulerAgent } from '../protocol.js';
-import { RouteOwners } from '../routes/route-owners.js';
 import { ScopeIndex } from '../scopes/scope-index.js';
 import { SecretCatalog } from '../secrets/secret-catalog.js';
-import type {
-  BackendWatch,
-  FullAgents,
-  LaunchQueueStatus,
-  OrphanedReservation,
-  ReservationStatus,
-  ResizeStatus,
-  RestoreHold,
-  ServicesView,
-  UnusedOffer,
-} from '../view.js';
+import type { BackendWatch, OrphanedReservation, ServicesView, UnusedOffer } from '../view.js';
 import { findOrphans } from '../volumes/orphans.js';
 import { AgentSlots } from './agent-slots.js';
 import { AppEntry } from './app-entry.js';

@@ -5,14 +5,13 @@
  * are assumed to be running meanwhile.
  */
 
+import { effectiveHealthChecks, type HealthResult, type Instance, liveTaskIds } from '../../api/records/instances.js';
+import { isSchedulerCheck } from '../../spec/app-traits.js';
 import { loadArchiveEntry, markArchiveStart } from '../apps/archive.js';
 import { inferLegacyVersionHealth } from '../apps/inferred-health.js';
 import type { ServicesContext } from '../context.js';
 import { publishEvent } from '../events/publish.js';
-import { isSchedulerCheck } from '../health/check-targets.js';
-import { effectiveHealthChecks } from '../instances/image-notices.js';
 import { drainMsOf, killAfterDrain } from '../instances/instances.js';
-import { type HealthResult, type Instance, liveTaskIds } from '../model.js';
 import type { ServicesEvent, StoredRecord, TaskToReconcile } from '../protocol.js';
 import { beginRollout, hasRolloutEnded } from '../rollouts/rollouts.js';
 import { loadReservation } from '../volumes/reservations.js';

@@ -2,10 +2,11 @@
  * Finds the reservations and volumes that no app knows. Orphans are derived from the inventory and never stored, and
  * nothing frees them until an operator deletes them. Pure.
  */
+
+import { appIdFromInstanceId, formatContainerTaskId, parseTaskId } from '../../api/records/instance-id.js';
 import { listReservedVolumes } from '../../placement/reservation-sizing.js';
 import { FRAMEWORK_ID_PREFIX } from '../../placement/reserved-resources.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
-import { appIdFromInstanceId, formatContainerTaskId, parseTaskId } from '../instances/instance-id.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ReservationIndex } from '../state/reservation-index.js';
 import type { InventoryEntry, ReservationInventory } from '../state/reservation-inventory.js';

@@ -10,6 +10,7 @@ import type { TimerHandle } from '../../../base/timers.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
+import type { Reservation } from '../../api/records/reservations.js';
 import {
   buildUnreserveOperations,
   formatOperationId,
@@ -19,7 +20,6 @@ import {
 } from '../../placement/reserved-resources.js';
 import type { ReservationHandler, ServicesContext } from '../context.js';
 import { requeueInstance } from '../instances/instances.js';
-import type { Reservation } from '../model.js';
 import type { ServicesEvent } from '../protocol.js';
 import { isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';

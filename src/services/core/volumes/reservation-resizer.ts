@@ -7,6 +7,7 @@
 
 import { backoffMs } from '../../../base/backoff.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { Reservation, ResizeStatus, ResourceShortage } from '../../api/records/reservations.js';
 import { contentsUsedBy, reservationContentsOf, shortfallOf } from '../../placement/reservation-sizing.js';
 import {
   buildReserveOperations,
@@ -19,13 +20,11 @@ import {
   takeShortfall,
   toResourceShortage,
 } from '../../placement/resize-operations.js';
-import { isDeepEqual } from '../apps/configuration.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import type { ResizeHandler, ServicesContext } from '../context.js';
-import type { Reservation } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { compareByPreference } from '../state/reservation-index.js';
 import { type InventoryEntry, isInventoryConfirmed } from '../state/reservation-inventory.js';
-import type { ResizeStatus, ResourceShortage } from '../view.js';
 import { isOperationFailure } from './operation-updates.js';
 import { putReservation, requestNewOffers } from './reservations.js';
 import { planResize, type ResizePlan, sizingOf } from './resize-plan.js';

@@ -6,9 +6,10 @@
  * deletion of its app or the deletion of an orphan releases it.
  */
 import { assertPresent } from '../../../base/assert.js';
+import type { Instance, InstancePlacement } from '../../api/records/instances.js';
+import type { Reservation } from '../../api/records/reservations.js';
 import type { ServicesContext } from '../context.js';
 import { stopInstance } from '../instances/instances.js';
-import type { Instance, InstancePlacement, Reservation } from '../model.js';
 import { needsUnreserve } from '../state/reservation-index.js';
 
 /** How long a released reservation waits for an agent that has left the cluster. If the agent returns later, it is an orphan. */

@@ -5,10 +5,13 @@
  * Invariant: new volumes are created only if the app has fewer reservations than desired instances. The replacement of
  * a stopping instance waits for that instance's reservation.
  */
+
+import type { Instance, InstancePlacement } from '../../api/records/instances.js';
+import type { Reservation } from '../../api/records/reservations.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import type { ServicesContext } from '../context.js';
 import { queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
-import type { Instance, InstancePlacement, ReconcileDecision, Reservation } from '../model.js';
+import type { ReconcileDecision } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { compareByPreference, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';

@@ -3,6 +3,8 @@
  * takeover, a rollback and a second change need no special handling. Pure.
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { findLastHealthyVersion } from '../../api/records/app-versions.js';
+import type { Reservation, ResizeObstacle } from '../../api/records/reservations.js';
 import {
   fitsReservation,
   type ReservationContents,
@@ -14,10 +16,7 @@ import {
   volumeGrowthOf,
 } from '../../placement/reservation-sizing.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { findLastHealthyVersion } from '../apps/releases.js';
-import type { Reservation } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
-import type { ResizeObstacle } from '../view.js';
 
 export interface ResizePlan {
   readonly shortfall?: Shortfall | undefined;

@@ -2,10 +2,12 @@
  * Coordinates rollouts with resizing. A resident instance stops before its replacement starts, so it keeps its old
  * configuration until its reservation is known to hold the new one.
  */
+
+import type { Instance } from '../../api/records/instances.js';
+import type { Reservation } from '../../api/records/reservations.js';
 import { contentsUsedBy, fitsReservation, shortfallOf } from '../../placement/reservation-sizing.js';
 import type { ServicesContext } from '../context.js';
 import { put } from '../instances/instances.js';
-import type { Instance, Reservation } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { sizingOf } from './resize-plan.js';
 

@@ -5,11 +5,11 @@
  * Invariant: no task starts on an unverified reservation while agents are still returning, or while an agent has other
  * volumes of the app that may be newer.
  */
-import { isDeepEqual } from '../apps/configuration.js';
+
+import type { Reservation, RestoreHold } from '../../api/records/reservations.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import type { ServicesContext } from '../context.js';
-import type { Reservation } from '../model.js';
 import { hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
-import type { RestoreHold } from '../view.js';
 import { deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
 
 /** How long agents have to register. The master does not expect those that joined after the snapshot. */

@@ -6,6 +6,9 @@
  */
 import { assertPresent } from '../../../base/assert.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { describeAgentObstacle, formatShortage } from '../../api/messages/reservation-messages.js';
+import { formatInstanceId, uuidOf } from '../../api/records/instance-id.js';
+import type { Reservation } from '../../api/records/reservations.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { assignReservedPorts, reservationContentsOf, shortfallOf } from '../../placement/reservation-sizing.js';
 import { buildReserveOperations, placedVolumesOf } from '../../placement/reserved-resources.js';
@@ -14,13 +17,10 @@ import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-p
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import type { ServicesContext } from '../context.js';
-import { formatInstanceId, uuidOf } from '../instances/instance-id.js';
 import { removeInstance } from '../instances/instances.js';
-import type { Reservation } from '../model.js';
 import type { AppChangeResult, SchedulerAgent, ServicesChange } from '../protocol.js';
 import { agentBlockingReason, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
-import { describeAgentObstacle, formatShortage } from './reservation-messages.js';
 import { putReservation, releaseReservation, requestNewOffers } from './reservations.js';
 
 type Request<Type> = Extract<ServicesChange, { readonly type: Type }>;

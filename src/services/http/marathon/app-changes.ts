@@ -4,15 +4,15 @@
  */
 
 import { systemClock } from '../../../base/system/clock.js';
+import type { App } from '../../api/records/apps.js';
 import { forbiddenIdMessage } from '../../auth/permissions.js';
-import { withInstanceCount } from '../../core/apps/releases.js';
-import type { App } from '../../core/model.js';
 import type { AppChange, ServicesChange } from '../../core/protocol.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { readAppOrPod } from '../../spec/pods/read-pod.js';
 import { readApp } from '../../spec/read-app.js';
+import { withInstanceCount } from '../../spec/scaled-app.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import { prefixWarningPaths } from '../../spec/warnings.js';
 import { type ApiRequest, isJsonFields, type JsonFields } from '../api-request.js';

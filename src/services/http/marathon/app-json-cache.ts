@@ -6,7 +6,7 @@
  */
 
 import { BodyPart } from '../../../http/body-parts.js';
-import type { App } from '../../core/model.js';
+import type { App } from '../../api/records/apps.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
 import { serializeApp } from '../../spec/write-app.js';
 import type { AppEmbedOptions } from './embed.js';

@@ -1,7 +1,7 @@
 /** Serializes app lists incrementally, because there may be ten thousand apps with none cached. */
 import { systemClock } from '../../../base/system/clock.js';
 import type { BodyPart } from '../../../http/body-parts.js';
-import type { App } from '../../core/model.js';
+import type { App } from '../../api/records/apps.js';
 import type { ServicesView } from '../../core/view.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { type AppJsonCache, textBodyPart } from './app-json-cache.js';

@@ -1,6 +1,5 @@
 /** Routes that change a tree of groups and apps atomically, in one deployment. */
 
-import { isDeepEqual } from '../../core/apps/configuration.js';
 import { createIsPodPredicate, deploymentStepToJson } from '../../core/events/pod-actions.js';
 import type { Group } from '../../core/model.js';
 import type { AppChange, ServicesChange } from '../../core/protocol.js';
@@ -8,6 +7,7 @@ import { isReservationRetained } from '../../core/state/reservation-index.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
 import { absoluteId, isWithinGroup, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import { type GroupSettings, type GroupUpdate, readGroup } from '../../spec/read-group.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';

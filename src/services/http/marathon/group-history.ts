@@ -2,9 +2,11 @@
  * Reconstructs a group at an earlier version from app histories and the archive. Includes only apps that the caller may
  * see.
  */
+
+import type { App } from '../../api/records/apps.js';
 import { isArchiveGap } from '../../core/apps/archive.js';
 import { MAX_PREVIOUS_VERSIONS } from '../../core/apps/history.js';
-import type { App, ArchiveEntry, Group } from '../../core/model.js';
+import type { ArchiveEntry, Group } from '../../core/model.js';
 import { isWithinGroup } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { canViewGroup, findGroupRoles, visibleGroups } from '../group-roles.js';

@@ -1,7 +1,7 @@
 /** Routes that read groups, the tree that app id prefixes form. Earlier versions come from `group-history.ts`. */
 
 import type { BodyPart } from '../../../http/body-parts.js';
-import type { App } from '../../core/model.js';
+import type { App } from '../../api/records/apps.js';
 import { isWithinGroup } from '../../spec/app-id.js';
 import { type SerializedGroup, serializeGroupTree } from '../../spec/write-group.js';
 import type { ApiRequest } from '../api-request.js';

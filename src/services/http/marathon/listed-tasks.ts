@@ -1,5 +1,6 @@
 /** Selects the tasks that Marathon's API lists for an app. Pure. */
-import { type App, type Instance, type InstancePlacement, taskIdOf } from '../../core/model.js';
+import type { App } from '../../api/records/apps.js';
+import { type Instance, type InstancePlacement, taskIdOf } from '../../api/records/instances.js';
 import type { ServicesView } from '../../core/view.js';
 
 export interface ListedTask {

@@ -1,10 +1,11 @@
 /** Serializes pods, their status and their instances in Marathon's format. Pure. */
 
+import type { App } from '../../api/records/apps.js';
+import { formatContainerTaskId, parseTaskId } from '../../api/records/instance-id.js';
+import { findContainerStatus, type Instance, type TaskFailure } from '../../api/records/instances.js';
 import type { Permissions } from '../../auth/permissions.js';
 import { marathonConditionOf } from '../../core/events/condition.js';
-import { formatContainerTaskId, parseTaskId } from '../../core/instances/instance-id.js';
-import { findContainerStatus, isPodTerminating } from '../../core/instances/pod-status.js';
-import type { App, Instance, TaskFailure } from '../../core/model.js';
+import { isPodTerminating } from '../../core/instances/pod-status.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { selectContainerHostPorts } from '../../spec/pods/pod-as-app.js';

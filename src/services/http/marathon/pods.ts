@@ -1,5 +1,5 @@
 /** The `/v2/pods` routes. Pods have no partial updates, and the core treats them as apps. */
-import type { App } from '../../core/model.js';
+import type { App } from '../../api/records/apps.js';
 import type { ServicesChange } from '../../core/protocol.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';

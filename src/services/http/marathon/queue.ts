@@ -1,8 +1,9 @@
 /** `/v2/queue`: apps that are waiting for offers, and why recent offers did not match. */
 
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { App } from '../../core/model.js';
-import type { LaunchQueueStatus, OfferRejectionCount, ServicesView, UnusedOffer } from '../../core/view.js';
+import type { App } from '../../api/records/apps.js';
+import type { LaunchQueueStatus, OfferRejectionCount } from '../../api/records/queues.js';
+import type { ServicesView, UnusedOffer } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
 import { ErrorReply, jsonReply, type Reply } from '../reply.js';
 import { writeAppVersion } from './app-json-cache.js';

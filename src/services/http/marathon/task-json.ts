@@ -1,8 +1,13 @@
 /** Serializes tasks in Marathon's format. An instance that is waiting for an offer has no task. Pure. */
 
-import type { HealthResult, Instance, InstancePlacement, TaskFailure } from '../../core/model.js';
-import { taskIdOf } from '../../core/model.js';
-import { servicePortsOf } from '../../placement/service-ports.js';
+import {
+  type HealthResult,
+  type Instance,
+  type InstancePlacement,
+  type TaskFailure,
+  taskIdOf,
+} from '../../api/records/instances.js';
+import { servicePortsOf } from '../../spec/network/service-ports.js';
 import type { ListedTask } from './listed-tasks.js';
 import { formatIsoTimestamp, formatOptionalIsoTimestamp } from './times.js';
 

@@ -1,9 +1,9 @@
 /** Routes that list and kill the tasks of apps, optionally scaling down. */
 
-import type { App, Instance } from '../../core/model.js';
-import { taskIdOf } from '../../core/model.js';
-import { servicePortsOf } from '../../placement/service-ports.js';
+import type { App } from '../../api/records/apps.js';
+import { type Instance, taskIdOf } from '../../api/records/instances.js';
 import { instanceIdPrefix, isWithinGroup } from '../../spec/app-id.js';
+import { servicePortsOf } from '../../spec/network/service-ports.js';
 import type { ApiRequest } from '../api-request.js';
 import { toJsonArrayInTimeSlices } from '../in-slices.js';
 import { appNotFoundReply, ErrorReply, invalidFieldReply, isErrorReply, jsonReply, type Reply } from '../reply.js';

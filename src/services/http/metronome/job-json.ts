@@ -2,13 +2,15 @@
  * Serializes jobs, schedules and runs in Metronome's format. Its clients require times to end in +0000 rather than Z.
  * Pure.
  */
+
+import { isRunFinished, type Job, type Run, type RunMember, type RunState } from '../../api/records/jobs.js';
 import { countRunOutcomes } from '../../jobs/history.js';
-import type { Schedule } from '../../jobs/job-spec.js';
-import type { Job, JobsView, Run, RunMember, RunState } from '../../jobs/protocol.js';
-import { isRunFinished, unitsOf } from '../../jobs/run.js';
-import { differsBetweenDialects } from '../../jobs/schedule/cron-dialect.js';
-import { nextDue } from '../../jobs/schedule/next-due.js';
+import type { JobsView } from '../../jobs/protocol.js';
+import { unitsOf } from '../../jobs/run.js';
+import type { Schedule } from '../../spec/jobs/job-spec.js';
 import { writeMetronomeJob } from '../../spec/jobs/write-job.js';
+import { differsBetweenDialects } from '../../spec/schedule/cron-dialect.js';
+import { nextDue } from '../../spec/schedule/next-due.js';
 
 type ListedTask = Pick<Run, 'isSeen' | 'startedAt' | 'state' | 'taskId'>;
 

@@ -4,16 +4,16 @@
  */
 import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
+import { isRunBlocked, isRunFinished, type Job, type Run } from '../../api/records/jobs.js';
 import { authorizeParents, withoutHiddenJobs } from '../../auth/authorize-parents.js';
-import { isDeepEqual } from '../../core/apps/configuration.js';
-import type { JobSpec, Schedule } from '../../jobs/job-spec.js';
-import type { Job, JobChange, JobChangeResult, Run } from '../../jobs/protocol.js';
-import { isRunBlocked, isRunFinished } from '../../jobs/run.js';
-import { readSchedules } from '../../jobs/schedule/read-schedules.js';
+import type { JobChange, JobChangeResult } from '../../jobs/protocol.js';
+import { isDeepEqual } from '../../spec/configuration.js';
+import type { JobSpec, Schedule } from '../../spec/jobs/job-spec.js';
 import { jobWarnings } from '../../spec/jobs/job-warnings.js';
 import { restoreNonMetronomeSettings, withMetronomeDefaults } from '../../spec/jobs/metronome-job.js';
 import { readJob } from '../../spec/jobs/read-job.js';
 import { preserveJobExtensions } from '../../spec/jobs/write-job.js';
+import { readSchedules } from '../../spec/schedule/read-schedules.js';
 import { isSpecErrors, SpecErrors } from '../../spec/spec-errors.js';
 import type { SpecWarning } from '../../spec/warnings.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';

@@ -5,9 +5,9 @@
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { PORT_VARIABLES_LABEL } from '../../spec/app-traits.js';
+import { buildSecretReference } from '../../spec/secrets/secret-volumes.js';
 import type { PlacementDemand } from '../placement.js';
 import type { TaskPort } from './task-ports.js';
-import { buildSecretReference } from './task-secrets.js';
 
 export interface TaskEnvironmentInput extends Pick<PlacementDemand, 'secretVersions'> {
   readonly spec: AppSpec;

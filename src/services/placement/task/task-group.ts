@@ -12,7 +12,7 @@ import {
   formatPodExecutorId,
   type ParsedTaskId,
   parseTaskId,
-} from '../../core/instances/instance-id.js';
+} from '../../api/records/instance-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isOnHostNetwork, withMinimumCpus } from '../../spec/app-traits.js';
 import { containerAsApp, selectContainerHostPorts, toTcpOrUdp } from '../../spec/pods/pod-as-app.js';

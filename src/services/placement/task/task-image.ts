@@ -3,8 +3,8 @@ import { translateCapabilityParameters } from '../../../wire/docker-capabilities
 import { dockerSemanticsLabels } from '../../../wire/docker-semantics.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import { type AgentDockerSupport, mayUseDockerEngine } from '../../spec/images/docker-requirements.js';
 import { hasDockerSemantics, ROOT_USER } from '../../spec/images/image-semantics.js';
-import { type AgentDockerSupport, mayUseDockerEngine } from '../docker-requirements.js';
 
 interface ImageLaunch {
   readonly usesEngine: boolean;

@@ -3,11 +3,12 @@
 import type { Random } from '../../../base/random.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { TASK_SCOPE_LABEL } from '../../../wire/scopes.js';
-import type { InstancePlacement } from '../../core/model.js';
+import type { InstancePlacement } from '../../api/records/instances.js';
 import { taskNameOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveKillGraceSeconds, isOnHostNetwork } from '../../spec/app-traits.js';
-import type { AgentDockerSupport } from '../docker-requirements.js';
+import type { AgentDockerSupport } from '../../spec/images/docker-requirements.js';
+import { buildFileModeLabels } from '../../spec/secrets/secret-volumes.js';
 import type { PlacementDemand, WaitingTask } from '../placement.js';
 import { withClaimLabels } from './claim-labels.js';
 import { buildMesosCheckInfo, buildMesosHealthCheck } from './task-checks.js';
@@ -15,7 +16,7 @@ import { buildContainerInfo, toMesosLabels } from './task-container.js';
 import { buildTaskEnvironment } from './task-environment.js';
 import { buildImageLaunchSettings } from './task-image.js';
 import { resolveTaskPorts, type TaskPort } from './task-ports.js';
-import { buildFileModeLabels, withSecretsAndFiles } from './task-secrets.js';
+import { withSecretsAndFiles } from './task-secrets.js';
 
 export interface TaskBuildInput extends AgentDockerSupport {
   readonly demand: Pick<PlacementDemand, 'spec' | 'version' | 'enforcesRole' | 'secretVersions' | 'traits'>;

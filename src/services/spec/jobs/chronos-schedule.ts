@@ -1,6 +1,6 @@
 /** Converts the ISO 8601 schedule of a Chronos job to the keys of a cron schedule. Pure. */
-import { periodToCron } from '../../jobs/schedule/iso-interval.js';
-import { type CronSpec, nextDue, validateSchedule } from '../../jobs/schedule/next-due.js';
+import { periodToCron } from '../schedule/iso-interval.js';
+import { type CronSpec, nextDue, validateSchedule } from '../schedule/next-due.js';
 
 const INTERVAL =
   /^R\/(?:(\d{4}-\d\d-\d\d)(?:T(\d\d:\d\d)(?::(\d\d)(?:\.\d+)?)?(?:Z|([+-]\d\d(?::?\d\d)?))?)?)?\/(P.+)$/;

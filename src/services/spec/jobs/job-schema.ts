@@ -1,6 +1,5 @@
 /** Schema of jobs: Metronome's fields and their short forms. Pure. */
 import { z } from 'zod';
-import { MAX_PARENTS } from '../../jobs/job-spec.js';
 import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE, MAX_APP_ID_LENGTH } from '../app-id.js';
 import { appSchemas } from '../app-schema.js';
 import { durationSecondsSchema, imageRunOptionSchemas, megabytesSchema } from '../file-schemas.js';
@@ -17,6 +16,7 @@ import {
   typoCheckingSchemaFactory,
 } from '../schema.js';
 import { batchSchemas } from './batch-settings.js';
+import { MAX_PARENTS } from './job-spec.js';
 
 const jobId = z.string().max(MAX_APP_ID_LENGTH).regex(ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE);
 

@@ -1,14 +1,5 @@
 /** Parses job JSON from Metronome clients and definition files into the canonical `JobSpec`. Pure. */
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
-import {
-  type JobSpec,
-  METRONOME_WAIT_SECONDS,
-  type RunSpec,
-  type Schedule,
-  UNLIMITED_RETRIES,
-  UNLIMITED_WAIT_SECONDS,
-} from '../../jobs/job-spec.js';
-import { dialectToStore } from '../../jobs/schedule/cron-dialect.js';
 import { buildAccountDefaultsField, type CallerDefaults, effectiveDefaults } from '../account-defaults.js';
 import type { AppContainer } from '../app-spec.js';
 import type { Constraint } from '../common-spec.js';
@@ -22,12 +13,21 @@ import { validateBatchSettings, validateJobDependencies } from '../rules/batch-r
 import { validateConstraint } from '../rules/constraint-rules.js';
 import { validateNetworks } from '../rules/network-rules.js';
 import { validateJobSecretsAndFiles } from '../rules/secret-rules.js';
+import { dialectToStore } from '../schedule/cron-dialect.js';
 import { parseWithSchema } from '../schema.js';
 import { nonEmptyFiles } from '../secrets/file-map.js';
 import { withInheritedFiles, withInheritedPullSecret } from '../secrets/inherit-files.js';
 import { type FieldError, SpecErrors } from '../spec-errors.js';
 import { readBatchSettings, writeBatchSettings } from './batch-settings.js';
 import { type JobJson, jobRequestSchema } from './job-schema.js';
+import {
+  type JobSpec,
+  METRONOME_WAIT_SECONDS,
+  type RunSpec,
+  type Schedule,
+  UNLIMITED_RETRIES,
+  UNLIMITED_WAIT_SECONDS,
+} from './job-spec.js';
 
 /** Parses and validates a job definition. `existing` is the run spec of the job being replaced. */
 export function readJob(json: unknown, ofCaller?: CallerDefaults, existing?: RunSpec): JobSpec | SpecErrors {

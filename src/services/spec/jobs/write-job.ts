@@ -2,9 +2,10 @@
  * Serializes a job in Metronome's format. Fields that Metronome lacks, such as the retry count and the role, are
  * omitted; `preserveJobExtensions` preserves them when a client sends the job back. Pure.
  */
-import type { JobSpec, RunSpec } from '../../jobs/job-spec.js';
+
 import { withImageLabels } from '../images/image-labels.js';
 import { writeBatchSettings } from './batch-settings.js';
+import type { JobSpec, RunSpec } from './job-spec.js';
 
 /** Serializes a job for mesoctl's own API, including the keys that Metronome lacks. */
 export function writeJob({ dependencies, description, id, labels, run, suspended }: JobSpec): Record<string, unknown> {

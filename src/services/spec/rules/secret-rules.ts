@@ -1,9 +1,9 @@
 /** Validates secret declarations and references, with Marathon's and Metronome's messages. Whether a secret exists is checked at launch. Pure. */
 import { isRejection } from '../../../base/rejection.js';
 import { parseSecretReference, SECRET_LIMITS } from '../../../security/secrets/secret-rules.js';
-import type { RunSpec } from '../../jobs/job-spec.js';
 import type { AppSpec } from '../app-spec.js';
 import { NO_IMAGE_MESSAGE } from '../images/image-options.js';
+import type { RunSpec } from '../jobs/job-spec.js';
 import { containerAsApp } from '../pods/pod-as-app.js';
 import { type SecretField, type SpecWithSecrets, secretReferencesOf } from '../secrets/secret-references.js';
 import type { FieldError, FieldPath } from '../spec-errors.js';

@@ -1,8 +1,8 @@
 /** Limits, contents and traversal of the `files` of apps, pods and jobs. Pure. */
 
-import type { JobSpec } from '../../jobs/job-spec.js';
 import type { AppSpec } from '../app-spec.js';
 import type { FileMap, FileSpec } from '../common-spec.js';
+import type { JobSpec } from '../jobs/job-spec.js';
 
 /** Limits for one app, pod or job. */
 export const MAX_FILES = 100;

@@ -56,3 +56,11 @@ export function secretSourceOf({ secrets }: Pick<AppSpec, 'secrets'>, key: strin
 export function usesSecretsOrFiles(spec: SpecWithSecrets): boolean {
   return hasFiles(spec) || secretReferencesOf(spec).length > 0;
 }
+
+/** Version numbers by secret name, for the secrets that a definition names without `@VERSION`. */
+export type SecretVersions = Readonly<Record<string, number>>;
+
+/** Looks up a version. It ignores inherited properties, because `constructor` is a valid name for a secret. */
+export function secretVersionIn(versions: SecretVersions | undefined, name: string): number | undefined {
+  return versions !== undefined && Object.hasOwn(versions, name) ? versions[name] : undefined;
+}

@@ -1,9 +1,9 @@
 /** Describes an app for `app show`, `top` and the web UI. Pure. */
 
 import { formatAge, formatCountWithNoun } from '../../../base/text/format.js';
+import type { AppSpec, HealthCheck } from '../../../services/api/definitions.js';
+import { describeUnavailableSecret } from '../../../services/api/messages/secret-messages.js';
 import type { AppReport } from '../../../services/api/reports.js';
-import { describeUnavailableSecret } from '../../../services/core/secrets/secret-messages.js';
-import type { AppSpec, HealthCheck } from '../../../services/spec/app-spec.js';
 import { oldestVersionUnixSeconds, outdatedText, severityOfApp } from '../services/app.js';
 import { eventSection } from '../services/app-events.js';
 import { appDisplayName } from '../services/app-name.js';
@@ -13,8 +13,16 @@ import { buildImageDetailFields } from '../services/image-fields.js';
 import { podContainerSection } from '../services/pod-containers.js';
 import { secretSection } from '../services/secret-explanations.js';
 import { collectTaskWarnings, formatTaskWarning } from '../services/task-warnings.js';
-import type { DetailSection, Details, DetailValue, FieldEntry } from './details.js';
-import { codeSpan, detailFields, tableSection, timeSpan } from './details.js';
+import {
+  codeSpan,
+  type DetailSection,
+  type Details,
+  type DetailValue,
+  detailFields,
+  type FieldEntry,
+  tableSection,
+  timeSpan,
+} from './details.js';
 import {
   environmentSection,
   formatSpecCommand,

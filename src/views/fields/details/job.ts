@@ -1,17 +1,15 @@
 /** Describes a job for `job show`, `top` and the web UI. Pure. */
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
+import { priorityOf, UNLIMITED_RETRIES, UNLIMITED_WAIT_SECONDS } from '../../../services/api/definitions.js';
 import type { JobReport } from '../../../services/api/reports.js';
-import { maxLatenessMs } from '../../../services/jobs/due-times.js';
-import { UNLIMITED_RETRIES, UNLIMITED_WAIT_SECONDS } from '../../../services/jobs/job-spec.js';
-import { priorityOf } from '../../../services/spec/priority.js';
+import { maxLatenessMs } from '../../../services/api/schedules.js';
 import { truncateEnd } from '../../text/width.js';
 import { fileSection } from '../services/describe-files.js';
 import { buildImageDetailFields } from '../services/image-fields.js';
 import { dueTimeText, runStateLabel, scheduleText, severityOfRun } from '../services/job.js';
 import { secretSection } from '../services/secret-explanations.js';
-import type { Details } from './details.js';
-import { codeSpan, detailFields, joinSpans, linkSpan } from './details.js';
+import { codeSpan, type Details, detailFields, joinSpans, linkSpan } from './details.js';
 import {
   environmentSection,
   formatSpecCommand,

@@ -2,12 +2,14 @@
 
 import { formatCountWithNoun, formatMegabytes, formatScalar } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
-import type { AppSpec, AppVolume } from '../../../services/spec/app-spec.js';
-import { effectiveKillGraceSeconds } from '../../../services/spec/app-traits.js';
-import type { SpecWithSecrets } from '../../../services/spec/secrets/secret-references.js';
-import { secretSourceOf } from '../../../services/spec/secrets/secret-references.js';
-import type { DetailSection, FieldEntry } from './details.js';
-import { codeSpan, linkSpan, tableSection } from './details.js';
+import {
+  type AppSpec,
+  type AppVolume,
+  effectiveKillGraceSeconds,
+  type SpecWithSecrets,
+  secretSourceOf,
+} from '../../../services/api/definitions.js';
+import { codeSpan, type DetailSection, type FieldEntry, linkSpan, tableSection } from './details.js';
 
 type Workload = SpecWithSecrets & Pick<AppSpec, 'constraints' | 'cpus' | 'gpus' | 'mem' | 'role' | 'scope'>;
 

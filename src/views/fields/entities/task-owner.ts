@@ -1,8 +1,7 @@
 /** Finds the app or job that a task belongs to. Pure. */
 import { SERVICES_FRAMEWORK_NAME } from '../../../services/api/find-services.js';
-import { appIdFromInstanceId, parseTaskId } from '../../../services/core/instances/instance-id.js';
-import { runIdFromTaskId } from '../../../services/jobs/run.js';
-import { jobIdFromRunId } from '../../../services/jobs/run-id.js';
+import { appIdFromInstanceId, parseTaskId } from '../../../services/api/records/instance-id.js';
+import { jobIdFromRunId, runIdFromTaskId } from '../../../services/api/records/run-id.js';
 import type { Framework } from '../../../wire/gen/mesoctl-api.js';
 import type { TaskRow } from '../rows.js';
 

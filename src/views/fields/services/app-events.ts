@@ -1,10 +1,9 @@
 /** Formats an app's recent events. */
 
 import { formatAge } from '../../../base/text/format.js';
-import type { AppEvent } from '../../../services/core/events/app-event.js';
-import { parseTaskId } from '../../../services/core/instances/instance-id.js';
-import type { DetailSection } from '../details/details.js';
-import { tableSection, timeSpan } from '../details/details.js';
+import type { AppEvent } from '../../../services/api/records/apps.js';
+import { parseTaskId } from '../../../services/api/records/instance-id.js';
+import { type DetailSection, tableSection, timeSpan } from '../details/details.js';
 import { instanceUuid } from './app-name.js';
 import { INSTANCE_LABEL_LENGTH } from './log-tasks.js';
 

@@ -1,7 +1,7 @@
 /** Resolves app names: the full ID, the ID without its leading slash, or a unique path suffix. */
 import { MesoError } from '../../../base/error.js';
 import { findNearest } from '../../../base/text/nearest.js';
-import { absoluteId } from '../../../services/spec/app-id.js';
+import { absoluteId } from '../../../services/api/definitions.js';
 
 const MAX_SHOWN = 5;
 

@@ -1,17 +1,17 @@
 /** Converts scheduler reports to the app, instance, job and run rows that the web UI and `top` display. Pure. */
 
 import { hostAndPort } from '../../../net/address.js';
-import type { AppReport, JobReport, OverviewReport } from '../../../services/api/reports.js';
-import { formatFailedCheckCause } from '../../../services/api/reports.js';
-import type { RunMember } from '../../../services/jobs/protocol.js';
+import { formatFailedCheckCause } from '../../../services/api/messages/failed-check.js';
 import {
   canNeverStart,
   describeWaitReason,
   formatTaskSize,
   shortRunName,
-} from '../../../services/jobs/queue-messages.js';
-import type { QueuedRun } from '../../../services/jobs/queue-view.js';
-import { formatMemberId } from '../../../services/jobs/run-id.js';
+} from '../../../services/api/messages/queue-messages.js';
+import type { RunMember } from '../../../services/api/records/jobs.js';
+import type { QueuedRun } from '../../../services/api/records/queues.js';
+import { formatMemberId } from '../../../services/api/records/run-id.js';
+import type { AppReport, JobReport, OverviewReport } from '../../../services/api/reports.js';
 import { severityRank } from '../health/health.js';
 import { appStatusNote, hasPersistentData, rolloutText, severityOfApp } from './app.js';
 import { advertisedHostOf } from './app-name.js';

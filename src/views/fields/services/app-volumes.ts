@@ -2,18 +2,16 @@
 
 import { formatCountWithNoun, formatMegabytes } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import type { AppReport } from '../../../services/api/reports.js';
-import type { RestartBlocker } from '../../../services/core/agents/restart-blockers.js';
+import { type AppSpec, persistentVolumesOf } from '../../../services/api/definitions.js';
 import {
   describeAgentObstacle,
   describeResize,
   describeRestartBlocker,
   describeRestoreWait,
-} from '../../../services/core/volumes/reservation-messages.js';
-import type { AppSpec } from '../../../services/spec/app-spec.js';
-import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
-import type { DetailSection } from '../details/details.js';
-import { linkSpan, tableSection } from '../details/details.js';
+} from '../../../services/api/messages/reservation-messages.js';
+import type { RestartBlocker } from '../../../services/api/records/reservations.js';
+import type { AppReport } from '../../../services/api/reports.js';
+import { type DetailSection, linkSpan, tableSection } from '../details/details.js';
 import type { WhyExplanation } from '../health/problems.js';
 import { appDisplayName, instanceUuid } from './app-name.js';
 

@@ -1,7 +1,8 @@
 /** Severity and status text of apps, shared by lists and detail pages. Pure. */
 
 import { formatAge, formatCountWithNoun } from '../../../base/text/format.js';
-import { type AppReport, describeUnavailableSecret } from '../../../services/api/reports.js';
+import { describeUnavailableSecret } from '../../../services/api/messages/secret-messages.js';
+import type { AppReport } from '../../../services/api/reports.js';
 import { suggestCommandForProblem } from '../health/problems.js';
 import type { Severity } from '../rows.js';
 

@@ -1,17 +1,19 @@
 /** Writes the stored definition of an app or job as YAML that `app deploy` accepts. Pure. */
 
 import { stringify } from '../../../base/text/yaml.js';
-import { isDeepEqual } from '../../../services/core/apps/configuration.js';
-import { type JobSpec, UNLIMITED_WAIT_SECONDS } from '../../../services/jobs/job-spec.js';
-import type { AppSpec } from '../../../services/spec/app-spec.js';
-import { imageOptionsOfParameters } from '../../../services/spec/images/image-options.js';
-import type { ImageWorkload } from '../../../services/spec/images/image-semantics.js';
-import { instanceCountOf } from '../../../services/spec/instance-count.js';
-import { writeJob } from '../../../services/spec/jobs/write-job.js';
-import { writePod } from '../../../services/spec/pods/write-pod.js';
-import { readApp } from '../../../services/spec/read-app.js';
-import { isSpecErrors } from '../../../services/spec/spec-errors.js';
-import { serializeApp } from '../../../services/spec/write-app.js';
+import { readApp, writeJob } from '../../../services/api/definition-formats.js';
+import {
+  type AppSpec,
+  type ImageWorkload,
+  imageOptionsOfParameters,
+  instanceCountOf,
+  isDeepEqual,
+  isSpecErrors,
+  type JobSpec,
+  serializeApp,
+  UNLIMITED_WAIT_SECONDS,
+  writePod,
+} from '../../../services/api/definitions.js';
 import { effectiveImageSemantics } from './image-fields.js';
 
 /** These keys are written first, and even if they have their default values. */

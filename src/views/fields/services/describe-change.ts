@@ -1,14 +1,18 @@
 /** Summarizes a change to an app in one line, such as `mem 256 -> 512. Restarts 3 instances, new ones first.` */
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
+import {
+  type AppSpec,
+  formatRoute,
+  hasPersistentVolumes,
+  instanceCountOf,
+  isDeepEqual,
+  keepServicePorts,
+  needsNewTasks,
+  type PodSpec,
+  persistentVolumesOf,
+} from '../../../services/api/definitions.js';
 import type { AppReport } from '../../../services/api/reports.js';
-import { isDeepEqual, needsNewTasks } from '../../../services/core/apps/configuration.js';
-import { keepServicePorts } from '../../../services/placement/service-ports.js';
-import type { AppSpec } from '../../../services/spec/app-spec.js';
-import { hasPersistentVolumes, persistentVolumesOf } from '../../../services/spec/app-traits.js';
-import { instanceCountOf } from '../../../services/spec/instance-count.js';
-import { formatRoute } from '../../../services/spec/network/routes.js';
-import type { PodSpec } from '../../../services/spec/pods/pod-spec.js';
 import { replaceControlChars, truncateEnd } from '../../text/width.js';
 import { outdatedText } from './app.js';
 

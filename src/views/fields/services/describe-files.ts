@@ -2,12 +2,15 @@
 
 import { byteOrderMarkOf } from '../../../base/text/decode-text.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
-import type { FileMap } from '../../../services/spec/common-spec.js';
-import { defaultModeOf, fileBytesOf } from '../../../services/spec/secrets/file-map.js';
-import { type SpecWithSecrets, secretSourceOf } from '../../../services/spec/secrets/secret-references.js';
+import {
+  defaultModeOf,
+  type FileMap,
+  fileBytesOf,
+  type SpecWithSecrets,
+  secretSourceOf,
+} from '../../../services/api/definitions.js';
 import { diffLines } from '../../text/line-diff.js';
-import type { DetailSection } from '../details/details.js';
-import { tableSection } from '../details/details.js';
+import { type DetailSection, tableSection } from '../details/details.js';
 
 interface DescribedFile {
   readonly mode: string;

@@ -1,8 +1,7 @@
 /** Fields of `app show` and `job show` that describe how an image runs. Pure. */
 
-import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../../../services/spec/images/image-semantics.js';
-import type { FieldEntry } from '../details/details.js';
-import { codeSpan } from '../details/details.js';
+import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../../../services/api/definitions.js';
+import { codeSpan, type FieldEntry } from '../details/details.js';
 
 /** Returns the image semantics in effect, or null if the workload has no image. */
 export function effectiveImageSemantics({ container, imageSemantics }: ImageWorkload): 'docker' | 'mesos' | null {

@@ -2,8 +2,8 @@
 
 import { formatCount } from '../../../base/text/format.js';
 import { parseUtcOffset } from '../../../base/text/utc-offset.js';
+import { canNeverStart, describeWaitReason } from '../../../services/api/messages/queue-messages.js';
 import type { JobReport } from '../../../services/api/reports.js';
-import { canNeverStart, describeWaitReason } from '../../../services/jobs/queue-messages.js';
 import { isDownloadMessage } from '../../../wire/download-progress.js';
 import type { Severity } from '../rows.js';
 

@@ -1,8 +1,8 @@
 /** Selects the tasks of an app whose logs can be read. */
 
+import { formatContainerTaskId, parseTaskId } from '../../../services/api/records/instance-id.js';
+import type { EndedTask } from '../../../services/api/records/instances.js';
 import type { AppReport } from '../../../services/api/reports.js';
-import type { EndedTask } from '../../../services/core/instances/ended-tasks.js';
-import { formatContainerTaskId, parseTaskId } from '../../../services/core/instances/instance-id.js';
 import { taskRowKey } from '../rows.js';
 import { instanceUuid } from './app-name.js';
 import type { AppLogTask } from './service-rows.js';

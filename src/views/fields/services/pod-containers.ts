@@ -2,13 +2,11 @@
 
 import { MesoError } from '../../../base/error.js';
 import { formatMegabytes, formatScalar } from '../../../base/text/format.js';
+import type { PodSpec } from '../../../services/api/definitions.js';
+import { formatContainerTaskId } from '../../../services/api/records/instance-id.js';
+import { findContainerStatus, type Instance, liveContainerNames } from '../../../services/api/records/instances.js';
 import type { AppReport } from '../../../services/api/reports.js';
-import { formatContainerTaskId } from '../../../services/core/instances/instance-id.js';
-import { findContainerStatus } from '../../../services/core/instances/pod-status.js';
-import { type Instance, liveContainerNames } from '../../../services/core/model.js';
-import type { PodSpec } from '../../../services/spec/pods/pod-spec.js';
-import type { DetailSection } from '../details/details.js';
-import { tableSection } from '../details/details.js';
+import { type DetailSection, tableSection } from '../details/details.js';
 import { appDisplayName } from './app-name.js';
 
 /** Throws NOT_FOUND if the app has no container called `wanted`. */

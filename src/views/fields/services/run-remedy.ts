@@ -1,7 +1,8 @@
 /** Explains what to change after a run was missed, or when its exit status shows only a signal. Pure. */
-import type { Run } from '../../../services/jobs/protocol.js';
-import { UNSCHEDULABLE_PREFIX } from '../../../services/jobs/queue-messages.js';
-import { scheduledRunId } from '../../../services/jobs/run-id.js';
+
+import { UNSCHEDULABLE_PREFIX } from '../../../services/api/messages/queue-messages.js';
+import type { Run } from '../../../services/api/records/jobs.js';
+import { scheduledRunId } from '../../../services/api/records/run-id.js';
 import { forcedKillText, suggestFailureRemedy } from './failure-remedy.js';
 
 /** Returns the cause and the setting to change, or undefined if only the log can explain the termination. */

@@ -1,8 +1,8 @@
 /** Presents the secrets of an app or job in `show` and `why`. Pure. */
 
 import { sh } from '../../../base/text/shell-word.js';
-import { describeSecretUpdate, describeUnavailableSecret } from '../../../services/core/secrets/secret-messages.js';
-import type { SecretStatus, UnavailableSecret } from '../../../services/core/secrets/secret-status.js';
+import { describeSecretUpdate, describeUnavailableSecret } from '../../../services/api/messages/secret-messages.js';
+import type { SecretStatus, UnavailableSecret } from '../../../services/api/records/secrets.js';
 import type { DetailSection } from '../details/details.js';
 import { tableSection } from '../details/details.js';
 import type { WhyExplanation } from '../health/problems.js';

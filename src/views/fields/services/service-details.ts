@@ -1,7 +1,7 @@
 /** Assembles the contents of the page of an app or job. Without a framework ID, rows have no task keys. Pure. */
 
+import type { RunMember } from '../../../services/api/records/jobs.js';
 import type { AppReport, JobReport } from '../../../services/api/reports.js';
-import type { RunMember } from '../../../services/jobs/protocol.js';
 import { appDetails } from '../details/app.js';
 import { jobDetails } from '../details/job.js';
 import { appRollout, appRow, instanceRows, jobRow, memberRow, runRow } from './app-rows.js';

@@ -2,14 +2,14 @@
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import type { AppReport } from '../../../services/api/reports.js';
-import { formatFullAgents } from '../../../services/jobs/why-waiting.js';
 import {
   DOCKER_STOP_GRACE_SECONDS,
   effectiveKillGraceSeconds,
   isOnHostNetwork,
-} from '../../../services/spec/app-traits.js';
-import { ROOT_USER } from '../../../services/spec/images/image-semantics.js';
+  ROOT_USER,
+} from '../../../services/api/definitions.js';
+import { formatFullAgents } from '../../../services/api/messages/offer-rejections.js';
+import type { AppReport } from '../../../services/api/reports.js';
 import { replaceControlChars } from '../../text/width.js';
 import { appDisplayName } from './app-name.js';
 import { forcedKillText } from './failure-remedy.js';

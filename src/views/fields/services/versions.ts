@@ -1,11 +1,10 @@
 /** Describes the versions of an app, with their differences. Pure. */
 
-import { isDeepEqual } from '../../../services/core/apps/configuration.js';
-import { withInstanceCount, withVersionNumbers } from '../../../services/core/apps/releases.js';
-import type { App } from '../../../services/core/model.js';
-import { describeSecretChanges } from '../../../services/core/secrets/secret-messages.js';
-import type { AppSpec } from '../../../services/spec/app-spec.js';
-import { mapFiles, withoutContent } from '../../../services/spec/secrets/file-map.js';
+import { withInstanceCount } from '../../../services/api/definition-formats.js';
+import { type AppSpec, isDeepEqual, mapFiles, withoutContent } from '../../../services/api/definitions.js';
+import { describeSecretChanges } from '../../../services/api/messages/secret-messages.js';
+import { withVersionNumbers } from '../../../services/api/records/app-versions.js';
+import type { App } from '../../../services/api/records/apps.js';
 import { diffLines } from '../../text/line-diff.js';
 import { truncateEnd } from '../../text/width.js';
 import { formatAppDefinition } from './definition.js';

@@ -5,7 +5,7 @@
 import { assertPresent } from '../../../../src/base/assert.js';
 import { seededRandom } from '../../../../src/base/random.js';
 import { Timers } from '../../../../src/base/timers.js';
-import { appIdFromInstanceId, parseTaskId } from '../../../../src/services/core/instances/instance-id.js';
+import { appIdFromInstanceId, parseTaskId } from '../../../../src/services/api/records/instance-id.js';
 import type {
   ProbeResult,
   ProbeTarget,
@@ -14,9 +14,9 @@ import type {
   ServicesEvent,
 } from '../../../../src/services/core/protocol.js';
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
-import { nextDue } from '../../../../src/services/jobs/schedule/next-due.js';
 import { matchOffersInTimeSlices } from '../../../../src/services/placement/match-offers.js';
-import { assignServicePorts } from '../../../../src/services/placement/service-ports.js';
+import { assignServicePorts } from '../../../../src/services/spec/network/service-ports.js';
+import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';
 import { secretVariablesOf } from '../fake-secrets.js';

@@ -42,7 +42,7 @@ function after(policy: Partial<Policy>, ...actions: readonly Action[]): Scenario
 /** Changed health checks apply to the running tasks, whose results stay as they are. */
 const CHECKS_IN_PLACE: PlantedBug['changes'] = [
   {
-    file: 'apps/configuration.ts',
+    file: '../spec/configuration.ts',
     from: 'return Object.fromEntries(Object.entries(spec)',
     to: `const healthChecks = spec.healthChecks.filter(({ protocol }) => protocol === 'COMMAND');
       return Object.fromEntries(Object.entries({ ...spec, healthChecks })`,
@@ -102,7 +102,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'the deployment hangs after a wrong readiness check is corrected',
-      'apps/configuration.ts',
+      '../spec/configuration.ts',
       "  'rollout',\n",
       "  'rollout',\n  'readinessChecks',\n",
     ),
@@ -112,7 +112,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'a rollback undoes scaling instead of the release',
-      'apps/releases.ts',
+      '../api/records/app-versions.ts',
       'return findLastHealthyVersion(releases) ??',
       'return older[0] ??',
     ),
@@ -304,6 +304,6 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
 export async function plantProduct(planted: PlantedBug): Promise<{ readonly product: Product; remove(): void }> {
   const { Core, load, remove } = await plant(planted);
   const { appStatusOf } = (await load('services/core/problems.js')) as Rules;
-  const { previousReleaseOf } = (await load('services/core/apps/releases.js')) as Rules;
+  const { previousReleaseOf } = (await load('services/api/records/app-versions.js')) as Rules;
   return { product: { Core, appStatusOf, previousReleaseOf }, remove };
 }

@@ -6,8 +6,8 @@ import type { AppChange, ServicesChange, ServicesEffect } from '../../../../src/
 import { buildAppReport, buildInstanceReports } from '../../../../src/services/http/extension-apps.js';
 import { deploymentsByApp } from '../../../../src/services/http/marathon/app-list.js';
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
-import { nextDue } from '../../../../src/services/jobs/schedule/next-due.js';
 import type { AppSpec, RolloutSpec } from '../../../../src/services/spec/app-spec.js';
+import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
 import { explainAppState } from '../../../../src/views/explain/explain-app.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';

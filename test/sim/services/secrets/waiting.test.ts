@@ -4,7 +4,7 @@ import { assertPresent } from '../../../../src/base/assert.js';
 import { describeApp } from '../../../../src/cli/app/show-app.js';
 import { findJobProblem } from '../../../../src/services/core/problems.js';
 import { findSecretAwaitedByRuns } from '../../../../src/services/core/secrets/secret-reports.js';
-import type { Schedule } from '../../../../src/services/jobs/job-spec.js';
+import type { Schedule } from '../../../../src/services/spec/jobs/job-spec.js';
 import { explainJobState } from '../../../../src/views/explain/explain-job.js';
 import type { FakeSecrets } from '../fake-secrets.js';
 import { jobSpec, schedule } from '../job-simulation.js';

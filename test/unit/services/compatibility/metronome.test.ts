@@ -2,12 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import { seededRandom } from '../../../../src/base/random.js';
-import type { JobSpec } from '../../../../src/services/jobs/job-spec.js';
 import { newRun } from '../../../../src/services/jobs/run.js';
 import { buildRunPlacementDemand } from '../../../../src/services/jobs/run-demand.js';
 import { matchOffersInTimeSlices } from '../../../../src/services/placement/match-offers.js';
 import { buildTaskInfo } from '../../../../src/services/placement/task/task-info.js';
 import { jobRequestSchema } from '../../../../src/services/spec/jobs/job-schema.js';
+import type { JobSpec } from '../../../../src/services/spec/jobs/job-spec.js';
 import { jobWarnings } from '../../../../src/services/spec/jobs/job-warnings.js';
 import { withMetronomeDefaults } from '../../../../src/services/spec/jobs/metronome-job.js';
 import { readJob } from '../../../../src/services/spec/jobs/read-job.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { App } from '../../../../src/services/core/model.js';
+import type { App } from '../../../../src/services/api/records/apps.js';
 import { findIdsWithoutDnsName } from '../../../../src/services/dns/name-owners.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../../src/services/spec/read-app.js';

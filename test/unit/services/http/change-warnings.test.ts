@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { parseChangeWarnings } from '../../../../src/services/api/headers.js';
 import type { Permissions } from '../../../../src/services/auth/permissions.js';
 import { appChangeWarnings } from '../../../../src/services/http/change-warnings.js';
-import { parseChangeWarnings } from '../../../../src/services/http/warning-header.js';
 import { FakeServices } from './fake-services.js';
 import { startPort } from './fixture.js';
 

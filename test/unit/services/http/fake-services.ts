@@ -2,26 +2,17 @@
 // instances.
 
 import { randomUUID } from 'node:crypto';
-import type {
-  App,
-  ArchiveEntry,
-  ChangeAuthorAndMessage,
-  Deployment,
-  Group,
-  Instance,
-  Rollout,
-  TaskFailure,
-} from '../../../../src/services/core/model.js';
+import type { App, ChangeAuthorAndMessage, Rollout } from '../../../../src/services/api/records/apps.js';
+import type { Instance, TaskFailure } from '../../../../src/services/api/records/instances.js';
+import type { Job, Run } from '../../../../src/services/api/records/jobs.js';
+import type { LaunchQueueStatus } from '../../../../src/services/api/records/queues.js';
+import type { ReservationStatus } from '../../../../src/services/api/records/reservations.js';
+import type { ArchiveEntry, Deployment, Group } from '../../../../src/services/core/model.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange } from '../../../../src/services/core/protocol.js';
 import { ScopeIndex } from '../../../../src/services/core/scopes/scope-index.js';
 import { SecretCatalog } from '../../../../src/services/core/secrets/secret-catalog.js';
-import type {
-  LaunchQueueStatus,
-  OrphanedReservation,
-  ReservationStatus,
-  ServicesView,
-} from '../../../../src/services/core/view.js';
-import type { Job, JobChange, JobChangeResult, Run } from '../../../../src/services/jobs/protocol.js';
+import type { OrphanedReservation, ServicesView } from '../../../../src/services/core/view.js';
+import type { JobChange, JobChangeResult } from '../../../../src/services/jobs/protocol.js';
 import type { ActiveScheduler } from '../../../../src/services/shell/services.js';
 import { readApp } from '../../../../src/services/spec/read-app.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';

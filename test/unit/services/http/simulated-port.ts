@@ -1,5 +1,5 @@
 /** The real HTTP port, core and placement over one simulated agent, in virtual time. */
-import { type Instance, liveTaskIds } from '../../../../src/services/core/model.js';
+import { type Instance, liveTaskIds } from '../../../../src/services/api/records/instances.js';
 import type { ProbeResult, PublishedEvent } from '../../../../src/services/core/protocol.js';
 import { FeatureGate, type FeatureGateOptions } from '../../../../src/services/shell/feature-gate.js';
 import { RequestDispatcher } from '../../../../src/services/shell/request-dispatcher.js';

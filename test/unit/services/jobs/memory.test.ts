@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import type { Run } from '../../../../src/services/api/records/jobs.js';
 import { addToHistory } from '../../../../src/services/jobs/history.js';
-import type { Run } from '../../../../src/services/jobs/protocol.js';
-import { nextDue } from '../../../../src/services/jobs/schedule/next-due.js';
+import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
 import { liveHeapBytes } from '../../../harness/heap.js';
 
 it('does not keep a parsed pattern of 100 kB for each schedule', () => {

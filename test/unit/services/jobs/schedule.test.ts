@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { listElapsedDueTimes } from '../../../../src/services/jobs/due-times.js';
-import { nextDue } from '../../../../src/services/jobs/schedule/next-due.js';
-import { readSchedules } from '../../../../src/services/jobs/schedule/read-schedules.js';
+import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
+import { readSchedules } from '../../../../src/services/spec/schedule/read-schedules.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { jobSpec, schedule } from '../../../sim/services/job-simulation.js';
 

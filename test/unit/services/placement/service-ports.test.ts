@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/random.js';
 import { isRejection } from '../../../../src/base/rejection.js';
-import { assignServicePorts, servicePortsOf } from '../../../../src/services/placement/service-ports.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
+import { assignServicePorts, servicePortsOf } from '../../../../src/services/spec/network/service-ports.js';
 import { appSpec } from './small-cluster.js';
 
 const random = seededRandom(3);

@@ -5,9 +5,9 @@ import { type AppEditInput, parseAppEdit } from '../../../../src/cli/app/app-edi
 import { type AppDefinitionInput, buildAppDefinition } from '../../../../src/cli/app/app-request.js';
 import { buildJobRunSpec, updateJobRunSpec } from '../../../../src/cli/job/job-request.js';
 import { drainSecondsOf } from '../../../../src/services/core/instances/draining.js';
-import type { JobSpec } from '../../../../src/services/jobs/job-spec.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { newFeaturesOfApp, newFeaturesOfJob } from '../../../../src/services/spec/definition-features.js';
+import type { JobSpec } from '../../../../src/services/spec/jobs/job-spec.js';
 import { readJob } from '../../../../src/services/spec/jobs/read-job.js';
 import { writeJob, writeMetronomeJob } from '../../../../src/services/spec/jobs/write-job.js';
 import { routesOf } from '../../../../src/services/spec/network/routes.js';

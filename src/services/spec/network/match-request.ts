@@ -1,5 +1,5 @@
 /** Defines which route gets a request. The configuration of an ingress must agree with it. Pure. */
-import type { HttpAddress, RouteAddress } from '../../spec/network/routes.js';
+import type { HttpAddress, RouteAddress } from './routes.js';
 
 type OwnedAddress = RouteAddress & { readonly role: string };
 

@@ -2,11 +2,11 @@
  * Assigns service ports, the cluster-wide numbers by which load balancers identify an app's ports. An unspecified one
  * gets a free number from 10000 to 20000, and keeps it across updates.
  */
-import { groupBy } from '../../base/group-by.js';
-import type { Random } from '../../base/random.js';
-import { type Rejection, reject } from '../../base/rejection.js';
-import type { AppSpec, PortDefinition, PortMapping } from '../spec/app-spec.js';
-import { declaredPortsOf, isOnHostNetwork } from '../spec/app-traits.js';
+import { groupBy } from '../../../base/group-by.js';
+import type { Random } from '../../../base/random.js';
+import { type Rejection, reject } from '../../../base/rejection.js';
+import type { AppSpec, PortDefinition, PortMapping } from '../app-spec.js';
+import { declaredPortsOf, isOnHostNetwork } from '../app-traits.js';
 
 const FIRST = 10_000;
 const LAST = 20_000;

@@ -6,10 +6,9 @@ import {
   formatLocalDateTime,
   formatMegabytes,
   formatScalar,
-} from '../../base/text/format.js';
-import type { ClaimProgress, QueuedRun, TaskSize, WaitReason } from './queue-view.js';
-import { runIdFromTaskId } from './run.js';
-import { jobIdFromRunId } from './run-id.js';
+} from '../../../base/text/format.js';
+import type { ClaimProgress, QueuedRun, TaskSize, WaitReason } from '../records/queues.js';
+import { jobIdFromRunId, runIdFromTaskId } from '../records/run-id.js';
 
 const MAX_NAMED = 3;
 const RESOURCES = ['gpus', 'cpus', 'mem', 'disk'] as const;

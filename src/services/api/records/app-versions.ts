@@ -1,10 +1,8 @@
 /** Chooses the version that a rollback restores. `versions` are those of one app, newest first, including the current one. Pure. */
 
-import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
-import { validateApp } from '../../spec/rules/app-rules.js';
-import type { App, Rollout } from '../model.js';
-import { isDeepEqual } from './configuration.js';
+import { isDeepEqual } from '../../spec/configuration.js';
+import type { App, Rollout } from './apps.js';
 
 /**
  * Sets `isUnproven` in the versions that an earlier release stored. A configuration is unproven if it is newer than the one that the rollout replaces,
@@ -37,18 +35,6 @@ export function previousReleaseOf([current, ...older]: readonly App[]): App | un
   const noCount = { instances: 0, allAgents: undefined };
   const releases = older.filter(({ spec }) => !isDeepEqual({ ...spec, ...noCount }, { ...current?.spec, ...noCount }));
   return findLastHealthyVersion(releases) ?? (current?.spec.instances === 0 ? releases[0] : undefined);
-}
-
-/**
- * Returns `spec` with the given instance count, or unchanged if that count is invalid for it, as for a single-instance
- * app.
- */
-export function withInstanceCount(
-  spec: AppSpec,
-  { allAgents, instances }: Pick<AppSpec, 'allAgents' | 'instances'>,
-): AppSpec {
-  const scaled = { ...spec, allAgents, instances };
-  return validateApp(scaled, [spec.role]).some(({ at }) => at[0] === 'instances') ? spec : scaled;
 }
 
 /** Gives each version without a stored number, such as one from an earlier release, the number after its predecessor's. */

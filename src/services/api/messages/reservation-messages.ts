@@ -1,8 +1,7 @@
 /** Describes why a reservation cannot be used or resized. The problem list and `why app` share these texts. Pure. */
 import { formatCountWithNoun, formatMegabytes } from '../../../base/text/format.js';
-import type { RestartBlocker } from '../agents/restart-blockers.js';
-import { uuidOf } from '../instances/instance-id.js';
-import type { ReservationStatus, ResizeStatus, ResourceShortage } from '../view.js';
+import { uuidOf } from '../records/instance-id.js';
+import type { ReservationStatus, ResizeStatus, ResourceShortage, RestartBlocker } from '../records/reservations.js';
 
 const AGENT_OBSTACLES: Readonly<Record<RestartBlocker['obstacle'], string>> = {
   absent: 'is not in the cluster',

@@ -1,6 +1,6 @@
 /** Decides which agents can run the container of an app. Pure. */
-import { needsDockerEngine } from '../../wire/docker-parameters.js';
-import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
+import { needsDockerEngine } from '../../../wire/docker-parameters.js';
+import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from './image-semantics.js';
 
 export interface AgentDockerSupport {
   /** True if the agent has a Docker Engine. */

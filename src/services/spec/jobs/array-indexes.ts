@@ -1,5 +1,5 @@
 /** The indexes of an array in Slurm's syntax, such as "1,5,10-20:5%2": a list of ranges with steps, and a limit on concurrent tasks. */
-import { assert } from '../../base/assert.js';
+import { assert } from '../../../base/assert.js';
 import type { RunSpec } from './job-spec.js';
 
 const MAX_INDEXES = 100_000;

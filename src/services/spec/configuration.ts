@@ -3,7 +3,7 @@
  * readiness checks are part of the configuration: a wrong check can kill every instance, so it must go through a
  * rollout. An instance's checks therefore never change, and their results can be stored by index.
  */
-import type { AppSpec } from '../../spec/app-spec.js';
+import type { AppSpec } from './app-spec.js';
 
 const IN_PLACE: ReadonlySet<string> = new Set<keyof AppSpec>([
   'instances',

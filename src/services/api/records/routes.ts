@@ -1,6 +1,6 @@
 /** The types of `GET /mesoctl/v1/routes` (docs/extension-api.md). They are independent of any proxy. */
+
 import type { RouteAddress } from '../../spec/network/routes.js';
-import type { TaskEndpoint } from '../instances/task-addresses.js';
 
 export type Route = RouteAddress & {
   readonly key: string;
@@ -88,4 +88,14 @@ export function routeStateOf({ backends, problems }: Route & RouteServing): Rout
 
 export function compareRoutes(a: Pick<Route, 'key'>, b: Pick<Route, 'key'>): number {
   return a.key < b.key ? -1 : Number(a.key > b.key);
+}
+
+export interface TaskEndpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** The HTTP-01 challenge cannot validate wildcards, and public CAs do not issue for single labels or private addresses. */
+export function isAcmeHost(host: string): boolean {
+  return /^[^*]+\.[a-z]/.test(host);
 }

@@ -2,9 +2,8 @@
  * Defines the requests that an ingress rejects because a backend could read their path as that of another route, and so
  * serve it without that route's middlewares. The patterns are valid in Go and JavaScript, and ignore case. Pure.
  */
-import { groupBy } from '../../../base/group-by.js';
-import type { HttpAddress, RouteAddress } from '../../spec/network/routes.js';
-import { hostPatternsOf } from './match-request.js';
+import { groupBy } from '../../base/group-by.js';
+import { type HttpAddress, hostPatternsOf, type RouteAddress } from '../../services/api/definitions.js';
 
 interface Protection {
   readonly role: string;

@@ -2,8 +2,9 @@
  * The stored job definition, with Metronome's field names and all defaults filled in. Durations are in seconds and
  * sizes in MB.
  */
-import type { AccountDefaults } from '../spec/account-defaults.js';
-import type { AppContainer, AppNetwork, ImageSettings } from '../spec/app-spec.js';
+
+import type { AccountDefaults } from '../account-defaults.js';
+import type { AppContainer, AppNetwork, ImageSettings } from '../app-spec.js';
 import type {
   Constraint,
   FetchUri,
@@ -11,7 +12,7 @@ import type {
   ResourceLimits,
   SecretDeclarations,
   SecretReference,
-} from '../spec/common-spec.js';
+} from '../common-spec.js';
 
 export interface JobSpec {
   /** Job id, such as "report" or "team.report". */
@@ -109,4 +110,14 @@ export interface Schedule {
   readonly startingDeadlineSeconds: number;
   readonly concurrencyPolicy: 'ALLOW' | 'FORBID' | 'REPLACE';
   readonly enabled: boolean;
+}
+
+/** Without `runId`, the condition refers to the job's newest run. */
+export type RequestedRunCondition = Omit<RunCondition, 'runId'> & { readonly runId?: string | undefined };
+
+/** A condition on the outcome of another run. Every outcome other than `succeeded` is a failure. */
+export interface RunCondition {
+  readonly jobId: string;
+  readonly runId: string;
+  readonly on: 'success' | 'failure' | 'any';
 }

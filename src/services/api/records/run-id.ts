@@ -1,5 +1,5 @@
 /** Run ids: "report.20260102T030400Z" for a scheduled run, with a random suffix for a manual one. */
-import type { Random } from '../../base/random.js';
+import type { Random } from '../../../base/random.js';
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz0123456789';
 const WORD_LENGTH = 6;
@@ -41,4 +41,12 @@ export function unitIdFromTaskId(taskId: string): string {
 /** Returns the number of a task among those of its run or member, starting at 1. */
 export function taskNumberOf(taskId: string): number {
   return Number(taskId.slice(taskId.lastIndexOf('.') + 1));
+}
+
+/**
+ * Extracts the run id from a task id such as "report.20260102T030405Z.2". Undefined if the task does not belong to a
+ * job.
+ */
+export function runIdFromTaskId(taskId: string): string | undefined {
+  return /^(.+\.\d{8}T\d{6}Z(?:-[a-z0-9]+)?)(?:_\d+)?\.\d+$/.exec(taskId)?.[1];
 }

@@ -1,6 +1,6 @@
 /** Formats the state of secrets for histories, problems and commands. Each text is a clause without a final period. */
-import { type SecretVersions, secretVersionIn } from '../model.js';
-import type { SecretStatus, UnavailableSecret } from './secret-status.js';
+import { type SecretVersions, secretVersionIn } from '../../spec/secrets/secret-references.js';
+import type { SecretStatus, UnavailableSecret } from '../records/secrets.js';
 
 /** Keeps a history message within its limit of 1,000 characters, also with the longest names. */
 const MAX_LISTED_CHANGES = 4;

@@ -3,9 +3,9 @@
  * to one role. Ownership is derived from the definitions, so it ends with the last route of a host.
  */
 import { type BoundRoles, isBoundTo } from '../../../security/rules/shares.js';
-import type { AppSpec } from '../../spec/app-spec.js';
-import { type AppRoute, routesOf } from '../../spec/network/routes.js';
+import type { AppSpec } from '../app-spec.js';
 import { wildcardOf } from './match-request.js';
+import { type AppRoute, routesOf } from './routes.js';
 
 /** Counts routes by a name and their role. */
 class RoleCounts {

@@ -1,0 +1,94 @@
+/** The versions, rollouts and events of apps, as the scheduler stores and reports them. Times named `...At` are Unix milliseconds. */
+
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { SecretVersions } from '../../spec/secrets/secret-references.js';
+
+export interface App {
+  readonly spec: AppSpec;
+  /** Timestamp of the latest accepted change. It strictly increases, even if the clock goes backwards. */
+  readonly version: string;
+  /** Counts the app's versions from 1. It may be absent, so read it through `withVersionNumbers`. */
+  readonly number?: number | undefined;
+  /** The version that created the app. Undefined if an earlier release created it. */
+  readonly createdAt?: string | undefined;
+  readonly lastScalingAt: string;
+  /** Identifies the task configuration. Tasks started with another value are outdated. */
+  readonly lastConfigChangeAt: string;
+  /** True if the app has been deleted and its remaining instances are stopping. */
+  readonly isDeleting: boolean;
+  /** True until all wanted instances of this configuration have been ready at once. Undefined in versions that an earlier release stored. */
+  readonly isUnproven?: boolean | undefined;
+  /** Author and reason of the change, shown in the app's history. */
+  readonly by?: ChangeAuthorAndMessage | undefined;
+  /**
+   * The pinned versions, which are part of the configuration. Undefined until all its secrets have been available, and
+   * if it names none. With `onSecretChange: 'none'` they only show whether a later switch to restarts needs new tasks.
+   */
+  readonly secretVersions?: SecretVersions | undefined;
+  /** The last update of this configuration's secrets that was rolled back. It is not retried. */
+  readonly failedSecretUpdate?: { readonly versions: SecretVersions; readonly reason: string } | undefined;
+  /** The unsuccessful rollout that this version's secret update replaced. A client may still be waiting for its outcome. */
+  readonly precedingRollout?: Rollout | undefined;
+}
+
+export interface ChangeAuthorAndMessage {
+  readonly principal?: string | undefined;
+  readonly message?: string | undefined;
+}
+
+export type RolloutState =
+  | 'blocked'
+  | 'rolling'
+  | 'awaiting'
+  | 'paused'
+  | 'returning'
+  | 'done'
+  | 'failed'
+  | 'returned'
+  | 'cancelled';
+
+/** The transition of one app from one configuration to another. */
+export interface Rollout {
+  readonly appId: string;
+  readonly deploymentId: string;
+  /** The configuration to return to, and to keep running while the rollout is held. Undefined for a new app. */
+  readonly from?: string | undefined;
+  readonly to: string;
+  /** How many old instances run while the rollout is blocked or in its canary phase. */
+  readonly instancesBefore: number;
+  readonly state: RolloutState;
+  /** False during the canary phase, and true once the canaries are promoted. Undefined without canaries. */
+  readonly isPromoted?: boolean | undefined;
+  /** The state that `resume` restores. */
+  readonly pausedFrom?: 'rolling' | 'awaiting' | undefined;
+  /** When the rollout began or a new instance last became ready, in Unix ms. */
+  readonly progressAt: number;
+  readonly reason?: string | undefined;
+}
+
+export type AppEventType =
+  /** A new version was accepted. */
+  | 'changed'
+  /** A rollout completed. */
+  | 'deployed'
+  /** A rollout was paused, resumed, cancelled or rolled back, or it failed. */
+  | 'rollout'
+  /** The scheduler stopped an instance as planned or requested. */
+  | 'stopped'
+  | 'check-failed'
+  /** A task was killed for a fault, or without a request to the scheduler. */
+  | 'killed'
+  | 'exited'
+  | 'unreachable';
+
+export interface AppEvent {
+  readonly type: AppEventType;
+  /** Text for people. Programs select on `type`. */
+  readonly message: string;
+  /** Time of the latest occurrence, in Unix ms. `taskId` and `host` belong to that occurrence. */
+  readonly at: number;
+  readonly taskId?: string | undefined;
+  readonly host?: string | undefined;
+  /** Set if the event has occurred more than once. */
+  readonly repeats?: { readonly count: number; readonly firstAt: number } | undefined;
+}

@@ -1,0 +1,62 @@
+/** The states of apps, and the problems of apps and jobs. */
+
+/**
+ * App states, in order of precedence. `outdated` means that instances run an earlier definition and no deployment is
+ * replacing them.
+ */
+export type AppState =
+  | 'deleting'
+  | 'deploying'
+  | 'failing'
+  | 'waiting'
+  | 'suspended'
+  | 'degraded'
+  | 'outdated'
+  | 'running';
+
+/** All kinds of problems, most urgent first, with their severity. */
+export const SEVERITIES = {
+  /** An app wants instances, and none is ready. */
+  down: 'bad',
+  /** The tasks of an app keep failing, so a replacement waits for a long back-off. */
+  failing: 'bad',
+  /** Fewer instances are ready than the app wants. */
+  degraded: 'bad',
+  /** The last deployment failed, and the app was not rolled back. */
+  'deployment-failed': 'bad',
+  /** The last run of a job failed, timed out or was missed. */
+  'run-failed': 'bad',
+  /** New tasks cannot launch, because a secret is missing, forbidden or lost. */
+  'secret-unavailable': 'waiting',
+  outdated: 'waiting',
+  /** A deployment has made no progress for `STALLED_MS`. */
+  stalled: 'waiting',
+  /** An instance, or a run that can never fit, has waited for an agent for `PLACEMENT_GRACE_MS`. */
+  unplaced: 'waiting',
+  /** A task failed within `RECENT_FAILURE_MS`, although enough instances are ready now. */
+  restarted: 'waiting',
+  /** An app stays on an old version of a secret, because the rollout of the newest was rolled back. */
+  'secret-outdated': 'waiting',
+  /** The last deployment failed within `RECENT_OUTCOME_MS`, and the previous version runs again. */
+  'rolled-back': 'waiting',
+  /** A job skips its scheduled runs because an earlier run has not ended. */
+  'run-skipped': 'waiting',
+  /** A reservation or a volume belongs to no app, and is retained until an operator deletes it. */
+  orphaned: 'waiting',
+} as const;
+
+type ProblemCode = keyof typeof SEVERITIES;
+
+export interface ServiceProblem {
+  readonly kind: 'app' | 'job' | 'volume';
+  readonly id: string;
+  readonly code: ProblemCode;
+  readonly severity: 'bad' | 'waiting';
+  /** Text to display after the app or job name, such as `is down: 0 of 1 instance ready`. */
+  readonly summary: string;
+  /** The cause, such as `its volumes are on node-3, which is drained or deactivated`. Undefined if unknown. */
+  readonly cause?: string | undefined;
+  readonly since: number;
+  /** The agent of an orphaned volume. */
+  readonly agentId?: string | undefined;
+}

@@ -1,0 +1,116 @@
+/** What waiting instances and runs are waiting for. */
+
+import type { ClaimStatus_Reason } from '../../../wire/gen/mesoctl-claims.js';
+
+export interface LaunchQueueStatus {
+  readonly count: number;
+  readonly since: number;
+  /** Remaining launch backoff in ms; 0 if the instances wait only for offers. */
+  readonly delayLeftMs: number;
+  /** `instances: all` only: the agents that lack the resources for their instance. Undefined if there are none. */
+  readonly fullAgents?: FullAgents | undefined;
+  readonly offers: {
+    readonly processed: number;
+    readonly unused: number;
+    readonly lastUnusedAt?: number | undefined;
+    readonly lastUsedAt?: number | undefined;
+    /** Rejection counts of the last placement pass that had an offer for the app's role, with Marathon's order, names and counting. */
+    readonly rejects: readonly OfferRejectionCount[];
+  };
+}
+
+export interface FullAgents {
+  readonly count: number;
+  /** The first few. `reason` is undefined if no offer of the agent was recorded. */
+  readonly first: readonly {
+    readonly agentId: string;
+    readonly host: string;
+    readonly reason?: OfferRejectionReason | undefined;
+  }[];
+}
+
+export type OfferRejectionReason =
+  | 'UnfulfilledRole'
+  | 'UnfulfilledConstraint'
+  | 'NoCorrespondingReservationFound'
+  | 'AgentMaintenance'
+  | 'InsufficientCpus'
+  | 'InsufficientMemory'
+  | 'InsufficientDisk'
+  | 'InsufficientGpus'
+  | 'InsufficientPorts'
+  | 'DeclinedScarceResources';
+
+export interface OfferRejectionCount {
+  readonly reason: OfferRejectionReason;
+  readonly declined: number;
+  readonly processed: number;
+}
+
+export interface QueuedRun {
+  readonly runId: string;
+  readonly jobId: string;
+  readonly role: string;
+  /** Position among the runs of the role, starting at 1. Undefined while the run may not start (`RunHold`). */
+  readonly position?: number | undefined;
+  /** Undefined in a cluster without accounts. */
+  readonly account?: string | undefined;
+  readonly priority: number;
+  /** The resources of one task, and the number of waiting tasks. Sizes are in MB. */
+  readonly needs: TaskSize & { readonly count: number; readonly isGang: boolean };
+  readonly since: number;
+  readonly reason: WaitReason;
+}
+
+export type TaskSize = Readonly<Record<'cpus' | 'mem' | 'disk' | 'gpus', number>>;
+
+/** Why a run may not start, whatever resources are free. */
+export type RunHold =
+  | { readonly type: 'parent'; readonly runIds: readonly string[] }
+  /** As many indexes are live as the array's `%N`, or the general maximum, allows. */
+  | { readonly type: 'array-limit'; readonly limit: number }
+  /** The account's arrays and gangs have their share of the cluster's member records (member-limit.ts). */
+  | { readonly type: 'task-limit' }
+  | { readonly type: 'backoff'; readonly until: number }
+  | { readonly type: 'secret'; readonly message: string }
+  /** The runs that this one replaces are still stopping. */
+  | { readonly type: 'replacing' };
+
+/** The first cause that keeps a run waiting. */
+export type WaitReason =
+  | RunHold
+  /**
+   * Only `agents` agents could hold a task even if they were empty, and the run needs more. `suitable` agents meet its
+   * constraints; `largest` has their maximum of each resource.
+   */
+  | { readonly type: 'too-large'; readonly agents: number; readonly suitable: number; readonly largest: TaskSize }
+  /** `ahead` is the id of the first app or run in the role's order. `usage` means that its account has used less. */
+  | { readonly type: 'behind'; readonly ahead: string; readonly because: 'priority' | 'app' | 'usage' | 'age' }
+  /** The run would exceed a quota limit. `isPermanent` means that it alone is larger than the limit. */
+  | { readonly type: 'limit'; readonly isPermanent?: boolean | undefined; readonly message?: string | undefined }
+  | ({ readonly type: 'claim' } & ClaimProgress)
+  /** The leader is of an earlier release or runs with --no-claims. `message` is its response. */
+  | { readonly type: 'no-claims'; readonly message: string }
+  /** The run is first and has no claim yet. `message` says why recent offers did not match. */
+  | { readonly type: 'offers'; readonly message?: string | undefined };
+
+export interface ClaimProgress {
+  /**
+   * `holding`: agents are chosen. `over-share`: the role is above its fair share. `no-agents`: the leader cannot serve
+   * the claim for another reason. `pending`: the leader has not decided yet.
+   */
+  readonly state: 'pending' | 'holding' | 'over-share' | 'no-agents';
+  /** The leader's reason, if it gave one. */
+  readonly cause?: ClaimStatus_Reason | undefined;
+  /** The leader's description of the state, or the error if the call failed. */
+  readonly message?: string | undefined;
+  /** Number of chosen agents on which the resources are free and held. */
+  readonly held: number;
+  /** The other chosen agents, with the tasks that the claim waits for. Those may belong to any role or framework. */
+  readonly awaited: readonly {
+    readonly host: string;
+    readonly taskIds: readonly string[];
+    readonly expectedAt?: number | undefined;
+  }[];
+  readonly expectedAt?: number | undefined;
+}

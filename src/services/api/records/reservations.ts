@@ -1,0 +1,137 @@
+/** The reserved resources and persistent volumes of instances, as the scheduler stores and reports them. */
+
+import type * as mesos from '../../../wire/gen/mesos.js';
+import type { InstancePlacement } from './instances.js';
+
+export type ReservationState =
+  /** Stored, but the agent has not confirmed that it created the volumes. */
+  | 'creating'
+  | 'created'
+  /** The volumes were never created, and any reserved resources are to be unreserved. */
+  | 'failed'
+  /** The agent is gone. If its disk reappears under another agent id, the reservation becomes spare. */
+  | 'lost'
+  /** Wiped, or its app was deleted. The volumes are to be destroyed. */
+  | 'released';
+
+/**
+ * The reserved resources and persistent volumes of one instance. This record outlives the instance, so a task exit
+ * never loses data; the next instance with the same id reuses it.
+ */
+export interface Reservation {
+  readonly instanceId: string;
+  readonly appId: string;
+  readonly role: string;
+  readonly state: ReservationState;
+  /** True if the reservation is unused after a scale-down and retained for a later scale-up. */
+  readonly isSpare?: boolean | undefined;
+  /** When the reservation last became spare or received an import, in Unix ms. Spares are used in descending order. */
+  readonly usedUntil?: number | undefined;
+  readonly createdAt: number;
+  /**
+   * Pods only: total reserved CPUs. Shows whether an offer holds the whole reservation, because the tasks and the
+   * executor exit separately.
+   */
+  readonly cpus?: number | undefined;
+  /** True while an import is unfinished. No task starts on the reservation meanwhile. */
+  readonly isImporting?: true | undefined;
+  /** The instance whose data an unfinished import is moving here. */
+  readonly insteadOf?: string | undefined;
+  /** Names of the volumes that an unfinished import has filled so far. */
+  readonly importedVolumes?: readonly string[] | undefined;
+  /** True once the data has moved to another reservation. No task starts here until an import replaces it. */
+  readonly isOutdated?: true | undefined;
+  /** The cluster's number of snapshot restores when the data was last known to be current. Undefined means 0. */
+  readonly restoreCount?: number | undefined;
+  /** True for a deleted orphan. Its deletion applies only to the agent that the operator named. */
+  readonly wasOrphan?: true | undefined;
+  /** True once resources may have been added or freed. Only the inventory then shows whether any are left. */
+  readonly mayBeSplit?: true | undefined;
+  /** The container paths of orphaned volumes that an operator has deleted, until they are destroyed. */
+  readonly releasedVolumes?: readonly string[] | undefined;
+  /** Incarnation and placement of the last task that used the reservation. */
+  readonly incarnation: number;
+  readonly place: InstancePlacement;
+  /** Error message of the failed RESERVE or CREATE. */
+  readonly reason?: string | undefined;
+  /** When the record of a failed or released reservation expires, in Unix ms. */
+  readonly until?: number | undefined;
+}
+
+/** Why an agent starts no task. `draining` includes an agent that is deactivated or full. */
+export type AgentObstacle = 'absent' | 'away' | 'draining' | 'maintenance';
+
+export interface ReservationStatus extends Reservation {
+  /** Why no task can currently start on the reservation's agent. */
+  readonly obstacle?: AgentObstacle | undefined;
+  /** The exhausted host resource, if that is why the agent is deactivated. */
+  readonly full?: string | undefined;
+  /** The volumes that exist. After a rollback they can exceed the definition. Undefined if the master does not report them. */
+  readonly volumes?: readonly ReservedVolume[] | undefined;
+  /** Set while no task may start on the reservation, because its record comes from a snapshot. */
+  readonly restoreHold?: RestoreHold | undefined;
+  /** True if the record comes from a snapshot, and the agent does not have the reservation. */
+  readonly isMissing?: true | undefined;
+  /** Set while the reservation is too small for its app. */
+  readonly resize?: ResizeStatus | undefined;
+}
+
+export interface RestoreHold {
+  /** The volumes of the same app that may have newer data. If there are none, agents are still returning. */
+  readonly otherCopies: readonly { readonly instanceId: string; readonly host: string }[];
+}
+
+export interface ReservedVolume {
+  readonly id: string;
+  readonly containerPath: string;
+  /** The size in MB. */
+  readonly size: number;
+}
+
+export interface ResizeStatus {
+  /** The resources to add. Undefined once they are reserved. */
+  readonly needed?: ResourceShortage | undefined;
+  /** The part of `needed` that the agent's last offer lacked. Undefined if there was no such offer. */
+  readonly missing?: ResourceShortage | undefined;
+  readonly obstacle?: ResizeObstacle | undefined;
+  /** The error message of the last failed operation. */
+  readonly failure?: string | undefined;
+}
+
+/** Amounts of resources. `mem` and `disk` are in MB, and a port of 0 stands for any port. */
+export interface ResourceShortage {
+  readonly cpus: number;
+  readonly mem: number;
+  readonly disk: number;
+  readonly gpus: number;
+  readonly ports: readonly number[];
+}
+
+/** A reason why a resize cannot finish, however much capacity the agent has. */
+export interface ResizeObstacle {
+  readonly kind: 'mount-disk' | 'other-principal' | 'volume-missing' | 'unlisted' | 'growth-failed';
+  /** The container path of the affected volume. */
+  readonly volume?: string | undefined;
+}
+
+/** Why the only agent that an instance can use would not start its next task. */
+export interface RestartBlocker {
+  readonly instanceId: string;
+  readonly host: string;
+  /** `unsupported` means that the agent lacks a feature that the definition needs. */
+  readonly obstacle: AgentObstacle | 'unsupported';
+  /** The exhausted host resource, if that is why the agent is deactivated. */
+  readonly full?: string | undefined;
+}
+
+export const FRAMEWORK_LABEL = 'marathon_framework_id';
+
+/** Reads a reservation label, in either the legacy or the refined reservation format. */
+export function labelOf({ reservation, reservations }: mesos.Resource, name: string): string | undefined {
+  return (reservations?.at(-1) ?? reservation)?.labels?.labels?.find(({ key }) => key === name)?.value;
+}
+
+/** Returns the id of the framework that reserved the resource for an instance, if any. */
+export function reservingFrameworkOf(resource: mesos.Resource): string | undefined {
+  return labelOf(resource, FRAMEWORK_LABEL);
+}

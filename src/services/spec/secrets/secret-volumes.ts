@@ -1,0 +1,49 @@
+/** Converts secrets and files to Mesos volumes. A secret is only a reference, which the master resolves. A configuration file is a secret volume with its value. Pure. */
+
+import { isRejection } from '../../../base/rejection.js';
+import { formatSecretReference, parseSecretReference } from '../../../security/secrets/secret-rules.js';
+import { fileModesLabels } from '../../../wire/file-modes.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import type { AppSpec } from '../app-spec.js';
+import type { FileMap, FileSpec } from '../common-spec.js';
+import { defaultModeOf, fileBytesOf } from './file-map.js';
+import { type SecretVersions, secretSourceOf } from './secret-references.js';
+
+/** Decoded contents, which all tasks of a configuration share. */
+const contents = new WeakMap<FileSpec, mesos.Secret>();
+
+/** Builds the reference for a key of the definition. A version in the definition takes precedence over `versions`. */
+export function buildSecretReference(
+  spec: Pick<AppSpec, 'secrets'>,
+  key: string,
+  versions: SecretVersions = {},
+): mesos.Secret {
+  const source = secretSourceOf(spec, key);
+  const parsed = parseSecretReference(source);
+  // The master rejects an invalid name and reports the reason.
+  if (isRejection(parsed)) return { type: 'REFERENCE', reference: { name: source } };
+  const { name, version = Object.hasOwn(versions, name) ? versions[name] : undefined } = parsed;
+  return { type: 'REFERENCE', reference: { name: formatSecretReference({ name, version }) } };
+}
+
+export function buildFileVolumes(spec: Pick<AppSpec, 'files' | 'secrets'>, versions?: SecretVersions): mesos.Volume[] {
+  return Object.entries(spec.files ?? {}).map(([path, file]) =>
+    secretVolume(path, file.secret === undefined ? contentOf(file) : buildSecretReference(spec, file.secret, versions)),
+  );
+}
+
+export function buildFileModeLabels(files: FileMap | undefined): mesos.Label[] {
+  if (files === undefined) return [];
+  const modeOf = (file: FileSpec) => Number.parseInt(file.mode ?? defaultModeOf(file), 8);
+  return fileModesLabels(new Map(Object.entries(files).map(([path, file]) => [path, modeOf(file)])));
+}
+
+export function secretVolume(path: string, secret: mesos.Secret): mesos.Volume {
+  return { container_path: path, mode: 'RO', source: { type: 'SECRET', secret } };
+}
+
+function contentOf(file: FileSpec): mesos.Secret {
+  const content = contents.get(file) ?? { type: 'VALUE', value: { data: fileBytesOf(file) } };
+  contents.set(file, content);
+  return content;
+}
