@@ -12,7 +12,7 @@ export function parseMachineName(reported = ''): string | undefined {
   return isHostname(reported) && !/^localhost(\.|$)|^[\d.]+$/i.test(reported) ? reported.toLowerCase() : undefined;
 }
 
-/** Distinguishes agents with the same machine name: `node@10.0.0.2`, or `node@10.0.0.2:5052` on another port. */
+/** Returns the name that views show: `node@10.0.0.2`, or `node@10.0.0.2:5052` on another port. */
 export function qualifiedMachineName({
   hostname = '',
   machine_name,

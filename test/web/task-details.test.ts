@@ -36,7 +36,7 @@ test("an agent's page lists live tasks first, sums only those, and leads to thei
   cluster.master.publish({ type: 'TASKS_UPDATED', time, tasks_updated: tasks });
 
   const column = (number: number) => page.locator(`tr[data-key] td:nth-child(${number})`).allTextContents();
-  await page.getByText('node-a is unreachable').waitFor();
+  await page.getByText('node-a@10.0.0.7 is unreachable').waitFor();
   expect(await column(2)).toEqual(['?Unreachable', 'Running', '!Failed']);
   expect(await column(5)).toEqual(['6.0', '3.0', '']);
   expect(await column(4)).toEqual(['/shop/web', '/shop/web', '/shop/web']);

@@ -89,13 +89,12 @@ class DisplayServicesClient extends ServicesClient {
     return { ...located, host: this.names.ofId(located.agentId) ?? located.host, advertisedHost: located.host };
   }
 
-  /** The address stays in the text, because a cause may quote a message in which it does not stand for the agent. */
   #nameProblem(problem: ServiceProblem): ServiceProblem {
-    const addNames = (text: string) =>
-      text.replace(ADDRESS_WORD, (address) => {
-        const name = this.names.ofAddress(address) ?? address;
-        return name.includes(address) ? name : `${name} (${address})`;
-      });
-    return { ...problem, summary: addNames(problem.summary), cause: problem.cause && addNames(problem.cause) };
+    return { ...problem, summary: this.#nameIn(problem.summary), cause: problem.cause && this.#nameIn(problem.cause) };
+  }
+
+  /** A display name includes the address, so it also suits a quoted message in which the address is not the agent. */
+  #nameIn(text: string): string {
+    return text.replace(ADDRESS_WORD, (address) => this.names.ofAddress(address) ?? address);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Chooses the names of agents that advertise an IP address. An agent gets its machine's name, with its address added
- * while another agent has that name too. The master's FIND call accepts both forms. Pure.
+ * Looks up the names of agents that advertise an IP address, such as `oak@10.0.0.1`. The name includes the address,
+ * because constraints and list commands use only that. The master's FIND call accepts it. Pure.
  */
 import type { Agent } from '../../wire/gen/mesoctl-api.js';
 import { qualifiedMachineName } from '../../wire/machine-name.js';
@@ -9,14 +9,11 @@ export type AgentNameLookup = Pick<AgentDisplayNames, 'of' | 'ofAddress' | 'ofId
 
 export class AgentDisplayNames {
   readonly #agents = new Map<string, Agent>();
-  /** Agent IDs by advertised hostname and by machine name. */
-  readonly #idsByName = new Map<string, Set<string>>();
+  readonly #idsByAddress = new Map<string, Set<string>>();
 
   /** Returns undefined if the agent has no machine name. The agent need not have been added yet. */
   of(agent: Agent): string | undefined {
-    const ids = this.#idsByName.get(agent.machine_name ?? '');
-    const isShared = ids !== undefined && (ids.size > 1 || !ids.has(agent.agent_id.value));
-    return isShared ? qualifiedMachineName(agent) : agent.machine_name;
+    return qualifiedMachineName(agent);
   }
 
   ofId(id = ''): string | undefined {
@@ -26,30 +23,23 @@ export class AgentDisplayNames {
 
   /** Returns undefined unless exactly one agent advertises the address. */
   ofAddress(address: string): string | undefined {
-    const [id, other] = this.#idsByName.get(address.toLowerCase()) ?? [];
+    if (address === '') return undefined;
+    const [id, other] = this.#idsByAddress.get(address.toLowerCase()) ?? [];
     return other === undefined ? this.ofId(id) : undefined;
   }
 
-  /** Adds or replaces an agent, or removes it if `agent` is undefined. Returns the other agents whose name may change. */
-  update(id: string, agent: Agent | undefined): readonly string[] {
-    const affected: string[] = [];
-    for (const name of namesOf(this.#agents.get(id))) {
-      const ids = this.#idsByName.get(name);
-      ids?.delete(id);
-      if (ids?.size === 0) this.#idsByName.delete(name);
-      if (ids?.size === 1) affected.push(...ids);
-    }
-    for (const name of namesOf(agent)) {
-      const ids = this.#idsByName.get(name) ?? new Set();
-      if (ids.size === 1) affected.push(...ids);
-      this.#idsByName.set(name, ids.add(id));
-    }
-    if (agent === undefined) this.#agents.delete(id);
-    else this.#agents.set(id, agent);
-    return affected;
+  /** Adds or replaces an agent, or removes it if `agent` is undefined. */
+  update(id: string, agent: Agent | undefined): void {
+    const before = addressOf(this.#agents.get(id));
+    this.#idsByAddress.get(before)?.delete(id);
+    if (this.#idsByAddress.get(before)?.size === 0) this.#idsByAddress.delete(before);
+    this.#agents.delete(id);
+    if (agent === undefined) return;
+    this.#agents.set(id, agent);
+    this.#idsByAddress.set(addressOf(agent), (this.#idsByAddress.get(addressOf(agent)) ?? new Set<string>()).add(id));
   }
 }
 
-function namesOf(agent: Agent | undefined): readonly string[] {
-  return [agent?.hostname?.toLowerCase(), agent?.machine_name].filter((name) => name !== undefined);
+function addressOf(agent: Agent | undefined): string {
+  return agent?.hostname?.toLowerCase() ?? '';
 }

@@ -24,7 +24,7 @@ export class AgentRowTracker {
     const known: api.Agent = { ...info, hostname, machine_name };
     const agent = old !== undefined && deepEqualIgnoringUndefined(old.agent, known) ? old.agent : known;
     const usage = reportedUsage ?? old?.usage ?? { agent_id: info.agent_id };
-    const affected = agent === old?.agent ? [] : displayNames.update(key, agent);
+    if (agent !== old?.agent) displayNames.update(key, agent);
     const displayName = displayNames.of(agent);
     agentNames.setDisplayName(key, displayName);
     const row =
@@ -34,7 +34,6 @@ export class AgentRowTracker {
     if (row !== old) this.#track(old, row);
     tables.agents.put(row, generation);
     if (isRenamed || displayName !== old?.displayName) this.onNameChanged(key);
-    for (const other of affected) this.#refreshDisplayName(other);
   }
 
   /** Updates an agent's usage. Ignores unknown agents. */
@@ -52,17 +51,7 @@ export class AgentRowTracker {
     this.#track(old, undefined);
     this.state.problems.onAgent(key, undefined);
     this.state.agentNames.removeName(key);
-    for (const other of this.state.displayNames.update(key, undefined)) this.#refreshDisplayName(other);
-  }
-
-  #refreshDisplayName(key: string): void {
-    const { agentNames, displayNames, tables } = this.state;
-    const old = tables.agents.get(key);
-    const displayName = displayNames.ofId(key);
-    if (old === undefined || old.displayName === displayName) return;
-    tables.agents.replace({ ...old, displayName });
-    agentNames.setDisplayName(key, displayName);
-    this.onNameChanged(key);
+    this.state.displayNames.update(key, undefined);
   }
 
   #track(old: AgentRow | undefined, row: AgentRow | undefined): void {

@@ -153,7 +153,10 @@ function textTerm<R>(column: Field<R>, operator: Operator, value: string, isNega
   const part = value.toLowerCase();
   const textOf = (row: R) => String(column.value(row) ?? '').toLowerCase();
   const alternateOf = (row: R) => column.alternateValue?.(row)?.toLowerCase() ?? '';
-  if (operator === '==') return { isNegated, matches: (row) => textOf(row) === part || alternateOf(row) === part };
+  // A host such as `oak@10.0.0.1` also equals its machine's name.
+  const equals = (text: string) =>
+    text === part || (column.alternateValue !== undefined && text.startsWith(`${part}@`));
+  if (operator === '==') return { isNegated, matches: (row) => equals(textOf(row)) || equals(alternateOf(row)) };
   if (operator !== '=' && operator !== '!=') return `${column.key} is text: use ${column.key}= or ${column.key}!=`;
   return {
     isNegated: isNegated !== (operator === '!='),

@@ -44,30 +44,26 @@ function createCluster(naming: Naming = 'display', taskId = `${INSTANCE}._app.1`
   return { model, putAgent, removeAgent, row, shown: () => new RowSerializer('tasks', { facts: 'all' }).write(row()) };
 }
 
-it('adds the address to a machine name only while another agent has that name', () => {
-  const { model, putAgent, removeAgent, shown } = createCluster();
+it('shows a machine with the address that constraints and list commands use', () => {
+  const { model, putAgent, shown } = createCluster();
+  expect(shown().cells.host).toBe('oak@10.0.0.1');
   putAgent('2', { hostname: 'fd00::2', port: 5052 });
-  expect(shown().cells.host).toBe('oak@10.0.0.1');
   expect(model.tables.agents.get('2')?.displayName).toBe('oak@[fd00::2]:5052');
-  putAgent('2', { hostname: 'OAK', machine_name: undefined });
-  expect(shown().cells.host).toBe('oak@10.0.0.1');
-  removeAgent('2');
-  expect(shown().cells.host).toBe('oak');
 });
 
 it('keeps the name during a failover and after removal, but not after a downgrade of the agent', () => {
   const { putAgent, removeAgent, shown } = createCluster();
   putAgent('1', { state: 'RECOVERED', machine_name: undefined });
-  expect(shown().cells.host).toBe('oak');
+  expect(shown().cells.host).toBe('oak@10.0.0.1');
   putAgent('1', { machine_name: undefined });
   expect(shown().cells.host).toBe('10.0.0.1');
   putAgent('1');
   removeAgent('1');
-  expect(shown().cells.host).toBe('oak');
+  expect(shown().cells.host).toBe('oak@10.0.0.1');
 });
 
 it.each([
-  ['display', 'oak'],
+  ['display', 'oak@10.0.0.1'],
   ['advertised', '10.0.0.1'],
 ] as const)('uses %s names in events and problems, and leaves JSON values unchanged', (naming, name) => {
   const { model, putAgent, shown } = createCluster(naming);
@@ -127,7 +123,7 @@ it("names agents in an app's report, and keeps the addresses that clients connec
   const client = { callExtension: vi.fn().mockResolvedValue({ lease: { value: '127.0.0.1:1' } }) };
   const services = await findDisplayServicesClient({ client, model: createCluster().model }, signal);
   const report = assertPresent(await services?.app('/shop/web', signal), 'the app must exist');
-  expect(instanceRows(report, 'f')).toMatchObject([{ host: 'oak', address: '10.0.0.1:80' }]);
-  expect(report.events).toEqual([{ host: 'oak' }, { host: '10.0.0.11' }]);
-  expect(report.problem?.cause).toBe('it is on oak (10.0.0.1), not 10.0.0.11; 10.0.0.1:80 refused');
+  expect(instanceRows(report, 'f')).toMatchObject([{ host: 'oak@10.0.0.1', address: '10.0.0.1:80' }]);
+  expect(report.events).toEqual([{ host: 'oak@10.0.0.1' }, { host: '10.0.0.11' }]);
+  expect(report.problem?.cause).toBe('it is on oak@10.0.0.1, not 10.0.0.11; 10.0.0.1:80 refused');
 });
