@@ -70,7 +70,7 @@ export function createTopComponents(options: TopComponentOptions): TopComponents
       { access, client, model },
       requestSignal,
     );
-  void followServiceProblems({ connect: connectServices, clock }, signal, (problems) => {
+  void followServiceProblems({ client, connect: connectServices, clock }, signal, (problems) => {
     model.setServiceProblems(problems);
     onChange(1);
   });

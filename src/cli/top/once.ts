@@ -23,7 +23,7 @@ export async function runOnce(settings: TopSettings): Promise<number> {
   try {
     const model = await readSnapshot(client, settings.context?.name);
     const connect = (signal: AbortSignal) => findDisplayServicesClient({ access, client, model }, signal);
-    const source = { connect, clock: { unixMs, pause } };
+    const source = { client, connect, clock: { unixMs, pause } };
     model.setServiceProblems(await fetchServiceProblems(source, AbortSignal.timeout(SNAPSHOT_DEADLINE_MS)));
     process.stdout.write(`${overviewLines(model, unixMs()).join('\n')}\n`);
     return 0;

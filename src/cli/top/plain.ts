@@ -40,6 +40,7 @@ export async function runPlain(settings: TopSettings): Promise<number> {
   });
   const stop = new AbortController();
   const source = {
+    client,
     connect: (signal: AbortSignal) => findDisplayServicesClient({ access, client, model }, signal),
     clock: { unixMs, pause },
   };

@@ -92,11 +92,11 @@ export interface Problem {
   /** When the problem began, in Unix seconds. */
   readonly since: number;
   /** With `key`, identifies the entity that this entry opens. An empty key stands for the list of all apps. */
-  readonly table: TableName | 'apps' | 'jobs';
+  readonly table: TableName | 'apps' | 'jobs' | 'masters';
   readonly key: string;
   /** Set for an orphaned volume. `table` and `key` name its agent, because only the web UI lists volumes. */
   readonly isVolume?: true;
-  /** The cause and the next step, for an app or a job. Other problems are explained on request. */
+  /** The cause and the next step, for an app, a job or a master. Other problems are explained on request. */
   readonly details?: readonly string[] | undefined;
 }
 

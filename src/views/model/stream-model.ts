@@ -119,11 +119,10 @@ class StreamModel implements ClusterModel {
 
   problems(limit: number, services: ServicesStatus = this.#serviceProblems ?? NO_PROBLEMS): ProblemList {
     const { problems, serviceTaskProblems } = this.#state;
-    return mergeProblems(
-      services.isUnavailable ? serviceTaskProblems.first(limit) : services,
-      problems.first(limit),
-      limit,
-    );
+    const { masters = [] } = services;
+    const workloads = services.isUnavailable ? serviceTaskProblems.first(limit) : services;
+    const others = mergeProblems(workloads, problems.first(limit), limit);
+    return mergeProblems({ total: masters.length, first: masters }, others, limit);
   }
 
   get servicesOverview(): ServicesOverview | undefined {

@@ -11,7 +11,7 @@ import type { ClusterModel, ModelConnectionState } from '../model/cluster-model.
 export interface AnnouncementCursor {
   readonly sequence: number;
   readonly connection: ModelConnectionState['kind'];
-  /** Descriptions of app and job problems, which are not in the event log. */
+  /** Descriptions of the problems of apps, jobs and masters, which are not in the event log. */
   readonly serviceProblems: readonly string[];
 }
 
@@ -32,7 +32,9 @@ const MAX_FOLLOWED_PROBLEMS = 100;
 /** Returns a cursor that marks the model's whole current state as announced. */
 export function currentAnnouncementCursor(model: ClusterModel): AnnouncementCursor {
   const { first } = model.problems(MAX_FOLLOWED_PROBLEMS);
-  const serviceProblems = first.filter(({ table }) => table === 'apps' || table === 'jobs').map(({ text }) => text);
+  const serviceProblems = first
+    .filter(({ table }) => ['apps', 'jobs', 'masters'].includes(table))
+    .map(({ text }) => text);
   return { sequence: model.events[0]?.sequence ?? 0, connection: model.connection.kind, serviceProblems };
 }
 

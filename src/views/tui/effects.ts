@@ -89,16 +89,19 @@ export function toast(text: string): ScreenEffect {
   return { kind: 'toast', text };
 }
 
-/** Identifies an entity, an app or a job. An empty key stands for the list of all apps or jobs. */
+/** Identifies an entity, an app, a job or a master. An empty key stands for the list of all apps or jobs. */
 export type Link = Pick<Problem, 'table' | 'key'>;
 
-/** Returns undefined for an app or a job, which is not a row of the model. */
+/** Returns undefined for an app, a job or a master, which is not a row of the model. */
 export function entityOf(link: Link | undefined): EntityRef | undefined {
-  if (link === undefined || link.table === 'apps' || link.table === 'jobs') return undefined;
+  if (link === undefined || link.table === 'apps' || link.table === 'jobs' || link.table === 'masters')
+    return undefined;
   return { table: link.table, key: link.key };
 }
 
 export function openEffect({ key, table }: Link, page?: string): Destination {
+  // Masters have no screen, and the problem list shows the details.
+  if (table === 'masters') return { kind: 'open-problems' };
   if (table !== 'apps' && table !== 'jobs') return { kind: 'open', subject: { table, key }, page };
   if (key === '') return { kind: 'go', screen: table };
   return { kind: 'open-service', topic: { kind: table === 'apps' ? 'app' : 'job', id: key }, page };

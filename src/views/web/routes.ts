@@ -135,6 +135,7 @@ const ALL = [
       name: 'Masters',
       group: 3,
       goKey: 'm',
+      tables: ['masters'],
       icon: 'M8 2.5l1.8 2L8 6.5l-1.8-2zM4 9.5l1.8 2-1.8 2-1.8-2zM12 9.5l1.8 2-1.8 2-1.8-2zM7 6.4L5 9.8M9 6.4l2 3.4',
     },
   },

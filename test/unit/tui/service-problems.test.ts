@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { pause } from '../../../src/base/system/pause.js';
+import type { SeenMembers } from '../../../src/client/operator-client.js';
 import type { ProblemsReport } from '../../../src/services/api/reports.js';
 import { fetchServiceProblems } from '../../../src/views/control/service-problems.js';
 import { serviceProblemList } from '../../../src/views/fields/health/problems.js';
@@ -21,6 +22,7 @@ const REPORT: ProblemsReport = {
     { kind: 'app', id: '/api', code: 'outdated', severity: 'waiting', summary: 'is outdated', since: NOW_MS },
   ],
 };
+const NO_MEMBERS = { members: () => Promise.reject(new MesoError('NO_LEADER', 'no leader')) };
 const clock = { unixMs: () => NOW_MS, pause: (_: number, signal: AbortSignal) => pause(10, signal) };
 
 test('top lists an app that is down before the problems of the cluster, explains it and opens it', () => {
@@ -59,7 +61,7 @@ test('top does not say that all is well before the scheduler has answered', () =
 test('an unreachable scheduler is listed as one problem, and denied access as none', async () => {
   const fetchWith = (error: MesoError, before = serviceProblemList(REPORT)) => {
     const connect = async () => ({ problems: () => Promise.reject(error) });
-    return fetchServiceProblems({ connect, clock }, new AbortController().signal, before);
+    return fetchServiceProblems({ client: NO_MEMBERS, connect, clock }, new AbortController().signal, before);
   };
   const lost = new MesoError('NO_LEADER', 'connection refused');
   const { first } = await fetchWith(lost, await fetchWith(lost));
@@ -71,11 +73,47 @@ test('an unreachable scheduler is listed as one problem, and denied access as no
   expect((await fetchWith(new MesoError('NOT_ALLOWED', 'no'))).total).toBe(0);
 });
 
+/** Returns the source of a cluster without a scheduler, whose third master differs from a healthy one by `third`. */
+function threeMasters(third: object, isLeader = true) {
+  const member = (name: string) => ({ id: name, name, raft_address: `${name}:5052`, role: 'VOTER', connected: true });
+  const members = [{ ...member('m1'), self: true }, member('m2'), { ...member('m3'), ...third }];
+  const client = { members: async () => ({ isLeader, members: { members } }) as SeenMembers };
+  return { client, clock, connect: async () => undefined };
+}
+
+test.each([
+  [{ connected: false }, true, 1],
+  [{ silent_seconds: 6 }, true, 1],
+  [{ silent_seconds: 2 }, true, 0],
+  [{ connected: false }, false, 0],
+])('a master with %j, as seen by the leader (%s), is %i problems', async (third, isLeader, total) => {
+  const status = await fetchServiceProblems(threeMasters(third, isLeader), new AbortController().signal);
+  expect(createClusterModel().problems(10, status).total).toBe(total);
+});
+
+test('top lists a lost master first, with the failures that the others tolerate', async () => {
+  const model = mockupModel();
+  model.setServiceProblems(
+    await fetchServiceProblems(threeMasters({ connected: false }), new AbortController().signal),
+  );
+  const top = new Driver(model);
+  expect(top.text()).toContain('problems: master m3 is unreachable');
+  expect(top.press('enter enter').text()).toMatch(/Why[\s\S]*m3:5052\. 3 voters \(1 unavailable\)/);
+});
+
+test('a denied request is not repeated', async () => {
+  const deny = vi.fn(() => Promise.reject(new MesoError('NOT_ALLOWED', 'no')));
+  const source = { client: { members: deny }, clock, connect: async () => ({ problems: deny }) };
+  const { signal } = new AbortController();
+  await fetchServiceProblems(source, signal, await fetchServiceProblems(source, signal));
+  expect(deny).toHaveBeenCalledTimes(2);
+});
+
 test('the web overview does not say that all is well before the scheduler has answered', async () => {
   const services = await FakeServices.start();
   onTestFinished(() => services.close());
   services.problems = REPORT;
-  const client = { callExtension: async () => ({ lease: { value: services.address } }) };
+  const client = { ...NO_MEMBERS, callExtension: async () => ({ lease: { value: services.address } }) };
   const world = { client, clock, model: createClusterModel(), access: undefined } as unknown as BrowserClientContext;
   const part = createSubscription(world, { part: 'problems', count: 1 });
   onTestFinished(() => part.close());

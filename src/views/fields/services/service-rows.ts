@@ -5,13 +5,15 @@
  * Times are Unix seconds; memory is in MB.
  */
 import type { Details } from '../details/details.js';
-import type { ProblemList, Severity } from '../rows.js';
+import type { Problem, ProblemList, Severity } from '../rows.js';
 
 /** The result of one poll of the scheduler. `overview` is undefined if the user sees neither apps nor jobs. */
 export interface ServicesStatus extends ProblemList {
   /** Set if no scheduler reports problems to this user. The model then derives them from the tasks. */
   readonly isUnavailable?: true;
   readonly overview?: ServicesOverview | undefined;
+  /** The lost masters, which are polled together with the scheduler. They are not part of `first` and `total`. */
+  readonly masters?: readonly Problem[] | undefined;
 }
 
 /** The rows of `OverviewReport`, which documents their order. */

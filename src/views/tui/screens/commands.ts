@@ -2,7 +2,7 @@
 
 import { shortId } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import type { TableName } from '../../fields/rows.js';
+import type { Problem, TableName } from '../../fields/rows.js';
 
 /** The singular CLI noun for each table. */
 export const CLI_NOUNS: { readonly [Name in TableName]: string } = {
@@ -23,7 +23,7 @@ export function formatListCommand(table: TableName): string {
 }
 
 /** Returns the CLI command that shows an entity. Offers and roles have no `show` command, so they use `list`. */
-export function formatShowCommand(table: TableName | 'apps' | 'jobs', key: string): string {
+export function formatShowCommand(table: Problem['table'], key: string): string {
   switch (table) {
     case 'tasks':
       return sh`mesoctl task show ${taskIdFromRowKey(key)}`;
@@ -33,6 +33,8 @@ export function formatShowCommand(table: TableName | 'apps' | 'jobs', key: strin
     case 'offers':
     case 'roles':
       return formatListCommand(table);
+    case 'masters':
+      return 'mesoctl master list';
     case 'apps':
       return key === '' ? 'mesoctl app list' : sh`mesoctl app show ${key.slice(1)}`;
     case 'jobs':

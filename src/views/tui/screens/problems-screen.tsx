@@ -4,7 +4,7 @@ import type { Problem } from '../../fields/rows.js';
 import { Label } from '../components/label.js';
 import { Cell, Fill, Paragraph, SelectableRow, Stack, TALL_MIN_ROWS } from '../components/layout.js';
 import { Screen } from '../components/screen.js';
-import { entityOf, type KeyHint, openEffect } from '../effects.js';
+import { entityOf, type KeyHint, openEffect, type ScreenEffect } from '../effects.js';
 import type { Keymap } from '../hooks/use-keys.js';
 import { useTop } from '../hooks/use-top.js';
 import { useArrayCursor } from '../tables/use-cursor.js';
@@ -28,11 +28,11 @@ export function ProblemsScreen() {
   const { ref, page, keys, selected } = useArrayCursor(first, ({ table, key }) => `${table} ${key}`);
   const problem = selected?.row;
   const rowKeys: Keymap = Object.fromEntries(
-    page.items.slice(0, ROW_KEYS.length).map(({ row }, index) => [ROW_KEYS[index], () => openEffect(row)]),
+    page.items.slice(0, ROW_KEYS.length).map(({ row }, index) => [ROW_KEYS[index], () => openProblem(row)]),
   );
   return (
     <Screen
-      keys={{ ...keys, ...rowKeys, ...explainKey(problem), enter: () => problem && openEffect(problem) }}
+      keys={{ ...keys, ...rowKeys, ...explainKey(problem), enter: () => problem && openProblem(problem) }}
       hints={HINTS}
       help={[
         { key: 'Enter', label: 'open the affected item' },
@@ -70,9 +70,16 @@ export function ProblemsScreen() {
   );
 }
 
+/** Opens the affected item. A master has no screen, so its details are shown. */
+function openProblem(problem: Problem): ScreenEffect {
+  return problem.table === 'masters' ? showDetails(problem) : openEffect(problem);
+}
+
+function showDetails({ details = [], text }: Problem): ScreenEffect {
+  return { kind: 'show', title: 'Why', lines: [text, ...details] };
+}
+
 /** Binds `w` for a problem that carries its own explanation. The master explains the others. */
 export function explainKey(problem: Problem | undefined): Keymap {
-  if (problem?.details === undefined) return {};
-  const lines = [problem.text, ...problem.details];
-  return { w: () => ({ kind: 'show', title: 'Why', lines }) };
+  return problem?.details === undefined ? {} : { w: () => showDetails(problem) };
 }

@@ -55,7 +55,8 @@ export function subscribeToProblems(context: BrowserClientContext, count: number
 function startPoll(context: BrowserClientContext): Poll {
   const poll: Poll = { stop: new AbortController(), users: 0, problems: undefined };
   polls.set(context, poll);
-  const source = { clock: context.clock, connect: (signal: AbortSignal) => findDisplayServicesClient(context, signal) };
+  const { client, clock } = context;
+  const source = { client, clock, connect: (signal: AbortSignal) => findDisplayServicesClient(context, signal) };
   void followServiceProblems(source, poll.stop.signal, (problems) => {
     poll.problems = problems;
   });

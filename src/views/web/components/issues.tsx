@@ -15,6 +15,7 @@ const NOUNS = {
   roles: 'role',
   apps: 'app',
   jobs: 'job',
+  masters: 'masters',
 } as const;
 
 interface IssuesProps {
@@ -45,7 +46,7 @@ function Issue({ problem }: { readonly problem: Problem }) {
       <div>
         <strong>{text}</strong>
         {isOpen &&
-          (isVolume || table === 'apps' || table === 'jobs' ? (
+          (isVolume || table === 'apps' || table === 'jobs' || table === 'masters' ? (
             <Lines lines={details} />
           ) : (
             <Reason table={table} id={key} />
@@ -68,6 +69,7 @@ function Issue({ problem }: { readonly problem: Problem }) {
 
 function pathOfProblem({ isVolume, key, table }: Problem): string {
   if (isVolume) return '/volumes';
+  if (table === 'masters') return '/masters';
   if (table === 'apps') return key === '' ? '/apps' : detailPath(table, key.slice(1));
   return table === 'jobs' ? detailPath(table, key) : entityPath(table, key);
 }
