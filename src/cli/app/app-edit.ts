@@ -2,7 +2,8 @@
 
 import { MesoError } from '../../base/error.js';
 import { parseMegabytes } from '../../base/text/size.js';
-import { type AppSpec, definedImageOptionKeys, withImageOptions } from '../../services/api/definitions.js';
+import { definedImageOptionKeys, withImageOptions } from '../../services/api/definition-rules.js';
+import type { AppSpec } from '../../services/api/definitions.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { type ImageInput, parseImageOptions } from '../launch/request/image-request.js';
 import { parseEnvironment } from '../launch/request/task-request.js';

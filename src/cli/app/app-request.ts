@@ -1,7 +1,8 @@
 /** Converts the flags of `app run`, most of which it shares with `task launch`, into a Marathon app definition. */
 
 import { parseDuration } from '../../base/text/duration.js';
-import { type InstanceCount, ROOT_USER, withImageOptions } from '../../services/api/definitions.js';
+import { withImageOptions } from '../../services/api/definition-rules.js';
+import { type InstanceCount, ROOT_USER } from '../../services/api/definitions.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import type { HealthInput } from '../launch/request/health-request.js';

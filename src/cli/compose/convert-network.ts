@@ -1,6 +1,7 @@
 /** Converts a service's ports, names and Traefik labels to port mappings, aliases and routes. Pure. */
 import { posix } from 'node:path';
-import { isServiceName, type RouteSpec } from '../../services/api/definitions.js';
+import { isServiceName } from '../../services/api/definition-rules.js';
+import type { RouteSpec } from '../../services/api/definitions.js';
 import { EXTENSION_KEY } from './compose-schema.js';
 import type { Diagnostics, Project, Service, ServiceContext } from './project.js';
 

@@ -1,6 +1,7 @@
 /** Fetches the inputs of a conversion from the cluster. `app deploy` and `app convert` share this, so their definitions are equal. */
 import { MesoError } from '../../base/error.js';
-import { DEFAULT_RESIDENT_ROLE, parentGroupId } from '../../services/api/definitions.js';
+import { DEFAULT_RESIDENT_ROLE } from '../../services/api/definition-rules.js';
+import { parentGroupId } from '../../services/api/definitions.js';
 import { fetchAppDefaults } from '../../views/operations/app-defaults.js';
 import { callSecretsApi } from '../../views/operations/secrets.js';
 import type { SetSecret, SetSecretResult } from '../../wire/gen/mesoctl-secrets.js';

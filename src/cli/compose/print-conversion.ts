@@ -3,7 +3,8 @@ import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { stringify } from '../../base/text/yaml.js';
 import { convertChronosJob, isChronosJob } from '../../services/api/definition-formats.js';
-import { DEFAULT_RESIDENT_ROLE, isSpecErrors } from '../../services/api/definitions.js';
+import { DEFAULT_RESIDENT_ROLE } from '../../services/api/definition-rules.js';
+import { isSpecErrors } from '../../services/api/definitions.js';
 import { plainValue } from '../../views/operations/parse-definitions.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import {

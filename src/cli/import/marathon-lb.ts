@@ -3,11 +3,11 @@
  * warning, and never an error. Pure.
  */
 
+import { RouteOwners } from '../../services/api/definition-rules.js';
 import {
   type AppSpec,
   formatRoute,
   normalizeRoute,
-  RouteOwners,
   type RouteSpec,
   validateRoutes,
 } from '../../services/api/definitions.js';

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { type Group, groupBy } from '../../base/group-by.js';
 import { hostAndPort } from '../../net/address.js';
-import { wildcardOf } from '../../services/api/definitions.js';
+import { wildcardOf } from '../../services/api/definition-rules.js';
 import { isAcmeHost } from '../../services/api/records/routes.js';
 import type { IngressOptions } from './ingress-options.js';
 import { AMBIGUOUS_PATH, findPathGuards, type PathGuard, spellingsOf } from './path-guards.js';

@@ -1,6 +1,7 @@
 /** Submits the jobs in the files of `app deploy`. Unlike apps, they have no deployment to wait for. */
 
-import { nextDue, nextJobDueTime } from '../../services/api/schedules.js';
+import { nextJobDueTime } from '../../services/api/definitions.js';
+import { nextDue } from '../../services/api/schedules.js';
 import { fileEncodingWarnings, formatFileDiff } from '../../views/fields/services/describe-files.js';
 import { describeJobPlan, type JobDeployPlan } from '../../views/operations/plan-jobs.js';
 import { withinTimeout } from '../cluster/session.js';

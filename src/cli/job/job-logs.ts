@@ -2,7 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import { parseArrayIndexes } from '../../services/api/definitions.js';
+import { parseArrayIndexes } from '../../services/api/definition-rules.js';
 import type { Run, RunMember } from '../../services/api/records/jobs.js';
 import { formatMemberId, taskNumberOf } from '../../services/api/records/run-id.js';
 import type { JobReport } from '../../services/api/reports.js';

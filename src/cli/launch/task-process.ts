@@ -1,5 +1,5 @@
 /** Determines the command, users and image semantics of a task launched from the CLI. Pure. */
-import { withImageOptions } from '../../services/api/definitions.js';
+import { withImageOptions } from '../../services/api/definition-rules.js';
 import type { DockerSemantics } from '../../wire/docker-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { invalidFlagError } from '../args/bad-flag.js';

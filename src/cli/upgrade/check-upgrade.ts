@@ -7,7 +7,7 @@ import { isVersion } from '../../base/release.js';
 import { pause } from '../../base/system/pause.js';
 import { formatElapsedMs } from '../../base/text/format.js';
 import { readProductVersion } from '../../daemon/http/version.js';
-import { DEFINITION_FEATURE_LEVEL } from '../../services/api/definitions.js';
+import { DEFINITION_FEATURE_LEVEL } from '../../services/api/definition-rules.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';

@@ -4,7 +4,7 @@
  */
 import { FIRST_RELEASE, isBuildOf } from '../../base/release.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
-import { DEFINITION_FEATURE_LEVEL } from '../../services/api/definitions.js';
+import { DEFINITION_FEATURE_LEVEL } from '../../services/api/definition-rules.js';
 import type { UsedFeaturesReport } from '../../services/api/reports.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import {

@@ -29,23 +29,13 @@ export {
 } from '../spec/app-traits.js';
 export type { FileMap, FileSpec, SecretDeclarations } from '../spec/common-spec.js';
 export { isDeepEqual, needsNewTasks } from '../spec/configuration.js';
-export { DEFINITION_FEATURE_LEVEL } from '../spec/definition-features.js';
 export {
   describeDockerEngineRequirement,
   dockerEngineOnlyFields,
   needsDockerSemantics,
 } from '../spec/images/docker-requirements.js';
-export {
-  definedImageOptionKeys,
-  type ImageOptions,
-  imageOptionsOfParameters,
-  toDockerParameterName,
-  validateImageOptions,
-  withImageOptions,
-} from '../spec/images/image-options.js';
 export { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
 export { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../spec/instance-count.js';
-export { parseArrayIndexes } from '../spec/jobs/array-indexes.js';
 export { cycleMessage, hasChildrenMessage, parentsFirst, unknownParentMessage } from '../spec/jobs/dependency-graph.js';
 export {
   type BatchSettings,
@@ -55,8 +45,6 @@ export {
   UNLIMITED_RETRIES,
   UNLIMITED_WAIT_SECONDS,
 } from '../spec/jobs/job-spec.js';
-export { hostPatternsOf, matchRequest, wildcardOf } from '../spec/network/match-request.js';
-export { RouteOwners } from '../spec/network/route-owners.js';
 export {
   formatRoute,
   type HttpAddress,
@@ -67,13 +55,9 @@ export {
   routesOf,
   validateRoutes,
 } from '../spec/network/routes.js';
-export { isServiceName } from '../spec/network/scope.js';
-export { keepServicePorts } from '../spec/network/service-ports.js';
 export type { PodSpec } from '../spec/pods/pod-spec.js';
-export { writePod } from '../spec/pods/write-pod.js';
 export { MAX_PRIORITY, MIN_PRIORITY, priorityOf } from '../spec/priority.js';
-export { validateFileMap } from '../spec/rules/file-rules.js';
-export { DEFAULT_RESIDENT_ROLE } from '../spec/rules/resident-rules.js';
+export { maxLatenessMs, nextJobDueTime } from '../spec/schedule/job-due-time.js';
 export {
   defaultModeOf,
   fileBytesOf,
@@ -90,8 +74,5 @@ export {
   secretSourceOf,
   usesSecretsOrFiles,
 } from '../spec/secrets/secret-references.js';
-export { buildFileModeLabels, buildFileVolumes, buildSecretReference } from '../spec/secrets/secret-volumes.js';
-export { withoutShortPortLabels } from '../spec/short-forms.js';
 export { type FieldError, type FieldPath, isSpecErrors, SpecErrors } from '../spec/spec-errors.js';
 export { formatWarning, isEmpty, type OnWarnings, withoutEmpty } from '../spec/warnings.js';
-export { serializeApp } from '../spec/write-app.js';

@@ -2,6 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { readAppOrPod } from '../../services/api/definition-formats.js';
+import { withoutShortPortLabels } from '../../services/api/definition-rules.js';
 import {
   type AccountDefaults,
   type AppSpec,
@@ -10,7 +11,6 @@ import {
   type InstanceCount,
   instanceCountOf,
   isSpecErrors,
-  withoutShortPortLabels,
 } from '../../services/api/definitions.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { appDisplayName } from '../fields/services/app-name.js';

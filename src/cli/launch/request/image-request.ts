@@ -1,6 +1,10 @@
 /** Parses the flags that override what an image declares. Pure. */
 import { parseMegabytes } from '../../../base/text/size.js';
-import { type ImageOptions, toDockerParameterName, validateImageOptions } from '../../../services/api/definitions.js';
+import {
+  type ImageOptions,
+  toDockerParameterName,
+  validateImageOptions,
+} from '../../../services/api/definition-rules.js';
 import { invalidFlagError, unwrapParsedFlag } from '../../args/bad-flag.js';
 
 export interface ImageInput {

@@ -5,7 +5,7 @@ import {
   buildFileVolumes,
   buildSecretReference,
   validateFileMap,
-} from '../../../services/api/definitions.js';
+} from '../../../services/api/definition-rules.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { invalidFlagError } from '../../args/bad-flag.js';
 import { requireImageForPullSecret } from '../../secret/secret-edit.js';

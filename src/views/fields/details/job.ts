@@ -1,9 +1,13 @@
 /** Describes a job for `job show`, `top` and the web UI. Pure. */
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
-import { priorityOf, UNLIMITED_RETRIES, UNLIMITED_WAIT_SECONDS } from '../../../services/api/definitions.js';
+import {
+  maxLatenessMs,
+  priorityOf,
+  UNLIMITED_RETRIES,
+  UNLIMITED_WAIT_SECONDS,
+} from '../../../services/api/definitions.js';
 import type { JobReport } from '../../../services/api/reports.js';
-import { maxLatenessMs } from '../../../services/api/schedules.js';
 import { truncateEnd } from '../../text/width.js';
 import { fileSection } from '../services/describe-files.js';
 import { buildImageDetailFields } from '../services/image-fields.js';

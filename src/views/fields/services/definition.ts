@@ -2,17 +2,15 @@
 
 import { stringify } from '../../../base/text/yaml.js';
 import { readApp, writeJob } from '../../../services/api/definition-formats.js';
+import { imageOptionsOfParameters, serializeApp, writePod } from '../../../services/api/definition-rules.js';
 import {
   type AppSpec,
   type ImageWorkload,
-  imageOptionsOfParameters,
   instanceCountOf,
   isDeepEqual,
   isSpecErrors,
   type JobSpec,
-  serializeApp,
   UNLIMITED_WAIT_SECONDS,
-  writePod,
 } from '../../../services/api/definitions.js';
 import { effectiveImageSemantics } from './image-fields.js';
 

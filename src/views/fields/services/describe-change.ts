@@ -1,13 +1,13 @@
 /** Summarizes a change to an app in one line, such as `mem 256 -> 512. Restarts 3 instances, new ones first.` */
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
+import { keepServicePorts } from '../../../services/api/definition-rules.js';
 import {
   type AppSpec,
   formatRoute,
   hasPersistentVolumes,
   instanceCountOf,
   isDeepEqual,
-  keepServicePorts,
   needsNewTasks,
   type PodSpec,
   persistentVolumesOf,
