@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { commands as helpCommands } from '@oclif/plugin-help';
-import { readProductVersion } from '../daemon/http/version.js';
+import { readProductVersion } from '../base/system/product-version.js';
 import { type Command, type Interfaces, Plugin } from './oclif.js';
 
 /** Loads a compiled module by its path relative to dist/ and returns its exports. */

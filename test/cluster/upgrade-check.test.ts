@@ -1,6 +1,6 @@
 /** `upgrade check` and `master list` on three masters of this release. test/upgrade has clusters of two releases. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { readProductVersion } from '../../src/daemon/http/version.js';
+import { readProductVersion } from '../../src/base/system/product-version.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import { findLeader } from '../failover/api.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';

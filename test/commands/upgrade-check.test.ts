@@ -1,8 +1,8 @@
 /** `--version` and `upgrade check` on a single master. test/cluster has several masters, and test/upgrade has two releases. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { readProductVersion } from '../../src/base/system/product-version.js';
 import { OperatorClient } from '../../src/client/index.js';
-import { readProductVersion } from '../../src/daemon/http/version.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { FakeDriver } from '../harness/fake-driver.js';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readProductVersion } from '../../src/daemon/http/version.js';
+import { readProductVersion } from '../../src/base/system/product-version.js';
 import type { Json } from '../harness/api.mjs';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { isLong } from '../harness/long.js';

@@ -5,8 +5,8 @@
 import { EXIT_STATUS_OF_ERROR, MesoError, type MesoErrorCode } from '../../base/error.js';
 import { isVersion } from '../../base/release.js';
 import { pause } from '../../base/system/pause.js';
+import { readProductVersion } from '../../base/system/product-version.js';
 import { formatElapsedMs } from '../../base/text/format.js';
-import { readProductVersion } from '../../daemon/http/version.js';
 import { DEFINITION_FEATURE_LEVEL } from '../../services/api/definition-rules.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';

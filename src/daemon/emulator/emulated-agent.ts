@@ -8,11 +8,11 @@
 
 import { type Random, randomUuidBytes } from '../../base/random.js';
 import { sameBytes } from '../../base/same-bytes.js';
+import { readProductVersion } from '../../base/system/product-version.js';
 import type { TimerHandle, Timers } from '../../base/timers.js';
 import type * as link from '../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
-import { readProductVersion } from '../http/version.js';
 import type { AgentFrameBody } from '../link/link-protocol.js';
 
 /** State and settings shared by all emulated agents. */

@@ -1,9 +1,9 @@
 /** Connects the HTTP handlers to the agent's components. */
 import { assertPresent } from '../../../base/assert.js';
 import { systemClock } from '../../../base/system/clock.js';
+import { readProductVersion } from '../../../base/system/product-version.js';
 import { createFileAuthorizer } from '../../auth/agent/file-rules.js';
 import { LogVerbosityController } from '../../http/verbosity.js';
-import { readProductVersion } from '../../http/version.js';
 import { sortByName } from '../../metrics/snapshot.js';
 import { collectMetrics, type MetricSources } from '../http/agent-metrics.js';
 import { ContainerWaiters } from '../http/containers/waits.js';

@@ -4,13 +4,13 @@
  */
 import type { MesoError } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
+import { readProductVersion } from '../../../base/system/product-version.js';
 import { openWorker } from '../../../base/system/worker.js';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../../raft/core/options.js';
 import type { LeadershipView } from '../../../raft/node/protocol.js';
 import { RaftMember } from '../../../raft/node/raft-member.js';
 import type { RaftTlsSettings } from '../../../raft/node/settings.js';
 import type { MasterConfig } from '../../config/master-config.js';
-import { readProductVersion } from '../../http/version.js';
 import type { LogWorkerData } from './log-worker.js';
 import { REGISTRY_FEATURE_LEVEL } from './registry-codec.js';
 

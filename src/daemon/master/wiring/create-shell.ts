@@ -1,11 +1,11 @@
 /** Builds the master's shell, and connects the components that follow leadership changes to it. */
 
 import { systemClock } from '../../../base/system/clock.js';
+import { readProductVersion } from '../../../base/system/product-version.js';
 import { countDeferredReads } from '../../../base/system/read-throttle.js';
 import type { Auditor } from '../../../http/audit/auditor.js';
 import { buildListenerTlsSettings } from '../../auth/nodes/operator-tls.js';
 import { LogVerbosityController } from '../../http/verbosity.js';
-import { readProductVersion } from '../../http/version.js';
 import type { LibprocessTransport } from '../../libprocess/transport.js';
 import type { MasterView } from '../core/model/view.js';
 import type { MasterEvent } from '../core/protocol.js';
