@@ -51,6 +51,8 @@ export interface OutputReadRequest {
   readonly length?: number | undefined;
   /** Whether to detach the client, so that the task no longer waits for it. */
   readonly detach?: boolean | undefined;
+  /** Whether to leave the cursor as it is, because the caller is not the attached client. */
+  readonly peek?: boolean | undefined;
 }
 
 interface Attachment {
@@ -142,7 +144,7 @@ export class SandboxFiles {
   /** Reads `stdout` or `stderr` for the attached client, and moves that client's cursor. */
   async readOutput(
     virtualPath: string,
-    { detach = false, length = MAX_OUTPUT_READ_BYTES, offset }: OutputReadRequest,
+    { detach = false, length = MAX_OUTPUT_READ_BYTES, offset, peek = false }: OutputReadRequest,
     allows?: FileAuthorizer,
   ): Promise<(RetainedRead & { readonly hasLoss: boolean }) | Rejection> {
     const target = this.#find(virtualPath);
@@ -153,7 +155,7 @@ export class SandboxFiles {
     const sandbox = await openTarget({ ...target, components: target.components.slice(0, -1) }, allows);
     if (isRejection(sandbox)) return sandbox;
     try {
-      await (detach ? removeCursor(sandbox, name) : advanceCursor(sandbox, name, offset));
+      if (!peek) await (detach ? removeCursor(sandbox, name) : advanceCursor(sandbox, name, offset));
       const read = await readRetainedLog(sandbox, name, { offset, length: Math.min(length, MAX_OUTPUT_READ_BYTES) });
       const hasLoss = (await readCursor(sandbox, name))?.hasLoss === true;
       return { sizeBytes: 0, offset, data: Buffer.alloc(0), ...read, hasLoss };

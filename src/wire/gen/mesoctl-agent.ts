@@ -57,12 +57,15 @@ export interface Call_ReadOutput {
   length?: number | undefined;
   /** the task no longer waits for the client */
   detach?: boolean | undefined;
+  /** only reads: it acknowledges and renews nothing, and ignores `detach` */
+  peek?: boolean | undefined;
 }
 export const Call_ReadOutput: MessageType<Call_ReadOutput> = messageType('mesoctl.agent.v1.Call.ReadOutput', () => [
   { no: 1, name: "path", label: 'required', kind: 'scalar', scalar: 'string' },
   { no: 2, name: "offset", label: 'required', kind: 'scalar', scalar: 'uint64' },
   { no: 3, name: "length", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 4, name: "detach", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 5, name: "peek", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export interface Response {

@@ -76,14 +76,17 @@ async function answer(
   }
 }
 
-/** Handles READ_OUTPUT. The call can block the task, so it requires attach permission in addition to sandbox access. */
+/** Handles READ_OUTPUT. Without `peek` it can block the task, so it requires attach permission in addition to sandbox access. */
 async function readOutput(
   context: AgentHandlerContext,
-  { detach, length, offset, path }: api.Call_ReadOutput,
+  { detach, length, offset, path, peek }: api.Call_ReadOutput,
   exchange: Exchange,
 ): Promise<api.Response | Rejection> {
-  const allows = context.fileAuthorizerFor(exchange, ['access_sandboxes', 'attach_containers_output']);
-  const read = await context.files.readOutput(path, { offset: Number(offset), length, detach }, allows);
+  const allows = context.fileAuthorizerFor(
+    exchange,
+    peek === true ? ['access_sandboxes'] : ['access_sandboxes', 'attach_containers_output'],
+  );
+  const read = await context.files.readOutput(path, { offset: Number(offset), length, detach, peek }, allows);
   if (isRejection(read)) return read;
   const output = { offset: read.offset, data: read.data, size: read.sizeBytes, has_loss: read.hasLoss };
   return { type: 'READ_OUTPUT', output };
