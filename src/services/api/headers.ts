@@ -4,6 +4,7 @@ import { isUtf8 } from 'node:buffer';
 
 /** Request header. Requests of one principal with the same value are applied at most once. */
 export const IDEMPOTENCY_KEY_HEADER = 'Idempotency-Key';
+export const MAX_IDEMPOTENCY_KEY_CHARS = 255;
 
 /** Response header for a request with a key: `replayed` on a stored response, otherwise `supported`. Older releases ignore the key and do not send it. */
 export const IDEMPOTENCY_STATUS_HEADER = 'Mesoctl-Idempotency';

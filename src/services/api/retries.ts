@@ -18,14 +18,17 @@ export interface RetryableRequest<T> {
    */
   readonly unreachableMs: number;
   readonly unknownMs: number;
+  /** How long the scheduler may hold the request on purpose. That time does not count against the budgets. */
+  readonly waitMs?: number | undefined;
   readonly signal: AbortSignal;
 }
 
 const RETRY_PAUSE_MS = 250;
 
 export async function withRetries<T>(attempts: RetryableRequest<T>): Promise<T> {
-  const { honoursKeys, isFinal, send, signal, unknownMs, unreachableMs } = attempts;
+  const { honoursKeys, isFinal, send, signal, unknownMs, unreachableMs, waitMs = 0 } = attempts;
   const startedMs = systemClock.now().monotonicMs;
+  let heldMs: number | undefined;
   let unknown: MesoError | undefined;
   for (;;) {
     let isRepeatable = true;
@@ -38,7 +41,9 @@ export async function withRetries<T>(attempts: RetryableRequest<T>): Promise<T> 
       if (isFinal(error)) throw error;
       if (error.code === 'OUTCOME_UNKNOWN') unknown ??= error;
       else if (error.code !== 'NO_LEADER') throw unknown ?? error;
-      const waitedMs = systemClock.now().monotonicMs - startedMs;
+      const elapsedMs = systemClock.now().monotonicMs - startedMs;
+      heldMs ??= Math.min(elapsedMs, waitMs);
+      const waitedMs = elapsedMs - heldMs;
       if (unknown === undefined ? waitedMs >= unreachableMs : !isRepeatable || waitedMs >= unknownMs)
         throw unknown ?? error;
       await pause(RETRY_PAUSE_MS, signal);

@@ -96,7 +96,12 @@ export class SchedulerConnection {
     const key = isChange(request) ? randomUuid() : READ_KEY;
     const keyed = { ...request, headers: { ...request.headers, [IDEMPOTENCY_KEY_HEADER]: key } };
     const honoursKeys = isChange(request) ? () => this.#probe(signal) : undefined;
-    return this.#withRetries({ send: () => this.#requestOnce(keyed, signal), honoursKeys, signal });
+    return this.#withRetries({
+      send: () => this.#requestOnce(keyed, signal),
+      honoursKeys,
+      signal,
+      waitMs: request.waitMs,
+    });
   }
 
   /** Opens the event stream, with retries. */
@@ -134,7 +139,7 @@ export class SchedulerConnection {
     };
   }
 
-  #withRetries<T>(attempts: Pick<RetryableRequest<T>, 'honoursKeys' | 'send' | 'signal'>): Promise<T> {
+  #withRetries<T>(attempts: Pick<RetryableRequest<T>, 'honoursKeys' | 'send' | 'signal' | 'waitMs'>): Promise<T> {
     return withRetries({
       ...attempts,
       isFinal: (error) => this.#finalErrors.has(error),

@@ -25,6 +25,18 @@ export interface Workload extends ImageWorkload {
   readonly pod?: PodSpec | undefined;
 }
 
+/** All that decides who may see a workload. An undefined or empty user is the default user. */
+export interface WorkloadOwner {
+  readonly role: string;
+  readonly users: readonly (string | undefined)[];
+}
+
+export function ownerOf(workload: Workload): WorkloadOwner {
+  const { hostUser, pod, role, user } = workload;
+  const common = hasDockerSemantics(workload) ? hostUser : user;
+  return { role, users: pod?.containers.map((container) => container.user || common) ?? [common] };
+}
+
 /**
  * A caller's permissions on apps and jobs. The `why...` methods return the denial reason, or undefined if the action is
  * allowed.
@@ -91,12 +103,18 @@ export class Permissions {
   }
 
   maySee(workload: Workload): boolean {
-    if (this.seesAll) return true;
-    const { role } = workload;
+    return this.seesAll || this.maySeeOwner(ownerOf(workload));
+  }
+
+  maySeeOwner({ role, users }: WorkloadOwner): boolean {
     return (
-      this.#may('view_frameworks', inRole(role, this.#defaultUser)) &&
-      this.#usersOf(workload).every((user) => this.#may('view_tasks', inRole(role, user)))
+      this.maySeeRole(role) && users.every((user) => this.#may('view_tasks', inRole(role, user || this.#defaultUser)))
     );
+  }
+
+  /** False if every app and job of the role is hidden from the caller. */
+  maySeeRole(role: string): boolean {
+    return this.#may('view_frameworks', inRole(role, this.#defaultUser));
   }
 
   get mayUseAllRoles(): boolean {
@@ -196,9 +214,7 @@ export class Permissions {
   }
 
   #usersOf(workload: Workload): readonly string[] {
-    const { hostUser, pod, user } = workload;
-    const common = (hasDockerSemantics(workload) ? hostUser : user) || this.#defaultUser;
-    return pod?.containers.map((container) => container.user || common) ?? [common];
+    return ownerOf(workload).users.map((user) => user || this.#defaultUser);
   }
 
   #may(action: Action, object?: ActionObject): boolean {

@@ -10,13 +10,16 @@ import type { AccessControl, RequestCredentials } from './access-control.js';
 
 const REVIEW_MS = 1_000;
 
+/** A stream, or a read that waits. */
+type Revocable = Pick<StreamWriter, 'destroy' | 'isClosed'>;
+
 interface Reader extends RequestCredentials {
   readonly caller: Caller;
 }
 
 export class StreamRevocation {
   readonly #control: AccessControl;
-  readonly #readers = new Map<StreamWriter, Reader>();
+  readonly #readers = new Map<Revocable, Reader>();
   #timer: NodeJS.Timeout | undefined;
   #reviewsRunning = 0;
 
@@ -29,7 +32,7 @@ export class StreamRevocation {
    * Revalidates the stream's credentials until it closes. Skips callers without an account, whose access cannot be
    * revoked.
    */
-  watch(exchange: Exchange, writer: StreamWriter): void {
+  watch(exchange: Exchange, writer: Revocable): void {
     const { caller, remoteIp } = exchange;
     if (caller.level === undefined || caller.isRoot === true || isServicesCaller(caller)) return;
     this.#readers.set(writer, { authorization: exchange.header('authorization'), caller, remoteIp });

@@ -31,6 +31,7 @@ const NO_JOBS: JobsView = {
   jobs: new Map(),
   queue: { list: () => [], find: () => undefined },
   runsOf: () => [],
+  findRun: () => undefined,
   membersOf: () => [],
   activeMembersOf: () => new Map(),
 };

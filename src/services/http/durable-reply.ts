@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { isRejection } from '../../base/rejection.js';
 import { joinParts } from '../../http/body-parts.js';
 import type { Exchange } from '../../http/exchange.js';
-import { IDEMPOTENCY_KEY_HEADER, IDEMPOTENCY_STATUS_HEADER } from '../api/headers.js';
+import { IDEMPOTENCY_KEY_HEADER, IDEMPOTENCY_STATUS_HEADER, MAX_IDEMPOTENCY_KEY_CHARS } from '../api/headers.js';
 import type { ActiveScheduler, OnAccepted } from '../shell/services.js';
 import type { IdempotencyReceipt } from '../store/receipts.js';
 import { ErrorReply, type Reply } from './reply.js';
@@ -26,8 +26,10 @@ export interface DurableRequest {
 type Route = () => Reply | Promise<Reply | undefined> | undefined;
 type RequestIdentity = Pick<IdempotencyReceipt, 'fingerprint' | 'key'>;
 
-const MAX_KEY_CHARS = 255;
-const BAD_KEY = new ErrorReply(400, `The ${IDEMPOTENCY_KEY_HEADER} header must have 1 to ${MAX_KEY_CHARS} characters`);
+const BAD_KEY = new ErrorReply(
+  400,
+  `The ${IDEMPOTENCY_KEY_HEADER} header must have 1 to ${MAX_IDEMPOTENCY_KEY_CHARS} characters`,
+);
 const REUSED_KEY = new ErrorReply(
   422,
   `This ${IDEMPOTENCY_KEY_HEADER} was already used for a different request. Use a new key for each change`,
@@ -54,7 +56,7 @@ export async function runRouteDurably(request: DurableRequest, route: Route): Pr
 }
 
 async function runOnce(request: DurableRequest, route: Route, givenKey: string): Promise<Reply | undefined> {
-  if (givenKey === '' || givenKey.length > MAX_KEY_CHARS) return BAD_KEY;
+  if (givenKey === '' || givenKey.length > MAX_IDEMPOTENCY_KEY_CHARS) return BAD_KEY;
   const { exchange, method, services } = request;
   const body = await request.readBody();
   // Ignore body read errors here. The route reports them if it needs the body.

@@ -37,6 +37,7 @@ import { showMetronomeInfo } from './metronome/info.js';
 import { handleMetronomeRequest } from './metronome/metronome-api.js';
 import { extractRequestTargetIds } from './named-ids.js';
 import { isNativeRequest, toNativeReply } from './native/errors.js';
+import type { ServerContext } from './native/route.js';
 import { handleNativeRequest } from './native/router.js';
 import { ErrorReply, isErrorReply, type Reply } from './reply.js';
 import { routeFeedOf } from './route-feed.js';
@@ -113,6 +114,7 @@ class ServicesHttpServer {
   readonly #server: HttpServer;
   readonly #standby: StandbyOptions;
   readonly #access: AccessControl;
+  readonly #context: ServerContext;
   #port = 0;
   #jsonCache: { readonly services: ActiveScheduler; readonly apps: AppJsonCache } | undefined;
 
@@ -123,6 +125,7 @@ class ServicesHttpServer {
     const { hostname, logger, names = [], secure } = options;
     this.#access = options.accessControl ?? createRemoteAccessControl(options);
     const revocation = new StreamRevocation(this.#access);
+    this.#context = { masters: options.masters, authorities: options.authorities, revocation };
     this.#events = new EventStreams(() => this.#scheduling, revocation);
     this.#feeds = new FeedStreams(() => this.#scheduling, revocation);
     this.#server = new HttpServer({
@@ -227,7 +230,10 @@ class ServicesHttpServer {
         return handleExtensionRequest(request, path);
       }),
     );
-    router.add(NATIVE_API_PATH, this.#route(NATIVE_API_PATH, handleNativeRequest));
+    router.add(
+      NATIVE_API_PATH,
+      this.#route(NATIVE_API_PATH, (request, path) => handleNativeRequest(request, path, this.#context)),
+    );
     return router;
   }
 

@@ -1,7 +1,7 @@
 /** In-memory state of jobs and runs. Every record change goes through this class, which also stores it. */
 
 import { isRunFinished, type Job, type Run, type RunMember } from '../api/records/jobs.js';
-import { splitMemberId } from '../api/records/run-id.js';
+import { jobIdFromRunId, splitMemberId } from '../api/records/run-id.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
 import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
 import { addToHistory, removeFromHistory } from './history.js';
@@ -49,6 +49,10 @@ export class JobTable implements JobsView {
     return [...[...this.liveOf(jobId).values()].reverse(), ...(this.#ended.get(jobId) ?? [])];
   }
 
+  findRun(runId: string): Run | undefined {
+    return this.run(runId) ?? this.#ended.get(jobIdFromRunId(runId))?.find(({ id }) => id === runId);
+  }
+
   membersOf(runId: string, fromIndex?: number): Iterable<RunMember> {
     return this.members.find(runId)?.list(fromIndex) ?? [];
   }
@@ -89,8 +93,10 @@ export class JobTable implements JobsView {
   }
 
   putJob(job: Job, host: JobSchedulerContext): void {
+    const isNewVersion = this.jobs.get(job.spec.id)?.version !== job.version;
     this.#setJob(job, host);
     host.put({ kind: 'job', job });
+    if (isNewVersion) publishJobChange(job, host);
   }
 
   /** Stores a run. A finished run moves into the history in the same write. */
@@ -160,6 +166,8 @@ export class JobTable implements JobsView {
     }
     this.#endedCount -= this.#ended.get(jobId)?.length ?? 0;
     if (this.#ended.delete(jobId)) host.remove({ kind: 'runs', id: jobId });
+    const job = this.jobs.get(jobId);
+    if (job !== undefined) publishJobChange(job, host);
     this.jobs.delete(jobId);
     host.remove({ kind: 'job', id: jobId });
   }
@@ -194,6 +202,13 @@ export class JobTable implements JobsView {
     if (runs?.size === 0) this.#live.delete(jobId);
     this.#jobOfRun.delete(id);
   }
+}
+
+/** Announces that a job has a new version or was deleted. */
+function publishJobChange({ spec }: Job, host: JobSchedulerContext): void {
+  const body = { jobId: spec.id };
+  const event = { isExtension: true, type: 'job_changed_event', at: host.now.unixMs, body, subjects: [spec.run] };
+  host.push({ type: 'afterPersist', kind: 'publish', event });
 }
 
 /** `index` names the member that has changed, if one has. */

@@ -106,6 +106,8 @@ export interface JobsView {
   readonly jobs: ReadonlyMap<string, Job>;
   /** Returns the active runs, then the finished ones, newest first. */
   runsOf(jobId: string): readonly Run[];
+  /** Returns an active or finished run. */
+  findRun(runId: string): Run | undefined;
   /** Returns the members that have had a task, in ascending order from `fromIndex`. Outcomes expire after 7 days. */
   membersOf(runId: string, fromIndex?: number): Iterable<RunMember>;
   /** Returns the members that have a task or wait for a retry, by index. */

@@ -5,6 +5,7 @@
  */
 
 import { MesoError } from '../../base/error.js';
+import { createSharedAbortController } from '../../base/system/shared-signal.js';
 import { formatBytes } from '../../base/text/format.js';
 import type { BoundRoles } from '../../security/rules/shares.js';
 import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
@@ -65,8 +66,8 @@ export class RequestDispatcher implements ActiveScheduler {
   readonly #waiting = new Map<number, Waiting>();
   readonly #listeners = new Set<(event: PublishedEvent) => void>();
   readonly #isContentStored = (digest: string) => this.#options.records?.hasFileContent(digest) ?? false;
+  readonly #term = createSharedAbortController();
   #lastId = 0;
-  #isClosed = false;
 
   constructor(options: RequestDispatcherOptions) {
     this.#options = options;
@@ -78,6 +79,10 @@ export class RequestDispatcher implements ActiveScheduler {
 
   get jobs(): JobsView {
     return this.#options.machine.jobs;
+  }
+
+  get termEnded(): AbortSignal {
+    return this.#term.signal;
   }
 
   async submitChange(
@@ -174,7 +179,7 @@ export class RequestDispatcher implements ActiveScheduler {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#term.abort(termEnded());
     for (const { reject } of this.#waiting.values()) reject(termEnded());
     this.#waiting.clear();
     this.#listeners.clear();
@@ -186,7 +191,7 @@ export class RequestDispatcher implements ActiveScheduler {
     eventOf: (id: number) => ServicesEvent,
     onAccepted: OnAccepted | undefined,
   ): Promise<AppChangeResult | JobChangeResult> {
-    if (this.#isClosed) throw termEnded();
+    if (this.termEnded.aborted) throw termEnded();
     if (this.#waiting.size >= MAX_WAITING)
       throw new MesoError('OVERLOADED', 'too many pending app and job changes: try again soon');
     const owner = boundRoles && {

@@ -19,6 +19,8 @@ export type OnAccepted = () => Promise<IdempotencyReceipt | undefined> | undefin
 export interface ActiveScheduler {
   readonly view: ServicesView;
   readonly jobs: JobsView;
+  /** Aborts when this process stops scheduling. */
+  readonly termEnded: AbortSignal;
   /** Submits a change and returns the core's result. Rejects with a MesoError if the core never received it. */
   submitChange(change: ServicesChange, by: ChangeAuthorAndMessage, onAccepted?: OnAccepted): Promise<AppChangeResult>;
   submitJobChange(change: JobChange, onAccepted?: OnAccepted): Promise<JobChangeResult>;

@@ -9,7 +9,7 @@ import type { ApiRequest } from '../api-request.js';
 import { matchRoute, type RouteTable } from '../match-route.js';
 import { isErrorReply, type Reply } from '../reply.js';
 import { errorReplyOf } from './errors.js';
-import type { NativeRoute } from './route.js';
+import type { NativeRoute, ServerContext } from './route.js';
 import { NATIVE_ROUTES } from './routes.js';
 
 export const NATIVE_ROUTE_TABLE: RouteTable<NativeRoute> = [...new Set(NATIVE_ROUTES.map(({ path }) => path))].map(
@@ -20,7 +20,7 @@ export const NATIVE_ROUTE_TABLE: RouteTable<NativeRoute> = [...new Set(NATIVE_RO
 );
 
 /** `path` is relative to `/mesoctl/v2`, without leading or trailing slashes. */
-export async function handleNativeRequest(request: ApiRequest, path: string): Promise<Reply> {
+export async function handleNativeRequest(request: ApiRequest, path: string, server: ServerContext): Promise<Reply> {
   const found = matchRoute(NATIVE_ROUTE_TABLE, { base: NATIVE_API_PATH, method: request.method, path });
   if (isErrorReply(found)) return found;
   const { first: name, handler: route } = found;
@@ -32,7 +32,7 @@ export async function handleNativeRequest(request: ApiRequest, path: string): Pr
       throw new MesoError('BAD_INPUT', `${request.method} ${route.path} takes no query parameters`);
     const query = route.query && parse(route.query, Object.fromEntries(request.query));
     const body = route.body && parse(route.body, json?.value);
-    return await route.handle(request, { name, query, body });
+    return await route.handle(request, { name, query, body, server });
   } catch (error) {
     if (error instanceof MesoError) return errorReplyOf(error);
     throw error;

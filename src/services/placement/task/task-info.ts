@@ -62,7 +62,7 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
     resources,
     discovery: discoveryOf(spec, name, ports),
   };
-  if (spec.executor === '' || spec.executor === COMMAND_EXECUTOR) {
+  if (usesCommandExecutor(spec)) {
     info.command = command;
     if (container !== undefined) info.container = container;
   } else info.executor = executorOf(spec, taskId, command, container);
@@ -102,6 +102,15 @@ function commandOf(spec: AppSpec, environment: mesos.Environment, user: string |
   return command;
 }
 
+/** Returns the id of the executor of an app's task, which names its sandbox. */
+export function executorIdOf(spec: Pick<AppSpec, 'executor'>, taskId: string): string {
+  return usesCommandExecutor(spec) ? taskId : `marathon-${taskId}`;
+}
+
+function usesCommandExecutor({ executor }: Pick<AppSpec, 'executor'>): boolean {
+  return executor === '' || executor === COMMAND_EXECUTOR;
+}
+
 /** Builds the ExecutorInfo of a custom executor, a program among the task's files. */
 function executorOf(
   { args = [], cmd = args.join(' '), executor, files }: AppSpec,
@@ -113,7 +122,7 @@ function executorOf(
   const { arguments: _, ...others } = command;
   const labels = buildFileModeLabels(files);
   return {
-    executor_id: { value: `marathon-${taskId}` },
+    executor_id: { value: executorIdOf({ executor }, taskId) },
     command: { ...others, shell: true, value: `chmod ug+rx ${path} && exec ${path} ${cmd}` },
     ...(container === undefined ? {} : { container }),
     ...(labels.length === 0 ? {} : { labels: { labels } }),

@@ -2,6 +2,7 @@
 // instances.
 
 import { randomUUID } from 'node:crypto';
+import { createSharedAbortController } from '../../../../src/base/system/shared-signal.js';
 import type { App, ChangeAuthorAndMessage, Rollout } from '../../../../src/services/api/records/apps.js';
 import type { Instance, TaskFailure } from '../../../../src/services/api/records/instances.js';
 import type { Job, Run } from '../../../../src/services/api/records/jobs.js';
@@ -37,6 +38,7 @@ export class FakeServices implements ActiveScheduler {
   readonly jobs = {
     jobs: new Map<string, Job>(),
     runsOf: (id: string): readonly Run[] => this.runs.get(id) ?? [],
+    findRun: (id: string) => [...this.runs.values()].flat().find((run) => run.id === id),
     queue: { list: () => [], find: () => undefined },
     membersOf: () => [],
     activeMembersOf: () => new Map<number, Run>(),
@@ -47,6 +49,9 @@ export class FakeServices implements ActiveScheduler {
   /** Scripted results that replace the normal ones. Each change consumes one. */
   readonly answers: AppChangeResult[] = [];
   readonly listeners = new Set<(event: PublishedEvent) => void>();
+  /** Tests abort it to end the term. */
+  readonly term = createSharedAbortController();
+  readonly termEnded = this.term.signal;
   isLoaded = true;
   isProberCutOff = false;
   archiveStart: string | undefined;

@@ -47,6 +47,7 @@ export async function startPort(
   });
   const url = `http://127.0.0.1:${port.port}`;
   open.add(async () => {
+    services.term.abort();
     await port.close();
     await master.close();
   });

@@ -1,4 +1,5 @@
 /** The real HTTP port, core and placement over one simulated agent, in virtual time. */
+import { onTestFinished } from 'vitest';
 import { type Instance, liveTaskIds } from '../../../../src/services/api/records/instances.js';
 import type { ProbeResult, PublishedEvent } from '../../../../src/services/core/protocol.js';
 import { FeatureGate, type FeatureGateOptions } from '../../../../src/services/shell/feature-gate.js';
@@ -26,6 +27,7 @@ export async function startSimulatedPort(cluster?: Omit<FeatureGateOptions, 'mac
   const world = new ResidentSimulation({
     onEffect: (effect) => {
       if (effect.kind === 'answer') void dispatcher.answer(effect);
+      if (effect.kind === 'publish') dispatcher.publish(effect.event);
       if (effect.kind === 'publish' && !effect.event.isExtension) events.push(effect.event);
     },
   });
@@ -38,6 +40,7 @@ export async function startSimulatedPort(cluster?: Omit<FeatureGateOptions, 'mac
       world.advance(1_000);
     },
   });
+  onTestFinished(() => dispatcher.close());
   world.addAgent('a1');
   world.settle();
   const { ask, url } = await startPort({ services: () => dispatcher });
