@@ -16,7 +16,7 @@ import { unmountedVolumeWarnings } from '../../views/fields/services/app-volumes
 import { withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import type { ServicesSession, ServicesSessionFlags } from '../services/services-session.js';
-import { appToJson } from './app-rows.js';
+import { appToJson } from './app-json.js';
 import { type ChangeSession, withChangeSession } from './change-session.js';
 import { pausedRolloutMessage } from './rollout/paused-rollout.js';
 import { RolloutWait } from './rollout/rollout-wait.js';

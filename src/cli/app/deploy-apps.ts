@@ -11,7 +11,7 @@ import { withinTimeout } from '../cluster/session.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { formatAppUrls } from '../route/route-messages.js';
 import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
-import { appToJson } from './app-rows.js';
+import { appToJson } from './app-json.js';
 import { type DefinitionSource, definitionsOf } from './definition-files.js';
 import { pausedRolloutMessage } from './rollout/paused-rollout.js';
 import { RolloutWait } from './rollout/rollout-wait.js';

@@ -3,7 +3,7 @@
 import { appDisplayName } from '../../views/fields/services/app-name.js';
 import { withinTimeout } from '../cluster/session.js';
 import { printList, type ServicesListFlags } from '../services/print-list.js';
-import { APP_COLUMNS, type AppRow, appRows, appToJson } from './app-rows.js';
+import { APP_COLUMNS, type AppRow, appRows, appToJson } from './app-json.js';
 
 export function listApps(flags: ServicesListFlags): Promise<void> {
   return printList<AppRow>(

@@ -18,8 +18,8 @@ import { requireUsableSecrets } from '../../views/operations/require-secrets.js'
 import { withinTimeout } from '../cluster/session.js';
 import { formatRouteWarnings } from '../route/route-messages.js';
 import type { ServicesSessionFlags } from '../services/services-session.js';
+import { appToJson } from './app-json.js';
 import { type AppDefinitionInput, buildAppDefinition } from './app-request.js';
-import { appToJson } from './app-rows.js';
 import { type ChangeSession, withChangeSession } from './change-session.js';
 import { RolloutWait } from './rollout/rollout-wait.js';
 

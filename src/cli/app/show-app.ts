@@ -18,7 +18,7 @@ import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { formatDetails } from '../show/format-details.js';
-import { appToJson } from './app-rows.js';
+import { appToJson } from './app-json.js';
 
 export interface AppShowFlags extends ServicesSessionFlags {
   readonly json: boolean;

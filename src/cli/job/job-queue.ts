@@ -7,8 +7,8 @@ import { isRunActive } from '../../views/fields/services/job.js';
 import { withinTimeout } from '../cluster/session.js';
 import { createListPrinter, type ServicesListFlags } from '../services/print-list.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
+import { jobToJson, QUEUE_COLUMNS, queuedRunToJson } from './job-json.js';
 import { findJob } from './job-name.js';
-import { jobToJson, QUEUE_COLUMNS, queuedRunToJson } from './job-rows.js';
 
 export function listQueue(role: string | undefined, flags: ServicesListFlags): Promise<void> {
   return withServicesSession(flags, async (session) => {

@@ -1,7 +1,7 @@
 /** Implements `job list`, which shows jobs whose last run failed first. */
 import { withinTimeout } from '../cluster/session.js';
 import { printList, type ServicesListFlags } from '../services/print-list.js';
-import { JOB_COLUMNS, type JobRow, jobRows, jobToJson } from './job-rows.js';
+import { JOB_COLUMNS, type JobRow, jobRows, jobToJson } from './job-json.js';
 
 export function listJobs(flags: ServicesListFlags): Promise<void> {
   return printList<JobRow>(

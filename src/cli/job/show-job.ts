@@ -23,8 +23,8 @@ import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
 import { type ServicesSession, withServicesSession } from '../services/services-session.js';
 import { formatDetails } from '../show/format-details.js';
+import { formatRunDuration, jobRunToJson, jobToJson, runMemberToJson } from './job-json.js';
 import { findJob, findRun, parseJobRunReference } from './job-name.js';
-import { formatRunDuration, jobRunToJson, jobToJson, runMemberToJson } from './job-rows.js';
 
 const RUNS_SHOWN = 10;
 

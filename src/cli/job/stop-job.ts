@@ -12,8 +12,8 @@ import { withinTimeout } from '../cluster/session.js';
 import { confirm } from '../input/confirm.js';
 import type { ServicesWatch } from '../services/services-watch.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
+import { jobRunToJson } from './job-json.js';
 import { findRun, parseJobRunReference } from './job-name.js';
-import { jobRunToJson } from './job-rows.js';
 import { watchRuns } from './run-job.js';
 import { fetchJob } from './show-job.js';
 

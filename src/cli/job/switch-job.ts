@@ -7,8 +7,8 @@ import type { ScheduleControlAction } from '../../services/api/services-client.j
 import { dueTimeText, isRunActive, isSuspended, scheduleText } from '../../views/fields/services/job.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
+import { jobToJson } from './job-json.js';
 import { findJob } from './job-name.js';
-import { jobToJson } from './job-rows.js';
 
 export interface JobSuspendResumeFlags extends ServicesSessionFlags {
   readonly json: boolean;

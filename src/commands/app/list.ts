@@ -1,4 +1,4 @@
-import { APP_COLUMNS } from '../../cli/app/app-rows.js';
+import { APP_COLUMNS } from '../../cli/app/app-json.js';
 import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';

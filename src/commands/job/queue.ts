@@ -1,6 +1,6 @@
 import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { QUEUE_COLUMNS } from '../../cli/job/job-rows.js';
+import { QUEUE_COLUMNS } from '../../cli/job/job-json.js';
 import { Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { APP_COLUMNS, appRows, appToJson } from '../../../src/cli/app/app-json.js';
 import { buildAppDefinition } from '../../../src/cli/app/app-request.js';
-import { APP_COLUMNS, appRows, appToJson } from '../../../src/cli/app/app-rows.js';
 import { appDetailsToJson, describeApp } from '../../../src/cli/app/show-app.js';
 import { selectLogStreams } from '../../../src/cli/task/task-logs.js';
 import type { AppReport } from '../../../src/services/api/reports.js';

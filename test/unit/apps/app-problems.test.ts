@@ -1,6 +1,6 @@
 /** Tests how the commands report an app with problems, and when they consider a deployment successful. */
 import { describe, expect, test } from 'vitest';
-import { appToJson } from '../../../src/cli/app/app-rows.js';
+import { appToJson } from '../../../src/cli/app/app-json.js';
 import { RolloutEvaluator, rolloutTimeoutError } from '../../../src/cli/app/rollout/rollout-evaluator.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
