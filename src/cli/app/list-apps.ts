@@ -1,16 +1,21 @@
 /** Implements `app list`, which shows apps with problems first. */
 
+import { compareApps } from '../../services/api/app-order.js';
+import type { AppReport } from '../../services/api/reports.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
+import { APP_COLUMNS, type ListedApp, toListedApp } from '../../views/fields/services/service-fields.js';
 import { withinTimeout } from '../cluster/session.js';
 import { printList, type ServicesListFlags } from '../services/print-list.js';
-import { APP_COLUMNS, type AppRow, appRows, appToJson } from './app-json.js';
+import { appToJson } from './app-json.js';
 
 export function listApps(flags: ServicesListFlags): Promise<void> {
-  return printList<AppRow>(
+  return printList<ListedApp & { readonly report: AppReport }>(
     {
       columns: APP_COLUMNS,
-      fetchRows: async ({ cluster, services }) =>
-        appRows(await withinTimeout(cluster.timeoutMs, 'the list of apps', (signal) => services.apps(signal))),
+      fetchRows: async ({ cluster, services }) => {
+        const reports = await withinTimeout(cluster.timeoutMs, 'the list of apps', (signal) => services.apps(signal));
+        return reports.toSorted(compareApps).map((report) => ({ ...toListedApp(report, undefined), report }));
+      },
       nameOf: ({ report }) => appDisplayName(report.id),
       recordOf: ({ report }) => appToJson(report),
       empty: { text: 'No apps yet.', hint: "Try: mesoctl app run hello --port http -- 'python3 -m http.server $PORT'" },

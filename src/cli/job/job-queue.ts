@@ -4,10 +4,11 @@ import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { queueRow } from '../../views/fields/services/app-rows.js';
 import { isRunActive } from '../../views/fields/services/job.js';
+import { QUEUE_COLUMNS } from '../../views/fields/services/service-fields.js';
 import { withinTimeout } from '../cluster/session.js';
 import { createListPrinter, type ServicesListFlags } from '../services/print-list.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
-import { jobToJson, QUEUE_COLUMNS, queuedRunToJson } from './job-json.js';
+import { jobToJson, queuedRunToJson } from './job-json.js';
 import { findJob } from './job-name.js';
 
 export function listQueue(role: string | undefined, flags: ServicesListFlags): Promise<void> {

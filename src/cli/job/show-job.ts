@@ -1,7 +1,7 @@
 /** Implements `job show`, which prints a job and its runs. */
 
 import { MesoError } from '../../base/error.js';
-import { formatAgeSince } from '../../base/text/format.js';
+import { formatAgeSince, formatElapsedMs } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { Run, RunMember } from '../../services/api/records/jobs.js';
 import type { JobReport } from '../../services/api/reports.js';
@@ -23,7 +23,7 @@ import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
 import { type ServicesSession, withServicesSession } from '../services/services-session.js';
 import { formatDetails } from '../show/format-details.js';
-import { formatRunDuration, jobRunToJson, jobToJson, runMemberToJson } from './job-json.js';
+import { jobRunToJson, jobToJson, runMemberToJson } from './job-json.js';
 import { findJob, findRun, parseJobRunReference } from './job-name.js';
 
 const RUNS_SHOWN = 10;
@@ -90,7 +90,7 @@ export function describeJob(report: JobReport, nowMs: number, members: readonly 
       runStateLabel(run),
       exitStatusText(run),
       run.place?.host ?? '',
-      formatRunDuration(run, nowMs),
+      run.startedAt === undefined ? '-' : formatElapsedMs((run.endedAt ?? nowMs) - run.startedAt),
       formatAgeSince(run.dueAt / 1000, nowMs / 1000),
       runProgressText(run) || messageOf(run),
     ]);

@@ -1,7 +1,7 @@
-import { APP_COLUMNS } from '../../cli/app/app-json.js';
 import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
+import { APP_COLUMNS } from '../../views/fields/services/service-fields.js';
 
 /** Lists the apps. */
 export default class AppList extends BaseCommand {

@@ -1,7 +1,7 @@
 import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { JOB_COLUMNS } from '../../cli/job/job-json.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
+import { JOB_COLUMNS } from '../../views/fields/services/service-fields.js';
 
 /** Lists the jobs. */
 export default class JobList extends BaseCommand {

@@ -1,8 +1,8 @@
 import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { QUEUE_COLUMNS } from '../../cli/job/job-json.js';
 import { Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
+import { QUEUE_COLUMNS } from '../../views/fields/services/service-fields.js';
 
 /** Lists the waiting runs. */
 export default class JobQueue extends BaseCommand {

@@ -1,14 +1,16 @@
 import { describe, expect, test } from 'vitest';
-import { APP_COLUMNS, appRows, appToJson } from '../../../src/cli/app/app-json.js';
+import { appToJson } from '../../../src/cli/app/app-json.js';
 import { buildAppDefinition } from '../../../src/cli/app/app-request.js';
 import { appDetailsToJson, describeApp } from '../../../src/cli/app/show-app.js';
 import { selectLogStreams } from '../../../src/cli/task/task-logs.js';
+import { compareApps } from '../../../src/services/api/app-order.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { plainCellFormatContext } from '../../../src/views/fields/field.js';
 import { findApp, findAppAndInstance, findApps } from '../../../src/views/fields/services/app-name.js';
 import { describeChange } from '../../../src/views/fields/services/describe-change.js';
+import { APP_COLUMNS, toListedApp } from '../../../src/views/fields/services/service-fields.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { reportOf, specOf, VERSION } from './fixtures.js';
 
@@ -155,8 +157,10 @@ describe('output of the app commands', () => {
   );
 
   test('lists apps with problems first', () => {
-    const rows = appRows([reportOf({ id: '/a' }), reportOf({ id: '/z' }, { state: 'waiting' }), bad]);
-    expect(rows.map(({ report }) => report.id)).toEqual(['/shop/web', '/z', '/a']);
+    const rows = [reportOf({ id: '/a' }), reportOf({ id: '/z' }, { state: 'waiting' }), bad]
+      .toSorted(compareApps)
+      .map((report) => toListedApp(report, undefined));
+    expect(rows.map(({ key }) => key)).toEqual(['/shop/web', '/z', '/a']);
     const cells = APP_COLUMNS.map((column) => rows[0] && column.text(rows[0], plainCellFormatContext(NOW)));
     expect(cells).toEqual(['shop/web', 'degraded', '0/1', '1', '128M', '-', '60s']);
   });

@@ -1,14 +1,27 @@
 /**
- * Sortable and filterable table fields of apps, jobs, instances, runs and versions. Default orders match the web UI.
+ * The table fields of apps, jobs, instances, runs and versions. `top` sorts and filters by the `*_FIELDS`, in the default
+ * orders of the web UI. List commands print the `*_COLUMNS`, whose keys, order and values scripts rely on.
  */
 import { formatAge, formatCount, formatElapsedMs } from '../../../base/text/format.js';
 import { APP_STATE_SORT_RANKS, rankOfApp } from '../../../services/api/app-order.js';
 import type { AppReport, JobReport } from '../../../services/api/reports.js';
 import { replaceControlChars } from '../../text/width.js';
-import { type Column, column, type Field, field, problemsFirstSortField, severityField } from '../field.js';
+import {
+  type CellFormatContext,
+  type Column,
+  column,
+  type Field,
+  type FieldKind,
+  field,
+  problemsFirstSortField,
+  severityField,
+} from '../field.js';
 import type { Severity } from '../rows.js';
+import { oldestVersionUnixSeconds } from './app.js';
+import { appDisplayName } from './app-name.js';
 import { appRollout, appRow, jobRow } from './app-rows.js';
 import { shortInstanceId } from './headlines.js';
+import { earlierSuccessCount } from './job.js';
 import type {
   AppRow,
   AppVersion,
@@ -30,10 +43,13 @@ export interface ListedApp extends AppRow {
   readonly address: string;
   /** Row key of the task in `failure`. Empty if there is none. */
   readonly failedTask: string;
+  readonly createdAt: number;
 }
 
 export interface ListedJob extends JobRow {
   readonly note: string;
+  /** The counts of the last run, such as `7/10`. Empty unless it is an array or gang. */
+  readonly succeeded: string;
 }
 
 export interface ListedRun extends RunRow {
@@ -57,13 +73,18 @@ export function toListedApp(report: AppReport, frameworkId: string | undefined):
     isLocked: deployments.length > 0,
     hasOlderVersions: versions.length > 1,
     address: addresses[0] ?? '',
+    createdAt: oldestVersionUnixSeconds(report),
     failedTask: lastFailure === undefined || frameworkId === undefined ? '' : `${frameworkId}/${lastFailure.taskId}`,
   };
 }
 
 export function toListedJob(report: JobReport, frameworkId: string | undefined): ListedJob {
   const row = jobRow(report, frameworkId);
-  return { ...row, note: row.last?.note ?? '' };
+  const [run] = report.runs;
+  const earlier = run === undefined ? 0 : earlierSuccessCount(run);
+  const succeeded =
+    run?.members === undefined ? '' : `${earlier + run.members.succeeded}/${earlier + run.members.total}`;
+  return { ...row, note: row.last?.note ?? '', succeeded };
 }
 
 /** During a rollout, prefixes the instance's note with whether it runs the old or the new version. */
@@ -148,6 +169,53 @@ export const APP_FIELDS: readonly Field<ListedApp>[] = [
   severityField,
 ];
 
+/** Defines a column of a list command, which is as narrow as its values and its heading allow. */
+function listColumn<R>(
+  key: string,
+  kind: FieldKind,
+  priority: number,
+  value: Field<R>['value'],
+  more: Partial<Column<R>> = {},
+): Column<R> {
+  return column(key, kind, value, { priority, width: (more.heading ?? key).length, ...more });
+}
+
+const NAME = { isFlexible: true, maxWidth: 60 } as const;
+
+export const APP_COLUMNS: readonly Column<ListedApp>[] = [
+  listColumn('app', 'text', 1, ({ key }) => appDisplayName(key), NAME),
+  listColumn('state', 'text', 1, ({ state }) => state, { isState: true }),
+  listColumn('ready', 'number', 1, ({ ready, wanted }) => `${ready}/${wanted}`),
+  listColumn('cpus', 'number', 4, ({ cpus, wanted }) => cpus * wanted, { heading: 'CPU' }),
+  listColumn('mem', 'size', 3, ({ memMb, wanted }) => memMb * wanted),
+  listColumn('address', 'text', 2, ({ address }) => address),
+  listColumn('age', 'age', 5, ({ createdAt }) => createdAt),
+];
+
+export const JOB_COLUMNS: readonly Column<ListedJob>[] = [
+  listColumn('job', 'text', 1, ({ key }) => key, NAME),
+  listColumn('last', 'text', 1, ({ last }) => last?.state, { heading: 'LAST RUN', isState: true }),
+  listColumn('ended', 'age', 3, ({ last }) => last?.at, { heading: 'AGE' }),
+  listColumn('next', 'left', 2, ({ nextAt }) => nextAt ?? undefined, { heading: 'NEXT IN', text: nextRunText }),
+  listColumn('schedule', 'text', 4, ({ schedule }) => schedule),
+  listColumn('succeeded', 'text', 5, ({ succeeded }) => succeeded),
+];
+
+export const QUEUE_COLUMNS: readonly Column<QueueRow>[] = [
+  listColumn('pos', 'number', 1, ({ position }) => position?.toString()),
+  listColumn('run', 'text', 1, ({ name }) => name, { isState: true }),
+  listColumn('role', 'text', 2, ({ role }) => role),
+  listColumn('by', 'text', 4, ({ account }) => account),
+  listColumn('priority', 'number', 5, ({ priority }) => String(priority)),
+  listColumn('needs', 'text', 6, ({ needs }) => needs),
+  listColumn('waited', 'age', 3, ({ since }) => since),
+  listColumn('reason', 'text', 1, ({ note }) => note, { isFlexible: true, width: 45 }),
+];
+
+function nextRunText({ nextAt }: JobRow, { now }: CellFormatContext): string {
+  return formatAge(nextAt === null ? undefined : nextAt - now);
+}
+
 export const JOB_FIELDS: readonly Field<ListedJob>[] = [
   field('problem', 'problem', ({ severity }) => Number(severity !== 'bad')),
   column('job', 'text', ({ key }) => key, {
@@ -163,7 +231,7 @@ export const JOB_FIELDS: readonly Field<ListedJob>[] = [
     heading: 'NEXT IN',
     priority: 2,
     width: 7,
-    text: ({ nextAt }, { now }) => formatAge(nextAt === null ? undefined : nextAt - now),
+    text: nextRunText,
   }),
   column('schedule', 'text', ({ schedule }) => schedule, { priority: 4, width: 12, maxWidth: 40, isProse: true }),
   noteColumn(({ note }) => note),
