@@ -14,6 +14,7 @@ import { isRolloutHalted } from '../core/rollouts/rollouts.js';
 import { isReservationRetained } from '../core/state/reservation-index.js';
 import type { ServicesView } from '../core/view.js';
 import { canViewGroup, findGroupRoles, HIDDEN_MEMBERS_MESSAGE, type RolesByGroupId } from '../http/group-roles.js';
+import { jobIdInChange } from '../jobs/job-change.js';
 import type { JobChange, JobsView } from '../jobs/protocol.js';
 import { parentGroupId } from '../spec/app-id.js';
 import { isDeepEqual } from '../spec/configuration.js';
@@ -46,10 +47,6 @@ export function authorizeJobChange(permissions: Permissions, jobs: JobsView, cha
   const onlyStops =
     change.type === 'delete-job' || change.type === 'stop-run' || (change.type === 'switch-job' && !change.isEnabled);
   return onlyStops ? undefined : current && permissions.whyNotRun(current);
-}
-
-export function jobIdInChange(change: JobChange): string {
-  return change.type === 'put-job' ? change.spec.id : change.jobId;
 }
 
 /** Returns the ids of the apps that the change names. */

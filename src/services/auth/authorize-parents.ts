@@ -6,8 +6,15 @@ import { unknownParentMessage } from '../spec/jobs/dependency-graph.js';
 import type { RequestedRunCondition } from '../spec/jobs/job-spec.js';
 import type { Permissions } from './permissions.js';
 
-export function authorizeParents(permissions: Permissions, jobs: JobsView, change: JobChange): ErrorReply | undefined {
+/** `defined` has the jobs that the same request defines. Their own changes are authorized too. */
+export function authorizeParents(
+  permissions: Permissions,
+  jobs: JobsView,
+  change: JobChange,
+  defined: ReadonlyMap<string, unknown> = new Map(),
+): ErrorReply | undefined {
   for (const { jobId, runId } of newParentsOf(change, jobs)) {
+    if (change.type === 'put-job' && defined.has(jobId)) continue;
     const parent = jobs.jobs.get(jobId)?.spec.run;
     if (parent === undefined || !permissions.maySee(parent)) return new ErrorReply(422, unknownParentMessage(jobId));
     if (runId !== undefined && !jobs.runsOf(jobId).some(({ id, spec }) => id === runId && permissions.maySee(spec.run)))
@@ -37,7 +44,7 @@ function newParentsOf(change: JobChange, jobs: JobsView): readonly Omit<Requeste
 export function withoutHiddenJobs(
   permissions: Permissions,
   { jobs }: JobsView,
-  { jobIds = [], message }: { readonly jobIds?: readonly string[]; readonly message: string },
+  { jobIds = [], message }: { readonly jobIds?: readonly string[] | undefined; readonly message: string },
 ): string {
   return message.replace(/"([^"]+)"/g, (quoted, id: string) => {
     const job = jobIds.includes(id) ? jobs.get(id) : undefined;

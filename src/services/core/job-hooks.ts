@@ -6,7 +6,7 @@ import type { Instant } from '../../base/clock.js';
 import type { TaskPriority } from '../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { OfferRejectionCount, TaskSize, WaitReason } from '../api/records/queues.js';
-import type { JobEvent, JobRecord, JobRecordId, JobsView } from '../jobs/protocol.js';
+import type { JobChange, JobChangeResult, JobEvent, JobRecord, JobRecordId, JobsView } from '../jobs/protocol.js';
 import type { ClusterCapacity, OffersByRole } from '../placement/capacity.js';
 import type { PlacedTask, PlacementDemand, RoleClaim } from '../placement/placement.js';
 import type { ResourceProfile } from '../placement/resource-profile.js';
@@ -47,6 +47,10 @@ export interface JobSchedulerHooks {
   /** Loads all job and run records. Called before any other method. */
   load(records: readonly JobRecord[], host: JobSchedulerContext): void;
   request(event: JobEvent, host: JobSchedulerContext): void;
+  /** Returns why one of the definitions or new runs among `changes` would be refused, if one would. Changes nothing. */
+  checkAll(changes: readonly JobChange[], host: JobSchedulerContext): JobChangeResult | undefined;
+  /** Applies the changes that `checkAll` has just accepted. */
+  applyAll(changes: readonly JobChange[], host: JobSchedulerContext): readonly JobChangeResult[];
   /** Whether the task belongs to a job run, active or not. Only the job scheduler handles its status updates. */
   owns(taskId: string): boolean;
   /** Whether the task's run still needs an offer. That can change during a placement pass. */

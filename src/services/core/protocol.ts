@@ -13,7 +13,14 @@ import type { EndedTask, Instance, TaskFailure } from '../api/records/instances.
 import type { TaskSize } from '../api/records/queues.js';
 import type { Reservation } from '../api/records/reservations.js';
 import type { EvacuationAction } from '../api/reports.js';
-import type { JobEffect, JobEvent, JobRecord, JobRecordId } from '../jobs/protocol.js';
+import type {
+  ConditionalJobChange,
+  JobChangeResult,
+  JobEffect,
+  JobEvent,
+  JobRecord,
+  JobRecordId,
+} from '../jobs/protocol.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../spec/app-spec.js';
 import type { RunSpec } from '../spec/jobs/job-spec.js';
 import type { FieldPath, SpecErrors } from '../spec/spec-errors.js';
@@ -202,6 +209,8 @@ type ServicesOperation =
       readonly type: 'apps';
       readonly apps: readonly AppChange[];
       readonly groups?: readonly GroupChange[] | undefined;
+      /** Changes of jobs that take effect together with those of the apps, or not at all. */
+      readonly jobs?: readonly ConditionalJobChange[] | undefined;
       /** Cancels conflicting deployments. */
       readonly force: boolean;
       /** Validates the change without applying it. The result is `planned` unless the change would be rejected. */
@@ -252,8 +261,14 @@ type ServicesOperation =
   | { readonly type: 'rollout'; readonly appId: string; readonly action: 'promote' | 'pause' | 'resume' | 'abort' };
 
 export type AppChangeResult =
-  | { readonly type: 'deployed'; readonly deploymentId: string; readonly version: string }
-  | { readonly type: 'done' }
+  /** `jobs` has a result for each of the request's `jobs`. */
+  | {
+      readonly type: 'deployed';
+      readonly deploymentId: string;
+      readonly version: string;
+      readonly jobs?: readonly JobChangeResult[];
+    }
+  | { readonly type: 'done'; readonly jobs?: readonly JobChangeResult[] }
   /** The result of `create-reservation`. The reservation's state shows when its volumes exist. */
   | { readonly type: 'reserved'; readonly instanceId: string }
   /** The result of a dry run. */
@@ -269,6 +284,8 @@ export type AppChangeResult =
       readonly message: string;
       /** The invalid fields, if the cause is in a definition. */
       readonly errors?: SpecErrors | undefined;
+      /** Other jobs that the message may name, in quotes. */
+      readonly jobIds?: readonly string[] | undefined;
     };
 
 /* ---------------------------------------------------------------- effects */

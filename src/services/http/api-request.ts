@@ -6,9 +6,11 @@ import { formatCount } from '../../base/text/format.js';
 import type { Exchange } from '../../http/exchange.js';
 import { CHANGE_MESSAGE_HEADER, decodeChangeMessage } from '../api/headers.js';
 import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
-import { appIdsInChange, authorizeAppChanges, authorizeJobChange, jobIdInChange } from '../auth/authorize-change.js';
+import { appIdsInChange, authorizeAppChanges, authorizeJobChange } from '../auth/authorize-change.js';
+import { authorizeParents } from '../auth/authorize-parents.js';
 import type { Permissions } from '../auth/permissions.js';
 import type { PublishedEvent, ServicesChange } from '../core/protocol.js';
+import { jobIdInChange, specsInChanges } from '../jobs/job-change.js';
 import type { JobChange } from '../jobs/protocol.js';
 import type { ActiveScheduler, OnAccepted } from '../shell/services.js';
 import type { AppSpec } from '../spec/app-spec.js';
@@ -102,11 +104,25 @@ export class ApiRequest {
     this.#subjects = definitions.flatMap(({ id, spec }) => spec ?? view.apps.get(id)?.spec ?? []);
     const ids = appIdsInChange(view, change);
     const groups = change.type === 'apps' ? (change.groups ?? []) : [];
-    return this.#decide([...ids, ...groups.map(({ id }) => id)], authorizeAppChanges(this.permissions, view, change));
+    const jobs = change.type === 'apps' ? (change.jobs ?? []).map((one) => one.change) : [];
+    const named = [...ids, ...groups.map(({ id }) => id), ...new Set(jobs.map(jobIdInChange))];
+    return this.#decide(named, authorizeAppChanges(this.permissions, view, change)) ?? this.#authorizeJobs(jobs);
   }
 
   authorizeJob(change: JobChange): ErrorReply | undefined {
-    return this.#decide([jobIdInChange(change)], authorizeJobChange(this.permissions, this.services.jobs, change));
+    return this.#decide([jobIdInChange(change)], undefined) ?? this.#authorizeJobs([change]);
+  }
+
+  #authorizeJobs(changes: readonly JobChange[]): ErrorReply | undefined {
+    const { jobs } = this.services;
+    const defined = specsInChanges(changes);
+    for (const change of changes) {
+      const whyNot = authorizeJobChange(this.permissions, jobs, change);
+      const refusal =
+        whyNot === undefined ? authorizeParents(this.permissions, jobs, change, defined) : new ErrorReply(403, whyNot);
+      if (refusal !== undefined) return refusal;
+    }
+    return undefined;
   }
 
   /**

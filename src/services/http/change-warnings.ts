@@ -5,6 +5,7 @@
 import type { Permissions } from '../auth/permissions.js';
 import type { ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
+import { specsInChanges } from '../jobs/job-change.js';
 import type { JobChange, JobsView } from '../jobs/protocol.js';
 import { appOrJobDnsLabel } from '../spec/dns-label.js';
 import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
@@ -34,10 +35,13 @@ export function appChangeWarnings(change: ServicesChange, view: ServicesView, pe
   return [...rootWarnings(changed), ...dnsWarnings(changed, stored, permissions)];
 }
 
-export function jobChangeWarnings(change: JobChange, { jobs }: JobsView, permissions: Permissions): string[] {
-  if (change.type !== 'put-job') return [];
-  const changed = [{ spec: change.spec, workload: change.spec.run, before: jobs.get(change.spec.id)?.spec.run }];
-  const stored = () => Array.from(jobs.values(), ({ spec }) => ({ spec, workload: spec.run }));
+export function jobChangeWarnings(changes: readonly JobChange[], view: JobsView, permissions: Permissions): string[] {
+  const changed = Array.from(specsInChanges(changes).values(), (spec) => ({
+    spec,
+    workload: spec.run,
+    before: view.jobs.get(spec.id)?.spec.run,
+  }));
+  const stored = () => Array.from(view.jobs.values(), ({ spec }) => ({ spec, workload: spec.run }));
   return [...rootWarnings(changed), ...dnsWarnings(changed, stored, permissions)];
 }
 

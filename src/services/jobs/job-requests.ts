@@ -12,6 +12,7 @@ import { type NextDueTimeFn, nextJobDueTime } from '../spec/schedule/job-due-tim
 import { readSchedules } from '../spec/schedule/read-schedules.js';
 import { type FieldError, isSpecErrors, SpecErrors } from '../spec/spec-errors.js';
 import type { DependencyTracker } from './dependency-tracker.js';
+import { jobIdInChange, specsInChanges } from './job-change.js';
 import type { JobTable } from './job-table.js';
 import { type ArrayRest, findArrayRest } from './member-rules.js';
 import type { JobChange, JobChangeResult } from './protocol.js';
@@ -27,6 +28,8 @@ export interface JobRequestContext {
   readonly host: JobSchedulerContext;
   readonly nextDue: NextDueTimeFn;
   readonly random: Random;
+  /** True if `checkJobChanges` has validated the graph that results from the whole request. */
+  readonly isGraphChecked?: boolean;
 }
 
 /** Per-run overrides: a replacement command, additional environment variables, and settings. */
@@ -40,6 +43,8 @@ type SwitchJob = Extract<JobChange, { readonly type: 'switch-job' }>;
 type SetPriority = Extract<JobChange, { readonly type: 'set-priority' }>;
 type RunJob = Extract<JobChange, { readonly type: 'run-job' }>;
 type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
+type RunRequest = RunOverrides &
+  Pick<RunJob, 'account' | 'after' | 'boundRoles' | 'isAttached'> & { readonly rest?: ArrayRest | undefined };
 
 /** Number of waiting and blocked runs in the cluster at which requests for more are refused. */
 const WAITING_RUNS = countLimit(10_000, 'waiting runs');
@@ -64,8 +69,24 @@ export function handleJobRequest(change: JobChange, context: JobRequestContext):
   }
 }
 
+/** Returns the first refusal among the definitions and new runs of one atomic request. Changes nothing. */
+export function checkJobChanges(
+  changes: readonly JobChange[],
+  context: JobRequestContext,
+): JobChangeResult | undefined {
+  const specs = specsInChanges(changes);
+  for (const change of changes) {
+    const spec = specs.get(jobIdInChange(change)) ?? context.table.jobs.get(jobIdInChange(change))?.spec;
+    let result: JobChangeResult | undefined;
+    if (change.type === 'put-job') result = putJob({ ...change, isDryRun: true }, context);
+    else if (change.type === 'run-job' && spec !== undefined) result = prepareRun(spec, change, context);
+    if (result?.type === 'refused') return result;
+  }
+  return checkGraph(specs, context);
+}
+
 function putJob(
-  { account, basedOn, isDryRun = false, isNew = false, spec }: PutJob,
+  { account, basedOn, isDryRun = false, isNew = false, isTemporary, spec }: PutJob,
   context: JobRequestContext,
 ): JobChangeResult {
   const { dependencies, table, host, nextDue } = context;
@@ -79,7 +100,7 @@ function putJob(
   const errors = [...validateJobDependencies(spec)];
   if (errors.length > 0) return refuseInvalid(errors);
   if (isDryRun) return { type: 'done' };
-  const refusal = checkParents(spec, context);
+  const refusal = context.isGraphChecked === true ? undefined : checkGraph(new Map([[spec.id, spec]]), context);
   if (refusal !== undefined) return refusal;
   const retained = { ...spec, schedules };
   // Keep the due time if the schedules are unchanged, so that an unrelated edit does not skip a run that is just due.
@@ -91,7 +112,7 @@ function putJob(
     : before?.succeededParents?.filter((id) => spec.dependencies?.includes(id));
   const serial = before === undefined ? table.lastSerial + 1 : before.serial;
   const version = new Date(changedAt).toISOString();
-  const changed = { spec: retained, version, serial, served: before?.served, account, succeededParents };
+  const changed = { spec: retained, version, serial, served: before?.served, account, succeededParents, isTemporary };
   const job = withNextDueTime(changed, nextDueAt, nextDue);
   if (before !== undefined) host.countRole(before.spec.run.role, -1);
   host.countRole(spec.run.role, 1);
@@ -100,13 +121,21 @@ function putJob(
   return { type: 'job', job };
 }
 
-function checkParents(spec: JobSpec, { dependencies, table }: JobRequestContext): JobChangeResult | undefined {
-  const { dependencies: parents = [], id } = spec;
-  const unknown = parents.find((parent) => parent !== id && !table.jobs.has(parent));
+/** Validates the graph of jobs that results from storing `specs`. */
+function checkGraph(
+  specs: ReadonlyMap<string, JobSpec>,
+  { dependencies, table }: JobRequestContext,
+): JobChangeResult | undefined {
+  const specOf = (id: string) => specs.get(id) ?? table.jobs.get(id)?.spec;
+  const parents = [...specs.values()].flatMap((spec) => spec.dependencies ?? []);
+  const unknown = parents.find((parent) => specOf(parent) === undefined);
   if (unknown !== undefined) return refuse(422, unknownParentMessage(unknown));
   // A job without children cannot close a cycle, so extending a long chain does not traverse it.
-  if (dependencies.childrenOf(id).length === 0 && !parents.includes(id)) return undefined;
-  const { cycle } = parentsFirst([id], (one) => (one === id ? parents : table.jobs.get(one)?.spec.dependencies));
+  const withChildren = [
+    ...parents.filter((id) => specs.has(id)),
+    ...[...specs.keys()].filter((id) => dependencies.childrenOf(id).length > 0),
+  ];
+  const { cycle } = parentsFirst(withChildren, (id) => specOf(id)?.dependencies);
   return cycle && { type: 'refused', status: 422, message: cycleMessage(cycle), jobIds: cycle };
 }
 
@@ -132,7 +161,10 @@ function switchJob(job: Job, { account, isEnabled }: SwitchJob, context: JobRequ
 
 function setPriority(job: Job, { account, priority }: SetPriority, context: JobRequestContext): JobChangeResult {
   const withPriority = (spec: JobSpec): JobSpec => ({ ...spec, run: { ...spec.run, priority } });
-  const result = putJob({ type: 'put-job', spec: withPriority(job.spec), account }, context);
+  const result = putJob(
+    { type: 'put-job', spec: withPriority(job.spec), account, isTemporary: job.isTemporary },
+    context,
+  );
   if (result.type !== 'job') return result;
   // Runs that shared a definition keep sharing it, because placement caches its results by identity.
   const specs = new Map<JobSpec, JobSpec>();
@@ -169,20 +201,19 @@ function deleteJob(
   return { type: 'done' };
 }
 
-function runJob(
-  { spec }: Job,
-  {
-    account,
-    after = [],
-    args,
-    boundRoles,
-    env,
-    isAttached,
-    rest,
-    settings,
-  }: RunOverrides &
-    Pick<RunJob, 'account' | 'after' | 'boundRoles' | 'isAttached'> & { readonly rest?: ArrayRest | undefined },
-  { dependencies, table, host, tracker, random }: JobRequestContext,
+function runJob({ spec }: Job, request: RunRequest, context: JobRequestContext): JobChangeResult {
+  const result = prepareRun(spec, request, context);
+  if (result.type !== 'run') return result;
+  context.dependencies.runCreated(result.run);
+  context.tracker.put(result.run, context.host);
+  return result;
+}
+
+/** Builds and validates a new run, without storing it. */
+function prepareRun(
+  spec: JobSpec,
+  { account, after = [], args, boundRoles, env, isAttached, rest, settings }: RunRequest,
+  { table, host, random }: JobRequestContext,
 ): JobChangeResult {
   const exceeded = findExceededQueueLimit(table, spec.run.role, boundRoles);
   if (exceeded !== undefined)
@@ -209,10 +240,7 @@ function runJob(
     startBy: now + own.maxLaunchDelaySeconds * 1000,
   });
   const run = withConditions(created, after, table);
-  if (typeof run === 'string') return refuse(422, run);
-  dependencies.runCreated(run);
-  tracker.put(run, host);
-  return { type: 'run', run };
+  return typeof run === 'string' ? refuse(422, run) : { type: 'run', run };
 }
 
 /** Schedules and dependencies start runs beyond any share, so the runs of another role count only up to the largest share. */

@@ -20,9 +20,10 @@ import type { Schedule } from '../spec/jobs/job-spec.js';
 import { maxLatenessMs, type NextDueTimeFn } from '../spec/schedule/job-due-time.js';
 import { DependencyTracker } from './dependency-tracker.js';
 import { listElapsedDueTimes } from './due-times.js';
-import { handleJobRequest } from './job-requests.js';
+import { jobIdInChange } from './job-change.js';
+import { checkJobChanges, handleJobRequest, type JobRequestContext } from './job-requests.js';
 import { JobTable } from './job-table.js';
-import type { JobEvent, JobRecord, JobsView } from './protocol.js';
+import type { JobChange, JobChangeResult, JobEvent, JobRecord, JobsView } from './protocol.js';
 import {
   applyRunStatus,
   createMissedOrSkippedRun,
@@ -48,6 +49,8 @@ const MAX_ACTIVE_RUNS = 1_000;
 const DUE_JOBS_PER_STEP = 10;
 /** Maximum sleep before a due time, so that changes of the wall clock are noticed. */
 const CLOCK_CHECK_MS = 30_000;
+/** How long a temporary job outlives its last run. */
+const TEMPORARY_JOB_MS = 24 * 3_600_000;
 
 export class JobScheduler implements JobSchedulerHooks {
   readonly #options: JobsOptions;
@@ -73,7 +76,10 @@ export class JobScheduler implements JobSchedulerHooks {
     this.#options = options;
     this.#tracker = new RunTracker(this.#table, options.clockSteps);
     this.#dependencies = new DependencyTracker(this.#table, this.#tracker, options.random);
-    this.#table.onRunEnded = (run) => this.#dependencies.runEnded(run);
+    this.#table.onRunEnded = (run) => {
+      this.#dependencies.runEnded(run);
+      if (this.#table.jobs.get(run.jobId)?.isTemporary) this.#armAgain(run.jobId);
+    };
   }
 
   get view(): JobsView {
@@ -98,20 +104,30 @@ export class JobScheduler implements JobSchedulerHooks {
   }
 
   request({ change, id }: JobEvent, host: JobSchedulerContext): void {
-    // A run that ended earlier in this step takes effect before the request can change its job or start a newer run.
+    const answer = this.#apply(change, this.#requestContext(host));
+    host.push({ type: 'afterPersist', kind: 'job-answer', id, answer });
+  }
+
+  checkAll(changes: readonly JobChange[], host: JobSchedulerContext): JobChangeResult | undefined {
+    return checkJobChanges(changes, this.#requestContext(host));
+  }
+
+  applyAll(changes: readonly JobChange[], host: JobSchedulerContext): readonly JobChangeResult[] {
+    const context = { ...this.#requestContext(host), isGraphChecked: true };
+    return changes.map((change) => this.#apply(change, context));
+  }
+
+  #requestContext(host: JobSchedulerContext): JobRequestContext {
+    // A run that ended earlier in this step takes effect before a request can change its job or start a newer run.
     this.#dependencies.flush(host);
     const { nextDue, random } = this.#options;
-    const answer = handleJobRequest(change, {
-      table: this.#table,
-      tracker: this.#tracker,
-      dependencies: this.#dependencies,
-      host,
-      nextDue,
-      random,
-    });
-    if ('jobId' in change) this.#armAgain(change.jobId);
-    else this.#armAgain(change.spec.id);
-    host.push({ type: 'afterPersist', kind: 'job-answer', id, answer });
+    return { table: this.#table, tracker: this.#tracker, dependencies: this.#dependencies, host, nextDue, random };
+  }
+
+  #apply(change: JobChange, context: JobRequestContext): JobChangeResult {
+    const result = handleJobRequest(change, context);
+    this.#armAgain(jobIdInChange(change));
+    return result;
   }
 
   owns(taskId: string): boolean {
@@ -189,6 +205,7 @@ export class JobScheduler implements JobSchedulerHooks {
       const job = this.#table.jobs.get(jobId);
       if (this.#resuming.delete(jobId) && job !== undefined) this.#resume(job, host);
       else if (job?.nextDueAt !== undefined) this.#serve(job, job.nextDueAt, host);
+      else if (job?.isTemporary) this.#expire(jobId, host);
     }
     this.#tracker.runTimers(host);
     this.#dependencies.flush(host);
@@ -283,8 +300,23 @@ export class JobScheduler implements JobSchedulerHooks {
     if (job !== undefined) this.#arm(job);
   }
 
-  #arm({ nextDueAt, spec }: Job): void {
-    const at = this.#resuming.has(spec.id) ? 0 : nextDueAt;
+  /** Deletes a temporary job. It stays while other jobs depend on it, or while the clock may be wrong. */
+  #expire(jobId: string, host: JobSchedulerContext): void {
+    const change = { type: 'delete-job', jobId, stopsRuns: false } as const;
+    if (this.#unsettledMs === 0 && this.#apply(change, this.#requestContext(host)).type === 'done') return;
+    this.#due.cancel(this.#dueHandles.get(jobId));
+    this.#dueHandles.set(jobId, this.#due.arm(host.now.unixMs + (this.#unsettledMs || TEMPORARY_JOB_MS), jobId));
+  }
+
+  #expiryOf({ isTemporary, spec, version }: Job): number | undefined {
+    if (isTemporary !== true || this.#table.liveOf(spec.id).size > 0) return undefined;
+    const ends = this.#table.runsOf(spec.id).map(({ endedAt = 0 }) => endedAt);
+    return Math.max(Date.parse(version), ...ends) + TEMPORARY_JOB_MS;
+  }
+
+  #arm(job: Job): void {
+    const { nextDueAt, spec } = job;
+    const at = this.#resuming.has(spec.id) ? 0 : (nextDueAt ?? this.#expiryOf(job));
     if (at !== undefined) this.#dueHandles.set(spec.id, this.#due.arm(at, spec.id));
     else if (spec.schedules.some(({ enabled }) => enabled)) this.#hasExhaustedSchedule = true;
   }

@@ -43,11 +43,15 @@ export type JobRecordId =
 /** A change, with the account that requests it and the roles that the account is bound to. */
 export type JobChange = JobOperation & { readonly account?: string | undefined; readonly boundRoles?: BoundRoles };
 
+/** A part of an atomic request. The request is `stale` unless the job has the version `basedOn`, or is absent if that is null. */
+export type ConditionalJobChange = { readonly change: JobChange; readonly basedOn: string | null };
+
 type JobOperation =
   | {
       readonly type: 'put-job';
       readonly spec: JobSpec;
       readonly isNew?: boolean | undefined;
+      readonly isTemporary?: true | undefined;
       /** If set, the change is rejected unless the job has this version. */
       readonly basedOn?: string | undefined;
       /** Validates the change without applying it. Parents are not looked up, because the same file may define them. */

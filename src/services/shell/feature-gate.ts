@@ -4,9 +4,9 @@
  */
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
-import { jobIdInChange } from '../auth/authorize-change.js';
 import type { AppChange, ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
+import { jobIdInChange } from '../jobs/job-change.js';
 import type { JobChange, JobsView } from '../jobs/protocol.js';
 import {
   DEFINITION_FEATURE_LEVEL,
@@ -58,11 +58,12 @@ export class FeatureGate {
     return undefined;
   }
 
-  checkJobChange(change: JobChange): PendingCheck | undefined {
+  /** `pending` is the definition that the same request gives the job. */
+  checkJobChange(change: JobChange, pending?: JobSpec): PendingCheck | undefined {
     const id = jobIdInChange(change);
     const before = this.#options.machine.jobs.jobs.get(id)?.spec;
     const used = before === undefined ? [] : newFeaturesOfJob(before);
-    const added = featuresOfJobChange(change, before).filter((name) => !used.includes(name));
+    const added = featuresOfJobChange(change, pending ?? before).filter((name) => !used.includes(name));
     return added.length === 0 ? undefined : this.#checkMasters(id, added);
   }
 

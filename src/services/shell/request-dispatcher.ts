@@ -8,10 +8,11 @@ import { MesoError } from '../../base/error.js';
 import { createSharedAbortController } from '../../base/system/shared-signal.js';
 import { formatBytes } from '../../base/text/format.js';
 import type { BoundRoles } from '../../security/rules/shares.js';
+import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
 import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
-import { jobIdInChange } from '../auth/authorize-change.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange, ServicesEvent } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
+import { jobIdInChange, specsInChanges } from '../jobs/job-change.js';
 import type { JobChange, JobChangeResult, JobsView } from '../jobs/protocol.js';
 import { measureDefinition } from '../spec/definition-size.js';
 import { mapFiles, mapJobFiles, type SpecWithFiles } from '../spec/secrets/file-map.js';
@@ -39,6 +40,7 @@ export interface RequestDispatcherOptions {
   readonly driverVolumes?: DriverVolumeGate | undefined;
   /** Returns the masters' `--roles`, or undefined if any role is allowed. */
   listedRoles(): ReadonlySet<string> | undefined;
+  readonly listSecrets?: ActiveScheduler['listSecrets'] | undefined;
   post(event: ServicesEvent): void;
 }
 
@@ -101,13 +103,24 @@ export class RequestDispatcher implements ActiveScheduler {
           : `${id} ${TOO_LARGE}`);
       if (message !== undefined) return { type: 'refused', status: 422, message };
     }
-    const check = this.#options.gate?.checkChange(change);
-    const conflict = check === undefined ? undefined : await check;
+    const jobs = change.type === 'apps' ? (change.jobs ?? []).map((one) => one.change) : [];
+    const [invalid] = jobs.flatMap((one) => this.#validateJobChange(one) ?? []);
+    if (invalid !== undefined) return { type: 'refused', status: 422, message: invalid };
+    const specs = specsInChanges(jobs);
+    const { gate } = this.#options;
+    const checks = [
+      gate?.checkChange(change),
+      ...jobs.map((one) => gate?.checkJobChange(one, specs.get(jobIdInChange(one)))),
+    ].filter((check) => check !== undefined);
+    const conflict = checks.length === 0 ? undefined : (await Promise.all(checks)).find((why) => why !== undefined);
     if (conflict !== undefined) return { type: 'refused', status: 409, message: conflict };
     const volumeCheck = this.#options.driverVolumes?.checkChange(change);
     const taken = volumeCheck === undefined ? undefined : await volumeCheck;
     if (taken !== undefined) return { type: 'refused', status: 409, message: taken };
-    const cost = costOfChange(change, this.view, this.#isContentStored);
+    const jobCosts = jobs.map((one) =>
+      costOfJobChange(one, this.jobs, this.#isContentStored, specs.get(jobIdInChange(one))),
+    );
+    const cost = costOfChange(change, this.view, this.#isContentStored, jobCosts);
     return (await this.#submit(
       cost,
       change.boundRoles,
@@ -117,21 +130,9 @@ export class RequestDispatcher implements ActiveScheduler {
   }
 
   async submitJobChange(change: JobChange, onAccepted?: OnAccepted): Promise<JobChangeResult> {
-    if (change.type === 'put-job') {
-      const { id, run } = change.spec;
-      const message = fitsInOneStoreValue(mapJobFiles(change, toStoredFile).spec)
-        ? validateWhitelistedRole(this.#options.listedRoles(), id, run.role, this.jobs.jobs.get(id)?.spec.run.role)
-        : `${id} ${TOO_LARGE}`;
-      if (message !== undefined) return { type: 'refused', status: 422, message };
-    }
+    const message = this.#validateJobChange(change);
+    if (message !== undefined) return { type: 'refused', status: 422, message };
     const jobId = jobIdInChange(change);
-    const stored = this.jobs.jobs.get(jobId)?.spec.run;
-    const tooLarge = validateMemory(
-      jobId,
-      change.type === 'put-job' ? change.spec.run : (change as SpecWithFiles),
-      stored,
-    );
-    if (tooLarge !== undefined) return { type: 'refused', status: 422, message: tooLarge };
     const check = this.#options.gate?.checkJobChange(change);
     if (check !== undefined) {
       const before = this.jobs.jobs.get(jobId)?.spec;
@@ -148,6 +149,10 @@ export class RequestDispatcher implements ActiveScheduler {
       (id) => ({ kind: 'job-request', id, change }),
       onAccepted,
     )) as JobChangeResult;
+  }
+
+  listSecrets(names: readonly string[]): Promise<readonly SecretInfo[]> {
+    return this.#options.listSecrets?.(names) ?? Promise.resolve([]);
   }
 
   whenDurable(): Promise<boolean> {
@@ -183,6 +188,18 @@ export class RequestDispatcher implements ActiveScheduler {
     for (const { reject } of this.#waiting.values()) reject(termEnded());
     this.#waiting.clear();
     this.#listeners.clear();
+  }
+
+  #validateJobChange(change: JobChange): string | undefined {
+    const id = jobIdInChange(change);
+    const stored = this.jobs.jobs.get(id)?.spec.run;
+    if (change.type !== 'put-job') return validateMemory(id, change as SpecWithFiles, stored);
+    if (!fitsInOneStoreValue(mapJobFiles(change, toStoredFile).spec)) return `${id} ${TOO_LARGE}`;
+    const { run } = change.spec;
+    return (
+      validateWhitelistedRole(this.#options.listedRoles(), id, run.role, stored?.role) ??
+      validateMemory(id, run, stored)
+    );
   }
 
   async #submit(

@@ -53,6 +53,7 @@ export interface TermOptions {
 
 /** Records per `loaded` event. The core needs about 10 ms for each batch. */
 const RECORDS_PER_BATCH = 1_000;
+const LIST_SECRETS_MS = 10_000;
 
 /**
  * Resolves on shutdown; rejects if the lease is lost or the term fails. `onReady` receives the scheduler once it can
@@ -126,6 +127,8 @@ export async function runSchedulingTerm(
     driverVolumes,
     records,
     listedRoles: () => framework.listedRoles,
+    listSecrets: (names) =>
+      operator.listSecrets({ names: [...names] }, { signal: AbortSignal.timeout(LIST_SECRETS_MS) }),
     post,
   });
   const loop = new EventLoop({

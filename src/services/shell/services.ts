@@ -1,5 +1,6 @@
 /** The interface of the active scheduler for HTTP routes. A standby has none and forwards requests. */
 
+import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
 import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
@@ -24,6 +25,8 @@ export interface ActiveScheduler {
   /** Submits a change and returns the core's result. Rejects with a MesoError if the core never received it. */
   submitChange(change: ServicesChange, by: ChangeAuthorAndMessage, onAccepted?: OnAccepted): Promise<AppChangeResult>;
   submitJobChange(change: JobChange, onAccepted?: OnAccepted): Promise<JobChangeResult>;
+  /** Asks the leading master for the metadata of these secrets, of all roles. The core's copy may lag behind. */
+  listSecrets(names: readonly string[]): Promise<readonly SecretInfo[]>;
   /** Resolves to true once everything decided so far is stored, or to false if this process stops scheduling first. */
   whenDurable(): Promise<boolean>;
   findReceipt(key: string): IdempotencyReceipt | undefined;

@@ -8,7 +8,7 @@ import type { JobChange, JobsView } from '../jobs/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { parseArrayIndexes } from '../spec/jobs/array-indexes.js';
-import type { RunSpec } from '../spec/jobs/job-spec.js';
+import type { JobSpec, RunSpec } from '../spec/jobs/job-spec.js';
 import { assignServicePorts } from '../spec/network/service-ports.js';
 import { listFiles, mapFiles, mapJobFiles, type SpecWithFiles } from '../spec/secrets/file-map.js';
 import { encodeValue } from './codec.js';
@@ -33,6 +33,7 @@ export function costOfChange(
   change: ServicesChange,
   view: Pick<ServicesView, 'apps' | 'groups'>,
   isStored: IsContentStored,
+  jobCosts: readonly StoreCost[] = [],
 ): StoreCost {
   if (change.type !== 'apps') return FREE;
   const newGroups = (change.groups ?? []).filter((group) => !('isGone' in group) && !view.groups.has(group.id));
@@ -43,13 +44,16 @@ export function costOfChange(
     ),
     ...change.apps.map(({ id, spec }) => (spec === null ? FREE : costOfApp(spec, view.apps.get(id)?.spec))),
     ...newGroups.map((group) => ({ bytes: sizeOf(group), keys: 1 })),
+    ...jobCosts,
   ].reduce(add, FREE);
 }
 
+/** `pending` is the definition that the same request gives the job. */
 export function costOfJobChange(
   change: JobChange,
   view: Pick<JobsView, 'jobs' | 'runsOf'>,
   isStored: IsContentStored,
+  pending?: JobSpec,
 ): StoreCost {
   if (change.type === 'put-job') {
     const before = view.jobs.get(change.spec.id);
@@ -58,7 +62,7 @@ export function costOfJobChange(
   }
   if (change.type !== 'run-job' && change.type !== 'retry-run') return FREE;
   // A run has its own copy of the definition.
-  const job = view.jobs.get(change.jobId);
+  const job = pending === undefined ? view.jobs.get(change.jobId) : { spec: pending };
   const run = { bytes: sizeOf([change, job && mapJobFiles(job, toStoredFile).spec]), keys: 1 };
   if (change.type === 'run-job') return add(run, costOfMembers(countMembers({ ...job?.spec.run, ...change.settings })));
   const { succeeded = 0, total = 0 } = view.runsOf(change.jobId).find(({ id }) => id === change.runId)?.members ?? {};

@@ -29,6 +29,8 @@ export interface Job {
   readonly succeededParents?: readonly string[] | undefined;
   /** The account that last changed the job. Runs that a schedule or the parents start are charged to it. */
   readonly account?: string | undefined;
+  /** True if the job is deleted a day after its last run. A new definition clears it. Releases before 0.3.0 ignore it. */
+  readonly isTemporary?: true | undefined;
 }
 
 /** Consecutive due times of a job, in Unix ms. Both ends are included. */

@@ -113,11 +113,10 @@ function tryChange(
   if (routeConflict !== undefined) return refuse(409, routeConflict);
   const depths = depthsOf(context, change, groups);
   if (typeof depths === 'string') return refuse(422, depths);
-  // Stop a dry run here, because the next step reserves service ports.
-  if (request.isDryRun === true)
-    return { type: 'planned', steps: planDeploymentSteps(predictOutcomes(context, change), depths) };
   const specs = allocateServicePorts(context, change);
   if (typeof specs === 'string') return refuse(422, specs);
+  if (request.isDryRun === true)
+    return { type: 'planned', steps: planDeploymentSteps(predictOutcomes(context, change), depths) };
 
   const rollouts = new Map(change.apps.map(({ id }) => [id, state.rolloutOf(id)]));
   for (const id of locks) {
@@ -277,10 +276,10 @@ function depthsOf(
   return depths;
 }
 
-/** Returns each app's spec with service ports assigned. On failure, allocates no port and returns an error message. */
+/** Returns each app's spec with service ports assigned. A dry run allocates no port. Neither does a failure, which returns an error message. */
 function allocateServicePorts(
   { state, options }: ServicesContext,
-  { apps }: AppsChange,
+  { apps, isDryRun }: AppsChange,
 ): ReadonlyMap<string, AppSpec | null> | string {
   const specs = new Map<string, AppSpec | null>();
   const { servicePorts } = state;
@@ -309,10 +308,10 @@ function allocateServicePorts(
     specs.set(id, given);
     withSpec(given, (it) => servicePorts.add(it));
   }
-  if (problem === undefined) return specs;
+  if (problem === undefined && isDryRun !== true) return specs;
   for (const spec of specs.values()) withSpec(spec, (it) => servicePorts.remove(it));
   for (const { spec } of owned) servicePorts.add(spec);
-  return problem;
+  return problem ?? specs;
 }
 
 function withSpec(spec: AppSpec | null | undefined, run: (spec: AppSpec) => void): void {

@@ -1,10 +1,11 @@
 /** Handles one change request. The response is sent after the change is stored. */
 
-import { unreachable } from '../../../base/assert.js';
+import { assertPresent, unreachable } from '../../../base/assert.js';
 import { findLastHealthyVersion } from '../../api/records/app-versions.js';
 import type { ChangeAuthorAndMessage } from '../../api/records/apps.js';
 import type { Instance } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
+import { jobIdInChange } from '../../jobs/job-change.js';
 import { withInstanceCount } from '../../spec/scaled-app.js';
 import { evacuateAgent } from '../agents/maintenance-drain.js';
 import type { ServicesContext } from '../context.js';
@@ -28,7 +29,7 @@ export function handleChangeRequest(
 ): AppChangeResult {
   switch (change.type) {
     case 'apps':
-      return changeApps(context, change, by);
+      return change.jobs === undefined ? changeApps(context, change, by) : changeAppsAndJobs(context, change, by);
     case 'kill':
       return killInstances(context, change, by);
     case 'cancel':
@@ -48,6 +49,27 @@ export function handleChangeRequest(
     default:
       return unreachable(change);
   }
+}
+
+/** The jobs are checked first and changed last, so that a refusal of either part leaves everything unchanged. */
+function changeAppsAndJobs(
+  context: ServicesContext,
+  request: Extract<ServicesChange, { readonly type: 'apps' }>,
+  by: ChangeAuthorAndMessage,
+): AppChangeResult {
+  const { apps, boundRoles, isDryRun, jobs = [] } = request;
+  const scheduler = assertPresent(context.options.jobs, 'a core that receives changes of jobs schedules jobs');
+  const versionOf = (id: string) => scheduler.view.jobs.get(id)?.version ?? null;
+  if (jobs.some(({ basedOn, change }) => versionOf(jobIdInChange(change)) !== basedOn)) return { type: 'stale' };
+  const changes = jobs.map(({ change }) => ({ ...change, account: by.principal, boundRoles }));
+  const refusal = scheduler.checkAll(changes, context.jobsHost);
+  if (refusal?.type === 'refused') return refusal;
+  if (apps.length === 0 && (isDryRun === true || jobs.length === 0)) return { type: 'planned', steps: [] };
+  const result = apps.length === 0 ? ({ type: 'done' } as const) : changeApps(context, request, by);
+  if (result.type !== 'deployed' && result.type !== 'done') return result;
+  const results = scheduler.applyAll(changes, context.jobsHost);
+  // An operation on an existing job or run is alone in its request, and has changed nothing if it fails.
+  return results.find((one) => one.type === 'refused' || one.type === 'unknown') ?? { ...result, jobs: results };
 }
 
 function killInstances(

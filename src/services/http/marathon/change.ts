@@ -4,11 +4,12 @@
  */
 
 import { MesoError } from '../../../base/error.js';
+import { withoutHiddenJobs } from '../../auth/authorize-parents.js';
 import { LOCKED_MESSAGE } from '../../core/apps/changes.js';
 import type { AppChangeResult, ServicesChange } from '../../core/protocol.js';
 import type { ServicesView } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
-import { appChangeWarnings } from '../change-warnings.js';
+import { appChangeWarnings, jobChangeWarnings } from '../change-warnings.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
 import { withChangeWarnings, withWarnings } from '../warning-header.js';
 
@@ -19,17 +20,27 @@ export type FinalChangeResult = Exclude<AppChangeResult, { readonly type: 'stale
 export async function change(
   request: ApiRequest,
   plan: (view: ServicesView) => ServicesChange | ErrorReply,
-  write: (answer: FinalChangeResult) => Reply = replyToChangeResult,
+  write: (answer: FinalChangeResult, warnings: readonly string[]) => Reply = replyToChangeResult,
 ): Promise<Reply> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     request.warnings = [];
     const planned = plan(request.services.view);
     if (isErrorReply(planned)) return planned;
-    const warnings = appChangeWarnings(planned, request.services.view, request.permissions);
+    const { permissions, services } = request;
+    const jobs = planned.type === 'apps' ? (planned.jobs ?? []).map((one) => one.change) : [];
+    const warnings = [
+      ...appChangeWarnings(planned, services.view, permissions),
+      ...jobChangeWarnings(jobs, services.jobs, permissions),
+    ];
     const answer = request.authorize(planned) ?? (await submitOnce(request, planned));
     if (isErrorReply(answer)) return answer;
-    if (answer.type === 'refused') return write({ ...answer, message: request.withoutHiddenIds(answer.message) });
-    if (answer.type !== 'stale') return withWarnings(withChangeWarnings(write(answer), warnings), request.warnings);
+    if (answer.type === 'refused')
+      return write(
+        { ...answer, message: request.withoutHiddenIds(withoutHiddenJobs(permissions, services.jobs, answer)) },
+        [],
+      );
+    if (answer.type !== 'stale')
+      return withWarnings(withChangeWarnings(write(answer, warnings), warnings), request.warnings);
   }
   return new ErrorReply(503, 'Too many concurrent changes to the same apps: try again');
 }
@@ -42,7 +53,7 @@ async function submitOnce(
     return await services.submitChange({ ...planned, boundRoles: permissions.caller.roles }, note, onAccepted);
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
-    return new ErrorReply(503, error.message);
+    return new ErrorReply(503, error.message, {}, {}, error);
   }
 }
 

@@ -5,7 +5,7 @@
 import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
 import { isRunBlocked, isRunFinished, type Job, type Run } from '../../api/records/jobs.js';
-import { authorizeParents, withoutHiddenJobs } from '../../auth/authorize-parents.js';
+import { withoutHiddenJobs } from '../../auth/authorize-parents.js';
 import type { JobChange, JobChangeResult } from '../../jobs/protocol.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { JobSpec, Schedule } from '../../spec/jobs/job-spec.js';
@@ -308,11 +308,11 @@ export async function submitJobChange(
   write: (answer: JobChangeResult) => Reply = (answer) => writeAnswer(request, answer, status),
 ): Promise<Reply> {
   const { permissions, services } = request;
-  const forbidden = request.authorizeJob(change) ?? authorizeParents(permissions, services.jobs, change);
+  const forbidden = request.authorizeJob(change);
   if (forbidden !== undefined) return forbidden;
   try {
     const account = permissions.caller.principal;
-    const warnings = jobChangeWarnings(change, services.jobs, permissions);
+    const warnings = jobChangeWarnings([change], services.jobs, permissions);
     const boundRoles = permissions.caller.roles;
     const answer = await services.submitJobChange({ ...change, account, boundRoles }, request.onAccepted);
     if (answer.type === 'unknown') return new ErrorReply(404, `${answer.what} not found`);

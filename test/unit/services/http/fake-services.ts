@@ -100,6 +100,10 @@ export class FakeServices implements ActiveScheduler {
     };
   }
 
+  async listSecrets(): Promise<[]> {
+    return [];
+  }
+
   async submitChange(change: ServicesChange, by: ChangeAuthorAndMessage): Promise<AppChangeResult> {
     this.asked.push({ change, by });
     const given = this.answers.shift();
