@@ -7,7 +7,7 @@ import { parseTaskId } from '../../../src/services/api/records/instance-id.js';
 import { type Instance, liveTaskIds } from '../../../src/services/api/records/instances.js';
 import { isPodTerminating } from '../../../src/services/core/instances/pod-status.js';
 import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol.js';
-import { minReadyInstances } from '../../../src/services/core/rollouts/reconcile-app.js';
+import { minReadyInstances } from '../../../src/services/core/rollouts/phases.js';
 import type { PlacementInput, PlacementResult } from '../../../src/services/placement/placement.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { isTerminal } from '../../../src/wire/task-state.js';

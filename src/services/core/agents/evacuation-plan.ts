@@ -9,7 +9,7 @@ import { isAgentLeaving } from '../../placement/open-offer.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
-import { maxRunningInstances } from '../rollouts/reconcile-app.js';
+import { maxRunningInstances } from '../rollouts/phases.js';
 import type { ServicesView } from '../view.js';
 
 interface AppOnAgent {

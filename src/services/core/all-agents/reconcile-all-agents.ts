@@ -16,7 +16,7 @@ import {
 import { storeApp } from '../apps/history.js';
 import type { ServicesContext } from '../context.js';
 import type { ReconcileDecision } from '../model.js';
-import { isRolloutHeld } from '../rollouts/reconcile-app.js';
+import { isRolloutHeld } from '../rollouts/phases.js';
 import { type AgentSlots, NO_AGENT, type SlotState } from '../state/agent-slots.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesState } from '../state/services-state.js';

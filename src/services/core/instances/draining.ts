@@ -1,7 +1,7 @@
 /** How long an instance keeps serving after it has left the API and DNS, so that load balancers notice before it gets SIGTERM. Pure. */
 import type { AppSpec } from '../../spec/app-spec.js';
 import { declaredPortsOf } from '../../spec/app-traits.js';
-import { minReadyInstances } from '../rollouts/reconcile-app.js';
+import { minReadyInstances } from '../rollouts/phases.js';
 
 /** Default drain time. Matches the default of `rollout.drain`. */
 const DEFAULT_DRAIN_SECONDS = 5;

@@ -11,11 +11,11 @@ import { recordInstanceEvent } from '../events/record-events.js';
 import { drainMsOf, queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { KillReason, ReconcileDecision } from '../model.js';
 import { reconcileSecrets } from '../secrets/secret-updates.js';
-import { withSecretWait } from '../secrets/secret-waits.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { queueResidentInstances, syncResidentInstances } from '../volumes/residents.js';
 import { advanceDeployment, removeApp } from './deployments.js';
 import { withHeldInstances } from './held-instances.js';
+import { phaseOf } from './phases.js';
 import { reconcileApp } from './reconcile-app.js';
 import { advanceRollout } from './rollouts.js';
 
@@ -59,12 +59,12 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   const isResident = hasPersistentVolumes(appEntry.app.spec);
   if (isResident) syncResidentInstances(context, appEntry);
   const reservations = isResident ? context.state.reservations : undefined;
+  const { app, instanceIndex } = appEntry;
+  const phase = phaseOf(appEntry, context.state.secrets);
   const { launch, end } =
     appEntry.slots === undefined
       ? withHeldInstances(context, appEntry, (heldIds) =>
-          withSecretWait(context.state.secrets, appEntry, (input) =>
-            reconcileApp({ ...input, heldIds, reservations }, MAX_ACTIONS_PER_APP),
-          ),
+          reconcileApp({ app, phase, instanceIndex, heldIds, reservations }, MAX_ACTIONS_PER_APP),
         )
       : reconcileAllAgentsApp(context, appEntry, appEntry.slots, MAX_ACTIONS_PER_APP);
   for (const { instance, why } of end) {

@@ -1,6 +1,6 @@
 /**
  * State machine of a rollout, from "blocked" to one of four terminal states. This module decides when it advances;
- * `reconcileApp` decides what each state means for instances.
+ * `phaseOf` decides what each state means for instances.
  *
  * A rollback is never rolled back: if it fails, the rollout has failed.
  */
@@ -17,7 +17,7 @@ import { recordRolloutChange } from '../events/record-events.js';
 import { inheritSecretState } from '../secrets/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { countLive, type InstancesByStatus } from '../state/instance-index.js';
-import { isCanaryPhase } from './reconcile-app.js';
+import { canaryCountOf, isCanaryPhase } from './phases.js';
 
 const TERMINAL_STATES: ReadonlySet<RolloutState> = new Set<RolloutState>(['done', 'failed', 'returned', 'cancelled']);
 /** Number of failed launches after which a configuration that has never worked fails its rollout. */
@@ -73,8 +73,7 @@ export function advanceRollout(context: ServicesContext, appEntry: AppEntry): vo
   const ready = latest.ready.size;
   if (appEntry.progress.noteReady(ready)) appEntry.rollout = { ...rollout, progressAt: context.now.unixMs };
   if (isCanaryPhase(rollout)) {
-    const canaries = Math.min(appEntry.app.spec.rollout?.canary ?? 0, appEntry.app.spec.instances);
-    if (ready >= canaries) {
+    if (ready >= canaryCountOf(appEntry.app.spec)) {
       endCanaryPhase(context, appEntry, rollout);
       return;
     }

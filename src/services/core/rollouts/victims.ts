@@ -1,12 +1,14 @@
 /**
  * Chooses the instances to stop when there are too many, in this order: those that violate UNIQUE or MAX_PER; those
- * that serve no requests (waiting, unreachable, starting, not ready); with GROUP_BY, those in the largest group; then
+ * that serve no requests (waiting, unreachable, starting, never ready, not ready); with GROUP_BY, those in the largest group; then
  * by `killSelection`. Ties are broken by id, so the result does not depend on event order.
  */
 
 import type { Instance } from '../../api/records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { type InstanceStatus, type InstancesByStatus, instanceStatusOf } from '../state/instance-index.js';
+
+type Comparator = (a: Instance, b: Instance) => number;
 
 const ORDER: readonly InstanceStatus[] = ['waiting', 'unreachable', 'starting', 'unready', 'ready'];
 
@@ -22,8 +24,9 @@ export function chooseVictims(
 ): readonly Instance[] {
   if (count <= 0) return [];
   const fields = spec.constraints.filter(([, operator]) => operator === 'GROUP_BY').map(([field]) => field);
+  const byAge = createAgeComparator(spec.killSelection, timeOf);
   const candidates = ORDER.flatMap((status) =>
-    all.flatMap((byStatus) => [...byStatus[status].values()]).sort(createAgeComparator(spec.killSelection, timeOf)),
+    all.flatMap((byStatus) => [...byStatus[status].values()]).sort(orderWithin(status, byAge)),
   );
   const violators = violatorsOf(spec, candidates);
   const first = candidates.filter((instance) => violators.has(instance)).slice(0, count);
@@ -35,6 +38,30 @@ export function chooseVictims(
   if (idle.length >= left) return [...first, ...evenly(idle, fields, left)];
   const ready = others.filter(({ isReady }) => isReady);
   return [...first, ...idle, ...evenly(ready, fields, left - idle.length)];
+}
+
+/**
+ * Returns at most `count` instances for an update to replace: those that serve no requests, then the oldest. It does not
+ * sort all candidates, because an update calls it for every new instance that becomes ready.
+ */
+export function chooseReplaced(
+  instances: InstancesByStatus,
+  count: number,
+  heldIds: ReadonlySet<string> | undefined,
+): readonly Instance[] {
+  const chosen: Instance[] = [];
+  for (const status of ORDER) {
+    const eligible = heldIds ? new Map([...instances[status]].filter(([id]) => !heldIds.has(id))) : instances[status];
+    const order = orderWithin(status, createAgeComparator('OLDEST_FIRST'));
+    chosen.push(...firstInstancesBy([eligible], count - chosen.length, order));
+  }
+  return chosen;
+}
+
+/** An unready instance that has been ready may just be awaiting its next check, so it stops after one that never was. */
+function orderWithin(status: InstanceStatus, byAge: Comparator): Comparator {
+  if (status !== 'unready') return byAge;
+  return (a, b) => Number(a.hasBeenReady === true) - Number(b.hasBeenReady === true) || byAge(a, b);
 }
 
 /** Whether an instance that is reachable again violates UNIQUE or MAX_PER, given the instances placed meanwhile. */
@@ -70,7 +97,7 @@ function violatorsOf({ constraints }: AppSpec, candidates: readonly Instance[]):
 export function firstInstancesBy(
   groups: readonly ReadonlyMap<string, Instance>[],
   count: number,
-  order: (a: Instance, b: Instance) => number,
+  order: Comparator,
 ): readonly Instance[] {
   if (count <= 0) return [];
   if (count > PARTIAL_SELECTION_LIMIT)
@@ -91,10 +118,7 @@ export function firstInstancesBy(
 }
 
 /** Returns a comparator that sorts instances youngest or oldest first. */
-export function createAgeComparator(
-  selection: AppSpec['killSelection'],
-  timeOf = startTimeOf,
-): (a: Instance, b: Instance) => number {
+export function createAgeComparator(selection: AppSpec['killSelection'], timeOf = startTimeOf): Comparator {
   const sign = selection === 'YOUNGEST_FIRST' ? -1 : 1;
   return (a, b) => sign * (timeOf(a) - timeOf(b) || (a.id < b.id ? -1 : 1));
 }
