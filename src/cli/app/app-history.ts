@@ -2,10 +2,10 @@
 
 import { formatAgeSince } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { formatFileDiff } from '../../services/api/messages/describe-files.js';
 import { withVersionNumbers } from '../../services/api/records/app-versions.js';
 import type { App } from '../../services/api/records/apps.js';
 import { appDisplayName, findApp } from '../../views/fields/services/app-name.js';
-import { formatFileDiff } from '../../views/fields/services/describe-files.js';
 import { describeVersionChange } from '../../views/fields/services/versions.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';

@@ -1,9 +1,9 @@
 /** Implements `app deploy`: applies definition files as one deployment, reports what restarts, and waits for it. */
 
 import { sh } from '../../base/text/shell-word.js';
+import { fileEncodingWarnings, formatFileDiff } from '../../services/api/messages/describe-files.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
-import { fileEncodingWarnings, formatFileDiff } from '../../views/fields/services/describe-files.js';
 import type { AppDeployPlan } from '../../views/operations/plan-app.js';
 import { planDeployment } from '../../views/operations/plan-deployment.js';
 import { replaceControlChars } from '../../views/text/width.js';

@@ -10,9 +10,9 @@ import {
   secretReferencesOf,
   validateAppId,
 } from '../../services/api/definitions.js';
+import { fileEncodingWarnings } from '../../services/api/messages/describe-files.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
-import { fileEncodingWarnings } from '../../views/fields/services/describe-files.js';
 import { fetchAppDefaults } from '../../views/operations/app-defaults.js';
 import { requireUsableSecrets } from '../../views/operations/require-secrets.js';
 import { withinTimeout } from '../cluster/session.js';

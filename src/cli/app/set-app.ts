@@ -2,9 +2,9 @@
 import { MesoError } from '../../base/error.js';
 import { readApp } from '../../services/api/definition-formats.js';
 import { hasFiles, isSpecErrors } from '../../services/api/definitions.js';
+import { describeChange } from '../../services/api/messages/describe-change.js';
+import { fileEncodingWarnings, formatFileDiff } from '../../services/api/messages/describe-files.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
-import { describeChange } from '../../views/fields/services/describe-change.js';
-import { fileEncodingWarnings, formatFileDiff } from '../../views/fields/services/describe-files.js';
 import { requireUsableSecrets } from '../../views/operations/require-secrets.js';
 import { type AppEditInput, parseAppEdit } from './app-edit.js';
 import { type AppChangeFlags, changeAppAndWait } from './change-apps.js';

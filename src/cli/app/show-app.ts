@@ -1,12 +1,12 @@
 /** Implements `app show`: prints an app's state, instances and last failure, and suggests a next step. */
 
 import { sh } from '../../base/text/shell-word.js';
+import { isOutdated } from '../../services/api/messages/outdated.js';
 import { withVersionNumbers } from '../../services/api/records/app-versions.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { appDetails } from '../../views/fields/details/app.js';
 import { type DetailSection, tableSection, timeSpan } from '../../views/fields/details/details.js';
 import { suggestCommandForProblem } from '../../views/fields/health/problems.js';
-import { isOutdated } from '../../views/fields/services/app.js';
 import { appEventToJson } from '../../views/fields/services/app-events.js';
 import { appDisplayName, findApp, instanceUuid } from '../../views/fields/services/app-name.js';
 import { reservationsOfInactiveInstances, volumeState } from '../../views/fields/services/app-volumes.js';

@@ -4,7 +4,7 @@ import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { getErrorMessage } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import { type FileSpec, MAX_FILE_CONTENT_BYTES, MAX_FILES } from '../../services/api/definitions.js';
-import { isText } from '../../views/fields/services/describe-files.js';
+import { isText } from '../../services/api/messages/describe-files.js';
 import { readFileUpTo } from '../input/read-bytes.js';
 
 export type FileEntry = readonly [path: string, file: FileSpec];

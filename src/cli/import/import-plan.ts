@@ -7,6 +7,7 @@ import {
   convertChronosJob,
   type GroupSettings,
   jobWarnings,
+  normalizeJobDefinition,
   readAppOrPod,
 } from '../../services/api/definition-formats.js';
 import {
@@ -27,9 +28,8 @@ import {
   type SpecWithSecrets,
   secretReferencesOf,
 } from '../../services/api/definitions.js';
+import { describeChange } from '../../services/api/messages/describe-change.js';
 import type { AppReport, JobReport } from '../../services/api/reports.js';
-import { describeChange } from '../../views/fields/services/describe-change.js';
-import { normalizeJobDefinition } from '../../views/operations/normalize-job.js';
 import type { ImportedDefinition, Json } from './extract-definitions.js';
 
 export interface ExistingDefinitions {

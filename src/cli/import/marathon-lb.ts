@@ -11,8 +11,8 @@ import {
   type RouteSpec,
   validateRoutes,
 } from '../../services/api/definitions.js';
+import { describeChange } from '../../services/api/messages/describe-change.js';
 import type { AppReport } from '../../services/api/reports.js';
-import { describeChange } from '../../views/fields/services/describe-change.js';
 import type { ImportItem } from './import-plan.js';
 
 /** The labels of one port, without their prefix `HAPROXY_n_`. */

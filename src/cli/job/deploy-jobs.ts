@@ -1,8 +1,8 @@
 /** Submits the jobs in the files of `app deploy`. Unlike apps, they have no deployment to wait for. */
 
 import { nextJobDueTime } from '../../services/api/definitions.js';
+import { fileEncodingWarnings, formatFileDiff } from '../../services/api/messages/describe-files.js';
 import { nextDue } from '../../services/api/schedules.js';
-import { fileEncodingWarnings, formatFileDiff } from '../../views/fields/services/describe-files.js';
 import { describeJobPlan, type JobDeployPlan } from '../../views/operations/plan-jobs.js';
 import { withinTimeout } from '../cluster/session.js';
 import type { ServicesSession } from '../services/services-session.js';

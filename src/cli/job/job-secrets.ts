@@ -1,7 +1,8 @@
 /** Checks the secrets of a job that flags describe. */
+
+import { normalizeJobDefinition } from '../../services/api/definition-formats.js';
 import { isSpecErrors, type JobSpec } from '../../services/api/definitions.js';
 import { fetchAppDefaults } from '../../views/operations/app-defaults.js';
-import { normalizeJobDefinition } from '../../views/operations/normalize-job.js';
 import { requireUsableSecrets } from '../../views/operations/require-secrets.js';
 import type { ServicesSession } from '../services/services-session.js';
 

@@ -2,9 +2,10 @@
 
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { dueTimeText } from '../../services/api/messages/due-time.js';
 import type { JobReport } from '../../services/api/reports.js';
 import type { ScheduleControlAction } from '../../services/api/services-client.js';
-import { dueTimeText, isRunActive, isSuspended, scheduleText } from '../../views/fields/services/job.js';
+import { isRunActive, isSuspended, scheduleText } from '../../views/fields/services/job.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { jobToJson } from './job-json.js';

@@ -9,6 +9,7 @@ export { readRunRequest, writeBatchSettings } from '../spec/jobs/batch-settings.
 export { chronosNameToJobId, convertChronosJob, isChronosJob } from '../spec/jobs/chronos-job.js';
 export { jobWarnings } from '../spec/jobs/job-warnings.js';
 export { withMetronomeDefaults } from '../spec/jobs/metronome-job.js';
+export { normalizeJobDefinition } from '../spec/jobs/normalize-job.js';
 export { readJob } from '../spec/jobs/read-job.js';
 export { preserveJobExtensions, writeJob } from '../spec/jobs/write-job.js';
 export { podSchemas } from '../spec/pods/pod-schema.js';

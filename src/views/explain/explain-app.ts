@@ -10,11 +10,12 @@ import {
 } from '../../services/api/definitions.js';
 import { formatFailedCheckCause } from '../../services/api/messages/failed-check.js';
 import { isLaunchTimeoutMessage } from '../../services/api/messages/launch-timeout.js';
+import { outdatedText } from '../../services/api/messages/outdated.js';
 import { effectiveHealthChecks, liveTaskIds } from '../../services/api/records/instances.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
-import { outdatedText, rolloutText } from '../fields/services/app.js';
+import { rolloutText } from '../fields/services/app.js';
 import { appDisplayName } from '../fields/services/app-name.js';
 import { explainHeldInstance, explainVolumeWait } from '../fields/services/app-volumes.js';
 import { suggestFailureRemedy } from '../fields/services/failure-remedy.js';

@@ -2,13 +2,13 @@
 
 import { formatAgeSince, formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { dueTimeText } from '../../services/api/messages/due-time.js';
 import { describeWaitReason } from '../../services/api/messages/queue-messages.js';
 import type { QueuedRun } from '../../services/api/records/queues.js';
 import { jobIdFromRunId } from '../../services/api/records/run-id.js';
 import type { JobReport, RunReport } from '../../services/api/reports.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import {
-  dueTimeText,
   isSuspended,
   memberCountsText,
   memberNoun,

@@ -12,9 +12,9 @@ import {
   instanceCountOf,
   isSpecErrors,
 } from '../../services/api/definitions.js';
+import { canUpdateWithoutRestart, describeChange } from '../../services/api/messages/describe-change.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { appDisplayName } from '../fields/services/app-name.js';
-import { canUpdateWithoutRestart, describeChange } from '../fields/services/describe-change.js';
 import type { DefinitionWithFile, LocatedDefinition } from './parse-definitions.js';
 
 export interface AppDeployPlan {

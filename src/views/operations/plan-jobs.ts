@@ -2,7 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { withinTimeout } from '../../client/within-timeout.js';
-import { jobWarnings, writeBatchSettings } from '../../services/api/definition-formats.js';
+import { jobWarnings, normalizeJobDefinition, writeBatchSettings } from '../../services/api/definition-formats.js';
 import {
   type AccountDefaults,
   cycleMessage,
@@ -13,9 +13,8 @@ import {
   parentsFirst,
   unknownParentMessage,
 } from '../../services/api/definitions.js';
+import { dueTimeText } from '../../services/api/messages/due-time.js';
 import type { JobReport } from '../../services/api/reports.js';
-import { dueTimeText } from '../fields/services/job.js';
-import { normalizeJobDefinition } from './normalize-job.js';
 import type { DefinitionWithFile, LocatedDefinition, Warn } from './parse-definitions.js';
 import type { DeploySession } from './session.js';
 

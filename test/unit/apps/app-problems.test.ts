@@ -3,11 +3,11 @@ import { describe, expect, test } from 'vitest';
 import { appToJson } from '../../../src/cli/app/app-json.js';
 import { RolloutEvaluator, rolloutTimeoutError } from '../../../src/cli/app/rollout/rollout-evaluator.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
+import { describeChange } from '../../../src/services/api/messages/describe-change.js';
+import { dueTimeText } from '../../../src/services/api/messages/due-time.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { type ExplainClient, explainApp, explainAppState } from '../../../src/views/explain/explain-app.js';
 import { appRow, instanceRows } from '../../../src/views/fields/services/app-rows.js';
-import { describeChange } from '../../../src/views/fields/services/describe-change.js';
-import { dueTimeText } from '../../../src/views/fields/services/job.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { reportOf, VERSION } from './fixtures.js';
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
 import { orderJobs, planImport } from '../../../src/cli/import/import-plan.js';
+import { normalizeJobDefinition } from '../../../src/services/spec/jobs/normalize-job.js';
 import { nextJobDueTime } from '../../../src/services/spec/schedule/job-due-time.js';
 import { nextDue } from '../../../src/services/spec/schedule/next-due.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
-import { normalizeJobDefinition } from '../../../src/views/operations/normalize-job.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
 
 const NOW = Date.UTC(2026, 0, 1);

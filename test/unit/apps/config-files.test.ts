@@ -5,16 +5,13 @@ import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
+import { diffLines } from '../../../src/base/text/line-diff.js';
 import { definitionsOf, readDefinitionSources } from '../../../src/cli/app/definition-files.js';
 import { formatJsonOrYaml } from '../../../src/cli/output/output-format.js';
+import { fileEncodingWarnings, formatFileDiff } from '../../../src/services/api/messages/describe-files.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import {
-  fileEncodingWarnings,
-  fileSection,
-  formatFileDiff,
-} from '../../../src/views/fields/services/describe-files.js';
+import { fileSection } from '../../../src/views/fields/details/files.js';
 import { planAppDeploy } from '../../../src/views/operations/plan-app.js';
-import { diffLines } from '../../../src/views/text/line-diff.js';
 import { reportOf } from './fixtures.js';
 
 const APP = 'id: web\ncmd: ./serve\n';

@@ -2,11 +2,11 @@
 
 import { expect, test } from 'vitest';
 import type { AppReport } from '../../../src/services/api/reports.js';
+import { normalizeJobDefinition } from '../../../src/services/spec/jobs/normalize-job.js';
 import { readJob } from '../../../src/services/spec/jobs/read-job.js';
 import { readAppOrPod } from '../../../src/services/spec/pods/read-pod.js';
 import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { formatAppDefinition, formatJobDefinition } from '../../../src/views/fields/services/definition.js';
-import { normalizeJobDefinition } from '../../../src/views/operations/normalize-job.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
 import { planAppDeploy } from '../../../src/views/operations/plan-app.js';
 import { planJobs } from '../../../src/views/operations/plan-jobs.js';

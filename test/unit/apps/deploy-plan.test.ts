@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import type { JobSpec } from '../../../src/services/spec/jobs/job-spec.js';
-import { normalizeJobDefinition } from '../../../src/views/operations/normalize-job.js';
+import { normalizeJobDefinition } from '../../../src/services/spec/jobs/normalize-job.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
 import { planAppDeploy } from '../../../src/views/operations/plan-app.js';
 import { reportOf } from './fixtures.js';

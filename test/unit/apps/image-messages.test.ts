@@ -1,8 +1,8 @@
 /** What the app commands print about images. */
 import { expect, test } from 'vitest';
+import { describeChange, formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
-import { describeChange, formatAppSpecDiff } from '../../../src/views/fields/services/describe-change.js';
 import { collectTaskWarnings } from '../../../src/views/fields/services/task-warnings.js';
 import { reportOf, specOf, VERSION } from './fixtures.js';
 

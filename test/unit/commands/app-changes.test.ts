@@ -4,10 +4,10 @@ import { type AppEditInput, parseAppEdit } from '../../../src/cli/app/app-edit.j
 import { chooseInstance } from '../../../src/cli/app/exec-app.js';
 import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
 import { planImport } from '../../../src/cli/import/import-plan.js';
+import { formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
-import { formatAppSpecDiff } from '../../../src/views/fields/services/describe-change.js';
 import { instanceOf } from '../../harness/fake-services.js';
 
 function specOf(json: object, existing?: AppSpec): AppSpec {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseAppEdit } from '../../../src/cli/app/app-edit.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
+import { formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
 import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
@@ -11,7 +12,6 @@ import {
   unmountedVolumeWarnings,
 } from '../../../src/views/fields/services/app-volumes.js';
 import { appChangePrompt } from '../../../src/views/fields/services/change-prompts.js';
-import { formatAppSpecDiff } from '../../../src/views/fields/services/describe-change.js';
 import { residentSpec } from '../../sim/services/resident-simulation.js';
 
 const ID = 'db.instance-7f3a0000-1';

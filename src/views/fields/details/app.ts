@@ -2,13 +2,13 @@
 
 import { formatAge, formatCountWithNoun } from '../../../base/text/format.js';
 import type { AppSpec, HealthCheck } from '../../../services/api/definitions.js';
+import { outdatedText } from '../../../services/api/messages/outdated.js';
 import { describeUnavailableSecret } from '../../../services/api/messages/secret-messages.js';
 import type { AppReport } from '../../../services/api/reports.js';
-import { oldestVersionUnixSeconds, outdatedText, severityOfApp } from '../services/app.js';
+import { oldestVersionUnixSeconds, severityOfApp } from '../services/app.js';
 import { eventSection } from '../services/app-events.js';
 import { appDisplayName } from '../services/app-name.js';
 import { formatVolumeSizes, reservationsOfInactiveInstances, volumeSection } from '../services/app-volumes.js';
-import { fileSection } from '../services/describe-files.js';
 import { buildImageDetailFields } from '../services/image-fields.js';
 import { podContainerSection } from '../services/pod-containers.js';
 import { secretSection } from '../services/secret-explanations.js';
@@ -23,6 +23,7 @@ import {
   tableSection,
   timeSpan,
 } from './details.js';
+import { fileSection } from './files.js';
 import {
   environmentSection,
   formatSpecCommand,

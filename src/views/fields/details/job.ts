@@ -7,13 +7,14 @@ import {
   UNLIMITED_RETRIES,
   UNLIMITED_WAIT_SECONDS,
 } from '../../../services/api/definitions.js';
+import { dueTimeText } from '../../../services/api/messages/due-time.js';
 import type { JobReport } from '../../../services/api/reports.js';
 import { truncateEnd } from '../../text/width.js';
-import { fileSection } from '../services/describe-files.js';
 import { buildImageDetailFields } from '../services/image-fields.js';
-import { dueTimeText, runStateLabel, scheduleText, severityOfRun } from '../services/job.js';
+import { runStateLabel, scheduleText, severityOfRun } from '../services/job.js';
 import { secretSection } from '../services/secret-explanations.js';
 import { codeSpan, type Details, detailFields, joinSpans, linkSpan } from './details.js';
+import { fileSection } from './files.js';
 import {
   environmentSection,
   formatSpecCommand,

@@ -1,6 +1,7 @@
 /** Severity and status text of apps, shared by lists and detail pages. Pure. */
 
 import { formatAge, formatCountWithNoun } from '../../../base/text/format.js';
+import { isOutdated, outdatedText } from '../../../services/api/messages/outdated.js';
 import { describeUnavailableSecret } from '../../../services/api/messages/secret-messages.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { suggestCommandForProblem } from '../health/problems.js';
@@ -76,22 +77,6 @@ export function rolloutText({ from, reason, state, to }: NonNullable<AppReport['
   const own = from === undefined ? FIRST_ROLLOUT_TEXTS : from === to ? SCALING_TEXTS : undefined;
   const text = own?.[state] ?? ROLLOUT_TEXTS[state];
   return `${text}${reason === undefined || reason === '' ? '' : `: ${reason}`}`;
-}
-
-/** Whether a deployment ended before the app ran its current definition. */
-export function isOutdated({ outdated = 0, state }: AppReport): boolean {
-  return state === 'outdated' || outdated > 0;
-}
-
-/**
- * Describes what remains of an unfinished deployment, without a final period. Returns undefined if the app is not
- * outdated.
- */
-export function outdatedText(report: AppReport): string | undefined {
-  const { outdated = 0 } = report;
-  if (!isOutdated(report)) return undefined;
-  if (outdated === 0) return 'The current definition was never deployed';
-  return `${formatCountWithNoun(outdated, 'instance')} still ${outdated === 1 ? 'runs' : 'run'} an earlier definition`;
 }
 
 /** Describes an app's rollout, why it is waiting, and any other problem. Empty if there is nothing to report. */

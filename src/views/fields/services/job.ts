@@ -1,7 +1,6 @@
 /** Severity, sort order and schedule text of jobs and runs, shared by lists and detail pages. Pure. */
 
 import { formatCount } from '../../../base/text/format.js';
-import { parseUtcOffset } from '../../../base/text/utc-offset.js';
 import { canNeverStart, describeWaitReason } from '../../../services/api/messages/queue-messages.js';
 import type { JobReport } from '../../../services/api/reports.js';
 import { isDownloadMessage } from '../../../wire/download-progress.js';
@@ -106,29 +105,6 @@ export function scheduleText({ dependencies, schedules, suspended }: JobReport['
         `${cron} ${timezone}${dialect === 'metronome' ? ' (Metronome)' : ''}${enabled ? '' : ' (off)'}`,
     )
     .join('; ');
-}
-
-/**
- * Formats a due time as `2027-01-01 03:00:00 +01:00`. Uses the time zone of the job's first active schedule, so that
- * the result matches the cron pattern.
- */
-export function dueTimeText(unixMs: number, schedules: JobReport['spec']['schedules']): string {
-  const { timezone: timeZone = 'UTC' } = schedules.find(({ enabled }) => enabled) ?? schedules[0] ?? {};
-  const offset = parseUtcOffset(timeZone) ?? zoneOffsetAt(unixMs, timeZone);
-  const local = new Date(unixMs + offset * 60_000).toISOString();
-  const hoursAndMinutes = new Date(Math.abs(offset) * 60_000).toISOString().slice(11, 16);
-  return `${local.slice(0, 10)} ${local.slice(11, 19)} ${offset < 0 ? '-' : '+'}${hoursAndMinutes}`;
-}
-
-/** Returns the offset of `timeZone` at the given time, in minutes east of UTC. */
-function zoneOffsetAt(unixMs: number, timeZone: string): number {
-  try {
-    const format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
-    return parseUtcOffset(format.formatToParts(unixMs).find(({ type }) => type === 'timeZoneName')?.value ?? '') ?? 0;
-  } catch {
-    // The scheduler may have a newer time zone database than this client. The time is then shown in UTC.
-    return 0;
-  }
 }
 
 /** Phrases for terminal run states, which follow the name of a job or run. */

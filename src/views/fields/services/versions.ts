@@ -1,15 +1,15 @@
 /** Describes the versions of an app, with their differences. Pure. */
 
+import { diffLines } from '../../../base/text/line-diff.js';
 import { withInstanceCount } from '../../../services/api/definition-formats.js';
 import { type AppSpec, isDeepEqual, mapFiles, withoutContent } from '../../../services/api/definitions.js';
+import { formatAppSpecDiff } from '../../../services/api/messages/describe-change.js';
+import { formatFileDiff } from '../../../services/api/messages/describe-files.js';
 import { describeSecretChanges } from '../../../services/api/messages/secret-messages.js';
 import { withVersionNumbers } from '../../../services/api/records/app-versions.js';
 import type { App } from '../../../services/api/records/apps.js';
-import { diffLines } from '../../text/line-diff.js';
 import { truncateEnd } from '../../text/width.js';
 import { formatAppDefinition } from './definition.js';
-import { formatAppSpecDiff } from './describe-change.js';
-import { formatFileDiff } from './describe-files.js';
 import type { AppVersion } from './service-rows.js';
 
 /** These limits apply to each diff, because a view receives the diffs of all versions at once. */

@@ -3,22 +3,22 @@
 import { createHash } from 'node:crypto';
 import { assertPresent } from '../../../base/assert.js';
 import { MesoError } from '../../../base/error.js';
+import { diffLines } from '../../../base/text/line-diff.js';
 import { exceedsYamlTokens, type ParsedYamlDocument, parseYamlDocuments } from '../../../base/text/yaml-text.js';
 import { withinTimeout } from '../../../client/within-timeout.js';
 import { nextJobDueTime } from '../../../services/api/definitions.js';
+import { fileEncodingWarnings } from '../../../services/api/messages/describe-files.js';
 import { nextDue } from '../../../services/api/schedules.js';
 import type { ServicesClient } from '../../../services/api/services-client.js';
 import { rethrowWithLockedApp } from '../../../services/api/services-error.js';
 import { requireServices } from '../../control/change-services.js';
 import { appDisplayName } from '../../fields/services/app-name.js';
 import { formatAppDefinition, formatJobDefinition } from '../../fields/services/definition.js';
-import { fileEncodingWarnings } from '../../fields/services/describe-files.js';
 import { type LocatedDefinition, parseDefinitions } from '../../operations/parse-definitions.js';
 import type { AppDeployPlan } from '../../operations/plan-app.js';
 import { planDeployment } from '../../operations/plan-deployment.js';
 import { describeJobPlan, type JobDeployPlan } from '../../operations/plan-jobs.js';
 import type { DeploySession } from '../../operations/session.js';
-import { diffLines } from '../../text/line-diff.js';
 import type {
   DefinitionKind,
   DeployPreview,

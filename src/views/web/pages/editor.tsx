@@ -1,6 +1,6 @@
 /** The page that creates or edits an app or job as YAML. A change can be applied only after its plan has been shown. */
 import { type ReactNode, useEffect, useRef, useState } from 'react';
-import { diffLines } from '../../text/line-diff.js';
+import { diffLines } from '../../../base/text/line-diff.js';
 import { ConfirmButton } from '../components/confirm-button.js';
 import { EmptyState, LoadingSkeleton } from '../components/empty-state.js';
 import { Panel } from '../components/panel.js';

@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import { extractDefinitions } from '../../../../src/cli/import/extract-definitions.js';
+import { dueTimeText } from '../../../../src/services/api/messages/due-time.js';
 import { buildRunPlacementDemand } from '../../../../src/services/jobs/run-demand.js';
 import { buildTaskEnvironment } from '../../../../src/services/placement/task/task-environment.js';
 import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
-import { dueTimeText } from '../../../../src/views/fields/services/job.js';
 import { jobSpec, schedule } from '../../../sim/services/job-simulation.js';
 import { startJobsPort } from './jobs-fixture.js';
 

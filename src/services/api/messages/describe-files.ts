@@ -1,16 +1,11 @@
-/** Formats the `files` of an app, a pod or a job as a table, and their changes as a unified diff. Pure. */
+/** Describes the `files` of an app, a pod or a job, and formats their changes as a unified diff. Pure. */
 
 import { byteOrderMarkOf } from '../../../base/text/decode-text.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
-import {
-  defaultModeOf,
-  type FileMap,
-  fileBytesOf,
-  type SpecWithSecrets,
-  secretSourceOf,
-} from '../../../services/api/definitions.js';
-import { diffLines } from '../../text/line-diff.js';
-import { type DetailSection, tableSection } from '../details/details.js';
+import { diffLines } from '../../../base/text/line-diff.js';
+import type { FileMap } from '../../spec/common-spec.js';
+import { defaultModeOf, fileBytesOf } from '../../spec/secrets/file-map.js';
+import { type SpecWithSecrets, secretSourceOf } from '../../spec/secrets/secret-references.js';
 
 interface DescribedFile {
   readonly mode: string;
@@ -20,12 +15,14 @@ interface DescribedFile {
   readonly isText: boolean;
 }
 
-/** Returns the lines of a diff of all files that differ. `before` is undefined for a new app or job. */
-export function formatFileDiff(
-  before: SpecWithSecrets | undefined,
-  after: SpecWithSecrets,
-  maxEdits?: number,
-): readonly string[] {
+export interface FileDiff {
+  readonly path: string;
+  readonly change: 'create' | 'update' | 'delete';
+  readonly diff: string[];
+}
+
+/** Returns the files that differ. `before` is undefined for a new app or job. */
+export function diffFiles(before: SpecWithSecrets | undefined, after: SpecWithSecrets, maxEdits?: number): FileDiff[] {
   const [oldFiles, newFiles] = [before && describeFiles(before), describeFiles(after)];
   return [...new Set([...(oldFiles?.keys() ?? []), ...newFiles.keys()])].sort().flatMap((path) => {
     const [old, now] = [oldFiles?.get(path), newFiles.get(path)];
@@ -35,8 +32,14 @@ export function formatFileDiff(
     // A file that becomes a secret probably contained one, so its old content is not printed either.
     const hasLines = old?.isText !== false && now?.isText !== false;
     const hunks = hasLines ? diffLines(old?.bytes.toString() ?? '', now?.bytes.toString() ?? '', maxEdits) : [];
-    return [`--- ${label(old)}`, `+++ ${label(now)}`, ...hunks];
+    const change = old === undefined ? 'create' : now === undefined ? 'delete' : 'update';
+    return { path, change, diff: [`--- ${label(old)}`, `+++ ${label(now)}`, ...hunks] };
   });
+}
+
+/** Returns the lines of a diff of all files that differ. */
+export function formatFileDiff(...args: Parameters<typeof diffFiles>): readonly string[] {
+  return diffFiles(...args).flatMap(({ diff }) => diff);
 }
 
 /** Warns of invisible bytes that Windows editors add, in new and changed files. Tasks receive the files unmodified. */
@@ -55,7 +58,7 @@ export function fileEncodingWarnings(before: SpecWithSecrets | undefined, after:
 }
 
 /** Returns the files by path. A file of one container of a pod has the path `CONTAINER:PATH`. */
-function describeFiles(spec: SpecWithSecrets): ReadonlyMap<string, DescribedFile> {
+export function describeFiles(spec: SpecWithSecrets): ReadonlyMap<string, DescribedFile> {
   const describe = (prefix: string, files: FileMap = {}) =>
     Object.entries(files).map(([path, file]): [string, DescribedFile] => {
       const { mode = defaultModeOf(file), secret } = file;
@@ -76,10 +79,4 @@ function describeFiles(spec: SpecWithSecrets): ReadonlyMap<string, DescribedFile
 /** Whether the bytes are valid UTF-8 without NUL. Decoding replaces invalid sequences, so they do not survive it. */
 export function isText(bytes: Uint8Array): boolean {
   return !bytes.includes(0) && Buffer.from(Buffer.from(bytes).toString()).equals(bytes);
-}
-
-export function fileSection(spec: SpecWithSecrets): DetailSection {
-  const files = [...describeFiles(spec)].sort(([left], [right]) => (left < right ? -1 : 1));
-  const rows = files.map(([path, { mode, summary }]) => [path, mode, summary]);
-  return tableSection('Files', ['Path', 'Mode', 'Content'], rows);
 }

@@ -1,20 +1,16 @@
 /** Summarizes a change to an app in one line, such as `mem 256 -> 512. Restarts 3 instances, new ones first.` */
 
 import { formatCountWithNoun } from '../../../base/text/format.js';
-import { keepServicePorts } from '../../../services/api/definition-rules.js';
-import {
-  type AppSpec,
-  formatRoute,
-  hasPersistentVolumes,
-  instanceCountOf,
-  isDeepEqual,
-  needsNewTasks,
-  type PodSpec,
-  persistentVolumesOf,
-} from '../../../services/api/definitions.js';
-import type { AppReport } from '../../../services/api/reports.js';
-import { replaceControlChars, truncateEnd } from '../../text/width.js';
-import { outdatedText } from './app.js';
+import { replaceControlChars } from '../../../base/text/sanitize.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
+import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
+import { instanceCountOf } from '../../spec/instance-count.js';
+import { formatRoute } from '../../spec/network/routes.js';
+import { keepServicePorts } from '../../spec/network/service-ports.js';
+import type { PodSpec } from '../../spec/pods/pod-spec.js';
+import type { AppReport } from '../reports.js';
+import { outdatedText } from './outdated.js';
 
 const MAX_CHANGES = 6;
 const MAX_VALUE = 40;
@@ -167,5 +163,7 @@ function isPlain(value: unknown): boolean {
 }
 
 function plain(value: unknown): string {
-  return value === undefined || value === '' ? 'none' : truncateEnd(replaceControlChars(String(value)), MAX_VALUE);
+  if (value === undefined || value === '') return 'none';
+  const chars = [...replaceControlChars(String(value))];
+  return chars.length > MAX_VALUE ? `${chars.slice(0, MAX_VALUE - 1).join('')}…` : chars.join('');
 }

@@ -1,11 +1,11 @@
-/**
- * Validates a job locally and returns it as the scheduler would store it, so that errors appear before anything is
- * submitted.
- */
+/** Validates a job, including its schedules, and returns it as the scheduler stores it. Pure. */
 
-import { preserveJobExtensions, readJob } from '../../services/api/definition-formats.js';
-import { type AccountDefaults, isSpecErrors, type JobSpec, type SpecErrors } from '../../services/api/definitions.js';
-import { readSchedules } from '../../services/api/schedules.js';
+import type { AccountDefaults } from '../account-defaults.js';
+import { readSchedules } from '../schedule/read-schedules.js';
+import { isSpecErrors, type SpecErrors } from '../spec-errors.js';
+import type { JobSpec } from './job-spec.js';
+import { readJob } from './read-job.js';
+import { preserveJobExtensions } from './write-job.js';
 
 export function normalizeJobDefinition(
   json: unknown,
