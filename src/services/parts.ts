@@ -13,11 +13,11 @@ import { SERVICES_NAMESPACE } from '../wire/validation/store-call.js';
 import type { AccessControl } from './auth/access-control.js';
 import { ServicesCore } from './core/services-core.js';
 import { type DnsOptions, startDns } from './dns/start-dns.js';
-import { startHttp } from './http/server.js';
+import { startHttp } from './http/server/server.js';
 import { JobScheduler } from './jobs/job-scheduler.js';
 import { RUN_DEADLINE_SETTLE_MS } from './jobs/run-clock.js';
 import type { ServicesDeps } from './main.js';
-import { matchOffersInTimeSlices } from './placement/match-offers.js';
+import { matchOffersInTimeSlices } from './placement/matching/match-offers.js';
 import { assignServicePorts } from './spec/network/service-ports.js';
 import { nextDue } from './spec/schedule/next-due.js';
 

@@ -3,9 +3,9 @@
  * Run: node --import tsx test/bench/all-agents.ts
  */
 import { seededRandom } from '../../src/base/random.js';
-import type { ServicesEffect, ServicesEvent } from '../../src/services/core/protocol.js';
+import type { ServicesEffect, ServicesEvent } from '../../src/services/core/protocol/protocol.js';
 import { ServicesCore } from '../../src/services/core/services-core.js';
-import { matchOffersInTimeSlices } from '../../src/services/placement/match-offers.js';
+import { matchOffersInTimeSlices } from '../../src/services/placement/matching/match-offers.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
 import { appSpec } from '../sim/services/specs.js';
 

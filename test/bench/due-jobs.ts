@@ -4,10 +4,10 @@
  * Run: node --import tsx test/bench/due-jobs.ts [JOBS] [AGENTS]
  */
 import { seededRandom } from '../../src/base/random.js';
-import type { ServicesEffect, ServicesEvent } from '../../src/services/core/protocol.js';
+import type { ServicesEffect, ServicesEvent } from '../../src/services/core/protocol/protocol.js';
 import { ServicesCore } from '../../src/services/core/services-core.js';
 import { JobScheduler } from '../../src/services/jobs/job-scheduler.js';
-import { matchOffersInTimeSlices } from '../../src/services/placement/match-offers.js';
+import { matchOffersInTimeSlices } from '../../src/services/placement/matching/match-offers.js';
 import { nextDue } from '../../src/services/spec/schedule/next-due.js';
 import { jobSpec, schedule } from '../sim/services/job-simulation.js';
 import { offerOf } from '../unit/services/placement/small-cluster.js';

@@ -5,7 +5,7 @@
  * Run: node --import tsx test/bench/placement.ts [RUNS]
  */
 import { seededRandom } from '../../src/base/random.js';
-import { matchOffersInTimeSlices } from '../../src/services/placement/match-offers.js';
+import { matchOffersInTimeSlices } from '../../src/services/placement/matching/match-offers.js';
 import type { PlacementDemand, PlacementInput, PlacementResult } from '../../src/services/placement/placement.js';
 import type { AppSpec } from '../../src/services/spec/app-spec.js';
 import type { Constraint } from '../../src/services/spec/common-spec.js';

@@ -9,7 +9,7 @@ import { openSync, readSync } from 'node:fs';
 import { promisify } from 'node:util';
 import type { App } from '../../src/services/api/records/apps.js';
 import type { Instance } from '../../src/services/api/records/instances.js';
-import { startHttp } from '../../src/services/http/server.js';
+import { startHttp } from '../../src/services/http/server/server.js';
 import { FakeMaster } from '../unit/services/http/fake-master.js';
 import { FakeServices } from '../unit/services/http/fake-services.js';
 

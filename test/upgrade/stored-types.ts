@@ -12,7 +12,7 @@ import type { ImageUse } from '../../src/runtime/provision/store/image-uses.js';
 import type { LayerMetadata } from '../../src/runtime/provision/store/layer-metadata.js';
 import type { StoredDriverVolume } from '../../src/runtime/volumes/drivers/volume-drivers.js';
 import type { Route } from '../../src/services/api/records/routes.js';
-import type { StoredRecord } from '../../src/services/core/protocol.js';
+import type { StoredRecord } from '../../src/services/core/protocol/protocol.js';
 import type { ValuePartsRef } from '../../src/services/store/codec.js';
 import type { StoredInstance } from '../../src/services/store/instance-pages.js';
 import type { StoredRuns } from '../../src/services/store/stored-runs.js';

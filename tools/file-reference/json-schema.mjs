@@ -2,14 +2,14 @@
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { completeApp } from '../../src/services/spec/complete-app.ts';
+import { completeApp } from '../../src/services/spec/apps/complete-app.ts';
+import { jobFileSchema } from '../../src/services/spec/jobs/job-schema.ts';
 import {
   appWithNamedPortsSchema,
   appWithPortListSchema,
   groupFileSchema,
   podFileSchema,
-} from '../../src/services/spec/file-schemas.ts';
-import { jobFileSchema } from '../../src/services/spec/jobs/job-schema.ts';
+} from '../../src/services/spec/schemas/file-schemas.ts';
 
 const DESCRIPTIONS = 'tools/file-reference/descriptions.yaml';
 

@@ -3,7 +3,10 @@
  * should pay for loading it.
  */
 
-export { DEFINITION_FEATURE_LEVEL } from '../spec/definition-features.js';
+export { serializeApp } from '../spec/apps/write-app.js';
+export { writePod } from '../spec/apps/write-pod.js';
+export { parseArrayIndexes } from '../spec/array-indexes.js';
+export { withoutShortPortLabels } from '../spec/files/short-forms.js';
 export {
   definedImageOptionKeys,
   type ImageOptions,
@@ -12,14 +15,11 @@ export {
   validateImageOptions,
   withImageOptions,
 } from '../spec/images/image-options.js';
-export { parseArrayIndexes } from '../spec/jobs/array-indexes.js';
 export { hostPatternsOf, matchRequest, wildcardOf } from '../spec/network/match-request.js';
 export { RouteOwners } from '../spec/network/route-owners.js';
 export { isServiceName } from '../spec/network/scope.js';
 export { keepServicePorts } from '../spec/network/service-ports.js';
-export { writePod } from '../spec/pods/write-pod.js';
+export { DEFINITION_FEATURE_LEVEL } from '../spec/rules/definition-features.js';
 export { validateFileMap } from '../spec/rules/file-rules.js';
 export { DEFAULT_RESIDENT_ROLE } from '../spec/rules/resident-rules.js';
 export { buildFileModeLabels, buildFileVolumes, buildSecretReference } from '../spec/secrets/secret-volumes.js';
-export { withoutShortPortLabels } from '../spec/short-forms.js';
-export { serializeApp } from '../spec/write-app.js';

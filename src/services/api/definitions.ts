@@ -19,6 +19,7 @@ export {
   effectiveKillGraceSeconds,
   effectiveRolloutPolicy,
   effectiveUnreachableStrategy,
+  hasDockerSemantics,
   hasPersistentVolumes,
   isBridge,
   isOnHostNetwork,
@@ -34,9 +35,7 @@ export {
   dockerEngineOnlyFields,
   needsDockerSemantics,
 } from '../spec/images/docker-requirements.js';
-export { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
-export { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../spec/instance-count.js';
-export { cycleMessage, hasChildrenMessage, parentsFirst, unknownParentMessage } from '../spec/jobs/dependency-graph.js';
+export { type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
 export {
   type BatchSettings,
   type JobSpec,
@@ -44,7 +43,8 @@ export {
   type Schedule,
   UNLIMITED_RETRIES,
   UNLIMITED_WAIT_SECONDS,
-} from '../spec/jobs/job-spec.js';
+} from '../spec/job-spec.js';
+export { cycleMessage, hasChildrenMessage, parentsFirst, unknownParentMessage } from '../spec/jobs/dependency-graph.js';
 export {
   formatRoute,
   type HttpAddress,
@@ -55,8 +55,9 @@ export {
   routesOf,
   validateRoutes,
 } from '../spec/network/routes.js';
-export type { PodSpec } from '../spec/pods/pod-spec.js';
+export type { PodSpec } from '../spec/pod-spec.js';
 export { MAX_PRIORITY, MIN_PRIORITY, priorityOf } from '../spec/priority.js';
+export { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../spec/rules/instance-count.js';
 export { maxLatenessMs, nextJobDueTime } from '../spec/schedule/job-due-time.js';
 export {
   defaultModeOf,

@@ -1,4 +1,4 @@
-/** Reads one of the scheduler's feeds (`http/feed-streams.ts`): a JSON value per line, and at least one line per second. */
+/** Reads one of the scheduler's feeds (`http/extension/feed-streams.ts`): a JSON value per line, and at least one line per second. */
 import { addAbortSignal } from 'node:stream';
 import { MesoError } from '../../base/error.js';
 import { type Access, accessForRole } from '../../client/access.js';

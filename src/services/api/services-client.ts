@@ -5,7 +5,7 @@
 
 import { MesoError } from '../../base/error.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
-import type { GroupSettings } from '../spec/read-group.js';
+import type { GroupSettings } from '../spec/apps/read-group.js';
 import { HttpNativeClient, type NativeClient } from './native-client.js';
 import type { Run, RunMember } from './records/jobs.js';
 import type { QueuedRun } from './records/queues.js';

@@ -7,18 +7,19 @@
 import { findLastHealthyVersion } from '../api/records/app-versions.js';
 import type { App } from '../api/records/apps.js';
 import { appIdFromInstanceId } from '../api/records/instance-id.js';
-import { buildGroupRevertChanges } from '../core/apps/revert.js';
-import type { Deployment } from '../core/model.js';
-import type { AppChange, GroupChange, ServicesChange } from '../core/protocol.js';
+import { buildGroupRevertChanges } from '../core/changes/revert.js';
+import type { ServicesView } from '../core/model/view.js';
+import { jobIdInChange } from '../core/protocol/job-change.js';
+import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
+import type { AppChange, GroupChange, ServicesChange } from '../core/protocol/protocol.js';
 import { isRolloutHalted } from '../core/rollouts/rollouts.js';
 import { isReservationRetained } from '../core/state/reservation-index.js';
-import type { ServicesView } from '../core/view.js';
-import { canViewGroup, findGroupRoles, HIDDEN_MEMBERS_MESSAGE, type RolesByGroupId } from '../http/group-roles.js';
-import { jobIdInChange } from '../jobs/job-change.js';
-import type { JobChange, JobsView } from '../jobs/protocol.js';
 import { parentGroupId } from '../spec/app-id.js';
 import { isDeepEqual } from '../spec/configuration.js';
-import { forbiddenIdMessage, type Permissions } from './permissions.js';
+import type { RolesByGroupId } from './group-roles.js';
+import { canViewGroup, findGroupRoles, HIDDEN_MEMBERS_MESSAGE } from './group-roles.js';
+import type { Permissions } from './permissions.js';
+import { forbiddenIdMessage } from './permissions.js';
 
 type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 /** Authorization check results. Each is a denial reason, or undefined if the check passed. */

@@ -10,15 +10,10 @@ import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { matchesRolePattern } from '../../security/rules/matching.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
 import type { CallerDefaults } from '../spec/account-defaults.js';
-import { persistentVolumesOf } from '../spec/app-traits.js';
+import { hasDockerSemantics, persistentVolumesOf } from '../spec/app-traits.js';
 import { dockerEngineOnlyFields, mayUseDockerEngine } from '../spec/images/docker-requirements.js';
-import {
-  gainsCapabilities,
-  hasDockerSemantics,
-  type ImageWorkload,
-  ROOT_USER,
-} from '../spec/images/image-semantics.js';
-import type { PodSpec } from '../spec/pods/pod-spec.js';
+import { gainsCapabilities, type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
+import type { PodSpec } from '../spec/pod-spec.js';
 
 /** The part of an app, pod or job that authorization looks at. */
 export interface Workload extends ImageWorkload {

@@ -7,25 +7,25 @@
 import { assert, unreachable } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
-import type { JobsView } from '../jobs/protocol.js';
 import { handleAgentReturns } from './agents/agent-returns.js';
 import { applyAgentUpdates } from './agents/maintenance-drain.js';
-import { handleChangeRequest } from './apps/requests.js';
-import { ServicesContext, type ServicesCoreOptions } from './context.js';
-import { handleProbeResult } from './health/health.js';
-import { handleStatus } from './instances/status-updates.js';
+import { ScopeTracker } from './apps/scope-tracker.js';
+import { handleChangeRequest } from './changes/requests.js';
+import { handleSecretListChange } from './changes/secret-updates.js';
+import type { ServicesView } from './model/view.js';
 import { handleFailedAccept } from './offers/not-accepted.js';
 import { OfferManager } from './offers/offer-manager.js';
-import type { ServicesEffect, ServicesEvent } from './protocol.js';
-import { reconcileChangedApps } from './rollouts/reconcile-loop.js';
-import { ScopeTracker } from './scopes/scope-tracker.js';
-import { handleSecretListChange } from './secrets/secret-updates.js';
+import type { JobsView } from './protocol/job-protocol.js';
+import type { ServicesEffect, ServicesEvent } from './protocol/protocol.js';
+import { reconcileChangedApps } from './reconcile/reconcile-loop.js';
+import { handleProbeResult } from './status/health.js';
+import { handleStatus } from './status/status-updates.js';
+import { ServicesContext, type ServicesCoreOptions } from './step/context.js';
 import { handleConnected, handleDisconnected, load } from './takeover/take-over.js';
-import type { ServicesView } from './view.js';
 import { handleOperationStatus } from './volumes/operation-updates.js';
 import { ReservationReconciler } from './volumes/reservation-reconciler.js';
 
-export type { ServicesCoreOptions } from './context.js';
+export type { ServicesCoreOptions } from './step/context.js';
 
 const NO_JOBS: JobsView = {
   jobs: new Map(),

@@ -2,9 +2,9 @@
 
 import { type Instance, type InstancePlacement, taskIdOf } from '../api/records/instances.js';
 import type { Run } from '../api/records/jobs.js';
-import { isServing, toBackend } from '../core/instances/backends.js';
-import { routableAddressesOf } from '../core/instances/task-addresses.js';
-import type { ServicesView } from '../core/view.js';
+import { isServing, toBackend } from '../core/decisions/backends.js';
+import type { ServicesView } from '../core/model/view.js';
+import { routableAddressesOf } from '../placement/task/task-addresses.js';
 import { protocolsOf } from '../placement/task/task-ports.js';
 import { taskNameOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';

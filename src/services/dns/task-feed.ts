@@ -9,7 +9,7 @@ import { pause } from '../../base/system/pause.js';
 import { appIdFromInstanceId, parseTaskId } from '../api/records/instance-id.js';
 import type { Run } from '../api/records/jobs.js';
 import { formatMemberId, jobIdFromRunId, splitMemberId } from '../api/records/run-id.js';
-import type { PublishedEvent } from '../core/protocol.js';
+import type { PublishedEvent } from '../core/protocol/protocol.js';
 import { unitsOf } from '../jobs/run.js';
 import type { ActiveScheduler } from '../shell/services.js';
 import { type DnsTaskChange, dnsChangeOfInstance, dnsChangeOfRun } from './dns-task.js';

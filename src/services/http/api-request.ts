@@ -7,16 +7,16 @@ import type { Exchange } from '../../http/exchange.js';
 import { CHANGE_MESSAGE_HEADER, decodeChangeMessage } from '../api/headers.js';
 import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
 import { appIdsInChange, authorizeAppChanges, authorizeJobChange } from '../auth/authorize-change.js';
-import { authorizeParents } from '../auth/authorize-parents.js';
 import type { Permissions } from '../auth/permissions.js';
-import type { PublishedEvent, ServicesChange } from '../core/protocol.js';
-import { jobIdInChange, specsInChanges } from '../jobs/job-change.js';
-import type { JobChange } from '../jobs/protocol.js';
+import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
+import type { JobChange } from '../core/protocol/job-protocol.js';
+import type { PublishedEvent, ServicesChange } from '../core/protocol/protocol.js';
 import type { ActiveScheduler, OnAccepted } from '../shell/services.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { measureDefinition, measureJson } from '../spec/definition-size.js';
+import { measureDefinition, measureJson } from '../spec/rules/definition-size.js';
 import type { OnWarnings, SpecWarning } from '../spec/warnings.js';
 import { buildAuditLine } from './audit-line.js';
+import { authorizeParents } from './authorize-parents.js';
 import { ErrorReply, isErrorReply, wrongJsonTypeReply } from './reply.js';
 
 /** An unvalidated JSON object from a request. */

@@ -2,13 +2,16 @@
  * Warnings about a change that a client cannot derive from the definition, because they depend on the caller's account
  * or on definitions that the caller may not see. Pure.
  */
+
 import type { Permissions } from '../auth/permissions.js';
-import type { ServicesChange } from '../core/protocol.js';
-import type { ServicesView } from '../core/view.js';
-import { specsInChanges } from '../jobs/job-change.js';
-import type { JobChange, JobsView } from '../jobs/protocol.js';
+import type { ServicesView } from '../core/model/view.js';
+import { specsInChanges } from '../core/protocol/job-change.js';
+import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
+import type { ServicesChange } from '../core/protocol/protocol.js';
+import { hasDockerSemantics } from '../spec/app-traits.js';
 import { appOrJobDnsLabel } from '../spec/dns-label.js';
-import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
+import type { ImageWorkload } from '../spec/images/image-semantics.js';
+import { ROOT_USER } from '../spec/images/image-semantics.js';
 
 const MAX_NAMED_IDS = 3;
 

@@ -5,9 +5,9 @@
 
 import type { Run } from '../api/records/jobs.js';
 import type { TaskSize } from '../api/records/queues.js';
-import type { JobSchedulerContext } from '../core/job-hooks.js';
+import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
+import type { UsageRecord } from '../core/protocol/job-protocol.js';
 import { buildTaskSize, SCALAR_NAMES } from '../placement/capacity.js';
-import type { UsageRecord } from './protocol.js';
 
 const MINUTE_MS = 60_000;
 const HALF_LIFE_MS = 24 * 60 * MINUTE_MS;

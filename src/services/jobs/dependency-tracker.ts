@@ -5,8 +5,8 @@
 import type { Random } from '../../base/random.js';
 import { isRunBlocked, type Job, type Run } from '../api/records/jobs.js';
 import { manualRunId } from '../api/records/run-id.js';
-import type { JobSchedulerContext } from '../core/job-hooks.js';
-import { type JobSpec, MAX_PARENTS } from '../spec/jobs/job-spec.js';
+import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
+import { type JobSpec, MAX_PARENTS } from '../spec/job-spec.js';
 import type { JobTable } from './job-table.js';
 import { newRun } from './run.js';
 import { applyParentOutcome, findNewestRun } from './run-conditions.js';

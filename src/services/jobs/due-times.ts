@@ -1,5 +1,5 @@
 /** Decides which due times of a job start a run and which were missed. Pure. */
-import type { JobSpec, Schedule } from '../spec/jobs/job-spec.js';
+import type { JobSpec, Schedule } from '../spec/job-spec.js';
 import { maxLatenessMs, type NextDueTimeFn, nextJobDueTime } from '../spec/schedule/job-due-time.js';
 
 export interface DueTime {

@@ -4,35 +4,32 @@
  * One write advances a job's due time and creates its run. A second records the task and its agent, and only then is
  * the ACCEPT sent. After a takeover, each due time therefore has exactly one run, and every task can be reconciled.
  */
+
 import type { Instant } from '../../base/clock.js';
 import type { ClockStepDetector } from '../../base/clock-steps.js';
 import type { Random } from '../../base/random.js';
-import { type TimerHandle, Timers } from '../../base/timers.js';
+import type { TimerHandle } from '../../base/timers.js';
+import { Timers } from '../../base/timers.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { Job } from '../api/records/jobs.js';
 import { jobIdFromRunId, runIdFromTaskId, scheduledRunId, unitIdFromTaskId } from '../api/records/run-id.js';
-import { classifyTaskStatus } from '../core/instances/statuses.js';
-import type { JobSchedulerContext, JobSchedulerHooks } from '../core/job-hooks.js';
-import type { ServicesEvent, TaskToReconcile } from '../core/protocol.js';
+import { classifyTaskStatus } from '../core/model/statuses.js';
+import { jobIdInChange } from '../core/protocol/job-change.js';
+import type { JobSchedulerContext, JobSchedulerHooks } from '../core/protocol/job-hooks.js';
+import type { JobChange, JobChangeResult, JobEvent, JobRecord, JobsView } from '../core/protocol/job-protocol.js';
+import type { ServicesEvent, TaskToReconcile } from '../core/protocol/protocol.js';
 import { FIRST_ROUND_AT_MAX_BACKOFF, reconcileRetryDelayMs } from '../core/takeover/reconcile-retry.js';
 import type { PlacedTask } from '../placement/placement.js';
-import type { Schedule } from '../spec/jobs/job-spec.js';
-import { maxLatenessMs, type NextDueTimeFn } from '../spec/schedule/job-due-time.js';
+import type { Schedule } from '../spec/job-spec.js';
+import type { NextDueTimeFn } from '../spec/schedule/job-due-time.js';
+import { maxLatenessMs } from '../spec/schedule/job-due-time.js';
 import { DependencyTracker } from './dependency-tracker.js';
 import { listElapsedDueTimes } from './due-times.js';
-import { jobIdInChange } from './job-change.js';
-import { checkJobChanges, handleJobRequest, type JobRequestContext } from './job-requests.js';
+import type { JobRequestContext } from './job-requests.js';
+import { checkJobChanges, handleJobRequest } from './job-requests.js';
 import { JobTable } from './job-table.js';
-import type { JobChange, JobChangeResult, JobEvent, JobRecord, JobsView } from './protocol.js';
-import {
-  applyRunStatus,
-  createMissedOrSkippedRun,
-  endTask,
-  isGang,
-  type NewRunOptions,
-  newRun,
-  withLateExitStatus,
-} from './run.js';
+import type { NewRunOptions } from './run.js';
+import { applyRunStatus, createMissedOrSkippedRun, endTask, isGang, newRun, withLateExitStatus } from './run.js';
 import { RunTracker } from './run-tracker.js';
 import { hasFutureTimes, isServed, resumeSchedule, withNextDueTime, withServedTime } from './served-times.js';
 

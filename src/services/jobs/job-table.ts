@@ -1,12 +1,13 @@
 /** In-memory state of jobs and runs. Every record change goes through this class, which also stores it. */
 
-import { isRunFinished, type Job, type Run, type RunMember } from '../api/records/jobs.js';
+import type { Job, Run, RunMember } from '../api/records/jobs.js';
+import { isRunFinished } from '../api/records/jobs.js';
 import { jobIdFromRunId, splitMemberId } from '../api/records/run-id.js';
-import type { JobSchedulerContext } from '../core/job-hooks.js';
-import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
+import { secretsNamedBy } from '../core/model/secret-catalog.js';
+import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
+import type { JobRecord, JobsView } from '../core/protocol/job-protocol.js';
 import { addToHistory, removeFromHistory } from './history.js';
 import { MemberTable } from './member-table.js';
-import type { JobRecord, JobsView } from './protocol.js';
 import { RunQueue } from './run-queue.js';
 
 const NONE: ReadonlyMap<string, Run> = new Map();

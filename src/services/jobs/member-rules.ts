@@ -3,7 +3,7 @@ import { assertPresent } from '../../base/assert.js';
 import type { Run } from '../api/records/jobs.js';
 import type { RunHold } from '../api/records/queues.js';
 import { formatMemberId, taskNumberOf } from '../api/records/run-id.js';
-import { formatArrayIndexes } from '../spec/jobs/array-indexes.js';
+import { formatArrayIndexes } from '../spec/array-indexes.js';
 import type { MemberSet } from './member-set.js';
 import { endTask, finishRun, hasNeverRun, isGang, placeRun } from './run.js';
 import { backoffLeftMs } from './run-clock.js';

@@ -6,9 +6,9 @@
  */
 import { groupBy } from '../../base/group-by.js';
 import { isRunFinished, type MemberCounts, type Run, type RunMember } from '../api/records/jobs.js';
-import { type ArrayIndexes, memberIndexesOf } from '../spec/jobs/array-indexes.js';
+import type { OutcomePage } from '../core/protocol/job-protocol.js';
+import { type ArrayIndexes, memberIndexesOf } from '../spec/array-indexes.js';
 import { decodeOutcomePage, encodeOutcomePage, OUTCOMES_PER_PAGE, outcomeOf, toRunMember } from './outcome-pages.js';
-import type { OutcomePage } from './protocol.js';
 
 export class MemberSet {
   /** The run when the set was created. Only its id, owner and indexes are current. */

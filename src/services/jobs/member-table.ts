@@ -2,11 +2,11 @@
 import type { Instant } from '../../base/clock.js';
 import type { Run } from '../api/records/jobs.js';
 import { splitMemberId } from '../api/records/run-id.js';
-import type { JobSchedulerContext } from '../core/job-hooks.js';
+import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
+import type { JobRecord } from '../core/protocol/job-protocol.js';
+import { outcomePageId } from '../core/protocol/job-protocol.js';
 import { MemberLimit } from './member-limit.js';
 import { MemberSet } from './member-set.js';
-import { outcomePageId } from './outcome-pages.js';
-import type { JobRecord } from './protocol.js';
 import { isGang } from './run.js';
 
 /** The number of ended indexes that move into pages together. Rewriting a page for each would cost far more than its record. */

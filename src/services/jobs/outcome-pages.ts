@@ -5,7 +5,7 @@
 
 import type { OutcomeCounts, Run, RunMember, RunState } from '../api/records/jobs.js';
 import { formatMemberId, taskNumberOf } from '../api/records/run-id.js';
-import type { OutcomePage } from './protocol.js';
+import type { OutcomePage } from '../core/protocol/job-protocol.js';
 
 export const OUTCOMES_PER_PAGE = 1_000;
 /** Only the first distinct results of a page keep their message, because messages may differ for every task. */
@@ -53,10 +53,6 @@ export function decodeOutcomePage({ runId, text }: OutcomePage): RunMember[] {
     ...agents[agent],
     ...(results[result] as Result),
   }));
-}
-
-export function outcomePageId({ number, runId }: OutcomePage): string {
-  return `${runId}/${number}`;
 }
 
 function intern(known: Map<string, number>, value: Agent | Result): number {

@@ -1,9 +1,9 @@
 /** Resolves and evaluates the conditions with which a run waits for other runs (`--after`). Pure. */
 
 import { isRunFinished, type Run } from '../api/records/jobs.js';
+import type { JobsView } from '../core/protocol/job-protocol.js';
+import type { RequestedRunCondition, RunCondition } from '../spec/job-spec.js';
 import { unknownParentMessage } from '../spec/jobs/dependency-graph.js';
-import type { RequestedRunCondition, RunCondition } from '../spec/jobs/job-spec.js';
-import type { JobsView } from './protocol.js';
 import { finishRun } from './run.js';
 
 /** Returns the run that was created last. A due time that was skipped because of an active run does not count. */

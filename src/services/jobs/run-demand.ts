@@ -4,7 +4,7 @@ import type { InstancePlacement } from '../api/records/instances.js';
 import type { Run } from '../api/records/jobs.js';
 import type { PlacementDemand, WaitingTask } from '../placement/placement.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import type { JobSpec } from '../spec/jobs/job-spec.js';
+import type { JobSpec } from '../spec/job-spec.js';
 
 /** Converted specs are reused, because placement caches its results by spec identity. */
 const specs = new WeakMap<JobSpec, AppSpec>();

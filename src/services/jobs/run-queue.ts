@@ -4,9 +4,11 @@
  */
 import { assertPresent } from '../../base/assert.js';
 import type { TaskPriority } from '../../wire/gen/mesoctl-claims.js';
+import { describeOfferRejections } from '../api/messages/offer-rejections.js';
 import type { Run } from '../api/records/jobs.js';
 import type { OfferRejectionCount, QueuedRun, RunHold, WaitReason } from '../api/records/queues.js';
-import type { ClaimCandidate, JobQueueHooks, JobSchedulerContext } from '../core/job-hooks.js';
+import type { ClaimCandidate, JobQueueHooks, JobSchedulerContext } from '../core/protocol/job-hooks.js';
+import type { JobRecord, QueueView } from '../core/protocol/job-protocol.js';
 import { buildTaskSize, type OffersByRole } from '../placement/capacity.js';
 import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand, RoleClaim, SchedulingTraits } from '../placement/placement.js';
@@ -14,8 +16,6 @@ import { resourceProfileOf } from '../placement/resource-profile.js';
 import { effectiveKillGraceSeconds } from '../spec/app-traits.js';
 import { priorityOf } from '../spec/priority.js';
 import { AccountUsage, dominantShareOf } from './account-usage.js';
-import type { JobRecord } from './protocol.js';
-import type { QueueView } from './queue-view.js';
 import { appSpecOf } from './run-demand.js';
 import {
   isOlder,
@@ -26,7 +26,6 @@ import {
   selectForOffers,
   visitInOrder,
 } from './run-order.js';
-import { describeOfferRejections } from './why-waiting.js';
 
 /** Time for a task to start and for the agents' default grace period, which a run's `timeout` does not include. */
 const RUNTIME_MARGIN_SECONDS = 60;

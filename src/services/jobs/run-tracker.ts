@@ -9,12 +9,12 @@ import { launchTimeoutMessage } from '../api/messages/launch-timeout.js';
 import { canNeverStart, describeWaitReason, UNSCHEDULABLE_PREFIX } from '../api/messages/queue-messages.js';
 import { describeUnavailableSecret } from '../api/messages/secret-messages.js';
 import type { InstancePlacement } from '../api/records/instances.js';
-import { isRunBlocked, isRunFinished, type Run } from '../api/records/jobs.js';
+import { hasWaitingTask, isRunBlocked, isRunFinished, type Run } from '../api/records/jobs.js';
 import type { RunHold } from '../api/records/queues.js';
 import { splitMemberId, unitIdFromTaskId } from '../api/records/run-id.js';
-import type { JobSchedulerContext } from '../core/job-hooks.js';
-import type { TaskToReconcile } from '../core/protocol.js';
-import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
+import { secretsNamedBy } from '../core/model/secret-catalog.js';
+import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
+import type { TaskToReconcile } from '../core/protocol/protocol.js';
 import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand } from '../placement/placement.js';
 import type { JobTable } from './job-table.js';
@@ -27,7 +27,7 @@ import {
   newMember,
   type StartableMembers,
 } from './member-rules.js';
-import { endTask, hasWaitingTask, isGang, placeRun, stopRun, unitsOf, withUnusedTaskId } from './run.js';
+import { endTask, isGang, placeRun, stopRun, unitsOf, withUnusedTaskId } from './run.js';
 import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
 import { buildRunPlacementDemand } from './run-demand.js';
 

@@ -12,14 +12,14 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../wire/task-notices.js';
 import { isDroppedAtLaunch } from '../../wire/task-state.js';
 import type { InstancePlacement } from '../api/records/instances.js';
-import { isRunFinished, type Run, type RunState, type TaskEnd } from '../api/records/jobs.js';
+import { hasWaitingTask, isRunFinished, type Run, type RunState, type TaskEnd } from '../api/records/jobs.js';
 import { taskNumberOf } from '../api/records/run-id.js';
-import { withEndedTasks } from '../core/instances/ended-tasks.js';
-import { classifyTaskStatus } from '../core/instances/statuses.js';
-import { unusedTaskNumber } from '../core/takeover/restore.js';
-import { memberIndexesOf } from '../spec/jobs/array-indexes.js';
-import { type JobSpec, UNLIMITED_RETRIES } from '../spec/jobs/job-spec.js';
-import type { JobsView } from './protocol.js';
+import { unusedTaskNumber } from '../core/instances/restore.js';
+import { withEndedTasks } from '../core/model/ended-tasks.js';
+import { classifyTaskStatus } from '../core/model/statuses.js';
+import type { JobsView } from '../core/protocol/job-protocol.js';
+import { memberIndexesOf } from '../spec/array-indexes.js';
+import { type JobSpec, UNLIMITED_RETRIES } from '../spec/job-spec.js';
 
 /** Maximum delay before a run's next task. */
 export const MAX_RUN_BACKOFF_MS = 60_000;
@@ -71,12 +71,6 @@ export function createMissedOrSkippedRun(
 /** Returns the units of a run, which have one task at a time: the live members of an array or gang, or else the run itself. */
 export function unitsOf(run: Run, view: Pick<JobsView, 'activeMembersOf'>): readonly Run[] {
   return run.members === undefined ? [run] : [...view.activeMembersOf(run.id).values()];
-}
-
-/** Whether the run waits, or is an active array with indexes that wait. */
-export function hasWaitingTask(run: Run): boolean {
-  const { ending, members, state } = run;
-  return state === 'waiting' || ((members?.waiting ?? 0) > 0 && ending === undefined && !isRunFinished(run));
 }
 
 /**

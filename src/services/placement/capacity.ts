@@ -3,10 +3,10 @@
 import { groupBy } from '../../base/group-by.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
 import type { TaskSize } from '../api/records/queues.js';
-import type { SchedulerAgent } from '../core/protocol.js';
 import { isAgentLeaving, type OpenOffer, openOffer } from './open-offer.js';
 import type { PlacementInput } from './placement.js';
 import { agentSuitsProfile, fitsOffer, type ResourceProfile } from './resource-profile.js';
+import type { SchedulerAgent } from './scheduler-agent.js';
 
 export const SCALAR_NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const;
 const MAX_CACHED_PROFILES = 20_000;

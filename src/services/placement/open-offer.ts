@@ -3,11 +3,11 @@
 import { type AcceptedReservationKinds, RemainingOffer, scalarToMilli } from '../../client/remaining-offer.js';
 import { CLAIM_OFFER_ATTRIBUTE } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { SchedulerAgent } from '../core/protocol.js';
 import { type AgentProperties, agentConstraintValue, agentPropertiesOf } from './field-value.js';
 import { OfferDisks } from './offer-disks.js';
 import type { PlacementInput } from './placement.js';
 import { isReservedForInstance } from './reserved-resources.js';
+import type { SchedulerAgent } from './scheduler-agent.js';
 
 export interface OpenOffer {
   readonly offer: mesos.Offer;

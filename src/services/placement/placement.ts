@@ -3,11 +3,10 @@
 import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { InstancePlacement } from '../api/records/instances.js';
-import type { OfferRejectionCount } from '../api/records/queues.js';
-import type { SchedulerAgent } from '../core/protocol.js';
-import type { UnusedOffer } from '../core/view.js';
+import type { OfferRejectionCount, OfferRejectionReason } from '../api/records/queues.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { ReservingFramework } from './reserved-resources.js';
+import type { SchedulerAgent } from './scheduler-agent.js';
 import type { ConstraintValues } from './spread.js';
 
 /** Waiting instances of one app configuration, or a waiting job run. */
@@ -143,4 +142,10 @@ export interface PlacementResult {
    * agent id.
    */
   readonly skippedForSpread?: ReadonlyMap<string, ReadonlyMap<string, ConstraintValues>> | undefined;
+}
+
+export interface UnusedOffer {
+  readonly offer: mesos.Offer;
+  readonly reason: OfferRejectionReason;
+  readonly at: number;
 }

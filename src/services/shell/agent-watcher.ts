@@ -13,7 +13,8 @@ import type * as extension from '../../wire/gen/mesoctl-api.js';
 import { int64ToNumber } from '../../wire/int64.js';
 import { machineKey } from '../../wire/machine-key.js';
 import { countRestores } from '../../wire/restore-count.js';
-import type { SchedulerAgent, ServicesEvent } from '../core/protocol.js';
+import type { ServicesEvent } from '../core/protocol/protocol.js';
+import type { SchedulerAgent } from '../placement/scheduler-agent.js';
 
 export interface AgentWatcherOptions {
   readonly operator: Pick<OperatorClient, 'call' | 'watchInBatches'>;

@@ -1,7 +1,7 @@
 /** Performs the core's `claim` effects. The core repeats claims and the leader expires them, so no call is retried here. */
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import type { ClaimResult, ServicesEffect } from '../core/protocol.js';
+import type { ClaimResult, ServicesEffect } from '../core/protocol/protocol.js';
 
 const TIMEOUT_MS = 5_000;
 const NOT_IMPLEMENTED = 501;

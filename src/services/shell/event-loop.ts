@@ -9,7 +9,7 @@
 import type { Clock } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
 import { CoreLoop } from '../../base/system/core-loop.js';
-import type { ServicesEffect, ServicesEvent } from '../core/protocol.js';
+import type { ServicesEffect, ServicesEvent } from '../core/protocol/protocol.js';
 import type { RecordChange, RecordCodec } from '../store/record-codec.js';
 import type { KeyChanges } from '../store/value-parts.js';
 import type { StoreWriter } from './store-writer.js';

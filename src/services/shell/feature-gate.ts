@@ -1,20 +1,21 @@
 /**
- * Refuses a change that starts to use a feature (`spec/definition-features.ts`) while a master of an earlier release could become the scheduler.
+ * Refuses a change that starts to use a feature (`spec/rules/definition-features.ts`) while a master of an earlier release could become the scheduler.
  * It uses the feature levels that the masters announce to each other, which also guard the operations of the registry.
  */
+
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
-import type { AppChange, ServicesChange } from '../core/protocol.js';
-import type { ServicesView } from '../core/view.js';
-import { jobIdInChange } from '../jobs/job-change.js';
-import type { JobChange, JobsView } from '../jobs/protocol.js';
+import type { ServicesView } from '../core/model/view.js';
+import { jobIdInChange } from '../core/protocol/job-change.js';
+import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
+import type { AppChange, ServicesChange } from '../core/protocol/protocol.js';
+import type { JobSpec } from '../spec/job-spec.js';
 import {
   DEFINITION_FEATURE_LEVEL,
   newFeaturesOfApp,
   newFeaturesOfJob,
   newFeaturesOfRun,
-} from '../spec/definition-features.js';
-import type { JobSpec } from '../spec/jobs/job-spec.js';
+} from '../spec/rules/definition-features.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 
 type Master = Pick<extension.Response_Member, 'features' | 'name'>;

@@ -6,7 +6,7 @@ import { clampTimerDelay } from '../../base/timer-delay.js';
 import { formatAddress } from '../../net/address.js';
 import { dial, requestOverSocket, startUnverifiedTls } from '../../net/dial.js';
 import { isOwnIp } from '../../net/ip.js';
-import type { ProbeResult, ProbeTarget } from '../core/protocol.js';
+import type { ProbeResult, ProbeTarget } from '../core/protocol/protocol.js';
 import type { ReadinessCheck } from '../spec/app-spec.js';
 
 export type ProbeResponse = Pick<ProbeResult, 'isGood' | 'cause' | 'status' | 'contentType' | 'body'>;

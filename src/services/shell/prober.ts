@@ -10,7 +10,7 @@ import { LogRateLimiter } from '../../base/log-rate-limiter.js';
 import { DeadlineTimer } from '../../base/system/deadline-timer.js';
 import type { Logger } from '../../base/system/logger.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
-import type { ProbeResult, ProbeTarget } from '../core/protocol.js';
+import type { ProbeResult, ProbeTarget } from '../core/protocol/protocol.js';
 import { type ProbeResponse, probe, whyCannotProbe } from './probe.js';
 
 export interface ProberOptions {

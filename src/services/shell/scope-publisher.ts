@@ -12,8 +12,8 @@ import type { OperatorClient } from '../../client/operator-client.js';
 import type { Scope, ScopeID, SetScope } from '../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isOnAgentBridge, scopeIdsOf, scopeKey } from '../../wire/scopes.js';
-import { buildScope } from '../core/scopes/build-scope.js';
-import type { ServicesView } from '../core/view.js';
+import type { ServicesView } from '../core/model/view.js';
+import { buildScope } from '../core/read/build-scope.js';
 import { ORDERED_CALLS } from './event-loop.js';
 import type { FrameworkEffect } from './framework.js';
 

@@ -9,8 +9,8 @@ import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
-import type { ServicesEvent } from '../core/protocol.js';
-import type { SecretMetadata } from '../core/secrets/secret-catalog.js';
+import type { SecretMetadata } from '../core/model/secret-catalog.js';
+import type { ServicesEvent } from '../core/protocol/protocol.js';
 
 export interface SecretWatcherOptions {
   readonly operator: Pick<OperatorClient, 'watch'>;

@@ -2,9 +2,9 @@
 
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
 import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
-import type { AppChangeResult, PublishedEvent, ServicesChange } from '../core/protocol.js';
-import type { ServicesView } from '../core/view.js';
-import type { JobChange, JobChangeResult, JobsView } from '../jobs/protocol.js';
+import type { ServicesView } from '../core/model/view.js';
+import type { JobChange, JobChangeResult, JobsView } from '../core/protocol/job-protocol.js';
+import type { AppChangeResult, PublishedEvent, ServicesChange } from '../core/protocol/protocol.js';
 import type { IdempotencyReceipt } from '../store/receipts.js';
 
 /**

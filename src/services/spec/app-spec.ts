@@ -14,7 +14,7 @@ import type {
   SecretDeclarations,
   SecretReference,
 } from './common-spec.js';
-import type { PodSpec } from './pods/pod-spec.js';
+import type { PodSpec } from './pod-spec.js';
 
 /** How the image of an app or job runs (`images/image-semantics.ts`). Marathon's and Metronome's responses have neither key. */
 export interface ImageSettings {
@@ -89,7 +89,7 @@ export interface AppSpec extends ImageSettings {
   readonly aliases?: readonly string[] | undefined;
   /**
    * Set for a pod. Each instance then has one task per container, and the fields above hold their combined requirements
-   * (`pods/pod-as-app.ts`).
+   * (`pod-as-app.ts`).
    */
   readonly pod?: PodSpec | undefined;
 }

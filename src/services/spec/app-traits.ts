@@ -4,11 +4,11 @@ import type {
   AppSpec,
   AppVolume,
   HealthCheck,
+  ImageSettings,
   PortDefinition,
   PortMapping,
   RolloutSpec,
 } from './app-spec.js';
-import { hasDockerSemantics } from './images/image-semantics.js';
 
 const MIN_CPUS = 0.001;
 
@@ -103,4 +103,8 @@ export function effectiveUnreachableStrategy(spec: AppSpec): AppSpec['unreachabl
 
 export function isSchedulerCheck(check: HealthCheck): boolean {
   return !isAgentCheck(check);
+}
+
+export function hasDockerSemantics({ imageSemantics }: ImageSettings): boolean {
+  return imageSemantics === 'docker';
 }

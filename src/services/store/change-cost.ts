@@ -1,16 +1,17 @@
 /** Estimates how much a request adds to the store. Requests that delete, stop, restart or scale down cost nothing, so a full store admits them. */
 
 import type { Job } from '../api/records/jobs.js';
-import type { ServicesChange } from '../core/protocol.js';
-import type { ServicesView } from '../core/view.js';
+import type { ServicesView } from '../core/model/view.js';
+import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
+import type { ServicesChange } from '../core/protocol/protocol.js';
 import { OUTCOMES_PER_PAGE } from '../jobs/outcome-pages.js';
-import type { JobChange, JobsView } from '../jobs/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import { parseArrayIndexes } from '../spec/array-indexes.js';
 import { isDeepEqual } from '../spec/configuration.js';
-import { parseArrayIndexes } from '../spec/jobs/array-indexes.js';
-import type { JobSpec, RunSpec } from '../spec/jobs/job-spec.js';
+import type { JobSpec, RunSpec } from '../spec/job-spec.js';
 import { assignServicePorts } from '../spec/network/service-ports.js';
-import { listFiles, mapFiles, mapJobFiles, type SpecWithFiles } from '../spec/secrets/file-map.js';
+import type { SpecWithFiles } from '../spec/secrets/file-map.js';
+import { listFiles, mapFiles, mapJobFiles } from '../spec/secrets/file-map.js';
 import { encodeValue } from './codec.js';
 import { toStoredFile } from './file-contents.js';
 import type { StoreCost } from './store-space.js';

@@ -1,7 +1,7 @@
 /** Attributes store keys to roles, for their share of the store. */
 import { isBoundTo } from '../../security/rules/shares.js';
-import type { ServicesView } from '../core/view.js';
-import type { JobsView } from '../jobs/protocol.js';
+import type { ServicesView } from '../core/model/view.js';
+import type { JobsView } from '../core/protocol/job-protocol.js';
 import { listFiles, type SpecWithFiles } from '../spec/secrets/file-map.js';
 import { toStoredFile } from './file-contents.js';
 import { deploymentOriginalsPageKey, FILE_CONTENT_PREFIX, instancePageKey, recordStoreKey } from './record-keys.js';

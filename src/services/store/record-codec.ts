@@ -7,9 +7,9 @@
 
 import { findLastHealthyVersion } from '../api/records/app-versions.js';
 import type { Instance } from '../api/records/instances.js';
-import type { Deployment } from '../core/model.js';
-import type { ServicesEffect, StoredRecord, StoredRecordId } from '../core/protocol.js';
-import { storedRecordIdOf } from '../core/state/record-name.js';
+import type { Deployment } from '../core/model/records.js';
+import type { ServicesEffect, StoredRecord, StoredRecordId } from '../core/protocol/protocol.js';
+import { storedRecordIdOf } from '../core/protocol/record-name.js';
 import { decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';
 import { FileContents } from './file-contents.js';
 import { type InstancePage, InstancePages, type StoredInstance } from './instance-pages.js';

@@ -1,6 +1,6 @@
 /** Store keys of records. Values are self-describing, so a key only needs to be unique. */
 import { createHash } from 'node:crypto';
-import type { StoredRecordId } from '../core/protocol.js';
+import type { StoredRecordId } from '../core/protocol/protocol.js';
 
 export const FRAMEWORK_KEY = 'framework';
 /**

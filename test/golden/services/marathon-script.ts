@@ -11,8 +11,8 @@
  * each. UUIDs are sequential and are printed as U1, U2, ...
  */
 import { expect } from 'vitest';
-import type { ServicesEffect, ServicesEvent } from '../../../src/services/core/protocol.js';
-import { matchOffersInTimeSlices } from '../../../src/services/placement/match-offers.js';
+import type { ServicesEffect, ServicesEvent } from '../../../src/services/core/protocol/protocol.js';
+import { matchOffersInTimeSlices } from '../../../src/services/placement/matching/match-offers.js';
 import { RequestDispatcher } from '../../../src/services/shell/request-dispatcher.js';
 import { assignServicePorts } from '../../../src/services/spec/network/service-ports.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

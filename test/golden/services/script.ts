@@ -34,7 +34,6 @@ import { previousReleaseOf } from '../../../src/services/api/records/app-version
 import { parseTaskId } from '../../../src/services/api/records/instance-id.js';
 import { type Instance, liveTaskIds } from '../../../src/services/api/records/instances.js';
 import { marathonConditionOf } from '../../../src/services/core/events/condition.js';
-import { appStatusOf } from '../../../src/services/core/problems.js';
 import type {
   AppChange,
   AppChangeResult,
@@ -42,10 +41,11 @@ import type {
   PublishedEvent,
   ServicesChange,
   ServicesEffect,
-} from '../../../src/services/core/protocol.js';
+} from '../../../src/services/core/protocol/protocol.js';
+import { appStatusOf } from '../../../src/services/core/read/problems.js';
 import type { AppSpec, RolloutSpec } from '../../../src/services/spec/app-spec.js';
+import { withInstanceCount } from '../../../src/services/spec/apps/scaled-app.js';
 import type { Constraint } from '../../../src/services/spec/common-spec.js';
-import { withInstanceCount } from '../../../src/services/spec/scaled-app.js';
 import { ServicesSimulation } from '../../sim/services/services-simulation.js';
 import { appSpec, httpCheck, podKeys } from '../../sim/services/specs.js';
 import type { GoldenScript } from '../replay.js';

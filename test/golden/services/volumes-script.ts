@@ -37,14 +37,10 @@ import { Resources } from '../../../src/offers/resources/resources.js';
 import { describeResize } from '../../../src/services/api/messages/reservation-messages.js';
 import { appIdFromInstanceId, parseTaskId } from '../../../src/services/api/records/instance-id.js';
 import { taskIdOf } from '../../../src/services/api/records/instances.js';
-import { appStatusOf } from '../../../src/services/core/problems.js';
-import type {
-  SchedulerAgent,
-  ServicesChange,
-  ServicesEffect,
-  StoredRecord,
-} from '../../../src/services/core/protocol.js';
+import type { ServicesChange, ServicesEffect, StoredRecord } from '../../../src/services/core/protocol/protocol.js';
+import { appStatusOf } from '../../../src/services/core/read/problems.js';
 import { buildReserveOperations } from '../../../src/services/placement/reserved-resources.js';
+import type { SchedulerAgent } from '../../../src/services/placement/scheduler-agent.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
 import type { PersistentVolume } from '../../../src/services/spec/common-spec.js';

@@ -1,12 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { isRunFinished } from '../../../src/services/api/records/jobs.js';
+import type { JobChange } from '../../../src/services/core/protocol/job-protocol.js';
 import { newMember } from '../../../src/services/jobs/member-rules.js';
-import type { JobChange } from '../../../src/services/jobs/protocol.js';
 import { placeRun } from '../../../src/services/jobs/run.js';
 import { measureOffers } from '../../../src/services/placement/capacity.js';
-import { matchOffersInTimeSlices } from '../../../src/services/placement/match-offers.js';
-import { ArrayIndexes } from '../../../src/services/spec/jobs/array-indexes.js';
+import { matchOffersInTimeSlices } from '../../../src/services/placement/matching/match-offers.js';
+import { ArrayIndexes } from '../../../src/services/spec/array-indexes.js';
 import { costOfJobChange } from '../../../src/services/store/change-cost.js';
 import { RecordCodec } from '../../../src/services/store/record-codec.js';
 import { StoreUsageTracker } from '../../../src/services/store/store-space.js';

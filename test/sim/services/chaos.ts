@@ -2,17 +2,20 @@
  * A seeded chaos simulation: tasks fail, agents leave and return, responses are lost, the scheduler crashes between any
  * two effects, and users keep changing apps. Invariants are checked at each effect and after the faults stop.
  */
-import { type Random, seededRandom } from '../../../src/base/random.js';
+
+import type { Random } from '../../../src/base/random.js';
+import { seededRandom } from '../../../src/base/random.js';
 import { parseTaskId } from '../../../src/services/api/records/instance-id.js';
-import { type Instance, liveTaskIds } from '../../../src/services/api/records/instances.js';
-import { isPodTerminating } from '../../../src/services/core/instances/pod-status.js';
-import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol.js';
-import { minReadyInstances } from '../../../src/services/core/rollouts/phases.js';
-import type { PlacementInput, PlacementResult } from '../../../src/services/placement/placement.js';
+import type { Instance } from '../../../src/services/api/records/instances.js';
+import { liveTaskIds } from '../../../src/services/api/records/instances.js';
+import { minReadyInstances } from '../../../src/services/core/decisions/phases.js';
+import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol/protocol.js';
+import { isPodTerminating } from '../../../src/services/core/status/pod-status.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import type { FakeTask } from './cluster.js';
-import { ServicesSimulation, type ServicesSimulationOptions } from './services-simulation.js';
+import type { ServicesSimulationOptions } from './services-simulation.js';
+import { ServicesSimulation } from './services-simulation.js';
 import { simpleMatch } from './simple-match.js';
 import { appSpec, httpCheck, podKeys } from './specs.js';
 

@@ -2,7 +2,7 @@
  * A fake master with agents, from a scheduler's point of view: offers, tasks, retried status updates and
  * reconciliation. The test decides every task transition and agent failure.
  */
-import type { OperationToReconcile } from '../../../src/services/core/protocol.js';
+import type { OperationToReconcile } from '../../../src/services/core/protocol/protocol.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 

@@ -1,8 +1,8 @@
 /** The masters' secrets, as the scheduler sees them and as a launch resolves them. */
 import { isRejection } from '../../../src/base/rejection.js';
 import { parseSecretReference, SECRET_LIMITS } from '../../../src/security/secrets/secret-rules.js';
-import type { ServicesEvent } from '../../../src/services/core/protocol.js';
-import type { SecretMetadata } from '../../../src/services/core/secrets/secret-catalog.js';
+import type { SecretMetadata } from '../../../src/services/core/model/secret-catalog.js';
+import type { ServicesEvent } from '../../../src/services/core/protocol/protocol.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 
 export class FakeSecrets {

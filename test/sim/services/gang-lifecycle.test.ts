@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { RunSpec } from '../../../src/services/spec/jobs/job-spec.js';
+import type { RunSpec } from '../../../src/services/spec/job-spec.js';
 import { MemberSimulation, PREEMPTED } from './member-simulation.js';
 import type { ServicesSimulationOptions } from './services-simulation.js';
 

@@ -2,7 +2,7 @@
 import { assertPresent } from '../../../src/base/assert.js';
 import type { Run, RunMember } from '../../../src/services/api/records/jobs.js';
 import { splitMemberId, unitIdFromTaskId } from '../../../src/services/api/records/run-id.js';
-import type { RunSpec } from '../../../src/services/spec/jobs/job-spec.js';
+import type { RunSpec } from '../../../src/services/spec/job-spec.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import type { FakeTask } from './cluster.js';

@@ -34,7 +34,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ),
   bug(
     'unknown tasks are not killed',
-    'instances/status-updates.ts',
+    'status/status-updates.ts',
     '  context.kills.enqueue({ taskId, agentId: status.agent_id?.value });\n',
     '',
   ),
@@ -46,19 +46,19 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ),
   bug(
     'old tasks are killed before new ones are ready',
-    'rollouts/reconcile-app.ts',
+    'decisions/reconcile-app.ts',
     "const readyVictims = old('ready', ready - minReady);",
     "const readyVictims = old('ready', spec.instances - latest.ready.size);",
   ),
   bug(
     'instances that are unconfirmed after a takeover are treated as surplus',
-    'rollouts/reconcile-app.ts',
+    'decisions/reconcile-app.ts',
     'const surplus = chooseVictims(spec, [latest], Math.min(limit, latestLive - latest.unconfirmed.size - spec.instances));\n  return {',
     'const surplus = chooseVictims(spec, [latest], Math.min(limit, latestLive - spec.instances));\n  return {',
   ),
   bug(
     'a kill that is lost is not sent again',
-    'instances/kills.ts',
+    'step/kills.ts',
     'this.#queueOf(kill).waiting.set(kill.taskId, kill);\n  }\n}',
     '}\n}',
   ),

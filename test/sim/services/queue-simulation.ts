@@ -1,12 +1,17 @@
 /** Simulates jobs with real placement. The test decides how the leader responds to claims and which offers it marks. */
 
 import type { WaitReason } from '../../../src/services/api/records/queues.js';
-import type { ClaimRequest, ClaimResult, ServicesEffect, ServicesEvent } from '../../../src/services/core/protocol.js';
+import type {
+  ClaimRequest,
+  ClaimResult,
+  ServicesEffect,
+  ServicesEvent,
+} from '../../../src/services/core/protocol/protocol.js';
 import { measureOffers } from '../../../src/services/placement/capacity.js';
-import { matchOffersInTimeSlices } from '../../../src/services/placement/match-offers.js';
+import { matchOffersInTimeSlices } from '../../../src/services/placement/matching/match-offers.js';
 import type { PlacementInput } from '../../../src/services/placement/placement.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import type { RunSpec } from '../../../src/services/spec/jobs/job-spec.js';
+import type { RunSpec } from '../../../src/services/spec/job-spec.js';
 import { CLAIM_OFFER_ATTRIBUTE } from '../../../src/wire/claims.js';
 import type * as claims from '../../../src/wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

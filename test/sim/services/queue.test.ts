@@ -1,6 +1,6 @@
 /** The order within a role, gang placement, and the scheduler's side of claims. */
 import { describe, expect, it, vi } from 'vitest';
-import type { UsageRecord } from '../../../src/services/jobs/protocol.js';
+import type { UsageRecord } from '../../../src/services/core/protocol/job-protocol.js';
 import { RecordCodec } from '../../../src/services/store/record-codec.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { claimStatus, QueueSimulation } from './queue-simulation.js';

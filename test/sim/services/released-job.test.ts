@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { expect, it } from 'vitest';
-import type { StoredRecord } from '../../../src/services/core/protocol.js';
+import type { StoredRecord } from '../../../src/services/core/protocol/protocol.js';
 import { WRITE_SEQUENCE_KEY } from '../../../src/services/shell/ordered-writes.js';
 import { RecordCodec } from '../../../src/services/store/record-codec.js';
 import { SERVICES_NAMESPACE } from '../../../src/wire/validation/store-call.js';

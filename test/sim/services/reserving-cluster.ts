@@ -6,7 +6,7 @@ import { assertPresent } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { applyOperation } from '../../../src/offers/resources/operations.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
-import type { OperationToReconcile } from '../../../src/services/core/protocol.js';
+import type { OperationToReconcile } from '../../../src/services/core/protocol/protocol.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import { FakeCluster, type Scheduler } from './cluster.js';

@@ -5,17 +5,17 @@
  */
 import { seededRandom } from '../../../src/base/random.js';
 import type { Instance } from '../../../src/services/api/records/instances.js';
-import type { JobSchedulerHooks } from '../../../src/services/core/job-hooks.js';
+import type { JobSchedulerHooks } from '../../../src/services/core/protocol/job-hooks.js';
+import type { JobChange, JobChangeResult } from '../../../src/services/core/protocol/job-protocol.js';
 import type {
   AppChangeResult,
   ServicesChange,
   ServicesEffect,
   ServicesEvent,
   StoredRecord,
-} from '../../../src/services/core/protocol.js';
+} from '../../../src/services/core/protocol/protocol.js';
+import { storedRecordIdOf } from '../../../src/services/core/protocol/record-name.js';
 import { ServicesCore, type ServicesCoreOptions } from '../../../src/services/core/services-core.js';
-import { storedRecordIdOf } from '../../../src/services/core/state/record-name.js';
-import type { JobChange, JobChangeResult } from '../../../src/services/jobs/protocol.js';
 import { FakeCluster } from './cluster.js';
 import { FakeSecrets } from './fake-secrets.js';
 import { measureNothing, simpleMatch } from './simple-match.js';

@@ -5,7 +5,7 @@
 
 import type { OffersByRole } from '../../../src/services/placement/capacity.js';
 import type { PlacedTask, PlacementInput, PlacementResult } from '../../../src/services/placement/placement.js';
-import type { PodSpec } from '../../../src/services/spec/pods/pod-spec.js';
+import type { PodSpec } from '../../../src/services/spec/pod-spec.js';
 
 /** Passes every run to placement, because the offers of `FakeCluster` have neither a role nor memory. */
 export function measureNothing(): OffersByRole {

@@ -1,6 +1,6 @@
 /** Builds app definitions for tests, with the defaults that `src/services/spec` would fill in. */
 import type { AppSpec, HealthCheck } from '../../../src/services/spec/app-spec.js';
-import { readPod } from '../../../src/services/spec/pods/read-pod.js';
+import { readPod } from '../../../src/services/spec/apps/read-pod.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 
 export function appSpec(id: string, given: Partial<AppSpec> = {}): AppSpec {

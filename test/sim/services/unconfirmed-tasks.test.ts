@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { taskIdOf } from '../../../src/services/api/records/instances.js';
-import { appStatusOf } from '../../../src/services/core/problems.js';
+import { appStatusOf } from '../../../src/services/core/read/problems.js';
 import { dnsChangeOfInstance } from '../../../src/services/dns/dns-task.js';
 import { TaskIndex } from '../../../src/services/dns/task-index.js';
 import { ServicesSimulation } from './services-simulation.js';

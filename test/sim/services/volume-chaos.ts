@@ -2,7 +2,7 @@
 
 import { type Random, seededRandom } from '../../../src/base/random.js';
 import type { App } from '../../../src/services/api/records/apps.js';
-import type { ServicesChange } from '../../../src/services/core/protocol.js';
+import type { ServicesChange } from '../../../src/services/core/protocol/protocol.js';
 import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
 import { Violation } from './chaos.js';
 import { resourcesOf } from './reserving-cluster.js';

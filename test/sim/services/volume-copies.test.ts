@@ -1,8 +1,8 @@
 /** Tests that copies of a volume, from a cloned disk or a move, are not mistaken for each other. */
 import { expect, it } from 'vitest';
-import type { ServicesChange } from '../../../src/services/core/protocol.js';
+import type { ServicesChange } from '../../../src/services/core/protocol/protocol.js';
 import type { ApiRequest } from '../../../src/services/http/api-request.js';
-import { listVolumes } from '../../../src/services/http/extension-volumes.js';
+import { listVolumes } from '../../../src/services/http/extension/volumes.js';
 import { type Footprint, ResidentSimulation, residentSpec } from './resident-simulation.js';
 
 /** Starts one instance on a1. */

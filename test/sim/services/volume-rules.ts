@@ -6,7 +6,7 @@ import { Resources } from '../../../src/offers/resources/resources.js';
 import { appIdFromInstanceId, parseTaskId } from '../../../src/services/api/records/instance-id.js';
 import { type Instance, liveTaskIds } from '../../../src/services/api/records/instances.js';
 import type { Reservation } from '../../../src/services/api/records/reservations.js';
-import type { ServicesChange, ServicesEffect, StoredRecord } from '../../../src/services/core/protocol.js';
+import type { ServicesChange, ServicesEffect, StoredRecord } from '../../../src/services/core/protocol/protocol.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

@@ -140,11 +140,11 @@ const BUGS = [
   ),
   bug(
     'surplus is released while a rollback needs it',
-    'volumes/resize-plan.ts',
+    'state/resize-plan.ts',
     '?.version, from, healthy]',
     '?.version]',
   ),
-  bug('surplus is never released', 'volumes/resize-plan.ts', 'surplusOf(sizing)', 'undefined'),
+  bug('surplus is never released', 'state/resize-plan.ts', 'surplusOf(sizing)', 'undefined'),
   bug(
     'orphans are destroyed',
     'volumes/reservation-reconciler.ts',

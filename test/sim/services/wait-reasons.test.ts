@@ -1,6 +1,6 @@
 /** The reason that a waiting app reports while another role also gets offers. */
 import { expect, it } from 'vitest';
-import { describeOfferRejections } from '../../../src/services/jobs/why-waiting.js';
+import { describeOfferRejections } from '../../../src/services/api/messages/offer-rejections.js';
 import { ROLE, resourcesOf } from './reserving-cluster.js';
 import { ResidentSimulation } from './resident-simulation.js';
 import { appSpec } from './specs.js';

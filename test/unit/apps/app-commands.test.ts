@@ -6,7 +6,7 @@ import { selectLogStreams } from '../../../src/cli/task/task-logs.js';
 import { compareApps } from '../../../src/services/api/app-order.js';
 import { describeChange } from '../../../src/services/api/messages/describe-change.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
-import { readApp } from '../../../src/services/spec/read-app.js';
+import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { plainCellFormatContext } from '../../../src/views/fields/field.js';
 import { findApp, findAppAndInstance, findApps } from '../../../src/views/fields/services/app-name.js';

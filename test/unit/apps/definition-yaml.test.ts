@@ -2,10 +2,11 @@
 
 import { expect, test } from 'vitest';
 import type { AppReport } from '../../../src/services/api/reports.js';
+import { readAppOrPod } from '../../../src/services/spec/apps/read-pod.js';
 import { normalizeJobDefinition } from '../../../src/services/spec/jobs/normalize-job.js';
 import { readJob } from '../../../src/services/spec/jobs/read-job.js';
-import { readAppOrPod } from '../../../src/services/spec/pods/read-pod.js';
-import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
+import type { SpecErrors } from '../../../src/services/spec/spec-errors.js';
+import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { formatAppDefinition, formatJobDefinition } from '../../../src/views/fields/services/definition.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
 import { planAppDeploy } from '../../../src/views/operations/plan-app.js';

@@ -1,7 +1,8 @@
 /** What `app deploy` reports and sends for a definition that was deployed before. */
+
 import { expect, test } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import type { JobSpec } from '../../../src/services/spec/jobs/job-spec.js';
+import type { JobSpec } from '../../../src/services/spec/job-spec.js';
 import { normalizeJobDefinition } from '../../../src/services/spec/jobs/normalize-job.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
 import { planAppDeploy } from '../../../src/views/operations/plan-app.js';

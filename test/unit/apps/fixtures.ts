@@ -1,6 +1,6 @@
 import type { AppReport } from '../../../src/services/api/reports.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { readApp } from '../../../src/services/spec/read-app.js';
+import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 
 export const VERSION = '2026-12-24T10:00:00.000Z';

@@ -12,15 +12,15 @@ import { buildRunPlacementDemand } from '../../../src/services/jobs/run-demand.j
 import { agentSuitsProfile, resourceProfileOf } from '../../../src/services/placement/resource-profile.js';
 import { buildTaskInfo } from '../../../src/services/placement/task/task-info.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { readApp } from '../../../src/services/spec/apps/read-app.js';
+import { serializeApp } from '../../../src/services/spec/apps/write-app.js';
 import { needsNewTasks } from '../../../src/services/spec/configuration.js';
 import type { AgentDockerSupport } from '../../../src/services/spec/images/docker-requirements.js';
-import type { JobSpec } from '../../../src/services/spec/jobs/job-spec.js';
+import type { JobSpec } from '../../../src/services/spec/job-spec.js';
 import { jobWarnings } from '../../../src/services/spec/jobs/job-warnings.js';
 import { readJob } from '../../../src/services/spec/jobs/read-job.js';
 import { writeJob, writeMetronomeJob } from '../../../src/services/spec/jobs/write-job.js';
-import { readApp } from '../../../src/services/spec/read-app.js';
 import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
-import { serializeApp } from '../../../src/services/spec/write-app.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
 import { parseDockerSemantics } from '../../../src/wire/docker-semantics.js';
 import { VERSION } from './fixtures.js';

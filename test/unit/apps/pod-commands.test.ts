@@ -6,7 +6,7 @@ import { planImport } from '../../../src/cli/import/import-plan.js';
 import { describeChange } from '../../../src/services/api/messages/describe-change.js';
 import type { Instance } from '../../../src/services/api/records/instances.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { readPod } from '../../../src/services/spec/pods/read-pod.js';
+import { readPod } from '../../../src/services/spec/apps/read-pod.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { instanceTaskId, refuseUnknownContainer } from '../../../src/views/fields/services/pod-containers.js';
 import { reportOf, VERSION } from './fixtures.js';

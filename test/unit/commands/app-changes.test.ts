@@ -6,7 +6,7 @@ import { extractDefinitions } from '../../../src/cli/import/extract-definitions.
 import { planImport } from '../../../src/cli/import/import-plan.js';
 import { formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { readApp } from '../../../src/services/spec/read-app.js';
+import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { instanceOf } from '../../harness/fake-services.js';
 

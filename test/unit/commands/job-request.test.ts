@@ -1,7 +1,7 @@
 /** Tests how `job schedule` updates an existing job. */
 import { expect, test } from 'vitest';
 import { type JobInput, updateJobRunSpec } from '../../../src/cli/job/job-request.js';
-import type { JobSpec } from '../../../src/services/spec/jobs/job-spec.js';
+import type { JobSpec } from '../../../src/services/spec/job-spec.js';
 import { readJob } from '../../../src/services/spec/jobs/read-job.js';
 import { writeJob } from '../../../src/services/spec/jobs/write-job.js';
 

@@ -4,7 +4,7 @@ import { explainRoute, parseRequest } from '../../../src/cli/route/explain-route
 import { formatAppUrls, formatRouteWarnings } from '../../../src/cli/route/route-messages.js';
 import type { IngressInfo, Route } from '../../../src/services/api/records/routes.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
-import { evaluateServing } from '../../../src/services/core/routes/route-serving.js';
+import { evaluateServing } from '../../../src/services/core/read/route-serving.js';
 import { matchRequest } from '../../../src/services/spec/network/match-request.js';
 
 const EDGE = {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ServicesEvent } from '../../../src/services/core/protocol.js';
+import type { ServicesEvent } from '../../../src/services/core/protocol/protocol.js';
 import { AgentWatcher, type AgentWatcherOptions } from '../../../src/services/shell/agent-watcher.js';
 import type * as maintenance from '../../../src/wire/gen/maintenance.js';
 import type * as extension from '../../../src/wire/gen/mesoctl-api.js';

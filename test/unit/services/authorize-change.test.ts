@@ -9,10 +9,10 @@ import type { Job } from '../../../src/services/api/records/jobs.js';
 import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import { authorizeAppChanges, authorizeJobChange } from '../../../src/services/auth/authorize-change.js';
 import { Permissions, type Workload } from '../../../src/services/auth/permissions.js';
-import type { Deployment } from '../../../src/services/core/model.js';
-import type { GroupChange, ServicesChange } from '../../../src/services/core/protocol.js';
-import type { OrphanedReservation } from '../../../src/services/core/view.js';
-import type { JobChange } from '../../../src/services/jobs/protocol.js';
+import type { Deployment } from '../../../src/services/core/model/records.js';
+import type { OrphanedReservation } from '../../../src/services/core/model/view.js';
+import type { JobChange } from '../../../src/services/core/protocol/job-protocol.js';
+import type { GroupChange, ServicesChange } from '../../../src/services/core/protocol/protocol.js';
 import { appSpec, podKeys } from '../../sim/services/specs.js';
 import { FakeServices } from './http/fake-services.js';
 

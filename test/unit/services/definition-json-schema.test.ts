@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { Ajv } from 'ajv';
 import { describe, expect, it } from 'vitest';
 import { type Document, isScalar, parseAllDocuments, parseDocument } from 'yaml';
-import { parseDefinitionDocument } from '../../../src/services/spec/read-files.js';
+import { parseDefinitionDocument } from '../../../src/services/spec/files/read-files.js';
 
 const readDoc = (name: string) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), 'utf8');
 const matchesSchema = new Ajv({ strictTypes: false }).compile(JSON.parse(readDoc('definition.schema.json')));

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import type { Lease, StoreChange, StoreClient } from '../../../src/client/store.js';
-import type { ServicesEffect, ServicesEvent } from '../../../src/services/core/protocol.js';
+import type { ServicesEffect, ServicesEvent } from '../../../src/services/core/protocol/protocol.js';
 import { EventLoop, type ShellEffect } from '../../../src/services/shell/event-loop.js';
 import { StoreWriter } from '../../../src/services/shell/store-writer.js';
 import { RecordCodec } from '../../../src/services/store/record-codec.js';

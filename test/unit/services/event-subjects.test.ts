@@ -1,6 +1,6 @@
 /** The event stream sends an event to a role-bound reader only if the core has attached the apps or jobs that it concerns. */
 import { expect, it } from 'vitest';
-import type { PublishedEvent } from '../../../src/services/core/protocol.js';
+import type { PublishedEvent } from '../../../src/services/core/protocol/protocol.js';
 import { JobSimulation, jobSpec } from '../../sim/services/job-simulation.js';
 import { appSpec } from '../../sim/services/specs.js';
 

@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { expect, it } from 'vitest';
 import type { App } from '../../../src/services/api/records/apps.js';
-import type { StoredRecord } from '../../../src/services/core/protocol.js';
-import { storedRecordIdOf } from '../../../src/services/core/state/record-name.js';
+import type { StoredRecord } from '../../../src/services/core/protocol/protocol.js';
+import { storedRecordIdOf } from '../../../src/services/core/protocol/record-name.js';
 import { costOfChange } from '../../../src/services/store/change-cost.js';
 import { MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
 import { type RecordChange, RecordCodec } from '../../../src/services/store/record-codec.js';

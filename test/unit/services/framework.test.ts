@@ -1,7 +1,7 @@
 /** What the scheduler does when the masters refuse its calls. */
 import { expect, onTestFinished, test } from 'vitest';
 import { OperatorClient } from '../../../src/client/operator-client.js';
-import type { ServicesEvent } from '../../../src/services/core/protocol.js';
+import type { ServicesEvent } from '../../../src/services/core/protocol/protocol.js';
 import { FrameworkConnection } from '../../../src/services/shell/framework.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as scheduler from '../../../src/wire/gen/scheduler.js';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { App } from '../../../src/services/api/records/apps.js';
-import { findIdClash } from '../../../src/services/core/apps/id-clashes.js';
+import { findIdClash } from '../../../src/services/core/validation/id-clashes.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 
 const specOf = (id: string) => ({ id }) as AppSpec;

@@ -1,7 +1,7 @@
 /** A new leader drops KILLs for an agent that has not re-registered. The fake cluster does the same for a silent agent. */
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import type { RunSpec } from '../../../src/services/spec/jobs/job-spec.js';
+import type { RunSpec } from '../../../src/services/spec/job-spec.js';
 import { JobSimulation, jobSpec } from '../../sim/services/job-simulation.js';
 import { appSpec } from '../../sim/services/specs.js';
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import type { App } from '../../../src/services/api/records/apps.js';
 import type { Instance } from '../../../src/services/api/records/instances.js';
-import type { StoredRecord } from '../../../src/services/core/protocol.js';
+import type { StoredRecord } from '../../../src/services/core/protocol/protocol.js';
 import { MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
 import { RecordCodec } from '../../../src/services/store/record-codec.js';
 import type { KeyChanges } from '../../../src/services/store/value-parts.js';

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { parseSubnet } from '../../../src/base/subnet.js';
-import { DependencyResolver } from '../../../src/services/core/apps/dependencies.js';
-import { ScopeIndex } from '../../../src/services/core/scopes/scope-index.js';
+import { ScopeIndex } from '../../../src/services/core/model/scope-index.js';
+import { DependencyResolver } from '../../../src/services/core/validation/dependencies.js';
 import { appSpec } from '../../sim/services/specs.js';
 
 const SIZE = 1_000;

@@ -2,7 +2,7 @@ import { createServer, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { systemClock } from '../../../src/base/system/clock.js';
-import type { ProbeResult, ProbeTarget } from '../../../src/services/core/protocol.js';
+import type { ProbeResult, ProbeTarget } from '../../../src/services/core/protocol/protocol.js';
 import { probe } from '../../../src/services/shell/probe.js';
 import { Prober } from '../../../src/services/shell/prober.js';
 import type { HealthCheck, ReadinessCheck } from '../../../src/services/spec/app-spec.js';

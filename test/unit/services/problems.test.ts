@@ -6,10 +6,10 @@ import type { Instance, TaskFailure } from '../../../src/services/api/records/in
 import type { Job, Run } from '../../../src/services/api/records/jobs.js';
 import type { LaunchQueueStatus, QueuedRun } from '../../../src/services/api/records/queues.js';
 import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
-import { appStatusOf, findJobProblem } from '../../../src/services/core/problems.js';
-import { SecretCatalog } from '../../../src/services/core/secrets/secret-catalog.js';
-import type { ServicesView } from '../../../src/services/core/view.js';
-import { formatProblemMetrics } from '../../../src/services/http/problem-metrics.js';
+import { SecretCatalog } from '../../../src/services/core/model/secret-catalog.js';
+import type { ServicesView } from '../../../src/services/core/model/view.js';
+import { appStatusOf, findJobProblem } from '../../../src/services/core/read/problems.js';
+import { formatProblemMetrics } from '../../../src/services/http/metrics/problem-metrics.js';
 import { specOf, VERSION } from '../apps/fixtures.js';
 
 const NOW = Date.parse(VERSION) + 2 * 3_600_000;

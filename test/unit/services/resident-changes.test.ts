@@ -1,8 +1,8 @@
 /** Which changes of a persistent volume are refused, depending on the reservation that exists for it. */
 import { expect, it } from 'vitest';
-import type { AppChange } from '../../../src/services/core/protocol.js';
+import type { AppChange } from '../../../src/services/core/protocol/protocol.js';
 import type { ServicesState } from '../../../src/services/core/state/services-state.js';
-import { validateResidentAppChange } from '../../../src/services/core/volumes/resident-changes.js';
+import { validateResidentAppChange } from '../../../src/services/core/validation/resident-changes.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { appSpec } from '../../sim/services/specs.js';
 

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import type { Logger } from '../../../src/base/system/logger.js';
-import type { ServicesEvent } from '../../../src/services/core/protocol.js';
+import type { ServicesEvent } from '../../../src/services/core/protocol/protocol.js';
 import { watchSecrets } from '../../../src/services/shell/secret-watcher.js';
 import type * as extension from '../../../src/wire/gen/mesoctl-api.js';
 

@@ -1,6 +1,6 @@
 // Tests which status updates terminate an instance and which are handled by `unreachableStrategy`.
 import { expect, test } from 'vitest';
-import { classifyTaskStatus } from '../../../src/services/core/instances/statuses.js';
+import { classifyTaskStatus } from '../../../src/services/core/model/statuses.js';
 
 test.each([
   ['TASK_UNREACHABLE', 'REASON_AGENT_REMOVED', 'unreachable'],

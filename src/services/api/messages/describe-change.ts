@@ -5,10 +5,10 @@ import { replaceControlChars } from '../../../base/text/sanitize.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
-import { instanceCountOf } from '../../spec/instance-count.js';
 import { formatRoute } from '../../spec/network/routes.js';
 import { keepServicePorts } from '../../spec/network/service-ports.js';
-import type { PodSpec } from '../../spec/pods/pod-spec.js';
+import type { PodSpec } from '../../spec/pod-spec.js';
+import { instanceCountOf } from '../../spec/rules/instance-count.js';
 import type { AppReport } from '../reports.js';
 import { outdatedText } from './outdated.js';
 

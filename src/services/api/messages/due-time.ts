@@ -1,6 +1,6 @@
 /** Formats the due times of jobs. Pure. */
 import { parseUtcOffset } from '../../../base/text/utc-offset.js';
-import type { Schedule } from '../../spec/jobs/job-spec.js';
+import type { Schedule } from '../../spec/job-spec.js';
 
 /**
  * Formats a due time as `2027-01-01 03:00:00 +01:00`. Uses the time zone of the job's first active schedule, so that

@@ -1,5 +1,8 @@
 /** Selects and describes the reasons for which offers did not fit. Pure. */
 
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { RunSpec } from '../../spec/job-spec.js';
+import { usesSecretsOrFiles } from '../../spec/secrets/secret-references.js';
 import type { FullAgents, OfferRejectionCount, OfferRejectionReason } from '../records/queues.js';
 
 /** Returns the reasons that declined an offer. Offers for other roles are left out if there is another reason. */
@@ -24,4 +27,40 @@ export function formatFullAgents({ count, first }: FullAgents): string {
     ({ host, reason }) => `${host} (${(reason && AGENT_REASON_TEXTS[reason]) ?? 'no sufficient offer'})`,
   );
   return `${named.join(', ')}${count > first.length ? ` and ${count - first.length} more` : ''}`;
+}
+
+const REASON_TEXTS: Readonly<Record<OfferRejectionReason, string>> = {
+  UnfulfilledRole: 'were for another role',
+  UnfulfilledConstraint: 'did not match the constraints',
+  NoCorrespondingReservationFound: 'had no matching reservation',
+  AgentMaintenance: 'came from agents that are draining or due for maintenance',
+  InsufficientCpus: 'had too few cpus',
+  InsufficientMemory: 'had too little memory',
+  InsufficientDisk: 'had too little disk',
+  InsufficientGpus: 'had too few GPUs',
+  InsufficientPorts: 'had too few ports',
+  DeclinedScarceResources: 'came from GPU agents, which are kept for GPU workloads',
+};
+
+/** Describes the most frequent rejection reason, such as "3 of 4 offers had too few cpus". */
+export function describeOfferRejections(
+  rejects: readonly OfferRejectionCount[],
+  spec: AppSpec | RunSpec,
+): string | undefined {
+  const [first] = rejects;
+  const worst = relevantRejections(rejects).reduce<OfferRejectionCount | undefined>(
+    (largest, reject) => (reject.declined > (largest?.declined ?? 0) ? reject : largest),
+    undefined,
+  );
+  if (first === undefined || worst === undefined) return undefined;
+  return `${worst.declined} of ${first.processed} offers ${reasonText(worst.reason, spec)}`;
+}
+
+/** Marathon has no reason for a missing capability, so such an agent counts as an unfulfilled constraint. */
+function reasonText(reason: OfferRejectionReason, spec: AppSpec | RunSpec): string {
+  const text = REASON_TEXTS[reason];
+  if (reason === 'UnfulfilledConstraint' && spec.scope !== undefined)
+    return `${text}, or came from agents without scopes, which need root and a current release`;
+  if (reason !== 'UnfulfilledConstraint' || !usesSecretsOrFiles(spec)) return text;
+  return `${text}, or came from agents of a release without secrets and files`;
 }

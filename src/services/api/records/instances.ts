@@ -82,7 +82,7 @@ export interface InstancePlacement {
   readonly launchedAt: number;
   /** The secret versions that the task of an app was launched with. */
   readonly secretVersions?: SecretVersions | undefined;
-  /** True if the task was launched with an HTTP or TCP health check that its agent runs (`health/check-targets.ts`). */
+  /** True if the task was launched with an HTTP or TCP health check that its agent runs (`placement/task/check-targets.ts`). */
   readonly hasDelegatedCheck?: true | undefined;
   /** True once the agent has reported that it runs the image's HEALTHCHECK. */
   readonly hasImageCheck?: true | undefined;

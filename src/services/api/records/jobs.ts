@@ -2,7 +2,7 @@
 
 import type { FailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { JobSpec, RunCondition, RunSettings } from '../../spec/jobs/job-spec.js';
+import type { JobSpec, RunCondition, RunSettings } from '../../spec/job-spec.js';
 import type { EndedTask, InstancePlacement } from './instances.js';
 
 export type RunState =
@@ -161,4 +161,10 @@ export function isRunFinished({ state }: Run): boolean {
 /** Whether the run waits for other runs. It then has no place in the queue and no start deadline. */
 export function isRunBlocked({ blockedBy, state }: Run): boolean {
   return state === 'waiting' && blockedBy !== undefined;
+}
+
+/** Whether the run waits, or is an active array with indexes that wait. */
+export function hasWaitingTask(run: Run): boolean {
+  const { ending, members, state } = run;
+  return state === 'waiting' || ((members?.waiting ?? 0) > 0 && ending === undefined && !isRunFinished(run));
 }

@@ -3,8 +3,9 @@
  * the agent has re-registered. Until then it drops KILLs for them and omits them from reconciliation, and afterwards it
  * reports them only on request.
  */
-import type { ServicesContext } from '../context.js';
-import type { ServicesEvent } from '../protocol.js';
+
+import type { ServicesEvent } from '../protocol/protocol.js';
+import type { ServicesContext } from '../step/context.js';
 
 /**
  * The master's default agent reregistration timeout. The master itself reports the tasks of agents that reregister

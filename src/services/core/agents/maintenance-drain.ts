@@ -12,17 +12,18 @@
 
 import type { Instance } from '../../api/records/instances.js';
 import type { EvacuationAction } from '../../api/reports.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
-import { followAgents } from '../all-agents/follow-agents.js';
-import type { ServicesContext } from '../context.js';
+import { RECONNECT_GRACE_MS } from '../decisions/absent-agents.js';
+import { appsOnAgent, findStayReason } from '../decisions/evacuation-plan.js';
 import { recordInstanceEvent } from '../events/record-events.js';
 import { drainMsOf, put, routeDrainMsOf, stopInstance } from '../instances/instances.js';
-import { MAINTENANCE_LEAD_MS } from '../model.js';
-import type { AppChangeResult, SchedulerAgent } from '../protocol.js';
+import { MAINTENANCE_LEAD_MS } from '../model/records.js';
+import type { AppChangeResult } from '../protocol/protocol.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { KnownAgent } from '../state/services-state.js';
-import { RECONNECT_GRACE_MS } from './absent-agents.js';
-import { appsOnAgent, findStayReason } from './evacuation-plan.js';
+import type { ServicesContext } from '../step/context.js';
+import { followAgents } from './follow-agents.js';
 
 /** The agents' default kill grace period, assumed if the app sets none. */
 const DEFAULT_GRACE_SECONDS = 5;

@@ -7,9 +7,9 @@
 import type { App } from '../../api/records/apps.js';
 import { parentGroupId } from '../../spec/app-id.js';
 import { listFiles, mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
-import type { ServicesContext } from '../context.js';
-import type { ArchiveEntry, Group } from '../model.js';
-import { ancestorGroupIds } from './dependencies.js';
+import type { ArchiveEntry, Group } from '../model/records.js';
+import type { ServicesContext } from '../step/context.js';
+import { ancestorGroupIds } from '../validation/dependencies.js';
 import { MAX_PREVIOUS_VERSIONS } from './history.js';
 
 const MAX_ENTRIES = 1_000;

@@ -2,10 +2,10 @@
 
 import { findLastHealthyVersion, withVersionNumbers } from '../../api/records/app-versions.js';
 import type { App } from '../../api/records/apps.js';
-import type { ServicesContext } from '../context.js';
 import { recordNewVersion } from '../events/record-events.js';
 import { storeBackendAddresses } from '../instances/instances.js';
 import type { AppEntry } from '../state/app-entry.js';
+import type { ServicesContext } from '../step/context.js';
 
 export const MAX_PREVIOUS_VERSIONS = 50;
 

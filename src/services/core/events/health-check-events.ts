@@ -2,8 +2,8 @@
 
 import type { App } from '../../api/records/apps.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
-import { serializeHealthCheck } from '../../spec/write-app.js';
-import type { ServicesContext } from '../context.js';
+import { serializeHealthCheck } from '../../spec/apps/write-app.js';
+import type { ServicesContext } from '../step/context.js';
 import { publishEvent } from './publish.js';
 
 /**

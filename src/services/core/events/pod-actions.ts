@@ -1,6 +1,6 @@
 /** Serializes deployment steps in Marathon's format, which has separate action names for pods. */
-import type { Deployment } from '../model.js';
-import type { ServicesView } from '../view.js';
+import type { Deployment } from '../model/records.js';
+import type { ServicesView } from '../model/view.js';
 
 type Step = Deployment['steps'][number];
 

@@ -2,9 +2,9 @@
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { Rollout } from '../../api/records/apps.js';
 import type { Instance } from '../../api/records/instances.js';
-import type { ServicesContext } from '../context.js';
-import type { Deployment } from '../model.js';
-import type { PublishedEvent } from '../protocol.js';
+import type { Deployment } from '../model/records.js';
+import type { PublishedEvent } from '../protocol/protocol.js';
+import type { ServicesContext } from '../step/context.js';
 import { marathonConditionOf } from './condition.js';
 import { createIsPodPredicate, deploymentStepToJson } from './pod-actions.js';
 

@@ -6,10 +6,10 @@ import { type Instance, taskIdOf } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import { instanceCountOf } from '../../spec/instance-count.js';
-import type { ServicesContext } from '../context.js';
+import { instanceCountOf } from '../../spec/rules/instance-count.js';
+import { withAppEvent } from '../model/app-event.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { withAppEvent } from './app-event.js';
+import type { ServicesContext } from '../step/context.js';
 
 function record(context: ServicesContext, appEntry: AppEntry, event: Omit<AppEvent, 'at'>): void {
   appEntry.events = withAppEvent(appEntry.events, { ...event, at: context.now.unixMs });

@@ -1,6 +1,6 @@
 /**
  * Instance transitions that the scheduler initiates: queue, place, stop, requeue and remove. Transitions caused by the
- * agent are in `instances/status-updates.ts`.
+ * agent are in `status/status-updates.ts`.
  *
  * Invariants: an instance is stored before its ACCEPT is sent, and stored as "stopping" before its KILL. Readiness is
  * stored too. The record is deleted when the last task has terminated.
@@ -10,20 +10,20 @@ import { launchTimeoutMessage } from '../../api/messages/launch-timeout.js';
 import { formatInstanceId } from '../../api/records/instance-id.js';
 import { type Instance, type InstancePlacement, liveTaskIds, taskIdOf } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
+import { findCheckDelegatedToAgent } from '../../placement/task/check-targets.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
-import type { ServicesContext } from '../context.js';
+import { publishesBackends, withLastAddresses } from '../decisions/backends.js';
+import { drainSecondsOf } from '../decisions/draining.js';
 import { marathonConditionOf } from '../events/condition.js';
 import { publishEvent, publishInstanceChange, publishStatusUpdate } from '../events/publish.js';
 import { recordInstanceEvent } from '../events/record-events.js';
-import { findCheckDelegatedToAgent } from '../health/check-targets.js';
-import { endProbes } from '../health/probes.js';
-import { launchedSecretVersions } from '../secrets/pinned-versions.js';
+import { launchedSecretVersions } from '../model/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { instanceStatusOf } from '../state/instance-index.js';
-import { unusedTaskNumber } from '../takeover/restore.js';
-import { publishesBackends, withLastAddresses } from './backends.js';
-import { drainSecondsOf } from './draining.js';
+import type { ServicesContext } from '../step/context.js';
+import { endProbes } from './probes.js';
+import { unusedTaskNumber } from './restore.js';
 
 /** Replaces an instance record, publishes the resulting events, and marks the app for reconciliation if needed. */
 export function put(context: ServicesContext, appEntry: AppEntry, given: Instance): Instance {

@@ -9,12 +9,13 @@ import { type ClusterCapacity, SCALAR_NAMES } from '../../placement/capacity.js'
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { agentConstraintValue, constraintValuesOf } from '../../placement/field-value.js';
 import { isAgentOnlyConstraint } from '../../placement/fixed-constraints.js';
-import { chooseGangAgents, withLeaderPort } from '../../placement/gang-placement.js';
+import { chooseGangAgents, withLeaderPort } from '../../placement/matching/gang-placement.js';
 import type { PlacementDemand } from '../../placement/placement.js';
 import { type ResourceProfile, resourceProfileOf } from '../../placement/resource-profile.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { Constraint } from '../../spec/common-spec.js';
-import type { ClaimCandidate } from '../job-hooks.js';
-import type { ClaimRequest, SchedulerAgent } from '../protocol.js';
+import type { ClaimCandidate } from '../protocol/job-hooks.js';
+import type { ClaimRequest } from '../protocol/protocol.js';
 
 const PSEUDOATTRIBUTES = new Map<string, scheduler.AttributeConstraint_Selector_PseudoattributeType>([
   ['hostname', 'HOSTNAME'],

@@ -1,9 +1,9 @@
 /** Handles an ACCEPT that the master rejected or whose outcome is unknown. */
 
 import { parseTaskId } from '../../api/records/instance-id.js';
-import type { ServicesContext } from '../context.js';
 import { requeueWithBackoff } from '../instances/instances.js';
-import type { ServicesEvent, TaskToReconcile } from '../protocol.js';
+import type { ServicesEvent, TaskToReconcile } from '../protocol/protocol.js';
+import type { ServicesContext } from '../step/context.js';
 
 type NotAccepted = Extract<ServicesEvent, { readonly kind: 'not-accepted' }>;
 

@@ -5,7 +5,7 @@
  * A REVIVE causes an offer from every agent, so it is rate-limited: after a short burst, the interval is proportional
  * to the number of agents.
  */
-import type { ServicesContext } from '../context.js';
+import type { ServicesContext } from '../step/context.js';
 
 const REVIVE_BURST = 5;
 const MS_FOR_EACH_OFFER = 1;

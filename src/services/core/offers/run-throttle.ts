@@ -7,8 +7,8 @@
  */
 import type { ClaimStatus } from '../../../wire/gen/mesoctl-claims.js';
 import { SCALAR_NAMES } from '../../placement/capacity.js';
-import type { ServicesContext } from '../context.js';
-import type { ClaimCandidate } from '../job-hooks.js';
+import type { ClaimCandidate } from '../protocol/job-hooks.js';
+import type { ServicesContext } from '../step/context.js';
 
 /** How long a claimant above the fair share may be overtaken. Throttling can leave resources idle, so it starts late. */
 const OVERTAKE_MS = 600_000;

@@ -5,12 +5,12 @@
  * Invariant: an app belongs to at most one deployment.
  */
 
-import type { AppChangeOutcome } from '../apps/change-app.js';
-import type { ServicesContext } from '../context.js';
 import { publishCheckChanges } from '../events/health-check-events.js';
 import { publishDeploymentEvent, publishEvent } from '../events/publish.js';
-import type { Deployment, DeploymentAction } from '../model.js';
+import type { Deployment, DeploymentAction } from '../model/records.js';
+import type { ServicesContext } from '../step/context.js';
 import { releaseReservation } from '../volumes/reservations.js';
+import type { AppChangeOutcome } from './change-app.js';
 import { beginRollout, hasRolloutEnded, setRollout } from './rollouts.js';
 
 type Step = Deployment['steps'][number];

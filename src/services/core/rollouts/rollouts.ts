@@ -8,16 +8,17 @@
 import type { App, Rollout, RolloutState } from '../../api/records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveRolloutPolicy } from '../../spec/app-traits.js';
+import { withInstanceCount } from '../../spec/apps/scaled-app.js';
 import { formatRoute } from '../../spec/network/routes.js';
-import { withInstanceCount } from '../../spec/scaled-app.js';
 import { markConfigurationHealthy, setCurrentAppVersion, storeApp } from '../apps/history.js';
-import type { ServicesContext } from '../context.js';
+import { canaryCountOf, isCanaryPhase } from '../decisions/phases.js';
 import { publishRolloutChange } from '../events/publish.js';
 import { recordRolloutChange } from '../events/record-events.js';
-import { inheritSecretState } from '../secrets/pinned-versions.js';
+import { inheritSecretState } from '../model/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { countLive, type InstancesByStatus } from '../state/instance-index.js';
-import { canaryCountOf, isCanaryPhase } from './phases.js';
+import type { InstancesByStatus } from '../state/instance-index.js';
+import { countLive } from '../state/instance-index.js';
+import type { ServicesContext } from '../step/context.js';
 
 const TERMINAL_STATES: ReadonlySet<RolloutState> = new Set<RolloutState>(['done', 'failed', 'returned', 'cancelled']);
 /** Number of failed launches after which a configuration that has never worked fails its rollout. */

@@ -7,14 +7,14 @@ import type { TimerHandle } from '../../../base/timers.js';
 import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
 import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { LaunchBackoff } from '../instances/launch-backoff.js';
-import type { AgentUpdate } from '../model.js';
-import { OfferCounts } from '../offers/offer-counts.js';
-import type { StoredRecord } from '../protocol.js';
-import { ProgressClock } from '../rollouts/progress-clock.js';
-import type { ScopeAddresses } from '../scopes/scope-index.js';
+import type { AgentUpdate } from '../model/records.js';
+import type { ScopeAddresses } from '../model/scope-index.js';
+import type { StoredRecord } from '../protocol/protocol.js';
 import type { AgentSlots } from './agent-slots.js';
 import { InstanceIndex } from './instance-index.js';
+import { LaunchBackoff } from './launch-backoff.js';
+import { OfferCounts } from './offer-counts.js';
+import { ProgressClock } from './progress-clock.js';
 
 export class AppEntry {
   readonly instances = new Map<string, Instance>();

@@ -1,6 +1,6 @@
 /** Collects, for each reader, the apps whose definition or backends may have changed since it last asked. */
 import type { Instance } from '../../api/records/instances.js';
-import type { BackendWatch, ServicesView } from '../view.js';
+import type { BackendWatch, ServicesView } from '../model/view.js';
 
 interface Pending {
   appIds: Set<string>;

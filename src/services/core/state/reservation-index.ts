@@ -2,8 +2,8 @@
 
 import { uuidOf } from '../../api/records/instance-id.js';
 import type { AgentObstacle, Reservation } from '../../api/records/reservations.js';
-import { MAINTENANCE_LEAD_MS } from '../model.js';
-import type { SchedulerAgent } from '../protocol.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import { MAINTENANCE_LEAD_MS } from '../model/records.js';
 
 const NONE: ReadonlyMap<string, Reservation> = new Map();
 

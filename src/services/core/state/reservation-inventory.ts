@@ -7,8 +7,8 @@
 import type { Reservation } from '../../api/records/reservations.js';
 import { type ReservationContents, reservationContentsOf } from '../../placement/reservation-sizing.js';
 import { type InstanceReservedResources, reservedResourcesByInstance } from '../../placement/reserved-resources.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import type { SchedulerAgent } from '../protocol.js';
 
 /** The resources of one instance on one agent. The entry is replaced only when they change. */
 export interface InventoryEntry extends InstanceReservedResources {

@@ -8,15 +8,15 @@
 import { effectiveHealthChecks, type HealthResult, type Instance, liveTaskIds } from '../../api/records/instances.js';
 import { isSchedulerCheck } from '../../spec/app-traits.js';
 import { loadArchiveEntry, markArchiveStart } from '../apps/archive.js';
-import { inferLegacyVersionHealth } from '../apps/inferred-health.js';
-import type { ServicesContext } from '../context.js';
 import { publishEvent } from '../events/publish.js';
 import { drainMsOf, killAfterDrain } from '../instances/instances.js';
-import type { ServicesEvent, StoredRecord, TaskToReconcile } from '../protocol.js';
+import { detectRestore } from '../instances/restore.js';
+import type { ServicesEvent, StoredRecord, TaskToReconcile } from '../protocol/protocol.js';
+import { inferLegacyVersionHealth } from '../rollouts/inferred-health.js';
 import { beginRollout, hasRolloutEnded } from '../rollouts/rollouts.js';
+import type { ServicesContext } from '../step/context.js';
 import { loadReservation } from '../volumes/reservations.js';
 import { reconcileRetryDelayMs } from './reconcile-retry.js';
-import { detectRestore } from './restore.js';
 import { probeUnconfirmed } from './unconfirmed-tasks.js';
 
 /** Maximum number of tasks per RECONCILE call and per step. */

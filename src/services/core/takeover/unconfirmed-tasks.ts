@@ -2,9 +2,10 @@
  * Probes the tasks that no status update has confirmed since a takeover. A new leading master reports nothing about an agent until that agent
  * re-registers or times out, which takes ten minutes. Without probes, the instances on a dead agent would stay ready and published for that long.
  */
-import type { ServicesContext } from '../context.js';
-import { beginProbes } from '../health/probes.js';
-import { routableAddressesOf } from '../instances/task-addresses.js';
+
+import { routableAddressesOf } from '../../placement/task/task-addresses.js';
+import { beginProbes } from '../instances/probes.js';
+import type { ServicesContext } from '../step/context.js';
 
 const INSTANCES_PER_STEP = 1_000;
 

@@ -7,10 +7,10 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import { taskIdOf } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import { parseOperationId, type ReservationOperationKind } from '../../placement/reserved-resources.js';
-import type { ServicesContext } from '../context.js';
 import { recordVolumeEvent } from '../events/record-events.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { needsUnreserve } from '../state/reservation-index.js';
+import type { ServicesContext } from '../step/context.js';
 import { abandonReservation, deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
 import { IMPORT_RESERVATION_TIMEOUT_MS } from './volume-requests.js';
 

@@ -18,11 +18,11 @@ import {
   isVolume,
   reservedResourcesByInstance,
 } from '../../placement/reserved-resources.js';
-import type { ReservationHandler, ServicesContext } from '../context.js';
 import { requeueInstance } from '../instances/instances.js';
-import type { ServicesEvent } from '../protocol.js';
+import type { ServicesEvent } from '../protocol/protocol.js';
 import { isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
+import type { ReservationHandler, ServicesContext } from '../step/context.js';
 import { ReservationResizer } from './reservation-resizer.js';
 import { deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
 import { AGENT_RETURN_MS, reviewRestoredReservations } from './restored-reservations.js';

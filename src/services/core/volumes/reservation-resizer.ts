@@ -21,13 +21,13 @@ import {
   toResourceShortage,
 } from '../../placement/resize-operations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import type { ResizeHandler, ServicesContext } from '../context.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { compareByPreference } from '../state/reservation-index.js';
 import { type InventoryEntry, isInventoryConfirmed } from '../state/reservation-inventory.js';
+import { planResize, type ResizePlan, sizingOf } from '../state/resize-plan.js';
+import type { ResizeHandler, ServicesContext } from '../step/context.js';
 import { isOperationFailure } from './operation-updates.js';
 import { putReservation, requestNewOffers } from './reservations.js';
-import { planResize, type ResizePlan, sizingOf } from './resize-plan.js';
 
 /** Operations without any outcome after this time are presumed lost. */
 const OUTCOME_TIMEOUT_MS = 10_000;

@@ -8,9 +8,9 @@
 import { assertPresent } from '../../../base/assert.js';
 import type { Instance, InstancePlacement } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
-import type { ServicesContext } from '../context.js';
 import { stopInstance } from '../instances/instances.js';
 import { needsUnreserve } from '../state/reservation-index.js';
+import type { ServicesContext } from '../step/context.js';
 
 /** How long a released reservation waits for an agent that has left the cluster. If the agent returns later, it is an orphan. */
 const RELEASED_MS = 7 * 24 * 3_600_000;

@@ -9,12 +9,12 @@
 import type { Instance, InstancePlacement } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
-import type { ServicesContext } from '../context.js';
 import { queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
-import type { ReconcileDecision } from '../model.js';
+import type { ReconcileDecision } from '../model/records.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { compareByPreference, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
+import type { ServicesContext } from '../step/context.js';
 import { putReservation } from './reservations.js';
 import { reassignWaitingInstances } from './resize-rollout.js';
 

@@ -6,10 +6,10 @@
 import type { Instance } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import { contentsUsedBy, fitsReservation, shortfallOf } from '../../placement/reservation-sizing.js';
-import type { ServicesContext } from '../context.js';
 import { put } from '../instances/instances.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { sizingOf } from './resize-plan.js';
+import { sizingOf } from '../state/resize-plan.js';
+import type { ServicesContext } from '../step/context.js';
 
 /** Whether the instance is outdated, and its reservation is not known to hold the current configuration yet. */
 export function awaitsResize(context: ServicesContext, appEntry: AppEntry, instance: Instance): boolean {

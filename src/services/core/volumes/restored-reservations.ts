@@ -8,8 +8,8 @@
 
 import type { Reservation, RestoreHold } from '../../api/records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import type { ServicesContext } from '../context.js';
 import { hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
+import type { ServicesContext } from '../step/context.js';
 import { deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
 
 /** How long agents have to register. The master does not expect those that joined after the snapshot. */

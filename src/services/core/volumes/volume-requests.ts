@@ -14,13 +14,14 @@ import { assignReservedPorts, reservationContentsOf, shortfallOf } from '../../p
 import { buildReserveOperations, placedVolumesOf } from '../../placement/reserved-resources.js';
 import { takeShortfall } from '../../placement/resize-operations.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
-import type { ServicesContext } from '../context.js';
 import { removeInstance } from '../instances/instances.js';
-import type { AppChangeResult, SchedulerAgent, ServicesChange } from '../protocol.js';
+import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { agentBlockingReason, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
+import type { ServicesContext } from '../step/context.js';
 import { putReservation, releaseReservation, requestNewOffers } from './reservations.js';
 
 type Request<Type> = Extract<ServicesChange, { readonly type: Type }>;

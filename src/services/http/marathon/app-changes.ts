@@ -6,16 +6,17 @@
 import { systemClock } from '../../../base/system/clock.js';
 import type { App } from '../../api/records/apps.js';
 import { forbiddenIdMessage } from '../../auth/permissions.js';
-import type { AppChange, ServicesChange } from '../../core/protocol.js';
-import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
+import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
+import type { AppChange, ServicesChange } from '../../core/protocol/protocol.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { readAppOrPod } from '../../spec/pods/read-pod.js';
-import { readApp } from '../../spec/read-app.js';
-import { withInstanceCount } from '../../spec/scaled-app.js';
+import { readApp } from '../../spec/apps/read-app.js';
+import { readAppOrPod } from '../../spec/apps/read-pod.js';
+import { withInstanceCount } from '../../spec/apps/scaled-app.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import { prefixWarningPaths } from '../../spec/warnings.js';
 import { type ApiRequest, isJsonFields, type JsonFields } from '../api-request.js';
+import { change, deploymentHeader, replyToChangeResult } from '../change.js';
 import {
   appNotFoundReply,
   ErrorReply,
@@ -24,11 +25,10 @@ import {
   type Reply,
   wrongJsonTypeReply,
 } from '../reply.js';
+import { normalizeVersionTimestamp } from '../times.js';
 import { type AppJsonCache, writeAppVersion } from './app-json-cache.js';
 import { findApp } from './apps.js';
-import { change, deploymentHeader, replyToChangeResult } from './change.js';
 import { SINGLE_APP_EMBED } from './embed.js';
-import { normalizeVersionTimestamp } from './times.js';
 
 type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 

@@ -7,8 +7,8 @@
 
 import { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../api/records/apps.js';
-import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
-import { serializeApp } from '../../spec/write-app.js';
+import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
+import { serializeApp } from '../../spec/apps/write-app.js';
 import type { AppEmbedOptions } from './embed.js';
 import { listCurrentAndReservedTasks } from './listed-tasks.js';
 import { countTasks, writeFailure, writeReadinessResults, writeTask } from './task-json.js';

@@ -2,7 +2,7 @@
 import { systemClock } from '../../../base/system/clock.js';
 import type { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../api/records/apps.js';
-import type { ServicesView } from '../../core/view.js';
+import type { ServicesView } from '../../core/model/view.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { type AppJsonCache, textBodyPart } from './app-json-cache.js';
 import type { AppEmbedOptions } from './embed.js';

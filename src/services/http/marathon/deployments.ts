@@ -1,11 +1,11 @@
 /** Routes that list and cancel running deployments. */
 
 import { createIsPodPredicate, deploymentActionToJson, deploymentStepToJson } from '../../core/events/pod-actions.js';
-import type { Deployment } from '../../core/model.js';
-import type { ServicesView } from '../../core/view.js';
+import type { Deployment } from '../../core/model/records.js';
+import type { ServicesView } from '../../core/model/view.js';
 import type { ApiRequest } from '../api-request.js';
+import { change, replyToChangeResult } from '../change.js';
 import { ErrorReply, jsonReply, type Reply } from '../reply.js';
-import { change, replyToChangeResult } from './change.js';
 import { writeReadinessResults } from './task-json.js';
 
 export function listDeployments(request: ApiRequest): Reply {

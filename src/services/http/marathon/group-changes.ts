@@ -1,23 +1,23 @@
 /** Routes that change a tree of groups and apps atomically, in one deployment. */
 
+import { findGroupRoles, HIDDEN_MEMBERS_MESSAGE, hasHiddenMembers } from '../../auth/group-roles.js';
 import { createIsPodPredicate, deploymentStepToJson } from '../../core/events/pod-actions.js';
-import type { Group } from '../../core/model.js';
-import type { AppChange, ServicesChange } from '../../core/protocol.js';
+import type { Group } from '../../core/model/records.js';
+import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
+import type { AppChange, ServicesChange } from '../../core/protocol/protocol.js';
 import { isReservationRetained } from '../../core/state/reservation-index.js';
-import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
 import { absoluteId, isWithinGroup, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import { type GroupSettings, type GroupUpdate, readGroup } from '../../spec/apps/read-group.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import { type GroupSettings, type GroupUpdate, readGroup } from '../../spec/read-group.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';
-import { findGroupRoles, HIDDEN_MEMBERS_MESSAGE, hasHiddenMembers } from '../group-roles.js';
+import { change, replyToChangeResult } from '../change.js';
 import { ErrorReply, invalidFieldReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
+import { normalizeVersionTimestamp } from '../times.js';
 import { listAppsAndPods } from './app-list.js';
-import { change, replyToChangeResult } from './change.js';
 import { groupVersionsOf, reconstructGroupAtVersion, visibleGroupSettingsWithin } from './group-history.js';
 import { groupExists, groupNotFoundReply, latestGroupVersion, visibleAppsInGroup } from './groups.js';
-import { normalizeVersionTimestamp } from './times.js';
 
 type Tree = Extract<GroupUpdate, { readonly kind: 'tree' }> & {
   /** The groups as they were at the version that a rollback restores. They keep their roles. */

@@ -4,12 +4,12 @@
  */
 
 import type { App } from '../../api/records/apps.js';
+import { canViewGroup, findGroupRoles, visibleGroups } from '../../auth/group-roles.js';
 import { isArchiveGap } from '../../core/apps/archive.js';
 import { MAX_PREVIOUS_VERSIONS } from '../../core/apps/history.js';
-import type { ArchiveEntry, Group } from '../../core/model.js';
+import type { ArchiveEntry, Group } from '../../core/model/records.js';
 import { isWithinGroup } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
-import { canViewGroup, findGroupRoles, visibleGroups } from '../group-roles.js';
 import { listAppsAndPods } from './app-list.js';
 
 export interface PastGroup {

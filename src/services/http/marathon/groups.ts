@@ -2,10 +2,10 @@
 
 import type { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../api/records/apps.js';
+import { visibleGroups } from '../../auth/group-roles.js';
 import { isWithinGroup } from '../../spec/app-id.js';
-import { type SerializedGroup, serializeGroupTree } from '../../spec/write-group.js';
+import { type SerializedGroup, serializeGroupTree } from '../../spec/apps/write-group.js';
 import type { ApiRequest } from '../api-request.js';
-import { visibleGroups } from '../group-roles.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { ErrorReply, jsonReply, type Reply } from '../reply.js';
 import { type AppJsonCache, textBodyPart, writeAppVersion } from './app-json-cache.js';

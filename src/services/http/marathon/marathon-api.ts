@@ -7,6 +7,7 @@ import { absoluteId } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { matchRoute, type RouteTable } from '../match-route.js';
 import { isErrorReply, jsonReply, type Reply } from '../reply.js';
+import { normalizeVersionTimestamp } from '../times.js';
 import { createApp, deleteApp, restartApp, updateApp, updateApps } from './app-changes.js';
 import type { AppJsonCache } from './app-json-cache.js';
 import { listApps, listGroupApps, listVersions, showApp, showVersion } from './apps.js';
@@ -29,7 +30,6 @@ import {
 } from './pods.js';
 import { resetDelay, showQueue } from './queue.js';
 import { killAppTasks, killTask, killTasks, listAppTasks, listTasks } from './tasks.js';
-import { normalizeVersionTimestamp } from './times.js';
 
 export interface MarathonRouteContext {
   readonly request: ApiRequest;

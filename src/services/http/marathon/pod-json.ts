@@ -5,14 +5,14 @@ import { formatContainerTaskId, parseTaskId } from '../../api/records/instance-i
 import { findContainerStatus, type Instance, type TaskFailure } from '../../api/records/instances.js';
 import type { Permissions } from '../../auth/permissions.js';
 import { marathonConditionOf } from '../../core/events/condition.js';
-import { isPodTerminating } from '../../core/instances/pod-status.js';
-import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
+import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
+import { isPodTerminating } from '../../core/status/pod-status.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { selectContainerHostPorts } from '../../spec/pods/pod-as-app.js';
-import type { PodContainer, PodSpec } from '../../spec/pods/pod-spec.js';
-import { writePod } from '../../spec/pods/write-pod.js';
+import { writePod } from '../../spec/apps/write-pod.js';
+import { selectContainerHostPorts } from '../../spec/pod-as-app.js';
+import type { PodContainer, PodSpec } from '../../spec/pod-spec.js';
+import { formatIsoTimestamp, formatOptionalIsoTimestamp } from '../times.js';
 import { writeLocalVolumes } from './task-json.js';
-import { formatIsoTimestamp, formatOptionalIsoTimestamp } from './times.js';
 
 type InstanceState = 'PENDING' | 'STAGING' | 'STABLE' | 'DEGRADED' | 'TERMINAL';
 type PodView = Pick<ServicesView, 'agentCountOf' | 'instancesOf' | 'lastFailureOf' | 'reservationsOf' | 'versionsOf'>;

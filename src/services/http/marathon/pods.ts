@@ -1,16 +1,16 @@
 /** The `/v2/pods` routes. Pods have no partial updates, and the core treats them as apps. */
 import type { App } from '../../api/records/apps.js';
-import type { ServicesChange } from '../../core/protocol.js';
-import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
+import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
+import type { ServicesChange } from '../../core/protocol/protocol.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { readPod } from '../../spec/pods/read-pod.js';
+import { readPod } from '../../spec/apps/read-pod.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';
+import { change, deploymentHeader, replyToChangeResult } from '../change.js';
 import { toJsonArrayInTimeSlices } from '../in-slices.js';
 import { ErrorReply, invalidFieldReply, isErrorReply, jsonReply, type Reply, wrongJsonTypeReply } from '../reply.js';
 import { findAppOrPod } from './apps.js';
-import { change, deploymentHeader, replyToChangeResult } from './change.js';
 import { listCurrentAndReservedTasks } from './listed-tasks.js';
 import { writeKilledPodInstance, writePodStatus, writePodVersion } from './pod-json.js';
 import { instancesToKill } from './tasks.js';

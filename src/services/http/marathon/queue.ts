@@ -3,14 +3,15 @@
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { App } from '../../api/records/apps.js';
 import type { LaunchQueueStatus, OfferRejectionCount } from '../../api/records/queues.js';
-import type { ServicesView, UnusedOffer } from '../../core/view.js';
+import type { ServicesView } from '../../core/model/view.js';
+import type { UnusedOffer } from '../../placement/placement.js';
 import type { ApiRequest } from '../api-request.js';
+import { change, replyToChangeResult } from '../change.js';
 import { ErrorReply, jsonReply, type Reply } from '../reply.js';
+import { formatIsoTimestamp, formatOptionalIsoTimestamp } from '../times.js';
 import { writeAppVersion } from './app-json-cache.js';
 import { listAppsAndPods } from './app-list.js';
 import { findAppOrPod } from './apps.js';
-import { change, replyToChangeResult } from './change.js';
-import { formatIsoTimestamp, formatOptionalIsoTimestamp } from './times.js';
 
 export function showQueue({ query, permissions, services }: ApiRequest): Reply {
   const hasOffers = query.getAll('embed').includes('lastUnusedOffers');

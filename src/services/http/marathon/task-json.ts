@@ -8,8 +8,8 @@ import {
   taskIdOf,
 } from '../../api/records/instances.js';
 import { servicePortsOf } from '../../spec/network/service-ports.js';
+import { formatIsoTimestamp, formatOptionalIsoTimestamp } from '../times.js';
 import type { ListedTask } from './listed-tasks.js';
-import { formatIsoTimestamp, formatOptionalIsoTimestamp } from './times.js';
 
 export interface TaskCounts {
   staged: number;

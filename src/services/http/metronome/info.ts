@@ -4,7 +4,7 @@ import { isRunFinished } from '../../api/records/jobs.js';
 import { countRunOutcomes } from '../../jobs/history.js';
 import type { ApiRequest } from '../api-request.js';
 import { MARATHON_VERSION } from '../marathon/info.js';
-import { dropwizardReply } from '../metrics.js';
+import { dropwizardReply } from '../metrics/metrics.js';
 import { ErrorReply, jsonReply, type Reply } from '../reply.js';
 
 /** The last release in Metronome's changelog. */

@@ -4,10 +4,10 @@
  */
 
 import { isRunFinished, type Job, type Run, type RunMember, type RunState } from '../../api/records/jobs.js';
+import type { JobsView } from '../../core/protocol/job-protocol.js';
 import { countRunOutcomes } from '../../jobs/history.js';
-import type { JobsView } from '../../jobs/protocol.js';
 import { unitsOf } from '../../jobs/run.js';
-import type { Schedule } from '../../spec/jobs/job-spec.js';
+import type { Schedule } from '../../spec/job-spec.js';
 import { writeMetronomeJob } from '../../spec/jobs/write-job.js';
 import { differsBetweenDialects } from '../../spec/schedule/cron-dialect.js';
 import { nextDue } from '../../spec/schedule/next-due.js';

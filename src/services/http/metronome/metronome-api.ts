@@ -2,13 +2,14 @@
  * The Metronome API. `/v1/jobs` has separate routes for schedules and runs; `/v0/scheduled-jobs` takes a job and its
  * schedules in one body. Clients distinguish errors only by status code.
  */
+
 import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
-import { isRunBlocked, isRunFinished, type Job, type Run } from '../../api/records/jobs.js';
-import { withoutHiddenJobs } from '../../auth/authorize-parents.js';
-import type { JobChange, JobChangeResult } from '../../jobs/protocol.js';
+import type { Job, Run } from '../../api/records/jobs.js';
+import { isRunBlocked, isRunFinished } from '../../api/records/jobs.js';
+import type { JobChange, JobChangeResult } from '../../core/protocol/job-protocol.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import type { JobSpec, Schedule } from '../../spec/jobs/job-spec.js';
+import type { JobSpec, Schedule } from '../../spec/job-spec.js';
 import { jobWarnings } from '../../spec/jobs/job-warnings.js';
 import { restoreNonMetronomeSettings, withMetronomeDefaults } from '../../spec/jobs/metronome-job.js';
 import { readJob } from '../../spec/jobs/read-job.js';
@@ -17,10 +18,13 @@ import { readSchedules } from '../../spec/schedule/read-schedules.js';
 import { isSpecErrors, SpecErrors } from '../../spec/spec-errors.js';
 import type { SpecWarning } from '../../spec/warnings.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';
+import { withoutHiddenJobs } from '../authorize-parents.js';
 import { jobChangeWarnings } from '../change-warnings.js';
 import { toJsonArrayInTimeSlices } from '../in-slices.js';
-import { matchRoute, type RouteTable } from '../match-route.js';
-import { ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
+import type { RouteTable } from '../match-route.js';
+import { matchRoute } from '../match-route.js';
+import type { Reply } from '../reply.js';
+import { ErrorReply, isErrorReply, jsonReply } from '../reply.js';
 import { withChangeWarnings, withWarnings } from '../warning-header.js';
 import { showMetronomeMetrics } from './info.js';
 import {

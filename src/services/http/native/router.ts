@@ -3,7 +3,7 @@ import type { z } from 'zod';
 import { MesoError } from '../../../base/error.js';
 import { invalidFieldsError } from '../../api/invalid-fields.js';
 import { NATIVE_API_PATH } from '../../api/native-client.js';
-import { parseWithSchema } from '../../spec/schema.js';
+import { parseWithSchema } from '../../spec/schemas/schema.js';
 import type { FieldError } from '../../spec/spec-errors.js';
 import type { ApiRequest } from '../api-request.js';
 import { matchRoute, type RouteTable } from '../match-route.js';

@@ -3,9 +3,9 @@
  * reports.
  */
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { findCheckDelegatedToAgent } from '../../core/health/check-targets.js';
 import type { AppCheck, AppSpec, HealthCheck } from '../../spec/app-spec.js';
 import { isSchedulerCheck } from '../../spec/app-traits.js';
+import { findCheckDelegatedToAgent } from './check-targets.js';
 import type { TaskPort } from './task-ports.js';
 
 /** The failure threshold for "never kill". An agent would read 0 as "kill at the first failure". */

@@ -15,8 +15,8 @@ import {
 } from '../../api/records/instance-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isOnHostNetwork, withMinimumCpus } from '../../spec/app-traits.js';
-import { containerAsApp, selectContainerHostPorts, toTcpOrUdp } from '../../spec/pods/pod-as-app.js';
-import type { PodContainer, PodResources, PodSpec, VolumeMount } from '../../spec/pods/pod-spec.js';
+import { containerAsApp, selectContainerHostPorts, toTcpOrUdp } from '../../spec/pod-as-app.js';
+import type { PodContainer, PodResources, PodSpec, VolumeMount } from '../../spec/pod-spec.js';
 import type { PlacedTask } from '../placement.js';
 import { isVolume } from '../reserved-resources.js';
 import { buildCheckCommandInfo } from './task-checks.js';

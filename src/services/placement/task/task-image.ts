@@ -3,8 +3,9 @@ import { translateCapabilityParameters } from '../../../wire/docker-capabilities
 import { dockerSemanticsLabels } from '../../../wire/docker-semantics.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import { hasDockerSemantics } from '../../spec/app-traits.js';
 import { type AgentDockerSupport, mayUseDockerEngine } from '../../spec/images/docker-requirements.js';
-import { hasDockerSemantics, ROOT_USER } from '../../spec/images/image-semantics.js';
+import { ROOT_USER } from '../../spec/images/image-semantics.js';
 
 interface ImageLaunch {
   readonly usesEngine: boolean;

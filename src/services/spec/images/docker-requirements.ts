@@ -1,6 +1,7 @@
 /** Decides which agents can run the container of an app. Pure. */
 import { needsDockerEngine } from '../../../wire/docker-parameters.js';
-import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from './image-semantics.js';
+import { hasDockerSemantics } from '../app-traits.js';
+import { type ImageWorkload, ROOT_USER } from './image-semantics.js';
 
 export interface AgentDockerSupport {
   /** True if the agent has a Docker Engine. */

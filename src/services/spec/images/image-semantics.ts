@@ -7,6 +7,7 @@ import { needsDockerEngine } from '../../../wire/docker-parameters.js';
 import type { Parameter } from '../../../wire/gen/mesos.js';
 import type { AccountDefaults, CallerDefaults } from '../account-defaults.js';
 import type { AppContainer, ImageSettings } from '../app-spec.js';
+import { hasDockerSemantics } from '../app-traits.js';
 import type { FieldError, FieldPath } from '../spec-errors.js';
 
 export const ROOT_USER = 'root';
@@ -26,10 +27,6 @@ export interface ImageWorkload extends ImageSettings {
   readonly user?: string | undefined;
   readonly container?: AppContainer | undefined;
   readonly executor?: string | undefined;
-}
-
-export function hasDockerSemantics({ imageSemantics }: ImageSettings): boolean {
-  return imageSemantics === 'docker';
 }
 
 /** Whether `cap_add` gives a container of the agent's own containerizer more than the default capabilities. */

@@ -2,18 +2,18 @@
 
 import { z } from 'zod';
 import { withoutUndefined } from '../../../base/json-object.js';
-import { appFileSchemas } from '../app-schema.js';
-import { durationSecondsSchema } from '../file-schemas.js';
-import { validateBatchSettings } from '../rules/batch-rules.js';
-import { flag, lenientSchemaFactory, nonEmptyText, parseWithSchema } from '../schema.js';
-import { SpecErrors } from '../spec-errors.js';
 import {
   type BatchSettings,
   MAX_PARENTS,
   type RequestedRunCondition,
   type RunSettings,
   UNLIMITED_WAIT_SECONDS,
-} from './job-spec.js';
+} from '../job-spec.js';
+import { validateBatchSettings } from '../rules/batch-rules.js';
+import { appFileSchemas } from '../schemas/app-schema.js';
+import { durationSecondsSchema } from '../schemas/file-schemas.js';
+import { flag, lenientSchemaFactory, nonEmptyText, parseWithSchema } from '../schemas/schema.js';
+import { SpecErrors } from '../spec-errors.js';
 
 const MAX_NODES = 1_000;
 

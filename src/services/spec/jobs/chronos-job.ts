@@ -10,7 +10,7 @@ import {
   nonNegativeNumber,
   parseWithCoercion,
   text,
-} from '../schema.js';
+} from '../schemas/schema.js';
 import { type FieldPath, SpecErrors } from '../spec-errors.js';
 import { type SpecWarning, unknownKeyWarnings, withoutEmpty } from '../warnings.js';
 import { convertChronosSchedule, parseIsoDuration } from './chronos-schedule.js';

@@ -1,8 +1,9 @@
 /** Schema of jobs: Metronome's fields and their short forms. Pure. */
 import { z } from 'zod';
 import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE, MAX_APP_ID_LENGTH } from '../app-id.js';
-import { appSchemas } from '../app-schema.js';
-import { durationSecondsSchema, imageRunOptionSchemas, megabytesSchema } from '../file-schemas.js';
+import { MAX_PARENTS } from '../job-spec.js';
+import { appSchemas } from '../schemas/app-schema.js';
+import { durationSecondsSchema, imageRunOptionSchemas, megabytesSchema } from '../schemas/file-schemas.js';
 import {
   count,
   flag,
@@ -14,9 +15,8 @@ import {
   stringMap,
   text,
   typoCheckingSchemaFactory,
-} from '../schema.js';
+} from '../schemas/schema.js';
 import { batchSchemas } from './batch-settings.js';
-import { MAX_PARENTS } from './job-spec.js';
 
 const jobId = z.string().max(MAX_APP_ID_LENGTH).regex(ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE);
 

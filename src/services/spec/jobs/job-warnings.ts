@@ -1,10 +1,10 @@
 /** Warnings about job keys that have no effect or a possibly unexpected one. Pure. */
 
-import { capabilityWarnings } from '../definition-warnings.js';
+import type { JobSpec } from '../job-spec.js';
+import { capabilityWarnings } from '../rules/definition-warnings.js';
 import { differsBetweenDialects } from '../schedule/cron-dialect.js';
 import { type SpecWarning, unknownKeyWarnings } from '../warnings.js';
 import { type JobJson, jobRequestSchema } from './job-schema.js';
-import type { JobSpec } from './job-spec.js';
 import { isConstraintValueMissing } from './read-job.js';
 
 /** Returns the warnings for a job. `json` is the submitted definition, and `spec` is the resulting job. */

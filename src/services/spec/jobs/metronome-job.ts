@@ -1,7 +1,7 @@
 /** Translates a job that was written for Metronome into a definition with the same meaning here. Pure; invalid input is left to `readJob`. */
 import { isJsonObject } from '../../../base/json-object.js';
+import { type JobSpec, METRONOME_WAIT_SECONDS, type Schedule, UNLIMITED_WAIT_SECONDS } from '../job-spec.js';
 import { keepsAmbiguousDayFields } from '../schedule/cron-dialect.js';
-import { type JobSpec, METRONOME_WAIT_SECONDS, type Schedule, UNLIMITED_WAIT_SECONDS } from './job-spec.js';
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -1,9 +1,9 @@
 /** Validates a job, including its schedules, and returns it as the scheduler stores it. Pure. */
 
 import type { AccountDefaults } from '../account-defaults.js';
+import type { JobSpec } from '../job-spec.js';
 import { readSchedules } from '../schedule/read-schedules.js';
 import { isSpecErrors, type SpecErrors } from '../spec-errors.js';
-import type { JobSpec } from './job-spec.js';
 import { readJob } from './read-job.js';
 import { preserveJobExtensions } from './write-job.js';
 

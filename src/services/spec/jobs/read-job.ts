@@ -2,24 +2,11 @@
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
 import { buildAccountDefaultsField, type CallerDefaults, effectiveDefaults } from '../account-defaults.js';
 import type { AppContainer } from '../app-spec.js';
+import { completeAppVolume, normalizeConstraint } from '../apps/complete-app.js';
 import type { Constraint } from '../common-spec.js';
-import { completeAppVolume, normalizeConstraint } from '../complete-app.js';
 import { requestedImageSettings, validateImageLabels, withoutImageLabels } from '../images/image-labels.js';
 import { validateImageOptions, withImageOptions } from '../images/image-options.js';
 import { defaultUserFor, resolveImageSettings, validateImageSettings } from '../images/image-semantics.js';
-import { BRIDGE_NETWORK, validateScope } from '../network/scope.js';
-import { validateResourceLimits } from '../rules/app-rules.js';
-import { validateBatchSettings, validateJobDependencies } from '../rules/batch-rules.js';
-import { validateConstraint } from '../rules/constraint-rules.js';
-import { validateNetworks } from '../rules/network-rules.js';
-import { validateJobSecretsAndFiles } from '../rules/secret-rules.js';
-import { dialectToStore } from '../schedule/cron-dialect.js';
-import { parseWithSchema } from '../schema.js';
-import { nonEmptyFiles } from '../secrets/file-map.js';
-import { withInheritedFiles, withInheritedPullSecret } from '../secrets/inherit-files.js';
-import { type FieldError, SpecErrors } from '../spec-errors.js';
-import { readBatchSettings, writeBatchSettings } from './batch-settings.js';
-import { type JobJson, jobRequestSchema } from './job-schema.js';
 import {
   type JobSpec,
   METRONOME_WAIT_SECONDS,
@@ -27,7 +14,20 @@ import {
   type Schedule,
   UNLIMITED_RETRIES,
   UNLIMITED_WAIT_SECONDS,
-} from './job-spec.js';
+} from '../job-spec.js';
+import { BRIDGE_NETWORK, validateScope } from '../network/scope.js';
+import { validateResourceLimits } from '../rules/app-rules.js';
+import { validateBatchSettings, validateJobDependencies } from '../rules/batch-rules.js';
+import { validateConstraint } from '../rules/constraint-rules.js';
+import { validateNetworks } from '../rules/network-rules.js';
+import { validateJobSecretsAndFiles } from '../rules/secret-rules.js';
+import { dialectToStore } from '../schedule/cron-dialect.js';
+import { parseWithSchema } from '../schemas/schema.js';
+import { nonEmptyFiles } from '../secrets/file-map.js';
+import { withInheritedFiles, withInheritedPullSecret } from '../secrets/inherit-files.js';
+import { type FieldError, SpecErrors } from '../spec-errors.js';
+import { readBatchSettings, writeBatchSettings } from './batch-settings.js';
+import { type JobJson, jobRequestSchema } from './job-schema.js';
 
 /** Parses and validates a job definition. `existing` is the run spec of the job being replaced. */
 export function readJob(json: unknown, ofCaller?: CallerDefaults, existing?: RunSpec): JobSpec | SpecErrors {

@@ -4,8 +4,8 @@
  */
 
 import { withImageLabels } from '../images/image-labels.js';
+import type { JobSpec, RunSpec } from '../job-spec.js';
 import { writeBatchSettings } from './batch-settings.js';
-import type { JobSpec, RunSpec } from './job-spec.js';
 
 /** Serializes a job for mesoctl's own API, including the keys that Metronome lacks. */
 export function writeJob({ dependencies, description, id, labels, run, suspended }: JobSpec): Record<string, unknown> {

@@ -1,7 +1,8 @@
 /** The defaults and rules of `scope` and `aliases`. Names end up in hosts files, so they are checked against a list of allowed characters. Pure. */
-import type { AppJson } from '../app-schema.js';
+
 import type { AppSpec } from '../app-spec.js';
 import { PORT_VARIABLES_LABEL } from '../app-traits.js';
+import type { AppJson } from '../schemas/app-schema.js';
 import type { FieldError } from '../spec-errors.js';
 
 export const BRIDGE_NETWORK = { mode: 'container/bridge' } as const;

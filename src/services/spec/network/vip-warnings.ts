@@ -1,8 +1,8 @@
 /** Warns where VIPs and DC/OS host names do less than in DC/OS, whose VIPs every process of the cluster reaches. Pure. */
 import { VIP_DOMAIN } from '../../../wire/scopes.js';
-import type { AppJson } from '../app-schema.js';
 import type { AppSpec, PortDefinition, PortMapping } from '../app-spec.js';
 import { declaredPortsOf, isBridge } from '../app-traits.js';
+import type { AppJson } from '../schemas/app-schema.js';
 import type { FieldPath } from '../spec-errors.js';
 import type { SpecWarning } from '../warnings.js';
 import { parseVip, VIP_LABEL } from './vips.js';

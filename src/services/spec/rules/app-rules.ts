@@ -4,10 +4,10 @@ import { DEFAULT_ROLE, validateRole } from '../../../wire/validation/roles.js';
 import { validateAppId, validateGroupId } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { hasPersistentVolumes, isSingleInstance, SINGLE_INSTANCE_LABEL } from '../app-traits.js';
-import { validateAllAgentsApp } from '../instance-count.js';
 import type { FieldError } from '../spec-errors.js';
 import { validateConstraint } from './constraint-rules.js';
 import { validateContainer } from './container-rules.js';
+import { validateAllAgentsApp } from './instance-count.js';
 import {
   validateHealthChecks,
   validateNetworks,

@@ -1,6 +1,6 @@
 /** Rules for a job's batch settings and dependencies that need no other job. Pure. */
-import { parseArrayIndexes } from '../jobs/array-indexes.js';
-import type { BatchSettings, JobSpec } from '../jobs/job-spec.js';
+import { parseArrayIndexes } from '../array-indexes.js';
+import type { BatchSettings, JobSpec } from '../job-spec.js';
 import type { FieldError } from '../spec-errors.js';
 
 export function* validateBatchSettings({ array, maxFailures, nodes }: BatchSettings): Iterable<FieldError> {

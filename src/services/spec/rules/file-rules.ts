@@ -1,6 +1,6 @@
 /** Validates `files` and the paths of secret volumes. Pure. */
 import type { FileMap, FileSpec } from '../common-spec.js';
-import type { PodSpec } from '../pods/pod-spec.js';
+import type { PodSpec } from '../pod-spec.js';
 import { fileBytesOf, MAX_FILE_CONTENT_BYTES, MAX_FILES } from '../secrets/file-map.js';
 import type { SpecWithSecrets } from '../secrets/secret-references.js';
 import type { FieldError, FieldPath } from '../spec-errors.js';

@@ -3,9 +3,9 @@
 import { MAX_APP_ID_LENGTH } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { validateRoutes } from '../network/routes.js';
-import { containerAsApp } from '../pods/pod-as-app.js';
-import type { PodJson } from '../pods/pod-schema.js';
-import type { PodCheck, PodCommand, PodContainer, PodEndpoint } from '../pods/pod-spec.js';
+import { containerAsApp } from '../pod-as-app.js';
+import type { PodCheck, PodCommand, PodContainer, PodEndpoint } from '../pod-spec.js';
+import type { PodJson } from '../schemas/pod-schema.js';
 import type { FieldError, FieldPath } from '../spec-errors.js';
 import { validateApp } from './app-rules.js';
 import { validateResidentChange } from './resident-rules.js';

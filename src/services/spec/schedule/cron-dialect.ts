@@ -5,7 +5,7 @@
  * - `vixie`: a day must match either field, or both if one of them starts with `*`.
  * - No dialect: a day must match either field. Schedules that earlier releases stored have none.
  */
-import type { CronDialect, Schedule } from '../jobs/job-spec.js';
+import type { CronDialect, Schedule } from '../job-spec.js';
 
 type Pattern = Pick<Schedule, 'cron' | 'dialect'>;
 

@@ -1,6 +1,6 @@
 /** Translates the extra syntax of cron-utils (Metronome's parser) for croner, and locates invalid fields. Pure. */
 import { CronPattern } from 'croner';
-import type { Schedule } from '../jobs/job-spec.js';
+import type { Schedule } from '../job-spec.js';
 import { splitFields } from './cron-dialect.js';
 
 const FIELDS = [

@@ -1,6 +1,6 @@
 /** Computes when a job is next due, and how late its run may start. Pure. */
 
-import type { JobSpec, Schedule } from '../jobs/job-spec.js';
+import type { JobSpec, Schedule } from '../job-spec.js';
 import type { CronSpec } from './next-due.js';
 
 export type NextDueTimeFn = (when: CronSpec, after: number) => number | undefined;

@@ -5,7 +5,7 @@
  */
 import { Cron } from 'croner';
 import { parseUtcOffset } from '../../../base/text/utc-offset.js';
-import type { Schedule } from '../jobs/job-spec.js';
+import type { Schedule } from '../job-spec.js';
 import { mustMatchBothDayFields } from './cron-dialect.js';
 import { describeInvalidPattern, hasInvalidYear, toCroner } from './cron-syntax.js';
 

@@ -1,6 +1,6 @@
 /** Validates the schedules of a job, and converts ISO 8601 intervals to cron patterns. */
 import { isRejection } from '../../../base/rejection.js';
-import type { Schedule } from '../jobs/job-spec.js';
+import type { Schedule } from '../job-spec.js';
 import { SpecErrors } from '../spec-errors.js';
 import { isInterval, isoIntervalToCron } from './iso-interval.js';
 import { nextDue, validateSchedule } from './next-due.js';

@@ -2,7 +2,7 @@
 
 import type { AppSpec } from '../app-spec.js';
 import type { FileMap, FileSpec } from '../common-spec.js';
-import type { JobSpec } from '../jobs/job-spec.js';
+import type { JobSpec } from '../job-spec.js';
 
 /** Limits for one app, pod or job. */
 export const MAX_FILES = 100;

@@ -2,7 +2,7 @@
  * Preserves `files` and a job's `pull_secret` when a request does not name them. Marathon's and Metronome's clients never see these keys, so a
  * read-modify-write would otherwise remove them. Pure.
  */
-import type { RunSpec } from '../jobs/job-spec.js';
+import type { RunSpec } from '../job-spec.js';
 import { hasFiles, listFiles } from './file-map.js';
 import type { SpecWithSecrets } from './secret-references.js';
 

@@ -2,7 +2,7 @@
 
 import { assertPresent } from '../../../../src/base/assert.js';
 import type { EvacuatedTask } from '../../../../src/services/api/reports.js';
-import type { ServicesEffect } from '../../../../src/services/core/protocol.js';
+import type { ServicesEffect } from '../../../../src/services/core/protocol/protocol.js';
 import { LiveCluster, type Task } from '../operator/live-cluster.js';
 import { OperatorApi, type Response } from '../operator/operator-api.js';
 import type { AgentName } from '../operator/scenario.js';

@@ -9,12 +9,12 @@ import { appIdFromInstanceId, parseTaskId } from '../../../../src/services/api/r
 import type {
   ProbeResult,
   ProbeTarget,
-  SchedulerAgent,
   ServicesEffect,
   ServicesEvent,
-} from '../../../../src/services/core/protocol.js';
+} from '../../../../src/services/core/protocol/protocol.js';
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
-import { matchOffersInTimeSlices } from '../../../../src/services/placement/match-offers.js';
+import { matchOffersInTimeSlices } from '../../../../src/services/placement/matching/match-offers.js';
+import type { SchedulerAgent } from '../../../../src/services/placement/scheduler-agent.js';
 import { assignServicePorts } from '../../../../src/services/spec/network/service-ports.js';
 import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';

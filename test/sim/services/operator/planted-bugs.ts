@@ -48,7 +48,7 @@ const CHECKS_IN_PLACE: PlantedBug['changes'] = [
       return Object.fromEntries(Object.entries({ ...spec, healthChecks })`,
   },
   {
-    file: 'apps/change-app.ts',
+    file: 'rollouts/change-app.ts',
     from: 'setCurrentAppVersion(context, after);',
     to: `setCurrentAppVersion(context, after);
       if (!isDeepEqual(before.spec.healthChecks, spec.healthChecks))
@@ -61,7 +61,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'a second rollback restores the version that failed',
-      'apps/change-app.ts',
+      'rollouts/change-app.ts',
       'const from = healthy ??',
       'const from = wanted.previous?.from ?? healthy ??',
     ),
@@ -77,7 +77,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'the rollback of a group does not restore a deleted app',
-      'apps/change-app.ts',
+      'rollouts/change-app.ts',
       'if (!appEntry.app.isDeleting) archiveApp(',
       'if (false) archiveApp(',
     ),
@@ -122,7 +122,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'an app whose update was cancelled is reported as running',
-      'problems.ts',
+      'read/problems.ts',
       "outdated > 0 ? 'outdated' : 'running'",
       "'running'",
     ),
@@ -135,7 +135,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'an unchanged app conflicts with its own deployment',
-      'apps/changes.ts',
+      'changes/changes.ts',
       ' && !isUnchanged(context, app));',
       ');',
     ),
@@ -175,8 +175,8 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     name: 'a replacement starts next to the killed task',
     changes: [
-      { file: 'rollouts/stop-before-start.ts', from: 'allowed - restarting', to: 'count' },
-      { file: 'rollouts/stop-before-start.ts', from: 'Math.max(0, excess)', to: '0' },
+      { file: 'decisions/stop-before-start.ts', from: 'allowed - restarting', to: 'count' },
+      { file: 'decisions/stop-before-start.ts', from: 'Math.max(0, excess)', to: '0' },
     ],
     invariant: 'stop before start',
     scenario: after({ stopSeconds: 8 }, { do: 'kill-task', app: 'a' }),
@@ -189,7 +189,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'an update forgets the unreachable task of a single-instance app',
-      'rollouts/stop-before-start.ts',
+      'decisions/stop-before-start.ts',
       "instance.phase !== 'unreachable'",
       'true',
     ),
@@ -199,7 +199,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'pull progress does not extend the launch timeout',
-      'instances/status-updates.ts',
+      'status/status-updates.ts',
       "  startLaunchTimeout(context, appEntry, put(context, appEntry, { ...instance, phase: 'starting', phaseSince }));",
       "  put(context, appEntry, { ...instance, phase: 'starting', phaseSince });",
     ),
@@ -209,7 +209,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'a single-instance app starts while its old task stops',
-      'rollouts/stop-before-start.ts',
+      'decisions/stop-before-start.ts',
       ' + byStatus.stopping.size;',
       ';',
     ),
@@ -229,7 +229,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'unready old instances block the update that repairs them',
-      'rollouts/reconcile-app.ts',
+      'decisions/reconcile-app.ts',
       'mustStopOne ? 1 : 0',
       '0',
     ),
@@ -244,8 +244,8 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     name: 'old instances that keep restarting block the update that repairs them',
     changes: [
-      { file: 'rollouts/reconcile-app.ts', from: 'isStuck ? unneeded + 1 : unneeded', to: 'unneeded' },
-      { file: 'rollouts/reconcile-app.ts', from: '? headroom - 1 : headroom', to: '? headroom : headroom' },
+      { file: 'decisions/reconcile-app.ts', from: 'isStuck ? unneeded + 1 : unneeded', to: 'unneeded' },
+      { file: 'decisions/reconcile-app.ts', from: '? headroom - 1 : headroom', to: '? headroom : headroom' },
     ],
     invariant: 'convergence',
     scenario: {
@@ -268,7 +268,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'the last healthy instance is not restored during a bad update',
-      'rollouts/reconcile-app.ts',
+      'decisions/reconcile-app.ts',
       ' && restoreOld(app.spec, rollout, tally, 1).length === 0',
       '',
     ),
@@ -278,7 +278,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'a paused update does not restore a healthy instance',
-      'rollouts/reconcile-app.ts',
+      'decisions/reconcile-app.ts',
       'Math.max(spec.instances - live, restored)',
       'spec.instances - live',
     ),
@@ -288,7 +288,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'a replaced old instance keeps surplus instances alive',
-      'rollouts/reconcile-app.ts',
+      'decisions/reconcile-app.ts',
       'oldTasks === 0',
       'tally.old.length === 0',
     ),
@@ -303,7 +303,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
 /** Returns the product with that bug. `remove` deletes its files. */
 export async function plantProduct(planted: PlantedBug): Promise<{ readonly product: Product; remove(): void }> {
   const { Core, load, remove } = await plant(planted);
-  const { appStatusOf } = (await load('services/core/problems.js')) as Rules;
+  const { appStatusOf } = (await load('services/core/read/problems.js')) as Rules;
   const { previousReleaseOf } = (await load('services/api/records/app-versions.js')) as Rules;
   return { product: { Core, appStatusOf, previousReleaseOf }, remove };
 }

@@ -2,8 +2,8 @@
 import { assertPresent } from '../../../../src/base/assert.js';
 import { seededRandom } from '../../../../src/base/random.js';
 import type { AppReport } from '../../../../src/services/api/reports.js';
-import type { AppChange, ServicesChange, ServicesEffect } from '../../../../src/services/core/protocol.js';
-import { buildAppReport, buildInstanceReports } from '../../../../src/services/http/extension-apps.js';
+import type { AppChange, ServicesChange, ServicesEffect } from '../../../../src/services/core/protocol/protocol.js';
+import { buildAppReport, buildInstanceReports } from '../../../../src/services/http/extension/apps.js';
 import { deploymentsByApp } from '../../../../src/services/http/marathon/app-list.js';
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
 import type { AppSpec, RolloutSpec } from '../../../../src/services/spec/app-spec.js';

@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import { describeApp } from '../../../../src/cli/app/show-app.js';
-import { findJobProblem } from '../../../../src/services/core/problems.js';
-import { findSecretAwaitedByRuns } from '../../../../src/services/core/secrets/secret-reports.js';
-import type { Schedule } from '../../../../src/services/spec/jobs/job-spec.js';
+import { findJobProblem } from '../../../../src/services/core/read/problems.js';
+import { findSecretAwaitedByRuns } from '../../../../src/services/core/read/secret-reports.js';
+import type { Schedule } from '../../../../src/services/spec/job-spec.js';
 import { explainJobState } from '../../../../src/views/explain/explain-job.js';
 import type { FakeSecrets } from '../fake-secrets.js';
 import { jobSpec, schedule } from '../job-simulation.js';

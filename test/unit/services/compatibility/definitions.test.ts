@@ -5,13 +5,13 @@ import { extractDefinitions } from '../../../../src/cli/import/extract-definitio
 import { planImport, splitIntoDeployments } from '../../../../src/cli/import/import-plan.js';
 import { valueMeetsConstraint } from '../../../../src/services/placement/fixed-constraints.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
+import type { ReadAppOptions } from '../../../../src/services/spec/apps/read-app.js';
+import { readGroup } from '../../../../src/services/spec/apps/read-group.js';
+import { readAppOrPod } from '../../../../src/services/spec/apps/read-pod.js';
+import { serializeApp } from '../../../../src/services/spec/apps/write-app.js';
+import { writePod } from '../../../../src/services/spec/apps/write-pod.js';
 import { needsNewTasks } from '../../../../src/services/spec/configuration.js';
-import { readAppOrPod } from '../../../../src/services/spec/pods/read-pod.js';
-import { writePod } from '../../../../src/services/spec/pods/write-pod.js';
-import type { ReadAppOptions } from '../../../../src/services/spec/read-app.js';
-import { readGroup } from '../../../../src/services/spec/read-group.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
-import { serializeApp } from '../../../../src/services/spec/write-app.js';
 import { parseDefinitions } from '../../../../src/views/operations/parse-definitions.js';
 import { ServicesSimulation } from '../../../sim/services/services-simulation.js';
 import { startPort } from '../http/fixture.js';

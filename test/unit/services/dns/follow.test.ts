@@ -7,7 +7,7 @@ import { type FollowClusterDeps, followAgents, followMasters } from '../../../..
 import { type FollowTasksDeps, followTasks } from '../../../../src/services/dns/follow-tasks.js';
 import { streamDnsTaskChanges } from '../../../../src/services/dns/task-feed.js';
 import type { Zone } from '../../../../src/services/dns/zone.js';
-import type { JobSpec } from '../../../../src/services/spec/jobs/job-spec.js';
+import type { JobSpec } from '../../../../src/services/spec/job-spec.js';
 import { until } from '../../../harness/process.mjs';
 import { silentLogger } from '../../http/fixture.js';
 import { FakeServices } from '../http/fake-services.js';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { App } from '../../../../src/services/api/records/apps.js';
 import { findIdsWithoutDnsName } from '../../../../src/services/dns/name-owners.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { readApp } from '../../../../src/services/spec/read-app.js';
+import { readApp } from '../../../../src/services/spec/apps/read-app.js';
 import { JobSimulation, jobSpec } from '../../../sim/services/job-simulation.js';
 
 function unnamedIn({ core }: JobSimulation): readonly string[] {

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import type { Run } from '../../../../src/services/api/records/jobs.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
-import type { RunSpec } from '../../../../src/services/spec/jobs/job-spec.js';
+import type { RunSpec } from '../../../../src/services/spec/job-spec.js';
 import { QUEUED_GANG } from '../../../harness/batch-reports.js';
 import { FakeServices as SchedulerWithoutFeatures } from '../../../harness/fake-services.js';
 import { jobSpec } from '../../../sim/services/job-simulation.js';

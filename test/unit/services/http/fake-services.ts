@@ -8,14 +8,18 @@ import type { Instance, TaskFailure } from '../../../../src/services/api/records
 import type { Job, Run } from '../../../../src/services/api/records/jobs.js';
 import type { LaunchQueueStatus } from '../../../../src/services/api/records/queues.js';
 import type { ReservationStatus } from '../../../../src/services/api/records/reservations.js';
-import type { ArchiveEntry, Deployment, Group } from '../../../../src/services/core/model.js';
-import type { AppChangeResult, PublishedEvent, ServicesChange } from '../../../../src/services/core/protocol.js';
-import { ScopeIndex } from '../../../../src/services/core/scopes/scope-index.js';
-import { SecretCatalog } from '../../../../src/services/core/secrets/secret-catalog.js';
-import type { OrphanedReservation, ServicesView } from '../../../../src/services/core/view.js';
-import type { JobChange, JobChangeResult } from '../../../../src/services/jobs/protocol.js';
+import type { ArchiveEntry, Deployment, Group } from '../../../../src/services/core/model/records.js';
+import { ScopeIndex } from '../../../../src/services/core/model/scope-index.js';
+import { SecretCatalog } from '../../../../src/services/core/model/secret-catalog.js';
+import type { OrphanedReservation, ServicesView } from '../../../../src/services/core/model/view.js';
+import type { JobChange, JobChangeResult } from '../../../../src/services/core/protocol/job-protocol.js';
+import type {
+  AppChangeResult,
+  PublishedEvent,
+  ServicesChange,
+} from '../../../../src/services/core/protocol/protocol.js';
 import type { ActiveScheduler } from '../../../../src/services/shell/services.js';
-import { readApp } from '../../../../src/services/spec/read-app.js';
+import { readApp } from '../../../../src/services/spec/apps/read-app.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
 const BEGAN_MS = Date.parse('2026-01-02T10:00:00.000Z');

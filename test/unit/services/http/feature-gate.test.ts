@@ -1,7 +1,7 @@
 /** New features of definitions in a cluster with masters or agents of an earlier release. */
 import { expect, it, vi } from 'vitest';
 import { FeatureGate } from '../../../../src/services/shell/feature-gate.js';
-import { UNLIMITED_WAIT_SECONDS } from '../../../../src/services/spec/jobs/job-spec.js';
+import { UNLIMITED_WAIT_SECONDS } from '../../../../src/services/spec/job-spec.js';
 import { JobSimulation, jobSpec } from '../../../sim/services/job-simulation.js';
 import { POD, startSimulatedPort, WEB } from './simulated-port.js';
 

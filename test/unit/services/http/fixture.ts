@@ -1,7 +1,11 @@
 // Starts the services HTTP server with a fake scheduler and master, and provides a test client.
 import { afterEach } from 'vitest';
 import type { Address } from '../../../../src/net/address.js';
-import { type ServicesHttpHandle, type ServicesHttpOptions, startHttp } from '../../../../src/services/http/server.js';
+import {
+  type ServicesHttpHandle,
+  type ServicesHttpOptions,
+  startHttp,
+} from '../../../../src/services/http/server/server.js';
 import { silentLogger } from '../../http/fixture.js';
 import { FakeMaster } from './fake-master.js';
 import { FakeServices } from './fake-services.js';

@@ -1,7 +1,7 @@
 // The permission table in docs/security.md comes from these probes, so a route without a probe would have no row.
 import { expect, it, vi } from 'vitest';
 import { Router } from '../../../../src/http/router.js';
-import { EXTENSION_ROUTES } from '../../../../src/services/http/extension-api.js';
+import { EXTENSION_ROUTES } from '../../../../src/services/http/extension/extension-api.js';
 import { MARATHON_ROUTES } from '../../../../src/services/http/marathon/marathon-api.js';
 import { METRONOME_ROUTES } from '../../../../src/services/http/metronome/metronome-api.js';
 import { probesOfServices } from '../../../services/permission-probes.js';

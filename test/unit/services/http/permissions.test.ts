@@ -8,7 +8,7 @@ import type { Caller } from '../../../../src/security/caller.js';
 import { parseAcls } from '../../../../src/security/rules/acls.js';
 import { createApprover } from '../../../../src/security/rules/create-approver.js';
 import type { ReservationStatus } from '../../../../src/services/api/records/reservations.js';
-import type { Deployment } from '../../../../src/services/core/model.js';
+import type { Deployment } from '../../../../src/services/core/model/records.js';
 import { startPort } from './fixture.js';
 
 const ANY = { type: 'ANY' };

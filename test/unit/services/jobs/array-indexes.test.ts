@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/random.js';
-import { formatArrayIndexes, parseArrayIndexes } from '../../../../src/services/spec/jobs/array-indexes.js';
+import { formatArrayIndexes, parseArrayIndexes } from '../../../../src/services/spec/array-indexes.js';
 
 function parse(text: string) {
   const indexes = parseArrayIndexes(text);

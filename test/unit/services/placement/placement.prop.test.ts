@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/random.js';
 import { CountedConstraints } from '../../../../src/services/placement/counted-constraints.js';
-import { matchOffersInTimeSlices } from '../../../../src/services/placement/match-offers.js';
+import { matchOffersInTimeSlices } from '../../../../src/services/placement/matching/match-offers.js';
 import type { PlacedTask, PlacementDemand, PlacementResult } from '../../../../src/services/placement/placement.js';
 import type { Constraint } from '../../../../src/services/spec/common-spec.js';
 import { appSpec, demandOf, matchOffers, offerOf, passInput, schedulerAgentsOf } from './small-cluster.js';

@@ -2,14 +2,14 @@
 import { seededRandom } from '../../../../src/base/random.js';
 import { isRejection } from '../../../../src/base/rejection.js';
 import { parseAttributes } from '../../../../src/offers/resources/attributes.js';
-import type { SchedulerAgent } from '../../../../src/services/core/protocol.js';
-import { matchOffersInTimeSlices } from '../../../../src/services/placement/match-offers.js';
+import { matchOffersInTimeSlices } from '../../../../src/services/placement/matching/match-offers.js';
 import type {
   PlacementDemand,
   PlacementInput,
   PlacementResult,
   WaitingTask,
 } from '../../../../src/services/placement/placement.js';
+import type { SchedulerAgent } from '../../../../src/services/placement/scheduler-agent.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { appSpec as specOf } from '../../../sim/services/specs.js';

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { readApp } from '../../../../src/services/spec/read-app.js';
-import { type GroupSettings, type ReadGroupContext, readGroup } from '../../../../src/services/spec/read-group.js';
+import { readApp } from '../../../../src/services/spec/apps/read-app.js';
+import { type GroupSettings, type ReadGroupContext, readGroup } from '../../../../src/services/spec/apps/read-group.js';
+import { serializeGroupTree } from '../../../../src/services/spec/apps/write-group.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
-import { serializeGroupTree } from '../../../../src/services/spec/write-group.js';
 
 function app(id: string, instances = 1): AppSpec {
   const read = readApp({ id, cmd: 'x', instances }, { isPartial: false });

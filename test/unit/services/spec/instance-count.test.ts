@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 import { parseInstanceCount } from '../../../../src/cli/app/instance-count-arg.js';
 import type { AppReport } from '../../../../src/services/api/reports.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { newFeaturesOfApp } from '../../../../src/services/spec/definition-features.js';
-import { readAppOrPod } from '../../../../src/services/spec/pods/read-pod.js';
+import { readAppOrPod } from '../../../../src/services/spec/apps/read-pod.js';
+import { newFeaturesOfApp } from '../../../../src/services/spec/rules/definition-features.js';
 import type { DefinitionWithFile } from '../../../../src/views/operations/parse-definitions.js';
 import { planAppDeploy } from '../../../../src/views/operations/plan-app.js';
 

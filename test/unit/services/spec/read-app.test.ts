@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { type ReadAppOptions, readApp } from '../../../../src/services/spec/read-app.js';
+import { type ReadAppOptions, readApp } from '../../../../src/services/spec/apps/read-app.js';
+import { serializeApp } from '../../../../src/services/spec/apps/write-app.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
-import { serializeApp } from '../../../../src/services/spec/write-app.js';
 
 function read(json: unknown, options: Partial<ReadAppOptions> = {}): AppSpec {
   const app = readApp(json, { isPartial: true, ...options });

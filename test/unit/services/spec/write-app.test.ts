@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { readApp } from '../../../../src/services/spec/read-app.js';
+import { readApp } from '../../../../src/services/spec/apps/read-app.js';
+import { serializeApp } from '../../../../src/services/spec/apps/write-app.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
-import { serializeApp } from '../../../../src/services/spec/write-app.js';
 
 function write(json: object): object {
   const app = readApp(json, { isPartial: false });

@@ -1,0 +1,204 @@
+/** Handles one change request. The response is sent after the change is stored. */
+
+import { assertPresent, unreachable } from '../../../base/assert.js';
+import { findLastHealthyVersion } from '../../api/records/app-versions.js';
+import type { ChangeAuthorAndMessage } from '../../api/records/apps.js';
+import type { Instance } from '../../api/records/instances.js';
+import type { Reservation } from '../../api/records/reservations.js';
+import { withInstanceCount } from '../../spec/apps/scaled-app.js';
+import { evacuateAgent } from '../agents/maintenance-drain.js';
+import { recordInstanceEvent } from '../events/record-events.js';
+import { routeDrainMsOf, stopInstance } from '../instances/instances.js';
+import { jobIdInChange } from '../protocol/job-change.js';
+import type { AppChange, AppChangeResult, ServicesChange } from '../protocol/protocol.js';
+import { cancelDeployment } from '../rollouts/deployments.js';
+import { beginRollback, isRolloutHalted, setRollout } from '../rollouts/rollouts.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { isReservationRetained } from '../state/reservation-index.js';
+import type { ServicesContext } from '../step/context.js';
+import { releaseReservation } from '../volumes/reservations.js';
+import { createReservation, deleteOrphan, finishImport } from '../volumes/volume-requests.js';
+import { changeApps } from './changes.js';
+import { buildAppRevertChanges, buildGroupRevertChanges } from './revert.js';
+import { addDueSecretUpdate } from './secret-updates.js';
+
+export function handleChangeRequest(
+  context: ServicesContext,
+  change: ServicesChange,
+  by: ChangeAuthorAndMessage,
+): AppChangeResult {
+  switch (change.type) {
+    case 'apps':
+      return change.jobs === undefined ? changeApps(context, change, by) : changeAppsAndJobs(context, change, by);
+    case 'kill':
+      return killInstances(context, change, by);
+    case 'cancel':
+      return cancel(context, change, by);
+    case 'delete-orphan':
+      return deleteOrphan(context, change);
+    case 'create-reservation':
+      return createReservation(context, change);
+    case 'finish-import':
+      return finishImport(context, change);
+    case 'evacuate':
+      return evacuateAgent(context, change.agentId, change.action);
+    case 'reset-delay':
+      return resetDelay(context, change.appId);
+    case 'rollout':
+      return controlRollout(context, change, by);
+    default:
+      return unreachable(change);
+  }
+}
+
+/** The jobs are checked first and changed last, so that a refusal of either part leaves everything unchanged. */
+function changeAppsAndJobs(
+  context: ServicesContext,
+  request: Extract<ServicesChange, { readonly type: 'apps' }>,
+  by: ChangeAuthorAndMessage,
+): AppChangeResult {
+  const { apps, boundRoles, isDryRun, jobs = [] } = request;
+  const scheduler = assertPresent(context.options.jobs, 'a core that receives changes of jobs schedules jobs');
+  const versionOf = (id: string) => scheduler.view.jobs.get(id)?.version ?? null;
+  if (jobs.some(({ basedOn, change }) => versionOf(jobIdInChange(change)) !== basedOn)) return { type: 'stale' };
+  const changes = jobs.map(({ change }) => ({ ...change, account: by.principal, boundRoles }));
+  const refusal = scheduler.checkAll(changes, context.jobsHost);
+  if (refusal?.type === 'refused') return refusal;
+  if (apps.length === 0 && (isDryRun === true || jobs.length === 0)) return { type: 'planned', steps: [] };
+  const result = apps.length === 0 ? ({ type: 'done' } as const) : changeApps(context, request, by);
+  if (result.type !== 'deployed' && result.type !== 'done') return result;
+  const results = scheduler.applyAll(changes, context.jobsHost);
+  // An operation on an existing job or run is alone in its request, and has changed nothing if it fails.
+  return results.find((one) => one.type === 'refused' || one.type === 'unknown') ?? { ...result, jobs: results };
+}
+
+function killInstances(
+  context: ServicesContext,
+  change: Extract<ServicesChange, { readonly type: 'kill' }>,
+  by: ChangeAuthorAndMessage,
+): AppChangeResult {
+  const { state } = context;
+  const instances: Instance[] = [];
+  const wiped: Reservation[] = [];
+  for (const id of new Set(change.instances)) {
+    const instance = state.instance(id);
+    const reservation = change.wipe ? state.reservations.get(id) : undefined;
+    if (instance === undefined && reservation === undefined) return { type: 'unknown', what: id };
+    if (instance !== undefined) instances.push(instance);
+    if (reservation !== undefined) wiped.push(reservation);
+  }
+  let answer: AppChangeResult = { type: 'done' };
+  if (change.scale) {
+    const unscalable = instances.find(({ appId }) => state.slotsByApp.has(appId))?.appId;
+    if (unscalable !== undefined) {
+      const message = `cannot kill and scale ${unscalable}: it runs one instance on each agent. Exclude the agent with a constraint, or kill without "scale"`;
+      return { type: 'refused', status: 422, message };
+    }
+    answer = changeApps(context, { type: 'apps', apps: scaleDownChanges(context, instances), force: change.force }, by);
+    if (answer.type !== 'deployed') return answer;
+  }
+  const cause = `${by.principal ?? 'a client'} requested a ${change.wipe ? 'wipe' : 'kill'}`;
+  for (const instance of instances) recordInstanceEvent(context, instance, 'stopped', cause);
+  for (const reservation of wiped) releaseReservation(context, reservation);
+  for (const { id, appId } of instances) {
+    const [appEntry, instance] = [state.appEntry(appId), state.instance(id)];
+    if (appEntry !== undefined && instance !== undefined)
+      stopInstance(context, appEntry, instance, routeDrainMsOf(appEntry));
+  }
+  return answer;
+}
+
+function scaleDownChanges({ state }: ServicesContext, instances: readonly Instance[]): readonly AppChange[] {
+  const fewer = new Map<string, number>();
+  for (const { appId, phase } of instances) if (phase !== 'stopping') fewer.set(appId, (fewer.get(appId) ?? 0) + 1);
+  return [...fewer].flatMap(([id, count]) => {
+    const app = state.apps.get(id);
+    if (app === undefined) return [];
+    const spec = { ...app.spec, instances: Math.max(0, app.spec.instances - count) };
+    return [{ id, spec, basedOn: app.version }];
+  });
+}
+
+function cancel(
+  context: ServicesContext,
+  { boundRoles, deploymentId, force }: Extract<ServicesChange, { readonly type: 'cancel' }>,
+  by: ChangeAuthorAndMessage,
+): AppChangeResult {
+  const { state } = context;
+  const deployment = state.deployments.get(deploymentId);
+  if (deployment === undefined) return { type: 'unknown', what: deploymentId };
+  if (force) {
+    cancelDeployment(context, deployment);
+    return { type: 'done' };
+  }
+  const apps = buildAppRevertChanges(state, deployment);
+  // Rolling back would delete a new app whose first instances may already have written data.
+  const withData = apps.find(({ id, spec }) => spec === null && state.reservations.of(id).some(isReservationRetained));
+  if (withData !== undefined) {
+    const message = `rolling back would delete ${withData.id} with the data in its persistent volumes: delete the app, or cancel the deployment with force=true`;
+    return { type: 'refused', status: 409, message };
+  }
+  const groups = buildGroupRevertChanges(state, deployment);
+  return changeApps(context, { type: 'apps', apps, groups, force: true, boundRoles }, by, deploymentId);
+}
+
+function resetDelay(context: ServicesContext, appId: string): AppChangeResult {
+  const appEntry = context.state.appEntry(appId);
+  if (appEntry === undefined) return { type: 'unknown', what: appId };
+  appEntry.launchBackoff.reset();
+  appEntry.revision++;
+  context.changed.add(appId);
+  return { type: 'done' };
+}
+
+type RolloutChange = Extract<ServicesChange, { readonly type: 'rollout' }>;
+
+function controlRollout(context: ServicesContext, change: RolloutChange, by: ChangeAuthorAndMessage): AppChangeResult {
+  const { action, appId } = change;
+  const appEntry = context.state.appEntry(appId);
+  if (appEntry === undefined) return { type: 'unknown', what: appId };
+  const { rollout } = appEntry;
+  const state = rollout?.state;
+  const refusal = { type: 'refused', status: 409, message: `${appId} has no rollout to ${action}` } as const;
+  if (rollout === undefined) return refusal;
+  if (isRolloutHalted(rollout) && (action === 'resume' || action === 'abort'))
+    return redeploy(context, appEntry, change, by);
+  const progressAt = context.now.unixMs;
+  if (action === 'promote' && state === 'awaiting')
+    setRollout(context, appEntry, { ...rollout, state: 'rolling', isPromoted: true, progressAt });
+  else if (action === 'pause' && (state === 'rolling' || state === 'awaiting'))
+    setRollout(context, appEntry, { ...rollout, state: 'paused', pausedFrom: state });
+  else if (action === 'resume' && state === 'paused') {
+    const { pausedFrom = 'rolling', reason, ...rest } = rollout;
+    appEntry.launchBackoff.reset();
+    setRollout(context, appEntry, { ...rest, state: pausedFrom, progressAt });
+    // A secret that was corrected since the failure may have caused it.
+    if (reason !== undefined) addDueSecretUpdate(context, appEntry, rollout.deploymentId);
+  } else if (action !== 'abort' || !['rolling', 'awaiting', 'paused'].includes(rollout.state)) return refusal;
+  else if (!beginRollback(context, appEntry, rollout, 'aborted', by.principal)) return refuseAbort(appId);
+  return { type: 'done' };
+}
+
+/** Starts a new deployment to resume or roll back a halted rollout, whose own deployment no longer exists. */
+function redeploy(
+  context: ServicesContext,
+  { app, older }: AppEntry,
+  { action, boundRoles }: RolloutChange,
+  by: ChangeAuthorAndMessage,
+): AppChangeResult {
+  const { id } = app.spec;
+  const target = action === 'resume' ? app : findLastHealthyVersion([app, ...older]);
+  if (target === undefined || (action === 'abort' && target === app)) return refuseAbort(id);
+  const change = {
+    id,
+    spec: withInstanceCount(target.spec, app.spec),
+    basedOn: app.version,
+    restores: target.lastConfigChangeAt,
+  };
+  return changeApps(context, { type: 'apps', apps: [change], force: false, boundRoles }, by);
+}
+
+function refuseAbort(appId: string): AppChangeResult {
+  const message = `cannot abort the rollout of ${appId}: no healthy version to roll back to. Scale the app, deploy another version or delete it`;
+  return { type: 'refused', status: 409, message };
+}

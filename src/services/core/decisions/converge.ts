@@ -1,0 +1,69 @@
+/** Launches and stops instances until each configuration has its target count. It knows nothing about rollouts. Pure. */
+import type { Instance } from '../../api/records/instances.js';
+import type { KillReason, ReconcileDecision } from '../model/records.js';
+import { countLive, type InstanceIndex, type InstancesByStatus, instanceStatusOf } from '../state/instance-index.js';
+import { type ByConfiguration, sum } from './targets.js';
+import { createAgeComparator, firstInstancesBy } from './victims.js';
+
+/** The target of one configuration. The two counts differ only while instances are unconfirmed. */
+export interface Target {
+  readonly launchUpTo: number;
+  readonly stopDownTo: number;
+  readonly why: KillReason;
+}
+
+export interface ConvergeLimits {
+  /** A ready instance stops only while more than this many are ready. */
+  readonly minReady: number;
+  /** No launch takes the number of tasks, including stopping ones, above this. */
+  readonly maxRunning: number;
+  /** The maximum number of launches, and of stops, in one decision. */
+  readonly maxActions: number;
+  /** Returns up to `count` instances, least useful first. */
+  chooseVictims(instances: InstancesByStatus, count: number, why: KillReason): readonly Instance[];
+}
+
+/** Earlier entries of `targets` have precedence for free capacity. */
+export function converge(
+  targets: ByConfiguration<Target>,
+  limits: ConvergeLimits,
+  index: InstanceIndex,
+): ReconcileDecision {
+  const all = Array.from(index.versions(), (id) => index.of(id));
+  let spareReady = sum(all.map(({ ready }) => ready.size)) - limits.minReady;
+  const end: ReconcileDecision['end'][number][] = [];
+  for (const [id, target] of targets)
+    for (const instance of surplusOf(index.of(id), target, limits))
+      if (end.length < limits.maxActions && (instanceStatusOf(instance) !== 'ready' || spareReady-- > 0))
+        end.push({ instance, why: target.why });
+
+  // An instance without a reachable task is removed at once, which frees its place.
+  const removed = end.filter(({ instance }) => instance.phase === 'waiting' || instance.phase === 'unreachable').length;
+  const tasks = sum(all.map((instances) => countLive(instances) + instances.stopping.size)) - removed;
+  let headroom = Math.min(limits.maxActions, limits.maxRunning - tasks);
+  const launch: ReconcileDecision['launch'][number][] = [];
+  for (const [version, { launchUpTo }] of targets) {
+    const instances = index.of(version);
+    const count = Math.min(headroom, launchUpTo - countLive(instances) - countRestarting(instances));
+    if (count <= 0) continue;
+    launch.push({ version, count });
+    headroom -= count;
+  }
+  return { launch, end };
+}
+
+/** An unconfirmed instance may be lost, so it never makes another one surplus. A restarting one displaces only queued launches. */
+function surplusOf(instances: InstancesByStatus, target: Target, limits: ConvergeLimits): readonly Instance[] {
+  const surplus = countLive(instances) - instances.unconfirmed.size - target.stopDownTo;
+  const queued = Math.min(instances.waiting.size, surplus + countRestarting(instances));
+  return queued > Math.max(0, surplus)
+    ? firstInstancesBy([instances.waiting], queued, createAgeComparator('YOUNGEST_FIRST'))
+    : limits.chooseVictims(instances, Math.min(limits.maxActions, surplus), target.why);
+}
+
+/** Counts the stopping instances that launch again when their task has ended. */
+export function countRestarting({ stopping }: InstancesByStatus): number {
+  let restarting = 0;
+  for (const { isRetired } of stopping.values()) if (isRetired !== true) restarting++;
+  return restarting;
+}

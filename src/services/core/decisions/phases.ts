@@ -1,0 +1,102 @@
+/** Reduces an app's definition, rollout and secrets to what the reconciler needs. No other part of it reads a rollout's state. Pure. */
+
+import type { App, Rollout } from '../../api/records/apps.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import type { SecretCatalogView } from '../model/secret-catalog.js';
+
+export type Phase = {
+  /** The id of the current configuration. */
+  readonly current: string;
+  /** The configuration from before the rollout, unless that is the current one. */
+  readonly previous: string | undefined;
+  /** The number of instances that the definition asks for. */
+  readonly wanted: number;
+  readonly minReady: number;
+  readonly maxRunning: number;
+  /** The count up to which instances of `previous` are launched. Zero if none may be launched. */
+  readonly maxRestored: number;
+  /** True if the current configuration cannot launch, because a secret is unavailable. */
+  readonly lacksSecret: boolean;
+} & (
+  | { readonly name: 'moving' | 'ended' }
+  /** Existing canaries stay up to `canaries`. Missing ones are launched only if `startsCanaries` is set. */
+  | { readonly name: 'canary'; readonly canaries: number; readonly startsCanaries: boolean }
+  /** `total` is the number of instances that lost ones are replaced up to. */
+  | { readonly name: 'held'; readonly total: number }
+);
+
+export interface PhaseInput {
+  readonly app: App;
+  readonly rollout: Rollout | undefined;
+  appOf(configId: string): App | undefined;
+}
+
+export function phaseOf(input: PhaseInput, secrets: Pick<SecretCatalogView, 'findUnavailable'>): Phase {
+  const { app, rollout } = input;
+  const { lastConfigChangeAt: current, spec } = app;
+  const { from, instancesBefore = 0, isPromoted, pausedFrom, state } = rollout ?? {};
+  const previous = from === current ? undefined : from;
+  const missing = secrets.findUnavailable(spec);
+  const common = {
+    current,
+    previous,
+    wanted: spec.instances,
+    // Without its secret no replacement can start, so no instance can be spared.
+    minReady: missing === undefined ? minReadyInstances(spec) : spec.instances,
+    maxRunning: maxRunningInstances(spec),
+    maxRestored: previous === undefined ? 0 : instancesBefore,
+    lacksSecret: missing !== undefined,
+  };
+  const hasEnded = state === 'failed' || state === 'cancelled';
+  if (isPromoted === false && previous !== undefined) {
+    const startsCanaries = state === 'rolling' || state === 'awaiting' || pausedFrom === 'awaiting';
+    return { ...common, name: 'canary', canaries: hasEnded ? 0 : canaryCountOf(spec), startsCanaries };
+  }
+  if (hasEnded) return { ...common, name: 'ended', maxRestored: 0 };
+  if (state === 'blocked') return { ...common, name: 'held', total: instancesBefore };
+  if (state === 'paused') return { ...common, name: 'held', total: spec.instances };
+  const previousSpec = previous === undefined ? undefined : input.appOf(previous)?.spec;
+  // A vacant volume goes to the new configuration, unless only the previous one can launch. The list of secrets arrives
+  // shortly after a takeover, which is no reason to go back.
+  const restores =
+    missing === undefined
+      ? !hasPersistentVolumes(spec)
+      : missing.reason !== 'unknown' && previousSpec !== undefined && !secrets.findUnavailable(previousSpec);
+  return { ...common, name: 'moving', maxRestored: state === 'rolling' && restores ? common.maxRestored : 0 };
+}
+
+/** Whether the rollout is in its canary phase, in which a few new instances run in addition to all old ones. */
+export function isCanaryPhase({ state, isPromoted }: Rollout): boolean {
+  return state === 'awaiting' || (state === 'rolling' && isPromoted === false);
+}
+
+/** Whether the rollout is in a state in which it replaces no further instances. */
+export function isRolloutHeld(rollout: Rollout): boolean {
+  return isCanaryPhase(rollout) || ['blocked', 'paused', 'failed', 'cancelled'].includes(rollout.state);
+}
+
+export function canaryCountOf({ instances, rollout }: AppSpec): number {
+  return Math.min(rollout?.canary ?? 0, instances);
+}
+
+/**
+ * Returns the minimum number of ready instances during a rollout. With persistent volumes, one instance may always
+ * stop, because its replacement needs its volumes.
+ */
+export function minReadyInstances(spec: AppSpec): number {
+  const minReady = Math.ceil(roundFloatError(spec.instances * spec.upgradeStrategy.minimumHealthCapacity));
+  return hasPersistentVolumes(spec) ? Math.min(minReady, Math.max(0, spec.instances - 1)) : minReady;
+}
+
+/**
+ * Returns the maximum number of instances during a rollout. It exceeds `maximumOverCapacity` by one if the rollout
+ * could not progress otherwise.
+ */
+export function maxRunningInstances(spec: AppSpec): number {
+  const limit = Math.floor(roundFloatError(spec.instances * (1 + spec.upgradeStrategy.maximumOverCapacity)));
+  return Math.max(limit, minReadyInstances(spec) + 1);
+}
+
+/** Rounds away floating-point error, so that 10 x 1.1 is exactly 11. */
+const roundFloatError = (value: number): number => Math.round(value * 1e9) / 1e9;

@@ -1,0 +1,168 @@
+/**
+ * Decides what to launch and stop for one app: `phaseOf` reads the rollout, `targets` gives each configuration a count,
+ * and `converge` meets the counts. Pure and stateless. `test/sim/services/reconciler` checks the invariants.
+ */
+
+import type { App } from '../../api/records/apps.js';
+import type { Instance } from '../../api/records/instances.js';
+import type { Reservation } from '../../api/records/reservations.js';
+import { isSingleInstance } from '../../spec/app-traits.js';
+import type { KillReason, ReconcileDecision } from '../model/records.js';
+import type { InstanceIndex, InstancesByStatus } from '../state/instance-index.js';
+import { countLive } from '../state/instance-index.js';
+import type { Target } from './converge.js';
+import { converge, countRestarting } from './converge.js';
+import type { Phase } from './phases.js';
+import type { ByConfiguration, InstanceCounts } from './targets.js';
+import { sum, targets } from './targets.js';
+import { chooseReplaced, chooseVictims, createAgeComparator } from './victims.js';
+
+export interface ReconcileInput {
+  readonly app: App;
+  readonly phase: Phase;
+  readonly instanceIndex: InstanceIndex;
+  /** Ids of instances that must not be replaced yet. */
+  readonly heldIds?: ReadonlySet<string> | undefined;
+  /** The reservations by instance id. Set for an app with persistent volumes. */
+  readonly reservations?: { get(instanceId: string): Reservation | undefined } | undefined;
+}
+
+/** Returns at most `limit` launches and `limit` stops. The next call returns the remainder. */
+export function reconcileApp(input: ReconcileInput, limit = Number.POSITIVE_INFINITY): ReconcileDecision {
+  const { app, heldIds, instanceIndex, phase } = input;
+  const all = Array.from(instanceIndex.versions(), (id) => instanceIndex.of(id));
+  if (app.isDeleting) return stopAll(all, 'deleted', limit);
+  const restrict = (decision: ReconcileDecision) =>
+    isSingleInstance(app.spec) ? limitToOneTask(phase, all, decision) : decision;
+  if (phase.name === 'moving' && phase.wanted === 0) return restrict(stopAll(all, 'surplus', limit));
+  const targetsById = targetsOf(phase, instanceIndex);
+  const isReplacing = phase.name === 'moving' && keepsOldInstances(phase, targetsById, instanceIndex);
+  const limits = {
+    minReady: phase.minReady,
+    maxRunning: isReplacing ? phase.maxRunning : Number.POSITIVE_INFINITY,
+    maxActions: limit,
+    chooseVictims: (instances: InstancesByStatus, count: number, why: KillReason) =>
+      why === 'rollout' ? chooseReplaced(instances, count, heldIds) : chooseVictims(app.spec, [instances], count),
+  };
+  const { launch, end } = scaleDownResidents(input, all, limit) ?? converge(targetsById, limits, instanceIndex);
+  return restrict({ launch, end: [...stopLeaving(phase, all), ...end].slice(0, limit) });
+}
+
+/**
+ * An instance that is unconfirmed after a takeover may be ready, unready or lost. A configuration launches only what it
+ * needs in every case, and stops only what it can spare in every case.
+ */
+export function targetsOf(phase: Phase, index: InstanceIndex): ByConfiguration<Target> {
+  const ids = [...index.versions()];
+  const counted = ids.map((id) => [id, countsOf(index.of(id), id !== phase.current)] as const);
+  const targetsIf = (assume: (id: string) => keyof PossibleCounts) =>
+    targets(phase, new Map(counted.map(([id, counts]) => [id, counts[assume(id)]])));
+  const isCertain = ids.every((id) => index.of(id).unconfirmed.size === 0);
+  return new Map(
+    Array.from(
+      targetsIf(() => 'ready'),
+      ([id, count]) => [
+        id,
+        {
+          launchUpTo: isCertain ? count : (targetsIf((other) => (other === id ? 'unready' : 'ready')).get(id) ?? 0),
+          stopDownTo: isCertain ? count : (targetsIf((other) => (other === id ? 'ready' : 'lost')).get(id) ?? 0),
+          why: phase.name === 'moving' && id !== phase.current ? 'rollout' : 'surplus',
+        },
+      ],
+    ),
+  );
+}
+
+/** The counts of one configuration for each possible state of its unconfirmed instances. */
+type PossibleCounts = Readonly<Record<'ready' | 'unready' | 'lost', InstanceCounts>>;
+
+/** Only old instances are examined one by one, because the target of the current configuration ignores `proven`. */
+function countsOf(instances: InstancesByStatus, isOld: boolean): PossibleCounts {
+  const { ready, starting, unconfirmed, unreachable, unready, waiting } = instances;
+  let proven = 0;
+  if (isOld) for (const { hasBeenReady } of unready.values()) if (hasBeenReady === true) proven++;
+  const notReady = waiting.size + starting.size + unready.size + unreachable.size + countRestarting(instances);
+  const lost = { ready: ready.size, proven, unproven: notReady - proven };
+  return {
+    lost,
+    ready: { ...lost, ready: lost.ready + unconfirmed.size },
+    unready: { ...lost, unproven: lost.unproven + unconfirmed.size },
+  };
+}
+
+/** Whether old instances remain after this decision. Those without a reachable task are removed as soon as they are surplus. */
+function keepsOldInstances({ current }: Phase, targetsById: ByConfiguration<Target>, index: InstanceIndex): boolean {
+  return [...targetsById].some(([id, { stopDownTo }]) => {
+    const instances = index.of(id);
+    return (
+      id !== current && (stopDownTo > 0 || countTasks(instances) > instances.waiting.size + instances.unreachable.size)
+    );
+  });
+}
+
+function countTasks(instances: InstancesByStatus): number {
+  return countLive(instances) + instances.leaving.size + instances.stopping.size;
+}
+
+function stopAll(all: readonly InstancesByStatus[], why: KillReason, limit: number): ReconcileDecision {
+  const end: ReconcileDecision['end'][number][] = [];
+  for (const { stopping: _, ...others } of all)
+    for (const instances of Object.values(others))
+      for (const instance of instances.values()) {
+        if (end.length >= limit) return { launch: [], end };
+        end.push({ instance, why });
+      }
+  return { launch: [], end };
+}
+
+/**
+ * Scales down an app with persistent volumes before its update continues. The choice decides which data stays in use, so
+ * it goes by the age of the volumes, and not by how far the update has come. Returns undefined if there is no surplus.
+ */
+function scaleDownResidents(
+  { app: { spec }, instanceIndex, phase, reservations }: ReconcileInput,
+  all: readonly InstancesByStatus[],
+  limit: number,
+): ReconcileDecision | undefined {
+  if (reservations === undefined || phase.name !== 'moving') return undefined;
+  const current = instanceIndex.of(phase.current);
+  const surplus = sum(all.map((instances) => countLive(instances) - instances.unconfirmed.size)) - spec.instances;
+  if (surplus <= 0 || all.every((instances) => instances === current || countLive(instances) === 0)) return undefined;
+  const createdAt = ({ id, phaseSince }: Instance) => reservations.get(id)?.createdAt ?? phaseSince;
+  const victims = chooseVictims(spec, all, Math.min(limit, surplus), createdAt);
+  return { launch: [], end: victims.map((instance) => ({ instance, why: 'surplus' })) };
+}
+
+/**
+ * Selects instances to stop on agents entering maintenance. A ready one stops only once the desired count is ready without
+ * it, and an unready one only if its replacement can launch.
+ */
+function stopLeaving({ lacksSecret, wanted }: Phase, all: readonly InstancesByStatus[]): ReconcileDecision['end'] {
+  const leaving = all.flatMap((instances) => [...instances.leaving.values()]);
+  const serving = leaving.filter(({ isReady }) => isReady).sort(createAgeComparator('OLDEST_FIRST'));
+  const idle = leaving.filter(({ isReady, phase, task }) => !isReady && !(phase === 'running' && task === undefined));
+  const spare = sum(all.map(({ ready }) => ready.size)) + serving.length - wanted;
+  return [...(lacksSecret && spare < 0 ? [] : idle), ...serving.slice(0, Math.max(0, spare))].map((instance) => ({
+    instance,
+    why: 'maintenance',
+  }));
+}
+
+/**
+ * A single-instance app launches a task only when its previous task has ended, was given up under `unreachableStrategy`,
+ * or was killed by an operator while it was unreachable.
+ */
+function limitToOneTask(
+  { current, lacksSecret }: Phase,
+  all: readonly InstancesByStatus[],
+  decision: ReconcileDecision,
+): ReconcileDecision {
+  // Keep unreachable instances: removing one only deletes its record, and its task may still be running.
+  const end = decision.end.filter(({ instance }) => instance.phase !== 'unreachable');
+  // Other apps stop a draining task when its replacement is ready. Here the update would wait until the maintenance begins.
+  if (!lacksSecret && decision.launch.some(({ version }) => version === current))
+    for (const instance of all.flatMap(({ leaving }) => [...leaving.values()]))
+      if (instance.version !== current) end.push({ instance, why: 'maintenance' });
+  const hasTask = all.some((instances) => countTasks(instances) > 0);
+  return { launch: hasTask ? [] : decision.launch.slice(0, 1).map(({ version }) => ({ version, count: 1 })), end };
+}

@@ -1,0 +1,125 @@
+/**
+ * Decides what an `instances: all` app launches and stops on one agent. Pure.
+ *
+ * Invariants: an instance is queued only on an agent that has none, not even a stopping or unreachable one. A task that
+ * has been ready is stopped only while its agent is the one being updated.
+ */
+import type { Instance } from '../../api/records/instances.js';
+import type { SlotState } from '../state/agent-slots.js';
+import { createAgeComparator } from './victims.js';
+
+export type AgentAvailability =
+  | 'active'
+  /** Deactivated, draining or about to enter maintenance. Its tasks keep running, but no new one can start. */
+  | 'unschedulable'
+  /** Expected to reconnect soon, for example after a leader change. What is known about it may be incomplete. */
+  | 'disconnected'
+  | 'unreachable'
+  /** Not in the master's agent list. */
+  | 'unlisted';
+
+/** The inputs that all slots of an app share. */
+export interface SlotPlan {
+  /** The current configuration. */
+  readonly target: string;
+  /** The previous configuration, as long as vacant agents get it instead of `target`. */
+  readonly fallback: string | undefined;
+  /** True if the rollout is blocked, paused, failed or cancelled, or `target` lacks a secret. No running task is replaced then. */
+  readonly isHeld: boolean;
+}
+
+export interface Slot {
+  readonly availability: AgentAvailability;
+  readonly instances: readonly Instance[];
+  /** Whether the agent meets the constraints of the current configuration. */
+  readonly isEligible: boolean;
+  /** The configuration for a new instance. Undefined if the agent gets none. */
+  readonly launchVersion: string | undefined;
+  /** True for the one agent that is being updated. */
+  readonly isUpdating: boolean;
+  /** True if an offer for the waiting instance should have arrived by now. */
+  readonly isOverdue: boolean;
+}
+
+export interface SlotDecision {
+  readonly state: SlotState | undefined;
+  readonly launch?: string | undefined;
+  readonly end?: readonly Instance[] | undefined;
+}
+
+export function reconcileSlot(slot: Slot, plan: SlotPlan): SlotDecision {
+  const end = slot.availability === 'disconnected' ? [] : instancesToEnd(slot, plan);
+  if (end.length > 0) return { state: 'pending', end };
+  if (slot.instances.length === 0 && slot.launchVersion !== undefined)
+    return { state: 'pending', launch: slot.launchVersion };
+  if (isFallbackUnplaceable(slot, plan)) return { state: 'pending', end: slot.instances, launch: plan.target };
+  return { state: stateOf(slot, plan) };
+}
+
+/** Whether the agent is too full for the previous configuration. The current one may be smaller, so it is tried instead. */
+function isFallbackUnplaceable(
+  { availability, instances, isEligible, isOverdue }: Slot,
+  { isHeld, target }: SlotPlan,
+): boolean {
+  const isOldWaiting = instances.every(({ phase, version }) => phase === 'waiting' && version !== target);
+  return isOverdue && isOldWaiting && isEligible && availability === 'active' && !isHeld;
+}
+
+function instancesToEnd(slot: Slot, { fallback, isHeld, target }: SlotPlan): readonly Instance[] {
+  const { availability, instances, isEligible, isUpdating, launchVersion } = slot;
+  const mayLaunch = ({ version }: Instance) =>
+    instances.length === 1 &&
+    launchVersion !== undefined &&
+    (version === launchVersion || (version === target && isEligible));
+  const withdrawn = instances.filter((instance) => instance.phase === 'waiting' && !mayLaunch(instance));
+  if (withdrawn.length > 0 || isHeld || !isConnected(availability)) return withdrawn;
+  const tasks = instances.filter(hasConfirmedTask);
+  if (!isUpdating || (isEligible && availability !== 'active'))
+    return tasks.filter(
+      ({ hasBeenReady, version }) => hasBeenReady !== true && version !== target && version !== fallback,
+    );
+  const current = tasks
+    .filter(({ version }) => isEligible && version === target)
+    .sort(createAgeComparator('OLDEST_FIRST'));
+  const survivor = current.find(({ isReady }) => isReady) ?? current[0];
+  return tasks.filter((instance) => instance !== survivor);
+}
+
+function stateOf(slot: Slot, { target }: SlotPlan): SlotState | undefined {
+  const { availability, instances, isEligible, isOverdue, isUpdating } = slot;
+  const [first] = instances;
+  if (first === undefined) return isUpdating && availability === 'disconnected' ? 'pending' : undefined;
+  if (availability === 'unreachable' || (!isConnected(availability) && instances.every(isUnreachable)))
+    return undefined;
+  if (instances.some(({ phase }) => phase === 'stopping')) return 'pending';
+  if (first.phase === 'waiting') return waitingStateOf(first, isOverdue, target);
+  const isConfirmed = instances.every(hasConfirmedTask);
+  if (isConnected(availability) && isConfirmed && !isEligible) return 'excluded';
+  if (instances.length === 1 && first.version === target) return first.isReady && isConfirmed ? 'ready' : 'pending';
+  return isConfirmed ? outdatedStateOf(slot) : 'unconfirmed';
+}
+
+function waitingStateOf({ notBefore, version }: Instance, isOverdue: boolean, target: string): SlotState {
+  if (isOverdue) return 'full';
+  // An old instance in a crash loop must not delay the update that may fix it.
+  return version !== target && notBefore !== undefined ? 'broken' : 'pending';
+}
+
+function outdatedStateOf({ availability, instances }: Slot): SlotState {
+  if (!isConnected(availability)) return 'unconfirmed';
+  if (availability === 'unschedulable') return 'deferred';
+  return instances.some(({ isReady }) => isReady) ? 'outdated' : 'broken';
+}
+
+function isConnected(availability: AgentAvailability): boolean {
+  return availability === 'active' || availability === 'unschedulable';
+}
+
+function isUnreachable({ phase }: Instance): boolean {
+  return phase === 'unreachable' || phase === 'replaced';
+}
+
+/** Whether the task is starting or running. After a takeover, that takes a status update. */
+function hasConfirmedTask({ phase, task }: Instance): boolean {
+  return phase === 'placed' || phase === 'starting' || (phase === 'running' && task !== undefined);
+}

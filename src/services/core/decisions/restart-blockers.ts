@@ -1,0 +1,45 @@
+/** Decides whether a task could start again if it were stopped now. The core and the reports share it. Pure. */
+
+import type { App } from '../../api/records/apps.js';
+import type { Instance } from '../../api/records/instances.js';
+import type { RestartBlocker } from '../../api/records/reservations.js';
+import { lacksCapabilityFor, resourceProfileOf } from '../../placement/resource-profile.js';
+import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import type { ServicesView } from '../model/view.js';
+import { agentBlockingReason } from '../state/reservation-index.js';
+import { hasOtherAgent } from './evacuation-plan.js';
+
+/** Returns undefined if the instance has no live task, or if a task of `app` could replace it. `now` is in Unix ms. */
+export function findRestartBlocker(
+  view: ServicesView,
+  app: App,
+  { id: instanceId, phase, place }: Instance,
+  now: number,
+): RestartBlocker | undefined {
+  if (place === undefined || (phase !== 'placed' && phase !== 'starting' && phase !== 'running')) return undefined;
+  const { spec } = app;
+  const agent = view.agents.get(place.agentId);
+  const obstacle = agentBlockingReason(agent, now);
+  const location = { instanceId, host: place.host, full: agent?.full };
+  if (hasPersistentVolumes(spec)) {
+    if (obstacle !== undefined) return { ...location, obstacle };
+    const isUnsupported = agent !== undefined && lacksCapabilityFor(resourceProfileOf(spec), agent);
+    return isUnsupported ? { ...location, obstacle: 'unsupported' } : undefined;
+  }
+  // Without volumes, `unreachableStrategy` decides about a task whose agent is not connected.
+  if (obstacle !== 'draining' && obstacle !== 'maintenance') return undefined;
+  const mayMove = spec.allAgents !== true && hasOtherAgent(view, app, place.agentId, now);
+  return mayMove ? undefined : { ...location, obstacle };
+}
+
+/** Returns the blocker of the first instance that an update or a failed health check would otherwise replace. */
+export function findHeldInstance(view: ServicesView, app: App, now: number): RestartBlocker | undefined {
+  const state = view.rolloutOf(app.spec.id)?.state;
+  const isUpdating = (state === 'rolling' || state === 'returning') && app.spec.allAgents !== true;
+  for (const instance of view.instancesOf(app.spec.id).values()) {
+    const isDue = instance.isHealthy === false || (isUpdating && instance.version !== app.lastConfigChangeAt);
+    const blocker = isDue ? findRestartBlocker(view, app, instance, now) : undefined;
+    if (blocker !== undefined) return blocker;
+  }
+  return undefined;
+}

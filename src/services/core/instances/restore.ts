@@ -1,0 +1,27 @@
+/**
+ * Keeps task ids unique after a snapshot is restored. The counters in the snapshot do not know which numbers were used
+ * after it, so numbering continues from the Unix time of the restore, which no counter can have reached.
+ */
+import type { ServicesContext } from '../step/context.js';
+
+/** Returns `number`, or the lowest incarnation or task number that is certainly unused if that is higher. */
+export function unusedTaskNumber(number: number, restoredAt = 0): number {
+  return Math.max(number, Math.floor(restoredAt / 1000));
+}
+
+/** Detects a restore, which always gives the cluster a new id. Call it once all records are loaded. */
+export function detectRestore(context: ServicesContext, clusterId: string | undefined): void {
+  const { now, origin, outbox, state } = context;
+  if (clusterId !== undefined && clusterId !== origin.clusterId) {
+    context.origin = { clusterId, restoredAt: origin.clusterId === undefined ? undefined : now.unixMs };
+    if (state.framework.id !== undefined) outbox.put({ kind: 'framework', id: state.framework.id, ...context.origin });
+  }
+  const { restoredAt } = context.origin;
+  if (restoredAt === undefined) return;
+  for (const appId of state.apps.keys())
+    for (const instance of [...state.instancesOf(appId).values()])
+      if (instance.phase === 'waiting')
+        state
+          .appEntry(appId)
+          ?.replace({ ...instance, incarnation: unusedTaskNumber(instance.incarnation, restoredAt) });
+}

@@ -1,0 +1,82 @@
+/**
+ * Data model of the services core: apps, instances, rollouts and deployments. HTTP handlers read these records
+ * (`view.ts`), and the store persists the durable ones. Records are immutable, so a reader may keep one and compare it
+ * with `===`.
+ *
+ * Times named `...At` are Unix milliseconds. A version is the time of a change in Marathon's format:
+ * 2026-01-02T10:00:00.000Z.
+ */
+
+import type { App } from '../../api/records/apps.js';
+import type { Instance } from '../../api/records/instances.js';
+
+/**
+ * Settings for all apps below a group: start order and role enforcement. A group without a record is only an id prefix.
+ */
+export interface Group {
+  readonly id: string;
+  readonly dependencies: readonly string[];
+  readonly enforceRole: boolean;
+  /** The roles of the account that created the group. Undefined if that account was not bound to roles. */
+  readonly roles?: readonly string[] | undefined;
+  readonly version: string;
+  /** The version that created this record. Undefined if an earlier release created it. */
+  readonly createdAt?: string | undefined;
+}
+
+/**
+ * An archived deleted app or previous group settings. An entry with neither is a gap marker: data of group `id` that
+ * existed up to `until` was evicted.
+ */
+export interface ArchiveEntry {
+  readonly id: string;
+  /** The version that deleted the app or replaced the settings. */
+  readonly until: string;
+  /** The last versions of a deleted app, newest first. */
+  readonly versions: readonly App[];
+  readonly group?: Group | undefined;
+}
+
+/** The one agent on which an `instances: all` app is replacing its instance. */
+export interface AgentUpdate {
+  readonly agentId: string;
+  /** The configuration that the agent gets. The update is void once the app has another one. */
+  readonly version: string;
+  /** Whether the update has stopped a task there. Only then is the update to blame if the new instance does not fit. */
+  readonly replacesTask: boolean;
+}
+
+export type DeploymentAction = 'StartApplication' | 'StopApplication' | 'ScaleApplication' | 'RestartApplication';
+
+/**
+ * The changes of one request, in Marathon's steps. A finished deployment is deleted; only events report its outcome.
+ */
+export interface Deployment {
+  readonly id: string;
+  readonly version: string;
+  readonly affectedApps: readonly string[];
+  readonly steps: readonly (readonly { readonly action: DeploymentAction; readonly app: string }[])[];
+  /** Zero-based index of the current step. */
+  readonly step: number;
+  /** The apps before the request, by id, for rollback; null if the app did not exist. */
+  readonly original: Readonly<Record<string, App | null>>;
+  /** The groups whose settings the request changed, by id. Undefined if there are none. */
+  readonly originalGroups?: Readonly<Record<string, GroupBeforeDeployment>> | undefined;
+}
+
+export interface GroupBeforeDeployment {
+  /** The group before the deployment. Undefined if the request created it. */
+  readonly before?: Group | undefined;
+  readonly isDeleted: boolean;
+}
+
+export type KillReason = 'deleted' | 'surplus' | 'rollout' | 'maintenance';
+
+export interface ReconcileDecision {
+  /** `agentId` is set if the instances may run only there. */
+  readonly launch: readonly { readonly version: string; readonly count: number; readonly agentId?: string }[];
+  readonly end: readonly { readonly instance: Instance; readonly why: KillReason }[];
+}
+
+/** How long before a maintenance window instances start to move off the agent. */
+export const MAINTENANCE_LEAD_MS = 600_000;

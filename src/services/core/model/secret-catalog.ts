@@ -1,0 +1,99 @@
+/** The scheduler's copy of the masters' list of secrets: names, roles and version numbers, but no values. It is not stored. */
+import { isRejection } from '../../../base/rejection.js';
+import {
+  formatSecretReference,
+  parseSecretReference,
+  type SecretReference,
+  secretAllowsRole,
+} from '../../../security/secrets/secret-rules.js';
+import type { SecretUnavailability, UnavailableSecret } from '../../api/records/secrets.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { RunSpec } from '../../spec/job-spec.js';
+import { type SecretVersions, secretReferencesOf } from '../../spec/secrets/secret-references.js';
+
+export interface SecretMetadata {
+  readonly name: string;
+  readonly roles: readonly string[];
+  readonly newest: number;
+  /** The versions that the masters retain, and whether each value is lost. */
+  readonly versions: readonly { readonly version: number; readonly isLost: boolean }[];
+}
+
+export interface SecretListChange {
+  readonly changed: readonly SecretMetadata[];
+  readonly removed: readonly string[];
+  /** True if `changed` is the complete list. */
+  readonly isWhole: boolean;
+}
+
+export type SecretCatalogView = Omit<SecretCatalog, 'apply'>;
+
+const namedSecrets = new WeakMap<AppSpec | RunSpec, readonly SecretReference[]>();
+
+/** Returns the distinct secrets that a definition uses. The result is cached, because each reconciliation needs it. */
+export function secretsNamedBy(spec: AppSpec | RunSpec): readonly SecretReference[] {
+  const known = namedSecrets.get(spec);
+  if (known !== undefined) return known;
+  const parsed = secretReferencesOf(spec).map(({ source }) => {
+    const reference = parseSecretReference(source);
+    // No secret has an invalid name, so such a source is reported as missing.
+    return isRejection(reference) ? { name: source } : reference;
+  });
+  const distinct = [...new Map(parsed.map((it) => [formatSecretReference(it), it])).values()];
+  namedSecrets.set(spec, distinct);
+  return distinct;
+}
+
+export class SecretCatalog {
+  readonly #secrets = new Map<string, SecretMetadata>();
+  #isLoaded = false;
+
+  apply({ changed, isWhole, removed }: SecretListChange): void {
+    if (isWhole) this.#secrets.clear();
+    this.#isLoaded ||= isWhole;
+    for (const name of removed) this.#secrets.delete(name);
+    for (const secret of changed) this.#secrets.set(secret.name, secret);
+  }
+
+  /** Returns the newest version, or undefined if `role` has no such secret. */
+  newestOf(name: string, role: string): number | undefined {
+    return this.#find(name, role)?.newest;
+  }
+
+  /** Returns why the masters would refuse the reference in a task of `role`, or undefined if they would resolve it. */
+  unavailabilityOf({ name, version }: SecretReference, role: string): SecretUnavailability | undefined {
+    if (!this.#isLoaded) return 'unknown';
+    const secret = this.#find(name, role);
+    if (secret === undefined) return 'missing';
+    const retained = secret.versions.find((it) => it.version === (version ?? secret.newest));
+    if (retained === undefined) return 'no-version';
+    return retained.isLost ? 'lost' : undefined;
+  }
+
+  /** Returns the first secret that keeps tasks of the definition from launching. */
+  findUnavailable(spec: AppSpec | RunSpec): UnavailableSecret | undefined {
+    for (const reference of secretsNamedBy(spec)) {
+      const reason = this.unavailabilityOf(reference, spec.role);
+      if (reason !== undefined) return { ...reference, role: spec.role, reason };
+    }
+    return undefined;
+  }
+
+  /**
+   * Returns the newest versions of the secrets that the definition names without a version. Undefined if there are none,
+   * or if any of its secrets is unavailable.
+   */
+  newestVersionsFor(spec: AppSpec): SecretVersions | undefined {
+    if (this.findUnavailable(spec) !== undefined) return undefined;
+    const entries = secretsNamedBy(spec).flatMap(({ name, version }) => {
+      const newest = version === undefined ? this.newestOf(name, spec.role) : undefined;
+      return newest === undefined ? [] : [[name, newest] as const];
+    });
+    return entries.length === 0 ? undefined : Object.fromEntries(entries);
+  }
+
+  #find(name: string, role: string): SecretMetadata | undefined {
+    const secret = this.#secrets.get(name);
+    return secret !== undefined && secretAllowsRole(secret.roles, role) ? secret : undefined;
+  }
+}

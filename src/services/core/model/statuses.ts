@@ -1,0 +1,90 @@
+/** Classifies task status updates, independently of which master sent them. */
+import type * as mesos from '../../../wire/gen/mesos.js';
+import { isTerminal } from '../../../wire/task-state.js';
+import type { ContainerStatusDetails, Instance, TaskStatusDetails } from '../../api/records/instances.js';
+import { agentLocalAddressesIn } from '../../placement/task/task-addresses.js';
+
+export type TaskStatusClass = 'starting' | 'running' | 'unreachable' | 'ended';
+
+/**
+ * TASK_LOST reasons after which the task may still be running. Excludes REASON_AGENT_REMOVED: a PARTITION_AWARE
+ * framework gets it with TASK_LOST only if the agent has left permanently, for example after SIGUSR1.
+ */
+const MAY_COME_BACK: ReadonlySet<mesos.TaskStatus_Reason | undefined> = new Set<mesos.TaskStatus_Reason>([
+  'REASON_RECONCILIATION',
+  'REASON_AGENT_DISCONNECTED',
+]);
+
+export function classifyTaskStatus({
+  state,
+  reason,
+}: Pick<ContainerStatusDetails, 'state' | 'reason'>): TaskStatusClass {
+  if (state === 'TASK_UNREACHABLE') return 'unreachable';
+  if (state === 'TASK_LOST' && MAY_COME_BACK.has(reason)) return 'unreachable';
+  if (isTerminal(state) || state === 'TASK_UNKNOWN') return 'ended';
+  return state === 'TASK_STAGING' || state === 'TASK_STARTING' ? 'starting' : 'running';
+}
+
+const EXTERNAL_STATES: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
+  'TASK_KILLED',
+  'TASK_LOST',
+  'TASK_GONE',
+  'TASK_GONE_BY_OPERATOR',
+  'TASK_UNKNOWN',
+]);
+
+const AGENT_REASONS: ReadonlySet<mesos.TaskStatus_Reason | undefined> = new Set<mesos.TaskStatus_Reason>([
+  'REASON_AGENT_DRAINING',
+  'REASON_AGENT_RESTARTED',
+  'REASON_AGENT_DISCONNECTED',
+  'REASON_AGENT_REMOVED',
+]);
+
+/** Whether the task itself caused its termination, so that an immediate restart would probably fail too. */
+export function isCausedByTask({ state, reason }: mesos.TaskStatus): boolean {
+  return !EXTERNAL_STATES.has(state) && !AGENT_REASONS.has(reason);
+}
+
+const FAILURES: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
+  'TASK_FAILED',
+  'TASK_ERROR',
+  'TASK_LOST',
+  'TASK_DROPPED',
+  'TASK_GONE',
+  'TASK_GONE_BY_OPERATOR',
+  'TASK_UNKNOWN',
+]);
+
+/** Whether Marathon records this task state as the app's last failure. */
+export function isFailure(state: mesos.TaskState): boolean {
+  return FAILURES.has(state);
+}
+
+/**
+ * Builds the task details from a status update. If the update has no usable timestamp, as in reconciliation, the launch
+ * time is used.
+ */
+export function buildTaskStatusDetails(
+  status: mesos.TaskStatus,
+  { task: before, place }: Pick<Instance, 'task' | 'place'>,
+  at: number,
+): TaskStatusDetails {
+  const { state, message, check_status, container_status, reason, timestamp } = status;
+  const hasEventTime = reason !== 'REASON_RECONCILIATION' && timestamp !== undefined;
+  const reportedAt = hasEventTime ? timestamp * 1000 : (place?.launchedAt ?? at);
+  const isRunning = state === 'TASK_RUNNING';
+  const addresses = container_status?.network_infos?.flatMap(({ ip_addresses }) =>
+    (ip_addresses ?? []).flatMap(({ ip_address, protocol }) =>
+      ip_address === undefined ? [] : [{ ipAddress: ip_address, protocol: protocol ?? ('IPv4' as const) }],
+    ),
+  );
+  return {
+    state,
+    stagedAt: before?.stagedAt ?? reportedAt,
+    startedAt: before?.startedAt ?? (isRunning ? reportedAt : undefined),
+    addresses: addresses ?? before?.addresses ?? [],
+    agentLocalAddresses: addresses === undefined ? before?.agentLocalAddresses : agentLocalAddressesIn(status),
+    message,
+    checkResult: check_status === undefined ? before?.checkResult : { ...check_status },
+  };
+}

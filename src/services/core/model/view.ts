@@ -1,0 +1,108 @@
+/**
+ * Read-only view of the core between steps. It returns the immutable records of `model/records.ts`, which may be retained and
+ * compared with `===`.
+ */
+
+import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
+import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
+import type { LaunchQueueStatus } from '../../api/records/queues.js';
+import type { ReservationStatus, ReservedVolume } from '../../api/records/reservations.js';
+import type { UnusedOffer } from '../../placement/placement.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { ArchiveEntry, Deployment, Group } from './records.js';
+import type { ScopeIndexView } from './scope-index.js';
+import type { SecretCatalogView } from './secret-catalog.js';
+
+export interface ServicesView {
+  /** False until the store has been read. The other members are meaningless until then. */
+  readonly isLoaded: boolean;
+  readonly framework: { readonly id?: string | undefined; readonly isConnected: boolean };
+  /** True while the mass-kill guard suppresses kills for failed health checks. */
+  readonly areHealthKillsHeld: boolean;
+  /** True if most health checks fail at once and no single agent explains it, so the likely cause is the scheduler's network. */
+  readonly isProberCutOff: boolean;
+  /** The agents by id. Empty until `hasAgentList` is true. */
+  readonly agents: ReadonlyMap<string, SchedulerAgent>;
+  readonly hasAgentList: boolean;
+  /** Fault-domain region of the leading master. */
+  readonly region: string | undefined;
+  /** Apps and pods by id. */
+  readonly apps: ReadonlyMap<string, App>;
+  readonly groups: ReadonlyMap<string, Group>;
+  /** Deleted apps and earlier settings of groups, by their keys in the store. */
+  readonly archive: ReadonlyMap<string, ArchiveEntry>;
+  /**
+   * The version at which the archive begins. Older changes were made by an earlier release and not archived. Undefined
+   * if the archive covers all changes.
+   */
+  readonly archiveStart?: string | undefined;
+  readonly deployments: ReadonlyMap<string, Deployment>;
+  readonly scopes: ScopeIndexView;
+  readonly secrets: SecretCatalogView;
+  /** Returns the app's instances by id, in creation order. */
+  instancesOf(appId: string): ReadonlyMap<string, Instance>;
+  /**
+   * Whether the app has a ready instance that a status update has confirmed and whose agent is not entering
+   * maintenance.
+   */
+  hasReadyInstance(appId: string): boolean;
+  /** When this scheduler learned that the agent is not connected to the leading master, in Unix ms. Undefined if it is connected or unknown. */
+  awaySinceOf(agentId: string): number | undefined;
+  /** Whether traffic should avoid the agent: it has disconnected, or is late to re-register after an election. */
+  isAgentSuspect(agentId: string): boolean;
+  /** Starts to track changes of backends for one reader, for the lifetime of the core. */
+  watchBackends(): BackendWatch;
+  /** Returns the number of agents that have or need an instance of an `instances: all` app. Undefined for other apps. */
+  agentCountOf(appId: string): number | undefined;
+  /** Returns why the update of an `instances: all` app cannot continue, if it cannot. */
+  updateBlockerOf(appId: string): string | undefined;
+  /** Returns the app's versions, newest first, including the current one. */
+  versionsOf(appId: string): readonly App[];
+  /** Returns the rollout in progress, or the last one if it did not succeed. */
+  rolloutOf(appId: string): Rollout | undefined;
+  lastFailureOf(appId: string): TaskFailure | undefined;
+  /** Returns the app's recent events, newest first. */
+  eventsOf(appId: string): readonly AppEvent[];
+  /** The most recently ended tasks, newest first. */
+  endedTasksOf(appId: string): readonly EndedTask[];
+  /** Returns the app's reservations, including those without an instance. */
+  reservationsOf(appId: string): readonly ReservationStatus[];
+  /** Returns the reservations of all apps, including the released ones of deleted apps. */
+  allReservations(): readonly ReservationStatus[];
+  orphans(): readonly OrphanedReservation[];
+  /** Returns the app's launch queue status, or undefined if no instance is waiting. */
+  waitOf(appId: string): LaunchQueueStatus | undefined;
+  /** Returns a sample of the offers that did not match in the last placement pass. */
+  unusedOffersOf(appId: string): readonly UnusedOffer[];
+  /** Returns a counter that increases whenever any state of the app changes. Use it to invalidate caches. */
+  revisionOf(appId: string): number;
+}
+
+export interface BackendWatch {
+  /**
+   * Returns the ids of the apps whose definition or backends may have changed since the last call, or at first all.
+   * `watchedApps` limits the search for the instances of a changed agent.
+   */
+  take(watchedApps?: Iterable<string>): ReadonlySet<string>;
+}
+
+/** Returns how many instances the app should have now. */
+export function desiredInstancesOf(view: Pick<ServicesView, 'agentCountOf'>, spec: AppSpec): number {
+  return (spec.allAgents && view.agentCountOf(spec.id)) ?? spec.instances;
+}
+
+/** A reservation, or some of its volumes, that no app knows. */
+export interface OrphanedReservation {
+  readonly instanceId: string;
+  /** The app for which it was made, which may no longer exist. */
+  readonly appId: string;
+  readonly role: string;
+  readonly agentId: string;
+  readonly host: string;
+  /** When this scheduler first saw the reservation as it is now, in Unix ms. */
+  readonly since: number;
+  /** True if the reservation belongs to an app whose definition does not name `volumes`. */
+  readonly isPartial: boolean;
+  readonly volumes: readonly ReservedVolume[];
+}

@@ -1,0 +1,120 @@
+/**
+ * Interface between the core and the job scheduler (`../jobs`). Jobs run in the same step as apps, and share their
+ * writes, placement passes and acknowledgements.
+ */
+
+import type { Instant } from '../../../base/clock.js';
+import type { TaskPriority } from '../../../wire/gen/mesoctl-claims.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import type { OfferRejectionCount, TaskSize, WaitReason } from '../../api/records/queues.js';
+import type { ClusterCapacity, OffersByRole } from '../../placement/capacity.js';
+import type { PlacedTask, PlacementDemand, RoleClaim } from '../../placement/placement.js';
+import type { ResourceProfile } from '../../placement/resource-profile.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { SecretCatalogView } from '../model/secret-catalog.js';
+import type { JobChange, JobChangeResult, JobEvent, JobRecord, JobRecordId, JobsView } from './job-protocol.js';
+import type { KillRequest, ServicesEffect, ServicesEvent, TaskToReconcile } from './protocol.js';
+
+/** Core operations that the job scheduler may use during a call from the core. */
+export interface JobSchedulerContext {
+  readonly now: Instant;
+  /** Age of the current master connection, or 0 while disconnected. */
+  readonly connectedForMs: number;
+  /** When the state was last restored from a snapshot, in Unix ms. Undefined if it never was. */
+  readonly restoredAt: number | undefined;
+  readonly launchTimeoutMs: number;
+  readonly secrets: SecretCatalogView;
+  readonly capacity: ClusterCapacity;
+  readonly claims: ClaimsView;
+  /** Requests the masters' list of secrets. Until it arrives, every secret is unavailable. */
+  watchSecrets(): void;
+  put(record: JobRecord): void;
+  remove(name: JobRecordId): void;
+  /** Queues a KILL, which is retried until the task terminates. */
+  kill(kill: KillRequest): void;
+  /** Stops retrying the KILL, because the task has terminated or will never launch. */
+  killed(taskId: string): void;
+  /** Notifies the core that the set of runs waiting for offers has changed. */
+  demandChanged(): void;
+  /** Adjusts the number of jobs that use `role`. The framework subscribes to every role in use. */
+  countRole(role: string, change: 1 | -1): void;
+  push(effect: Extract<ServicesEffect, { readonly kind: 'job-answer' | 'publish' | 'log' | 'reconcile' }>): void;
+}
+
+export interface JobSchedulerHooks {
+  readonly view: JobsView;
+  readonly queue: JobQueueHooks;
+  /** Loads all job and run records. Called before any other method. */
+  load(records: readonly JobRecord[], host: JobSchedulerContext): void;
+  request(event: JobEvent, host: JobSchedulerContext): void;
+  /** Returns why one of the definitions or new runs among `changes` would be refused, if one would. Changes nothing. */
+  checkAll(changes: readonly JobChange[], host: JobSchedulerContext): JobChangeResult | undefined;
+  /** Applies the changes that `checkAll` has just accepted. */
+  applyAll(changes: readonly JobChange[], host: JobSchedulerContext): readonly JobChangeResult[];
+  /** Whether the task belongs to a job run, active or not. Only the job scheduler handles its status updates. */
+  owns(taskId: string): boolean;
+  /** Whether the task's run still needs an offer. That can change during a placement pass. */
+  isWaiting(taskId: string): boolean;
+  /** Number of job tasks that are launching (between ACCEPT and TASK_RUNNING). */
+  readonly launching: number;
+  /** Handles a status update. The core acknowledges it once its effects are stored. */
+  status(status: mesos.TaskStatus, host: JobSchedulerContext): void;
+  /** Handles an ACCEPT that failed or whose outcome is unknown. */
+  notAccepted(event: Extract<ServicesEvent, { readonly kind: 'not-accepted' }>, host: JobSchedulerContext): void;
+  /** Re-evaluates the waiting runs after the list of secrets has changed. */
+  secretsChanged(host: JobSchedulerContext): void;
+  /** Records the placement of job tasks. Their ACCEPT is sent after these records are stored. */
+  placed(tasks: readonly PlacedTask[], host: JobSchedulerContext): void;
+  /** Returns the tasks to reconcile after a SUBSCRIBE. */
+  tasksToReconcile(): readonly TaskToReconcile[];
+  /** Processes due schedules and timers. Called once per step, after its events. */
+  run(host: JobSchedulerContext): void;
+  /** Returns when `run` next has work, in monotonic ms. */
+  nextDeadlineMs(): number | undefined;
+}
+
+export interface JobQueueHooks {
+  /** The roles in which runs wait for offers. */
+  readonly roles: readonly string[];
+  /** Increases whenever an offer that was declined may have become useful. */
+  readonly demandVersion: number;
+  /** Whether the run waits for offers. */
+  isReady(runId: string): boolean;
+  /** Returns the number of the role's placed tasks, and their resources. */
+  liveIn(role: string): TaskSize & { readonly tasks: number };
+  /** Returns the priorities that may differ from the labels of the role's placed tasks. */
+  listTaskPriorities(role: string): readonly TaskPriority[];
+  /** Returns the runs for a placement pass, in order. */
+  demands(offersOf: OffersByRole, claims: ReadonlyMap<string, RoleClaim>): readonly PlacementDemand[];
+  /** Records why offers did not match, by demand id. */
+  rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void;
+  /** Returns the first candidate in the role's order that the caller accepts. */
+  findClaimCandidate(role: string, accepts: (candidate: ClaimCandidate) => boolean): ClaimCandidate | undefined;
+}
+
+/** Waiting work that one claim can serve: a configuration of an app, or runs that differ only in age. */
+export interface ClaimCandidate {
+  /** The id of the app or of the oldest run. */
+  readonly id: string;
+  /** The `claimKey` of its demands. */
+  readonly key: string;
+  readonly spec: AppSpec;
+  readonly profile: ResourceProfile;
+  readonly priority: number;
+  /** Since when it has been ready to launch without interruption, in Unix ms. */
+  readonly since: number;
+  readonly isApp?: boolean | undefined;
+  /** The size of a gang. */
+  readonly nodes?: number | undefined;
+  /** The number of its tasks that are placed. */
+  readonly live: number;
+  countWaiting(): number;
+  buildDemand(): PlacementDemand;
+}
+
+export interface ClaimsView {
+  /** Returns the first work in the role's order that could ever fit. Call this only between steps. */
+  firstOf(role: string): ClaimCandidate | undefined;
+  /** Returns what the leader has said about a claim for this run, if anything. */
+  reasonOf(run: Pick<ClaimCandidate, 'id' | 'key' | 'nodes'> & { readonly role: string }): WaitReason | undefined;
+}

@@ -1,0 +1,130 @@
+/** Job-specific events, effects and records of the services core. */
+
+import type { BoundRoles } from '../../../security/rules/shares.js';
+import type { Job, OutcomeCounts, Run, RunMember } from '../../api/records/jobs.js';
+import type { QueuedRun } from '../../api/records/queues.js';
+import type { JobSpec, RequestedRunCondition, RunSettings } from '../../spec/job-spec.js';
+import type { SpecErrors } from '../../spec/spec-errors.js';
+
+/** The outcomes of up to 1,000 consecutive members of a run. */
+export interface OutcomePage {
+  readonly runId: string;
+  readonly number: number;
+  readonly counts: OutcomeCounts;
+  /** The outcomes in the format of outcome-pages.ts. */
+  readonly text: string;
+}
+
+/** The usage of accounts at the time `at`, largest first (account-usage.ts). */
+export interface UsageRecord {
+  readonly kind: 'usage';
+  readonly at: number;
+  readonly accounts: readonly {
+    readonly role: string;
+    readonly account?: string | undefined;
+    readonly usage: number;
+  }[];
+}
+
+export type JobRecord =
+  | UsageRecord
+  | { readonly kind: 'job'; readonly job: Job }
+  | { readonly kind: 'run'; readonly run: Run }
+  /** A member is stored without the definition, which its run has. */
+  | { readonly kind: 'member'; readonly member: Omit<Run, 'spec'> }
+  | { readonly kind: 'outcomes'; readonly page: OutcomePage }
+  /** A job's finished runs, newest first. */
+  | { readonly kind: 'runs'; readonly jobId: string; readonly runs: readonly Run[] };
+
+export type JobRecordId =
+  | { readonly kind: 'job' | 'runs' | 'member' | 'outcomes'; readonly id: string }
+  | { readonly kind: 'run'; readonly jobId: string; readonly id: string };
+
+/** A change, with the account that requests it and the roles that the account is bound to. */
+export type JobChange = JobOperation & { readonly account?: string | undefined; readonly boundRoles?: BoundRoles };
+
+/** A part of an atomic request. The request is `stale` unless the job has the version `basedOn`, or is absent if that is null. */
+export type ConditionalJobChange = { readonly change: JobChange; readonly basedOn: string | null };
+
+type JobOperation =
+  | {
+      readonly type: 'put-job';
+      readonly spec: JobSpec;
+      readonly isNew?: boolean | undefined;
+      readonly isTemporary?: true | undefined;
+      /** If set, the change is rejected unless the job has this version. */
+      readonly basedOn?: string | undefined;
+      /** Validates the change without applying it. Parents are not looked up, because the same file may define them. */
+      readonly isDryRun?: boolean | undefined;
+    }
+  | { readonly type: 'delete-job'; readonly jobId: string; readonly stopsRuns: boolean }
+  | {
+      readonly type: 'run-job';
+      readonly jobId: string;
+      /** Environment variables added to the job's own. */
+      readonly env?: Readonly<Record<string, string>> | undefined;
+      /** Replaces the job's command for this run. */
+      readonly args?: readonly string[] | undefined;
+      readonly settings?: RunSettings | undefined;
+      readonly after?: readonly RequestedRunCondition[] | undefined;
+      readonly isAttached?: boolean | undefined;
+    }
+  | { readonly type: 'stop-run'; readonly jobId: string; readonly runId: string }
+  /** Starts a new run that repeats a finished one. */
+  | {
+      readonly type: 'retry-run';
+      readonly jobId: string;
+      readonly runId: string;
+      readonly isAttached?: boolean | undefined;
+    }
+  /** Sets the priority of a job and of its active runs. */
+  | { readonly type: 'set-priority'; readonly jobId: string; readonly priority: number }
+  /** Enables or disables all schedules of a job, or its dependencies. */
+  | { readonly type: 'switch-job'; readonly jobId: string; readonly isEnabled: boolean };
+
+export type JobChangeResult =
+  | { readonly type: 'job'; readonly job: Job }
+  | { readonly type: 'run'; readonly run: Run }
+  | { readonly type: 'done' }
+  | { readonly type: 'unknown'; readonly what: string }
+  | {
+      readonly type: 'refused';
+      readonly status: 409 | 422;
+      readonly message: string;
+      readonly errors?: SpecErrors;
+      /** Other jobs that the message may name, in quotes. */
+      readonly jobIds?: readonly string[];
+    };
+
+export type JobEvent = { readonly kind: 'job-request'; readonly id: number; readonly change: JobChange };
+export type JobEffect = {
+  readonly type: 'afterPersist';
+  readonly kind: 'job-answer';
+  readonly id: number;
+  readonly answer: JobChangeResult;
+};
+
+/** Read-only view of jobs and runs, consistent between core steps. */
+export interface JobsView {
+  readonly queue: QueueView;
+  readonly jobs: ReadonlyMap<string, Job>;
+  /** Returns the active runs, then the finished ones, newest first. */
+  runsOf(jobId: string): readonly Run[];
+  /** Returns an active or finished run. */
+  findRun(runId: string): Run | undefined;
+  /** Returns the members that have had a task, in ascending order from `fromIndex`. Outcomes expire after 7 days. */
+  membersOf(runId: string, fromIndex?: number): Iterable<RunMember>;
+  /** Returns the members that have a task or wait for a retry, by index. */
+  activeMembersOf(runId: string): ReadonlyMap<number, Run>;
+}
+
+export function outcomePageId({ number, runId }: OutcomePage): string {
+  return `${runId}/${number}`;
+}
+
+export interface QueueView {
+  /** Returns the waiting runs by role. Those with a position come first, in that order. */
+  list(role?: string): readonly QueuedRun[];
+  /** Returns undefined if no task of the run waits. */
+  find(runId: string): QueuedRun | undefined;
+}

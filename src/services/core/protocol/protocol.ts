@@ -1,0 +1,375 @@
+/**
+ * Input events and output effects of the services core. The shell (`../shell`) writes all `persist` effects of a step
+ * in one store write, then performs the `afterPersist` effects in order. `now` effects run immediately. A rejected
+ * write ends this process's term as scheduler, and the effects that waited for it are dropped.
+ */
+
+import type { BoundRoles } from '../../../security/rules/shares.js';
+import type * as claims from '../../../wire/gen/mesoctl-claims.js';
+import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import type { App, AppEvent, ChangeAuthorAndMessage, Rollout } from '../../api/records/apps.js';
+import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
+import type { Reservation } from '../../api/records/reservations.js';
+import type { EvacuationAction } from '../../api/reports.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { AppSpec, HealthCheck, ReadinessCheck } from '../../spec/app-spec.js';
+import type { RunSpec } from '../../spec/job-spec.js';
+import type { FieldPath, SpecErrors } from '../../spec/spec-errors.js';
+import type { AgentUpdate, ArchiveEntry, Deployment, Group } from '../model/records.js';
+import type { ScopeAddresses } from '../model/scope-index.js';
+import type { SecretListChange } from '../model/secret-catalog.js';
+import type {
+  ConditionalJobChange,
+  JobChangeResult,
+  JobEffect,
+  JobEvent,
+  JobRecord,
+  JobRecordId,
+} from './job-protocol.js';
+
+/* ---------------------------------------------------------------- what is kept */
+
+export type StoredRecord =
+  | ({ readonly kind: 'framework'; readonly id: string } & StoreOrigin)
+  /** An app with its rollout, so that the next scheduler can continue the rollout. */
+  | {
+      readonly kind: 'app';
+      readonly app: App;
+      readonly rollout?: Rollout | undefined;
+      readonly agentUpdate?: AgentUpdate | undefined;
+      readonly scopeAddresses?: ScopeAddresses | undefined;
+      readonly endedTasks?: readonly EndedTask[] | undefined;
+      readonly events?: readonly AppEvent[] | undefined;
+      readonly lastFailure?: TaskFailure | undefined;
+    }
+  /** An app's previous versions, newest first: at most 50, plus those that tasks still use. */
+  | {
+      readonly kind: 'versions';
+      readonly appId: string;
+      readonly versions: readonly App[];
+      /** Archive metadata. Set only for archive entries, where `appId` holds the archive key. */
+      readonly archived?: Omit<ArchiveEntry, 'versions'> | undefined;
+    }
+  | { readonly kind: 'group'; readonly group: Group }
+  /** An instance. Health results, readiness results and task status are not stored. */
+  | { readonly kind: 'instance'; readonly instance: Instance }
+  | { readonly kind: 'reservation'; readonly reservation: Reservation }
+  | { readonly kind: 'deployment'; readonly deployment: Deployment }
+  | JobRecord;
+
+export type StoredRecordId =
+  | { readonly kind: 'app' | 'versions' | 'group' | 'reservation' | 'deployment'; readonly id: string }
+  | { readonly kind: 'instance'; readonly appId: string; readonly id: string }
+  | JobRecordId;
+
+/* ---------------------------------------------------------------- events */
+
+export type ServicesEvent =
+  /**
+   * Stored records, delivered before any other event, in one or more batches: apps first, then versions, then the rest.
+   * `hasMore` means that another batch follows.
+   */
+  | {
+      readonly kind: 'loaded';
+      readonly records: readonly StoredRecord[];
+      readonly hasMore?: boolean | undefined;
+      readonly clusterId?: string | undefined;
+    }
+  /** The master sent SUBSCRIBED. All earlier offers are invalid. */
+  | {
+      readonly kind: 'connected';
+      readonly frameworkId: string;
+      /** The number of snapshot restores in the cluster's history. Undefined means 0. */
+      readonly restoreCount?: number | undefined;
+      /** The framework's principal, which its reservations must carry. */
+      readonly principal?: string | undefined;
+      /** The master's region. Apps without a region constraint run only there. */
+      readonly region?: string | undefined;
+    }
+  | { readonly kind: 'disconnected' }
+  | { readonly kind: 'offers'; readonly offers: readonly mesos.Offer[] }
+  | { readonly kind: 'rescinded'; readonly offerId: string }
+  | { readonly kind: 'inverse-offers'; readonly offers: readonly mesos.InverseOffer[] }
+  | { readonly kind: 'status'; readonly status: mesos.TaskStatus }
+  | { readonly kind: 'operation'; readonly status: mesos.OperationStatus }
+  /** An ACCEPT was not applied (`refused`), or its outcome is unknown. */
+  | {
+      readonly kind: 'not-accepted';
+      readonly taskIds: readonly string[];
+      readonly outcome: 'refused' | 'unknown';
+      readonly reason: string;
+    }
+  | {
+      readonly kind: 'agents';
+      readonly changed: readonly SchedulerAgent[];
+      readonly gone: readonly string[];
+      readonly isWhole: boolean;
+    }
+  | ({ readonly kind: 'secrets' } & SecretListChange)
+  | { readonly kind: 'probed'; readonly results: readonly ProbeResult[] }
+  | {
+      readonly kind: 'request';
+      readonly id: number;
+      readonly change: ServicesChange;
+      readonly by: ChangeAuthorAndMessage;
+    }
+  /** The outcome of a `claim` effect. Each effect has exactly one. */
+  | { readonly kind: 'claim-result'; readonly role: string; readonly result: ClaimResult }
+  | JobEvent
+  | { readonly kind: 'tick' };
+
+export type ClaimRequest = Omit<claims.Claim, 'framework_id' | 'role' | 'epoch'> & { readonly count: number };
+
+export type ClaimResult =
+  | { readonly type: 'status'; readonly status: claims.ClaimStatus }
+  | { readonly type: 'released' }
+  /** `unsupported`: the leader is of an earlier release or runs with --no-claims. */
+  | { readonly type: 'unsupported' | 'failed'; readonly message: string };
+
+export interface ProbeResult {
+  readonly instanceId: string;
+  readonly incarnation: number;
+  /** Index into `healthChecks`, or 'readiness'. */
+  readonly check: number | 'readiness';
+  readonly isGood: boolean;
+  readonly cause?: string | undefined;
+  readonly status?: number | undefined;
+  readonly contentType?: string | undefined;
+  readonly body?: string | undefined;
+}
+
+/* ---------------------------------------------------------------- requests */
+
+/**
+ * A change of one app. `spec` is complete and valid, with 0 for service ports to be assigned; null deletes the app.
+ * `basedOn` is the version that the change was computed from, or null for a new app. If the version differs by now, the
+ * result is `stale` and the caller recomputes the change.
+ */
+export interface AppChange {
+  /** Position of the definition in a group update, which prefixes the paths of its errors. */
+  readonly at?: FieldPath | undefined;
+  readonly id: string;
+  readonly spec: AppSpec | null;
+  readonly basedOn: string | null;
+  /** Replaces all tasks even if the spec is unchanged. */
+  readonly restarts?: boolean | undefined;
+  /**
+   * The configuration that this change restores. Needed because after a restart two configurations have the same
+   * `spec`.
+   */
+  readonly restores?: string | undefined;
+  /** True if `spec` comes from the app's history. It may then name smaller or fewer volumes than exist. `restores` implies it. */
+  readonly isRollback?: boolean | undefined;
+}
+
+export type GroupChange = Omit<Group, 'version'> | { readonly id: string; readonly isGone: true };
+
+/** A change, with the roles that its caller is bound to. They determine its share of the cluster's limits. */
+export type ServicesChange = ServicesOperation & { readonly boundRoles?: BoundRoles };
+
+type ServicesOperation =
+  /** Changes apps and groups in one deployment. */
+  | {
+      readonly type: 'apps';
+      readonly apps: readonly AppChange[];
+      readonly groups?: readonly GroupChange[] | undefined;
+      /** Changes of jobs that take effect together with those of the apps, or not at all. */
+      readonly jobs?: readonly ConditionalJobChange[] | undefined;
+      /** Cancels conflicting deployments. */
+      readonly force: boolean;
+      /** Validates the change without applying it. The result is `planned` unless the change would be rejected. */
+      readonly isDryRun?: boolean | undefined;
+      /** Makes a dry run ignore deployment locks. Has no effect on a real change. */
+      readonly ignoresLocks?: boolean | undefined;
+    }
+  /**
+   * Kills instances. They restart unless `scale` is set, which lowers the instance count through a deployment. `wipe`
+   * also destroys their volumes.
+   */
+  | {
+      readonly type: 'kill';
+      readonly instances: readonly string[];
+      readonly scale: boolean;
+      readonly wipe: boolean;
+      readonly force: boolean;
+    }
+  /** Rolls a deployment back. With `force`, only stops it. */
+  | { readonly type: 'cancel'; readonly deploymentId: string; readonly force: boolean }
+  /** Deletes an orphaned reservation, or the orphaned volumes of a known one. `volumeIds` selects among the latter. */
+  | {
+      readonly type: 'delete-orphan';
+      readonly instanceId: string;
+      readonly agentId: string;
+      readonly volumeIds?: readonly string[] | undefined;
+    }
+  /** Creates empty volumes for an import, without a task. Constraints do not count the reservation `insteadOf`. */
+  | {
+      readonly type: 'create-reservation';
+      readonly appId: string;
+      readonly agentId: string;
+      readonly insteadOf?: string | undefined;
+    }
+  /** Ends an import. Its reservation takes the place of `insteadOf`, which defaults to that of `create-reservation`. */
+  | {
+      readonly type: 'finish-import';
+      readonly appId: string;
+      readonly instanceId: string;
+      readonly insteadOf?: string | undefined;
+      /** Name of the volume that was filled. Undefined declares that all volumes are complete. */
+      readonly volume?: string | undefined;
+      /** If true, only records `volume`, because more volumes follow. */
+      readonly isPartial?: boolean | undefined;
+    }
+  | { readonly type: 'evacuate'; readonly agentId: string; readonly action: EvacuationAction }
+  | { readonly type: 'reset-delay'; readonly appId: string }
+  | { readonly type: 'rollout'; readonly appId: string; readonly action: 'promote' | 'pause' | 'resume' | 'abort' };
+
+export type AppChangeResult =
+  /** `jobs` has a result for each of the request's `jobs`. */
+  | {
+      readonly type: 'deployed';
+      readonly deploymentId: string;
+      readonly version: string;
+      readonly jobs?: readonly JobChangeResult[];
+    }
+  | { readonly type: 'done'; readonly jobs?: readonly JobChangeResult[] }
+  /** The result of `create-reservation`. The reservation's state shows when its volumes exist. */
+  | { readonly type: 'reserved'; readonly instanceId: string }
+  /** The result of a dry run. */
+  | { readonly type: 'planned'; readonly steps: Deployment['steps'] }
+  | { readonly type: 'stale' }
+  /** The apps are locked by the listed deployments. */
+  | { readonly type: 'locked'; readonly deployments: readonly string[] }
+  | { readonly type: 'unknown'; readonly what: string }
+  /** A validation that needs the core's state failed, such as exhausted service ports or a dependency cycle. */
+  | {
+      readonly type: 'refused';
+      readonly status: 403 | 409 | 422;
+      readonly message: string;
+      /** The invalid fields, if the cause is in a definition. */
+      readonly errors?: SpecErrors | undefined;
+      /** Other jobs that the message may name, in quotes. */
+      readonly jobIds?: readonly string[] | undefined;
+    };
+
+/* ---------------------------------------------------------------- effects */
+
+export type ServicesEffect =
+  | { readonly type: 'persist'; readonly kind: 'put'; readonly record: StoredRecord }
+  | { readonly type: 'persist'; readonly kind: 'remove'; readonly name: StoredRecordId }
+  | {
+      readonly type: 'afterPersist';
+      readonly kind: 'accept';
+      readonly offerIds: readonly string[];
+      readonly operations: readonly mesos.Offer_Operation[];
+      readonly taskIds: readonly string[];
+    }
+  | {
+      readonly type: 'afterPersist';
+      readonly kind: 'kill';
+      readonly taskId: string;
+      readonly agentId?: string | undefined;
+      readonly graceSeconds?: number | undefined;
+    }
+  /** Applies DESTROY and UNRESERVE through the operator API, which needs no offer. The inventory shows the outcome. */
+  | {
+      readonly type: 'afterPersist';
+      readonly kind: 'free-resources';
+      readonly agentId: string;
+      readonly operations: readonly mesos.Offer_Operation[];
+    }
+  /** Acknowledges a status update once its effects are stored. */
+  | { readonly type: 'afterPersist'; readonly kind: 'acknowledge'; readonly status: mesos.TaskStatus }
+  | { readonly type: 'afterPersist'; readonly kind: 'acknowledge-operation'; readonly status: mesos.OperationStatus }
+  | { readonly type: 'afterPersist'; readonly kind: 'answer'; readonly id: number; readonly answer: AppChangeResult }
+  /** Sends CLAIM or, without a request, RELEASE_CLAIM. It waits for the store in order to follow earlier ACCEPTs. */
+  | {
+      readonly type: 'afterPersist';
+      readonly kind: 'claim';
+      readonly role: string;
+      readonly request: ClaimRequest | undefined;
+    }
+  /** The names, ports or backends of these scopes may have changed. It precedes the step's `accept` effects. */
+  | { readonly type: 'afterPersist'; readonly kind: 'scopes-changed'; readonly ids: readonly ScopeID[] }
+  | { readonly type: 'afterPersist'; readonly kind: 'publish'; readonly event: PublishedEvent }
+  | {
+      readonly type: 'now';
+      readonly kind: 'decline';
+      readonly offerIds: readonly string[];
+      readonly refuseSeconds: number;
+    }
+  | { readonly type: 'now'; readonly kind: 'accept-inverse'; readonly offerIds: readonly string[] }
+  | { readonly type: 'now'; readonly kind: 'revive' | 'suppress'; readonly roles: readonly string[] }
+  /** Updates the roles that the framework subscribes to. */
+  | { readonly type: 'now'; readonly kind: 'roles'; readonly roles: readonly string[] }
+  /** Requests `secrets` events for the rest of the term. Sent once, when the first app or job needs them. */
+  | { readonly type: 'now'; readonly kind: 'watch-secrets' }
+  /** Sends RECONCILE. An empty list requests implicit reconciliation of all tasks. */
+  | { readonly type: 'now'; readonly kind: 'reconcile'; readonly tasks: readonly TaskToReconcile[] }
+  | {
+      readonly type: 'now';
+      readonly kind: 'reconcile-operations';
+      readonly operations: readonly OperationToReconcile[];
+    }
+  /** Replaces all probes of an instance. An empty list of checks stops probing. */
+  | { readonly type: 'now'; readonly kind: 'probe'; readonly target: ProbeTarget }
+  | {
+      readonly type: 'now';
+      readonly kind: 'log';
+      readonly level: 'info' | 'warn';
+      readonly fields: Readonly<Record<string, unknown>>;
+      readonly message: string;
+    }
+  | JobEffect;
+
+export interface TaskToReconcile {
+  readonly taskId: string;
+  readonly agentId?: string | undefined;
+}
+
+export interface OperationToReconcile {
+  readonly id: string;
+  readonly agentId: string;
+}
+
+export interface ProbeTarget {
+  readonly instanceId: string;
+  readonly incarnation: number;
+  readonly agentId?: string | undefined;
+  readonly checks: readonly {
+    readonly check: number | 'readiness';
+    readonly host: string;
+    readonly port: number;
+    /** Set if `host` identifies the task only on its agent's machine. */
+    readonly isAgentLocal?: true | undefined;
+    readonly definition: HealthCheck | ReadinessCheck;
+  }[];
+}
+
+/**
+ * An event for the event streams: a Marathon event, with `eventType` and `timestamp` in its format, or a mesoctl event
+ * (`isExtension`).
+ */
+export interface PublishedEvent {
+  readonly isExtension: boolean;
+  readonly type: string;
+  readonly at: number;
+  readonly body: Readonly<Record<string, unknown>>;
+  /** The apps or jobs that the event describes. A reader must be allowed to see all of them. Undefined restricts it to readers who see everything. */
+  readonly subjects?: readonly (AppSpec | RunSpec)[] | undefined;
+}
+
+/** Tells a scheduler that its state comes from a snapshot (instances/restore.ts). Releases before 0.3.0 store none. */
+export interface StoreOrigin {
+  /** The id of the cluster in which the state was last loaded. */
+  readonly clusterId?: string | undefined;
+  /** When a scheduler last found the state in another cluster, in Unix ms. */
+  readonly restoredAt?: number | undefined;
+}
+
+export interface KillRequest {
+  readonly taskId: string;
+  readonly agentId?: string | undefined;
+  readonly graceSeconds?: number | undefined;
+}

@@ -1,0 +1,79 @@
+/** Builds the form of a scope that SET_SCOPE carries. The same state gives the same result, also after a takeover. */
+import { isIpv4 } from '../../../base/subnet.js';
+import type { Port, Scope, ScopeID, Service } from '../../../wire/gen/mesoctl-scopes.js';
+import { SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
+import { countScopeEntries } from '../../../wire/validation/scope-call.js';
+import { taskIdOf } from '../../api/records/instances.js';
+import { isServiceName } from '../../spec/network/scope.js';
+import { backendEndpointOf, backendsOf } from '../decisions/backends.js';
+import { type ScopeClaim, scopeClaimsOf } from '../model/scope-claims.js';
+import type { ServicesView } from '../model/view.js';
+
+/** The end of a task id has its UUID and incarnation, which suffice to distinguish backends. */
+const TASK_ID_SUFFIX = 120;
+
+interface ServiceBuilder {
+  readonly names: string[];
+  readonly ports: Map<string, Port>;
+}
+
+/** `isTruncated` means that backends or services were left out, because the master would refuse the whole scope. */
+export function buildScope(view: ServicesView, id: ScopeID): { readonly scope: Scope; readonly isTruncated: boolean } {
+  const byAddress = new Map<string, ServiceBuilder>();
+  const owners = new Map<string, ServiceBuilder>();
+  for (const appId of view.scopes.appsIn(id).toSorted()) {
+    const own = new Map<string, ServiceBuilder>();
+    const current = currentNamesOf(view, appId);
+    for (const claim of view.scopes.claimsOf(appId).filter(({ scope }) => scopeKey(scope) === scopeKey(id))) {
+      const builder: ServiceBuilder = byAddress.get(claim.address) ?? { names: [], ports: new Map() };
+      byAddress.set(claim.address, builder);
+      own.set(claim.service, builder);
+      for (const { number, protocol } of claim.ports)
+        if (!builder.ports.has(`${protocol} ${number}`))
+          builder.ports.set(`${protocol} ${number}`, { number, protocol, backends: [] });
+      for (const name of claim.names.filter(isServiceName))
+        if (!owners.has(name) || current.has(claim.names)) owners.set(name, builder);
+    }
+    addBackends(view, appId, own);
+  }
+  for (const [name, { names }] of owners) names.push(name);
+  const all = Array.from(byAddress, ([address, { names, ports }]) => ({ address, names, ports: [...ports.values()] }));
+  const services = withinLimits(all);
+  return { scope: { id, services }, isTruncated: services !== all };
+}
+
+/** A name that has moved to another app belongs to that app, even while old instances of the first still run. */
+function currentNamesOf(view: ServicesView, appId: string): ReadonlySet<ScopeClaim['names']> {
+  const app = view.apps.get(appId);
+  return new Set(app?.isDeleting === false ? scopeClaimsOf(app.spec).map(({ names }) => names) : []);
+}
+
+/** An instance serves the ports of the definition that it runs. */
+function addBackends(view: ServicesView, appId: string, services: ReadonlyMap<string, ServiceBuilder>): void {
+  let added = 0;
+  for (const backend of backendsOf(view, appId).toSorted((a, b) => (a.instance.id < b.instance.id ? -1 : 1))) {
+    // The scope will be truncated anyway, and instances times VIPs can reach many millions.
+    if (added > SCOPE_WIRE_LIMITS.entries) return;
+    for (const { ports, service } of scopeClaimsOf(backend.spec))
+      for (const { number, portIndex, protocol } of ports) {
+        const endpoint = backendEndpointOf(backend, portIndex);
+        if (endpoint === undefined || !isIpv4(endpoint.host)) continue;
+        const task_id = taskIdOf(backend.instance).slice(-TASK_ID_SUFFIX);
+        const port = services.get(service)?.ports.get(`${protocol} ${number}`);
+        port?.backends?.push({ ip: endpoint.host, port: endpoint.port, task_id });
+        if (port !== undefined) added++;
+      }
+  }
+}
+
+/** The backends of VIPs and of `instances: all` are never refused, so a scope can outgrow its limits. The largest ports lose backends first. */
+function withinLimits(all: Service[]): Service[] {
+  const { entries, services: maxServices } = SCOPE_WIRE_LIMITS;
+  let services = all.length > maxServices ? all.slice(0, maxServices) : all;
+  for (let max: number = entries; max >= 1 && countScopeEntries(services) > entries; max = Math.floor(max / 2)) {
+    const shorten = (port: Port) => ({ ...port, backends: port.backends?.slice(0, max) });
+    services = services.map((service) => ({ ...service, ports: service.ports?.map(shorten) }));
+  }
+  while (countScopeEntries(services) > entries) services = services.slice(0, -1);
+  return services;
+}

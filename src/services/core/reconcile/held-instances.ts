@@ -1,0 +1,55 @@
+/**
+ * Keeps the reconciler from stopping an instance whose replacement could not start, because its agent accepts no task or
+ * its reservation is too small. The rule does not depend on the state of a rollout.
+ */
+
+import type { Instance } from '../../api/records/instances.js';
+import { findRestartBlocker } from '../decisions/restart-blockers.js';
+import { createAgeComparator } from '../decisions/victims.js';
+import type { ReconcileDecision } from '../model/records.js';
+import type { AppEntry } from '../state/app-entry.js';
+import type { ServicesContext } from '../step/context.js';
+import { awaitsResize } from '../volumes/resize-rollout.js';
+
+/** Returns the decision of `reconcile`. If that would replace a held instance, it decides again with their ids. */
+export function withHeldInstances(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  reconcile: (heldIds?: ReadonlySet<string>) => ReconcileDecision,
+): ReconcileDecision {
+  const decision = reconcile();
+  if (!decision.end.some((stop) => needsReplacement(stop) && isIrreplaceable(context, appEntry, stop.instance)))
+    return decision;
+  const heldIds = findHeldIds(context, appEntry);
+  context.awaitingAgents.add(appEntry.app.spec.id);
+  const { end, launch } = reconcile(heldIds);
+  return { launch, end: end.filter((stop) => !(needsReplacement(stop) && heldIds.has(stop.instance.id))) };
+}
+
+function needsReplacement({ why }: ReconcileDecision['end'][number]): boolean {
+  return why === 'rollout' || why === 'maintenance';
+}
+
+function isIrreplaceable(context: ServicesContext, appEntry: AppEntry, instance: Instance): boolean {
+  return (
+    findRestartBlocker(context.state, appEntry.app, instance, context.now.unixMs) !== undefined ||
+    awaitsResize(context, appEntry, instance)
+  );
+}
+
+/** Instances above the desired count get no replacement, so they are not held and a scale-down does not wait. */
+function findHeldIds(context: ServicesContext, appEntry: AppEntry): ReadonlySet<string> {
+  const { lastConfigChangeAt, spec } = appEntry.app;
+  const isCurrent = ({ version }: Instance) => version === lastConfigChangeAt;
+  const held: Instance[] = [];
+  let wanted = spec.instances;
+  for (const instance of appEntry.instances.values()) {
+    const hasAgent = (instance.place ?? context.state.reservations.get(instance.id)) !== undefined;
+    if (!hasAgent || instance.phase === 'stopping') continue;
+    if (isIrreplaceable(context, appEntry, instance)) held.push(instance);
+    else if (isCurrent(instance)) wanted--;
+  }
+  const byKillOrder = createAgeComparator(spec.killSelection);
+  held.sort((a, b) => Number(isCurrent(b)) - Number(isCurrent(a)) || byKillOrder(b, a));
+  return new Set(held.slice(0, Math.max(0, wanted)).map(({ id }) => id));
+}

@@ -1,0 +1,97 @@
+/**
+ * Reconciles every changed app and applies the decisions, then advances rollouts and deployments. Stops when nothing is
+ * left or the step's budget is used up.
+ */
+
+import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import { reconcileSecrets } from '../changes/secret-updates.js';
+import { phaseOf } from '../decisions/phases.js';
+import { reconcileApp } from '../decisions/reconcile-app.js';
+import { recordInstanceEvent } from '../events/record-events.js';
+import { drainMsOf, queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
+import type { KillReason, ReconcileDecision } from '../model/records.js';
+import { advanceDeployment, removeApp } from '../rollouts/deployments.js';
+import { advanceRollout } from '../rollouts/rollouts.js';
+import type { AppEntry } from '../state/app-entry.js';
+import type { ServicesContext } from '../step/context.js';
+import { queueResidentInstances, syncResidentInstances } from '../volumes/residents.js';
+import { withHeldInstances } from './held-instances.js';
+import { reconcileAllAgentsApp } from './reconcile-all-agents.js';
+import { applyTimerSettings } from './timer-settings.js';
+
+/** Maximum number of launches, and of kills, in one reconciliation of an app. */
+const MAX_ACTIONS_PER_APP = 500;
+/** The share of a step's budget that a secret update uses. It rewrites the app's history, and may concern thousands of apps. */
+const SECRET_UPDATE_COST = 20;
+
+const STOP_MESSAGES: Readonly<Record<KillReason, string>> = {
+  deleted: 'the app is being deleted',
+  surplus: 'the app has more instances than it needs',
+  rollout: 'a deployment replaces it',
+  maintenance: 'its agent is being drained or enters maintenance',
+};
+
+/** Reconciles changed apps within `budget`. Returns whether any remain. */
+export function reconcileChangedApps(context: ServicesContext, budget: number): boolean {
+  let left = budget;
+  do {
+    for (const appId of context.changed) {
+      if (left <= 0) return true;
+      context.changed.delete(appId);
+      left -= 1 + reconcileOne(context, appId);
+    }
+    checkDeployments(context);
+  } while (context.changed.size > 0);
+  return false;
+}
+
+/**
+ * Reconciles one app and returns the budget used, one unit per instance queued or stopped. The app is reconciled again if work remains.
+ */
+function reconcileOne(context: ServicesContext, appId: string): number {
+  const appEntry = context.state.appEntry(appId);
+  if (appEntry === undefined) {
+    context.offerManager.appChanged(context, appId);
+    return 0;
+  }
+  if (reconcileSecrets(context, appEntry)) return SECRET_UPDATE_COST;
+  applyTimerSettings(context, appEntry);
+  const isResident = hasPersistentVolumes(appEntry.app.spec);
+  if (isResident) syncResidentInstances(context, appEntry);
+  const reservations = isResident ? context.state.reservations : undefined;
+  const { app, instanceIndex } = appEntry;
+  const phase = phaseOf(appEntry, context.state.secrets);
+  const { launch, end } =
+    appEntry.slots === undefined
+      ? withHeldInstances(context, appEntry, (heldIds) =>
+          reconcileApp({ app, phase, instanceIndex, heldIds, reservations }, MAX_ACTIONS_PER_APP),
+        )
+      : reconcileAllAgentsApp(context, appEntry, appEntry.slots, MAX_ACTIONS_PER_APP);
+  for (const { instance, why } of end) {
+    recordInstanceEvent(context, instance, 'stopped', STOP_MESSAGES[why]);
+    if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
+    else stopInstance(context, appEntry, { ...instance, isRetired: true }, drainMsOf(appEntry));
+  }
+  const added = isResident ? queueResidentInstances(context, appEntry, launch) : addAll(context, appEntry, launch);
+  if (appEntry.app.isDeleting && appEntry.instances.size === 0) removeApp(context, appId);
+  else advanceRollout(context, appEntry);
+  if (isResident) context.volumes.resizer.review(context, appEntry);
+  const done = end.length + added;
+  if (done === 0) appEntry.losses = 0;
+  context.offerManager.appChanged(context, appId);
+  return done;
+}
+
+function addAll(context: ServicesContext, appEntry: AppEntry, launch: ReconcileDecision['launch']): number {
+  for (const { agentId, version, count } of launch)
+    for (let i = 0; i < count; i++) queueInstance(context, appEntry, version, undefined, agentId);
+  return launch.reduce((sum, { count }) => sum + count, 0);
+}
+
+function checkDeployments(context: ServicesContext): void {
+  for (const { deploymentId } of context.endedRollouts.splice(0)) context.checked.add(deploymentId);
+  for (const id of context.checked) {
+    context.checked.delete(id);
+    advanceDeployment(context, id);
+  }
+}

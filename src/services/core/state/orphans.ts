@@ -1,0 +1,54 @@
+/**
+ * Finds the reservations and volumes that no app knows. Orphans are derived from the inventory and never stored, and
+ * nothing frees them until an operator deletes them. Pure.
+ */
+
+import { appIdFromInstanceId, formatContainerTaskId, parseTaskId } from '../../api/records/instance-id.js';
+import { listReservedVolumes } from '../../placement/reservation-sizing.js';
+import { FRAMEWORK_ID_PREFIX } from '../../placement/reserved-resources.js';
+import { persistentVolumesOf } from '../../spec/app-traits.js';
+import type { OrphanedReservation, ServicesView } from '../model/view.js';
+import type { AppEntry } from './app-entry.js';
+import type { ReservationIndex } from './reservation-index.js';
+import type { InventoryEntry, ReservationInventory } from './reservation-inventory.js';
+import { runnableSpecsOf } from './resize-plan.js';
+
+interface OrphanSources extends Pick<ServicesView, 'framework'> {
+  readonly inventory: ReservationInventory;
+  readonly reservations: ReservationIndex;
+  appEntry(appId: string): AppEntry | undefined;
+}
+
+export function findOrphans(state: OrphanSources): readonly OrphanedReservation[] {
+  const { inventory } = state;
+  return [...inventory.agentIds]
+    .flatMap((id) => inventory.onAgent(id))
+    .flatMap((entry) => orphanOf(state, entry) ?? []);
+}
+
+function orphanOf(state: OrphanSources, entry: InventoryEntry): OrphanedReservation | undefined {
+  const { agentId, contents, host, instanceId, role, since } = entry;
+  const appId = appIdFromInstanceId(instanceId);
+  const orphan = { instanceId, appId, role, agentId, host, since };
+  const all = listReservedVolumes(contents);
+  const reservation = state.reservations.get(instanceId);
+  if (reservation === undefined) return isOwn(state, entry) ? { ...orphan, isPartial: false, volumes: all } : undefined;
+  const appEntry = state.appEntry(appId);
+  if (appEntry === undefined || reservation.state !== 'created' || state.inventory.of(reservation) !== entry)
+    return undefined;
+  const named = new Set(
+    runnableSpecsOf(appEntry, instanceId)
+      .flatMap(persistentVolumesOf)
+      .map(({ containerPath }) => containerPath),
+  );
+  const volumes = all.filter(
+    ({ containerPath }) => !named.has(containerPath) && reservation.releasedVolumes?.includes(containerPath) !== true,
+  );
+  return volumes.length === 0 ? undefined : { ...orphan, isPartial: true, volumes };
+}
+
+/** Whether the services made the reservation, possibly under an earlier framework id. Marathon uses the same labels. */
+function isOwn({ framework }: OrphanSources, { frameworkId = '', instanceId }: InventoryEntry): boolean {
+  const isInstanceId = parseTaskId(formatContainerTaskId({ instanceId, incarnation: 1 })) !== undefined;
+  return isInstanceId && (frameworkId === framework.id || frameworkId.startsWith(FRAMEWORK_ID_PREFIX));
+}

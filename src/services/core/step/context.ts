@@ -1,0 +1,272 @@
+/**
+ * Shared state and helpers that every function of the core receives. There is one per core; `now` is the time of the
+ * current step.
+ */
+
+import type { Instant } from '../../../base/clock.js';
+import { LogRateLimiter } from '../../../base/log-rate-limiter.js';
+import type { Random } from '../../../base/random.js';
+import type { Rejection } from '../../../base/rejection.js';
+import { type TimerHandle, Timers } from '../../../base/timers.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import type { Rollout } from '../../api/records/apps.js';
+import type { Reservation } from '../../api/records/reservations.js';
+import { ClusterCapacity, type measureOffers } from '../../placement/capacity.js';
+import type { PlacementInput, PlacementResult } from '../../placement/placement.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { TakenPorts } from '../../spec/network/service-ports.js';
+import type { ClaimCandidate, ClaimsView, JobSchedulerContext, JobSchedulerHooks } from '../protocol/job-hooks.js';
+import type { JobRecord } from '../protocol/job-protocol.js';
+import type { ClaimResult, ServicesEvent, StoreOrigin } from '../protocol/protocol.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { ServicesState } from '../state/services-state.js';
+import { IncrementalWork } from './incremental-work.js';
+import { KillTracker } from './kills.js';
+import { Outbox } from './outbox.js';
+import { PortCooldown } from './port-cooldown.js';
+
+/**
+ * The default of Marathon's --task_launch_timeout. An agent sends status updates while it downloads a task's image or
+ * files, so a slow download does not time out and a stalled one does.
+ */
+const DEFAULT_LAUNCH_TIMEOUT_MS = 300_000;
+
+export interface ServicesCoreOptions {
+  readonly random: Random;
+  readonly uuid: () => string;
+  /** The placement function, `matchOffersInTimeSlices`. Each `next()` does a small amount of work. */
+  readonly match: (input: PlacementInput) => Iterator<undefined, PlacementResult>;
+  /** Estimates what `match` can place. A different placement function needs its own. */
+  readonly measureOffers?: typeof measureOffers | undefined;
+  /**
+   * Assigns the service ports that are 0, preferring those of `previous`. `taken` holds the ports of all other apps.
+   */
+  readonly assignServicePorts: (
+    spec: AppSpec,
+    previous: AppSpec | undefined,
+    taken: TakenPorts,
+    random: Random,
+  ) => AppSpec | Rejection;
+  readonly jobs?: JobSchedulerHooks | undefined;
+  /** Maximum units of work per step, such as apps reconciled or offers matched. */
+  readonly stepBudget?: number | undefined;
+  /** The current size limit of the archive of deleted apps, in bytes of JSON. */
+  readonly archiveBytes?: (() => number) | undefined;
+  /** The heap limit of the process. Undefined means that definitions and instances may take any memory. */
+  readonly memoryBytes?: number | undefined;
+  /** How long a task may take to start without any status update. */
+  readonly launchTimeoutMs?: number | undefined;
+  /** The value of --scope-subnet. */
+  readonly scopeSubnet?: string | undefined;
+}
+
+/** Holds offers and places waiting instances on them. `OfferManager` implements and documents the methods. */
+export interface OfferHandler {
+  readonly claims: ClaimHandler;
+  offered(context: ServicesContext, offers: readonly mesos.Offer[]): void;
+  rescinded(offerId: string): void;
+  restart(): void;
+  appChanged(context: ServicesContext, appId: string): void;
+  reconsiderOffersForCapabilities(): void;
+  reconsiderOffers(roles?: Iterable<string>): void;
+  jobsChanged(context: ServicesContext): void;
+  volumesChanged(roles: readonly string[]): void;
+  run(context: ServicesContext): boolean;
+}
+
+/** Keeps the scheduler's claims. `ClaimManager` implements it. */
+export interface ClaimHandler extends Pick<ClaimsView, 'reasonOf'> {
+  firstOf(context: ServicesContext, role: string): ClaimCandidate | undefined;
+  requestReview(): void;
+  handleResult(context: ServicesContext, role: string, result: ClaimResult): void;
+}
+
+/** Keeps reservations and their records consistent. `ReservationReconciler` implements and documents the methods. */
+export interface ReservationHandler {
+  readonly resizer: ResizeHandler;
+  connected(context: ServicesContext): void;
+  invalidateDemand(): void;
+  run(context: ServicesContext): void;
+  offered(context: ServicesContext, offers: readonly mesos.Offer[]): readonly mesos.Offer[];
+  agentsChanged(context: ServicesContext, event: Extract<ServicesEvent, { readonly kind: 'agents' }>): void;
+  scheduleReconciliation(context: ServicesContext, delayMs?: number): void;
+}
+
+/** Adjusts reservations to changed apps. `ReservationResizer` implements and documents the methods. */
+export interface ResizeHandler {
+  review(context: ServicesContext, appEntry: AppEntry): void;
+  isSettled(context: ServicesContext, reservation: Reservation): boolean;
+  forget(context: ServicesContext, instanceId: string): void;
+  operationUpdated(context: ServicesContext, status: mesos.OperationStatus): void;
+}
+
+export class ServicesContext {
+  readonly options: ServicesCoreOptions;
+  readonly state = new ServicesState();
+  readonly outbox = new Outbox();
+  readonly timers = new Timers<() => void>();
+  /** Ids of the apps with held instances, which are reconciled again when any agent changes. */
+  readonly awaitingAgents = new Set<string>();
+  /** Ids of apps that have changed since they were last reconciled. */
+  readonly changed = new Set<string>();
+  readonly kills = new KillTracker();
+  readonly offerManager: OfferHandler;
+  readonly volumes: ReservationHandler;
+  readonly portCooldown = new PortCooldown();
+  /** Ids of deployments that may be able to advance. */
+  readonly checked = new Set<string>();
+  readonly incrementalWork = new IncrementalWork();
+  /** Ids of agents whose maintenance has become imminent or was cancelled. */
+  readonly leavingAgents = new Set<string>();
+  /** Ids of agents that may have instances with `isEvacuating`. */
+  readonly evacuatingAgents = new Set<string>();
+  /** Job records buffered during loading, because the job scheduler loads them all at once. */
+  readonly jobRecords: JobRecord[] = [];
+  /** The newest version among the loaded apps that an earlier release stored; '' if there is none. */
+  newestLegacyVersion = '';
+  reconcileRetry: TimerHandle | undefined;
+  /** Timer for the reconciliation that runs after agents reregister with a new leader. */
+  lateReconciliation: TimerHandle | undefined;
+  /** Monotonic time of the last SUBSCRIBED. */
+  connectedAtMs = 0;
+  /** Ids of instances whose reconciliation the master has not answered yet. */
+  readonly unanswered = new Set<string>();
+  readonly jobsHost: JobSchedulerContext;
+  /** Limits the warning about mass health check failures. */
+  readonly massFailureWarning = new LogRateLimiter({ now: () => this.#now });
+  /** Rollouts that have ended since deployments were last checked. */
+  readonly endedRollouts: Rollout[] = [];
+  /** Pending timer by instance id. An instance has at most one. */
+  readonly #instanceTimers = new Map<string, TimerHandle>();
+  #capacity: ClusterCapacity | undefined;
+  #stepAt: number | undefined;
+  #lastVersionMs = 0;
+  #isWatchingSecrets = false;
+  origin: StoreOrigin = {};
+  #now: Instant = { monotonicMs: 0, unixMs: 0 };
+
+  /** The handlers are injected, because their implementations depend on this class. */
+  constructor(options: ServicesCoreOptions, offerManager: OfferHandler, volumes: ReservationHandler) {
+    this.offerManager = offerManager;
+    this.volumes = volumes;
+    this.options = options;
+    this.jobsHost = jobsHostOf(this);
+  }
+
+  get now(): Instant {
+    return this.#now;
+  }
+
+  set now(now: Instant) {
+    this.#now = now;
+    this.state.monotonicMs = now.monotonicMs;
+    this.state.unixMs = now.unixMs;
+  }
+
+  /** Age of the current master connection, or 0 while disconnected. No status updates arrive while disconnected. */
+  get connectedForMs(): number {
+    return this.state.framework.isConnected ? this.#now.monotonicMs - this.connectedAtMs : 0;
+  }
+
+  get capacity(): ClusterCapacity {
+    this.#capacity ??= new ClusterCapacity(this.state.agents.values(), this.state.region);
+    return this.#capacity;
+  }
+
+  /** Call this after the agents or the master's region have changed. */
+  invalidateCapacity(): void {
+    this.#capacity = undefined;
+    this.offerManager.claims.requestReview();
+  }
+
+  get launchTimeoutMs(): number {
+    return this.options.launchTimeoutMs ?? DEFAULT_LAUNCH_TIMEOUT_MS;
+  }
+
+  after(delayMs: number, run: () => void): TimerHandle {
+    return this.timers.arm(this.#now.monotonicMs + Math.max(0, delayMs), run);
+  }
+
+  /** Schedules a core step at the given time, even if no event arrives. */
+  stepAt(monotonicMs: number): void {
+    if (this.#stepAt !== undefined && this.#stepAt <= monotonicMs && this.#stepAt > this.#now.monotonicMs) return;
+    this.#stepAt = monotonicMs;
+    this.timers.arm(monotonicMs, () => {});
+  }
+
+  /** Schedules a reconciliation of the app after `delayMs`, even if it does not change. */
+  reconcileLater(appEntry: AppEntry, delayMs: number): void {
+    this.timers.cancel(appEntry.reconcileTimer);
+    appEntry.reconcileTimer = this.after(delayMs, () => this.changed.add(appEntry.app.spec.id));
+  }
+
+  /** Sets the instance's timer, replacing any previous one. */
+  setInstanceTimer(instanceId: string, delayMs: number, run: () => void): void {
+    this.cancelInstanceTimer(instanceId);
+    const handle = this.after(delayMs, () => {
+      this.#instanceTimers.delete(instanceId);
+      run();
+    });
+    this.#instanceTimers.set(instanceId, handle);
+  }
+
+  hasInstanceTimer(instanceId: string): boolean {
+    return this.#instanceTimers.has(instanceId);
+  }
+
+  cancelInstanceTimer(instanceId: string): void {
+    const handle = this.#instanceTimers.get(instanceId);
+    if (handle === undefined) return;
+    this.timers.cancel(handle);
+    this.#instanceTimers.delete(instanceId);
+  }
+
+  /** Requests the masters' list of secrets, unless this term has done so already. */
+  watchSecrets(): void {
+    if (!this.#isWatchingSecrets) this.outbox.push({ type: 'now', kind: 'watch-secrets' });
+    this.#isWatchingSecrets = true;
+  }
+
+  /** Returns a version timestamp for a new change. Versions strictly increase, even if the clock goes backwards. */
+  newVersion(): string {
+    this.#lastVersionMs = Math.max(Math.floor(this.#now.unixMs), this.#lastVersionMs + 1);
+    return new Date(this.#lastVersionMs).toISOString();
+  }
+
+  /** Records a version loaded from the store, so that new versions are later. */
+  observeVersion(version: string): void {
+    const ms = Date.parse(version);
+    if (!Number.isNaN(ms)) this.#lastVersionMs = Math.max(this.#lastVersionMs, ms);
+  }
+}
+
+function jobsHostOf(context: ServicesContext): JobSchedulerContext {
+  return {
+    get now() {
+      return context.now;
+    },
+    get connectedForMs() {
+      return context.connectedForMs;
+    },
+    get restoredAt() {
+      return context.origin.restoredAt;
+    },
+    get capacity() {
+      return context.capacity;
+    },
+    claims: {
+      firstOf: (role) => context.offerManager.claims.firstOf(context, role),
+      reasonOf: (run) => context.offerManager.claims.reasonOf(run),
+    },
+    launchTimeoutMs: context.launchTimeoutMs,
+    secrets: context.state.secrets,
+    watchSecrets: () => context.watchSecrets(),
+    put: (record) => context.outbox.put(record),
+    remove: (name) => context.outbox.remove(name),
+    kill: (kill) => context.kills.enqueue(kill),
+    killed: (taskId) => context.kills.ended(context, taskId),
+    demandChanged: () => context.offerManager.jobsChanged(context),
+    countRole: (role, change) => context.state.countRole(role, change),
+    push: (effect) => context.outbox.push(effect),
+  };
+}

@@ -1,0 +1,98 @@
+/** Refuses changes that give one name to two apps of a scope, or that exceed the limits of one scope. */
+import { groupBy } from '../../../base/group-by.js';
+import { formatCount } from '../../../base/text/format.js';
+import { DEFAULT_SCOPE, SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
+import type { App } from '../../api/records/apps.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { isServiceName } from '../../spec/network/scope.js';
+import { namedScopeClaimOf, type ScopeClaim, scopeClaimsOf } from '../model/scope-claims.js';
+import type { AppChange } from '../protocol/protocol.js';
+
+const MAX_APPS = 100;
+const MAX_BACKENDS = 1_000;
+
+/** Only what the change adds is refused, so that a conflict that an automatic rollback has caused can be resolved. */
+export function findScopeConflict(apps: ReadonlyMap<string, App>, changes: readonly AppChange[]): string | undefined {
+  const changed = changes.flatMap(({ spec }) => (spec === null || scopeClaimsOf(spec).length === 0 ? [] : spec));
+  if (changed.length === 0) return undefined;
+  const ids = new Set(changes.map(({ id }) => id));
+  const stored = [...apps.values()].filter(({ isDeleting }) => !isDeleting).map(({ spec }) => spec);
+  const resulting = stored.filter(({ id }) => !ids.has(id)).concat(changed);
+  const [before, after] = [groupByScope(stored), groupByScope(resulting)];
+  for (const [key, [first]] of groupByScope(changed)) {
+    const [problem] = problemsOf(before.get(key) ?? [], after.get(key) ?? []);
+    if (problem !== undefined) return `cannot change the scope ${first?.scope}: ${problem}`;
+  }
+  const [vipsBefore, vipsAfter] = [groupVipsByRole(stored), groupVipsByRole(resulting)];
+  for (const role of groupVipsByRole(changed).keys()) {
+    const count = countServices(vipsAfter.get(role));
+    if (count > Math.max(SCOPE_WIRE_LIMITS.services, countServices(vipsBefore.get(role))))
+      return `cannot add VIPs to role ${role}: it would have ${formatCount(count)}, and the limit is ${formatCount(SCOPE_WIRE_LIMITS.services)}. Remove some VIP labels`;
+  }
+  return undefined;
+}
+
+/** Returns the number of named scopes, and of the roles whose default scope has VIPs. */
+export function countScopes(specs: readonly AppSpec[]): { readonly named: number; readonly withVips: number } {
+  return { named: groupByScope(specs).size, withVips: groupVipsByRole(specs).size };
+}
+
+export function countVipLabels(specs: readonly AppSpec[]): number {
+  return specs.flatMap(vipClaimsIn).length;
+}
+
+/** Returns the names, ports and backends that the masters get once all instances run. A larger scope is truncated. */
+export function countDeclaredEntries(specs: readonly AppSpec[]): number {
+  const byScope = new Map<string, number>();
+  for (const spec of specs)
+    for (const { names, ports, scope } of scopeClaimsOf(spec)) {
+      const entries = Math.max(1, names.length) + ports.length * (1 + spec.instances);
+      byScope.set(scopeKey(scope), (byScope.get(scopeKey(scope)) ?? 0) + entries);
+    }
+  return [...byScope.values()].reduce((sum, entries) => sum + Math.min(entries, SCOPE_WIRE_LIMITS.entries), 0);
+}
+
+function vipClaimsIn(spec: AppSpec): readonly ScopeClaim[] {
+  return scopeClaimsOf(spec).filter(({ scope }) => scope.name === DEFAULT_SCOPE);
+}
+
+function groupVipsByRole(specs: readonly AppSpec[]): ReadonlyMap<string, readonly ScopeClaim[]> {
+  return groupBy(specs.flatMap(vipClaimsIn), ({ scope }) => scope.role);
+}
+
+function countServices(claims: readonly ScopeClaim[] = []): number {
+  return new Set(claims.map(({ service }) => service)).size;
+}
+
+function* problemsOf(before: readonly AppSpec[], after: readonly AppSpec[]): Iterable<string> {
+  if (after.length > Math.max(MAX_APPS, before.length))
+    yield `it would have ${after.length} apps, and the limit is ${MAX_APPS}. Move some to another scope`;
+  const backends = countBackends(after);
+  if (backends > Math.max(MAX_BACKENDS, countBackends(before)))
+    yield `it would have ${backends} backends (instances times ports), and the limit is ${MAX_BACKENDS}. Use fewer instances or ports`;
+  const earlierNames = new Map(before.map((spec) => [spec.id, namesOf(spec)]));
+  const had = (id: string, name: string) => earlierNames.get(id)?.includes(name) === true;
+  const owners = new Map<string, string>();
+  for (const spec of after)
+    for (const name of namesOf(spec)) {
+      const owner = owners.get(name);
+      if (name === 'localhost' || (!isServiceName(name) && spec.aliases === undefined))
+        yield `"${name}" cannot be the host name of ${spec.id}. Choose another id`;
+      if (owner !== undefined && !(had(owner, name) && had(spec.id, name)))
+        yield `both ${owner} and ${spec.id} would have the name "${name}". Change an id or an alias`;
+      owners.set(name, spec.id);
+    }
+}
+
+function namesOf(spec: AppSpec): readonly string[] {
+  return namedScopeClaimOf(spec)?.names ?? [];
+}
+
+function countBackends(specs: readonly AppSpec[]): number {
+  return specs.reduce((sum, spec) => sum + spec.instances * (namedScopeClaimOf(spec)?.ports.length ?? 0), 0);
+}
+
+function groupByScope(specs: readonly AppSpec[]): ReadonlyMap<string, readonly AppSpec[]> {
+  const scoped = specs.filter((spec): spec is AppSpec & { scope: string } => spec.scope !== undefined);
+  return groupBy(scoped, ({ role, scope }) => scopeKey({ role, name: scope }));
+}

@@ -1,0 +1,101 @@
+/** The cluster-wide limits on what the definitions of apps declare. They are checked before anything is allocated. */
+import { formatBytes } from '../../../base/text/format.js';
+import {
+  type BoundRoles,
+  countLimit,
+  findExceededLimit,
+  isBoundTo,
+  type SharedLimit,
+} from '../../../security/rules/shares.js';
+import { SCOPE_WIRE_LIMITS } from '../../../wire/scopes.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { countServicePorts, SERVICE_PORT_COUNT } from '../../spec/network/service-ports.js';
+import { measureDefinition } from '../../spec/rules/definition-size.js';
+import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
+import type { ServicesContext } from '../step/context.js';
+import { countDeclaredEntries, countScopes, countVipLabels } from './scope-conflicts.js';
+
+interface DefinitionLimit extends SharedLimit {
+  readonly status: 409 | 422;
+  readonly fix: string;
+  count(specs: readonly AppSpec[]): number;
+}
+
+const LIMITS: readonly DefinitionLimit[] = [
+  {
+    ...countLimit(SERVICE_PORT_COUNT, 'service ports from 10000 to 20000'),
+    status: 422,
+    fix: 'Specify ports outside that range, or delete apps',
+    count: countServicePorts,
+  },
+  {
+    ...countLimit(10_000, 'routes'),
+    status: 409,
+    fix: 'Remove some, or combine hosts with a wildcard',
+    count: (specs) => specs.reduce((sum, { routes }) => sum + (routes?.length ?? 0), 0),
+  },
+  {
+    ...countLimit(1_000, 'scopes'),
+    status: 422,
+    fix: 'Delete one, or use an existing one',
+    count: (specs) => countScopes(specs).named,
+  },
+  {
+    // The masters refuse all scopes of the scheduler beyond their limits, so the next two leave room for rollouts.
+    ...countLimit(SCOPE_WIRE_LIMITS.scopes - 2_000, 'roles with VIPs'),
+    status: 422,
+    fix: 'Use fewer roles',
+    count: (specs) => countScopes(specs).withVips,
+  },
+  {
+    ...countLimit(SCOPE_WIRE_LIMITS.entriesPerFramework * 0.75, 'names, ports and backends of scopes and VIPs'),
+    status: 422,
+    fix: 'Use fewer instances, ports or aliases',
+    count: countDeclaredEntries,
+  },
+  { ...countLimit(100_000, 'VIP labels'), status: 422, fix: 'Remove some', count: countVipLabels },
+];
+
+/** The memory of a waiting instance, as measured on Node 20. A running one takes more. */
+const INSTANCE_BYTES = 800;
+
+/** The store limits only the compressed size. The other half of the memory is left for histories, jobs and requests. */
+function memoryLimit(memoryBytes: number): DefinitionLimit {
+  return {
+    max: memoryBytes / 2,
+    format: (bytes) => `${formatBytes(bytes)} of scheduler memory for definitions and instances`,
+    status: 409,
+    fix: 'Scale down or delete apps, or raise --services-memory on all masters',
+    count: (specs) =>
+      specs.reduce((sum, spec) => sum + measureDefinition(spec).bytes + spec.instances * INSTANCE_BYTES, 0),
+  };
+}
+
+export function checkSharedLimits(
+  { options: { memoryBytes }, state: { apps } }: ServicesContext,
+  changes: readonly AppChange[],
+  boundRoles: BoundRoles,
+): AppChangeResult | undefined {
+  const changed = changes.flatMap(({ spec }) => spec ?? []);
+  const limits = [...LIMITS, ...(memoryBytes === undefined ? [] : [memoryLimit(memoryBytes)])].filter(
+    ({ count }) => count(changed) > 0,
+  );
+  if (limits.length === 0) return undefined;
+  const ids = new Set(changes.map(({ id }) => id));
+  const before = [...apps.values()].filter(({ isDeleting }) => !isDeleting).map(({ spec }) => spec);
+  const after = before.filter(({ id }) => !ids.has(id)).concat(changed);
+  for (const limit of limits) {
+    const usageOf = (specs: readonly AppSpec[]) => ({
+      total: limit.count(specs),
+      own: limit.count(specs.filter(({ role }) => isBoundTo(boundRoles, role))),
+    });
+    const usage = usageOf(after);
+    // The earlier usage matters only near a limit.
+    if (findExceededLimit(limit, { total: 0, own: 0 }, usage) === undefined) continue;
+    const cause = findExceededLimit(limit, usageOf(before), usage);
+    if (cause === undefined) continue;
+    const subject = changed.length === 1 ? changed[0]?.id : `${changed.length} apps`;
+    return { type: 'refused', status: limit.status, message: `cannot deploy ${subject}: ${cause}. ${limit.fix}` };
+  }
+  return undefined;
+}

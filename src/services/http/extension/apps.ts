@@ -1,0 +1,152 @@
+/** The read-only routes below `/mesoctl/v1` for apps and their histories. */
+
+import { hostAndPort } from '../../../net/address.js';
+import { appFilter, compareApps } from '../../api/app-order.js';
+import { withVersionNumbers } from '../../api/records/app-versions.js';
+import type { App } from '../../api/records/apps.js';
+import { type Instance, taskIdOf } from '../../api/records/instances.js';
+import type { AppHistory, AppListPage, AppReport } from '../../api/reports.js';
+import { isAgentDisconnected, isInstanceStateUnknown } from '../../core/decisions/absent-agents.js';
+import { findHeldInstance } from '../../core/decisions/restart-blockers.js';
+import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
+import { appStatusOf } from '../../core/read/problems.js';
+import { appSecretStatuses, findSecretAwaitedByApp } from '../../core/read/secret-reports.js';
+import { findReachableEndpoint } from '../../placement/task/task-addresses.js';
+import { mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
+import type { ApiRequest } from '../api-request.js';
+import { forEachInTimeSlices, toJsonArrayInTimeSlices } from '../in-slices.js';
+import { deploymentsByApp } from '../marathon/app-list.js';
+import { appNotFoundReply, ErrorReply, jsonReply, type Reply } from '../reply.js';
+import { routeFeedOf } from './route-feed.js';
+
+const MAX_ADDRESSES = 20;
+
+export async function listApps({ query, permissions, services }: ApiRequest): Promise<Reply> {
+  const { view } = services;
+  const apps = [...view.apps.values()].filter(({ spec }) => permissions.maySee(spec));
+  const deployments = deploymentsByApp(view);
+  const first = query.get('first');
+  if (first !== null) {
+    if (!/^\d{1,4}$/.test(first)) return new ErrorReply(422, '"first" must be an integer from 0 to 9999');
+    return jsonReply(await firstApps(view, apps, deployments, { first: Number(first), text: query.get('text') ?? '' }));
+  }
+  const write = (app: App) => [buildAppReport(view, app, deployments.get(app.spec.id))];
+  return { status: 200, body: await toJsonArrayInTimeSlices(apps, write, { before: '{"apps":[', after: ']}' }) };
+}
+
+async function firstApps(
+  view: ServicesView,
+  apps: readonly App[],
+  deployments: ReadonlyMap<string, readonly string[]>,
+  { first, text }: { readonly first: number; readonly text: string },
+): Promise<AppListPage> {
+  const fits = appFilter(text);
+  const found: (Pick<AppReport, 'id' | 'state' | 'problem'> & { readonly app: App })[] = [];
+  const now = Date.now();
+  let complete = 0;
+  await forEachInTimeSlices(apps, (app) => {
+    const { id } = app.spec;
+    const { problem, ready, state } = appStatusOf(view, app, now, deployments.has(id));
+    const listed = { id, app, state, problem };
+    if (app.isDeleting || ready.length >= desiredInstancesOf(view, app.spec)) complete += 1;
+    if (fits(listed)) found.push(listed);
+  });
+  const page = found.sort(compareApps).slice(0, first);
+  return {
+    apps: page.map(({ app, id }) => buildAppReport(view, app, deployments.get(id))),
+    total: apps.length,
+    complete,
+    fitting: found.length,
+  };
+}
+
+export function showApp({ permissions, services }: ApiRequest, id: string): Reply {
+  const { view } = services;
+  const app = view.apps.get(id);
+  if (app === undefined || !permissions.maySee(app.spec)) return appNotFoundReply(id);
+  const now = Date.now();
+  // Reservations of an earlier app with this id may belong to another role.
+  const reservations = view.reservationsOf(id).filter((reservation) => permissions.maySee(reservation));
+  const routes = app.spec.routes && routeFeedOf(services).report(permissions, id).routes;
+  return jsonReply({
+    ...buildAppReport(view, app, deploymentsByApp(view).get(id), now),
+    spec: app.spec,
+    instances: buildInstanceReports(view, app, now),
+    heldInstance: findHeldInstance(view, app, now),
+    areHealthKillsHeld: view.areHealthKillsHeld || undefined,
+    reservations,
+    routes: routes?.map(({ backends, key, problems, servedBy, urls }) => ({
+      key,
+      ready: backends.length,
+      servedBy,
+      urls,
+      problems,
+    })),
+    events: view.eventsOf(id),
+    endedTasks: view.endedTasksOf(id),
+  } satisfies AppReport);
+}
+
+export function buildInstanceReports(view: ServicesView, app: App, now: number): NonNullable<AppReport['instances']> {
+  return Array.from(view.instancesOf(app.spec.id).values(), (instance) => ({
+    ...instance,
+    // In an unknown state, a past check failure is still reported, but a past success is stale.
+    ...(instance.isReady && isInstanceStateUnknown(view, instance, now)
+      ? { isReady: false, isHealthy: undefined }
+      : {}),
+    isAgentAway: isAgentDisconnected(view, instance) || undefined,
+    taskId: taskIdOf(instance),
+    address: addressOf(view, app, instance),
+  }));
+}
+
+/** Returns the app's versions, except those with a role that the caller may not see. */
+export function showHistory({ permissions, services: { view } }: ApiRequest, id: string): Reply {
+  const app = view.apps.get(id);
+  if (app === undefined || !permissions.maySee(app.spec)) return appNotFoundReply(id);
+  return jsonReply({
+    versions: withVersionNumbers(view.versionsOf(id)).filter(({ spec }) => permissions.maySee(spec)),
+  } satisfies AppHistory);
+}
+
+/** Builds an app's report, without file contents. Apps that are being deleted have one too, so users can follow the deletion. */
+export function buildAppReport(
+  view: ServicesView,
+  app: App,
+  deployments: readonly string[] = [],
+  now = Date.now(),
+): AppReport {
+  const { id } = app.spec;
+  const { outdated, problem, ready, state } = appStatusOf(view, app, now, deployments.length > 0);
+  const claim = view.scopes.claimsOf(id).find(({ scope }) => scope.name === app.spec.scope);
+  return {
+    id,
+    state,
+    spec: mapFiles(app.spec, withoutContent),
+    version: app.version,
+    versions: withVersionNumbers(view.versionsOf(id).map(({ by, number, version }) => ({ version, number, by }))),
+    wanted: app.isDeleting ? 0 : desiredInstancesOf(view, app.spec),
+    ready: ready.length,
+    outdated,
+    problem,
+    by: app.by,
+    addresses: ready.flatMap((instance) => addressOf(view, app, instance) ?? []).slice(0, MAX_ADDRESSES),
+    deployments,
+    scope: claim && { name: claim.scope.name, names: claim.names, address: claim.address },
+    rollout: view.rolloutOf(id),
+    updateBlocker: app.spec.allAgents && view.updateBlockerOf(id),
+    precedingRollout: app.precedingRollout,
+    lastFailure: view.lastFailureOf(id),
+    wait: view.waitOf(id),
+    secrets: appSecretStatuses(view, app),
+    awaitedSecret: findSecretAwaitedByApp(view, app),
+  };
+}
+
+/** Returns the instance's reachable HOST:PORT, using the ports of the app version that it runs. */
+function addressOf(view: ServicesView, app: App, instance: Instance): string | undefined {
+  const isOwn = ({ lastConfigChangeAt }: App) => lastConfigChangeAt === instance.version;
+  const { spec } = isOwn(app) ? app : (view.versionsOf(app.spec.id).find(isOwn) ?? app);
+  const endpoint = findReachableEndpoint(spec, instance);
+  return endpoint && hostAndPort(endpoint.host, endpoint.port);
+}

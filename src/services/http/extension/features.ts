@@ -1,0 +1,52 @@
+/** Reports which features of definitions (`spec/rules/definition-features.ts`) and which new volume states are in use, for `upgrade check`. */
+
+import { isRunBlocked } from '../../api/records/jobs.js';
+import type { UsedFeaturesReport } from '../../api/reports.js';
+import type { ServicesView } from '../../core/model/view.js';
+import { needsUnreserve } from '../../core/state/reservation-index.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { RunSpec } from '../../spec/job-spec.js';
+import { newFeaturesOfApp, newFeaturesOfJob, newFeaturesOfRun } from '../../spec/rules/definition-features.js';
+import type { ApiRequest } from '../api-request.js';
+import { forEachInTimeSlices } from '../in-slices.js';
+import { jsonReply, type Reply } from '../reply.js';
+
+const MAX_EXAMPLES = 5;
+
+/** Includes earlier versions, deleted apps and runs, because an earlier release would load them too, and could roll back to them. */
+export async function listUsedFeatures({ permissions, services: { jobs, view } }: ApiRequest): Promise<Reply> {
+  const features = new Set<string>();
+  const examples = new Set<string>();
+  const add = (id: string, spec: AppSpec | RunSpec, names: readonly string[]) => {
+    for (const name of names) features.add(name);
+    if (names.length > 0 && examples.size < MAX_EXAMPLES && permissions.maySee(spec)) examples.add(id);
+  };
+  const histories = [
+    ...Array.from(view.apps.keys(), (id) => view.versionsOf(id)),
+    ...Array.from(view.archive.values(), ({ versions }) => versions),
+  ];
+  await forEachInTimeSlices(histories, (versions) => {
+    for (const [i, { spec }] of versions.entries()) add(spec.id, spec, newFeaturesOfApp(spec, versions[i + 1]?.spec));
+  });
+  await forEachInTimeSlices(jobs.jobs.values(), (job) => {
+    add(job.spec.id, job.spec.run, newFeaturesOfJob(job.spec));
+    for (const run of jobs.runsOf(job.spec.id))
+      add(run.jobId, run.spec.run, newFeaturesOfRun(run.spec, isRunBlocked(run)));
+  });
+  return jsonReply({
+    features: [...features],
+    examples: [...examples],
+    volumeStates: newVolumeStatesOf(view),
+  } satisfies UsedFeaturesReport);
+}
+
+function newVolumeStatesOf(view: ServicesView): UsedFeaturesReport['volumeStates'] {
+  // A lost reservation counts, because it becomes a spare if its disk returns.
+  const reservations = [...view.allReservations()].filter((one) => !needsUnreserve(one));
+  const states = [
+    reservations.some(({ isImporting }) => isImporting) && ('importing' as const),
+    reservations.some(({ isOutdated }) => isOutdated) && ('outdated' as const),
+    view.orphans().length > 0 && ('orphaned' as const),
+  ].filter((state) => state !== false);
+  return states.length > 0 ? states : undefined;
+}

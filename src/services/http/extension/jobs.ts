@@ -1,0 +1,188 @@
+/**
+ * Routes under `/mesoctl/v1/jobs`, which return a job together with its runs and provide operations that Metronome
+ * lacks.
+ */
+
+import { isRunFinished, type Job, type RunMember } from '../../api/records/jobs.js';
+import type { JobReport, RunMembersPage } from '../../api/reports.js';
+import { forbiddenIdMessage } from '../../auth/permissions.js';
+import type { JobChangeResult } from '../../core/protocol/job-protocol.js';
+import { findSecretAwaitedByRuns, jobSecretStatuses } from '../../core/read/secret-reports.js';
+import { toRunMember } from '../../jobs/outcome-pages.js';
+import type { BatchSettings } from '../../spec/job-spec.js';
+import { readRunRequest } from '../../spec/jobs/batch-settings.js';
+import { jobWarnings } from '../../spec/jobs/job-warnings.js';
+import { mapJobFiles, withoutContent } from '../../spec/secrets/file-map.js';
+import { isSpecErrors } from '../../spec/spec-errors.js';
+import { type ApiRequest, isJsonFields, type JsonFields } from '../api-request.js';
+import { toJsonArrayInTimeSlices } from '../in-slices.js';
+import { jobSpecFromRequest, submitJobChange, visibleRuns } from '../metronome/metronome-api.js';
+import { ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
+import { withWarnings } from '../warning-header.js';
+import { VisibleQueue } from './queue.js';
+
+/** Maximum number of members that one request reads, because reading a whole array would block the scheduler. */
+const MAX_MEMBERS_READ = 5_000;
+
+export async function listJobs(request: ApiRequest): Promise<Reply> {
+  const { permissions, services } = request;
+  const jobs = [...services.jobs.jobs.values()].filter(({ spec }) => permissions.maySee(spec.run));
+  const queue = new VisibleQueue(request);
+  const write = (job: Job): JobReport[] => [buildJobListEntry(request, job, queue)];
+  return { status: 200, body: await toJsonArrayInTimeSlices(jobs, write, { before: '{"jobs":[', after: ']}' }) };
+}
+
+export function buildJobListEntry(request: ApiRequest, job: Job, queue = new VisibleQueue(request)): JobReport {
+  return buildJobReport(request, withoutFileContents(job), queue, 1);
+}
+
+export function showJob(request: ApiRequest, id: string): Reply {
+  const { permissions, services } = request;
+  const job = services.jobs.jobs.get(id);
+  if (job === undefined || !permissions.maySee(job.spec.run)) return unknownJob(id);
+  return jsonReply(buildJobReport(request, job, new VisibleQueue(request)));
+}
+
+function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueue, maxRuns?: number): JobReport {
+  const { secrets } = request.services.view;
+  const runId = request.query.get('run');
+  const runs = visibleRuns(request, job.spec.id).filter(({ id }) => runId === null || id === runId);
+  return {
+    ...job,
+    runs: runs
+      .slice(0, maxRuns)
+      .map((run) => ({ ...withoutFileContents(run), queued: isRunFinished(run) ? undefined : queue.find(run.id) })),
+    secrets: jobSecretStatuses(secrets, job.spec.run),
+    awaitedSecret: findSecretAwaitedByRuns(secrets, runs),
+  };
+}
+
+export function listRunMembers(request: ApiRequest, id: string, runId: string): Reply {
+  const refusal = refusalIfUnknown(request, id);
+  if (refusal !== undefined) return refusal;
+  if (!visibleRuns(request, id).some((run) => run.id === runId))
+    return new ErrorReply(404, `Run '${runId}' of job '${id}' not found`);
+  const [from, first] = [request.integer('from', 0), request.integer('first', MAX_MEMBERS_READ)];
+  if (isErrorReply(from)) return from;
+  if (isErrorReply(first)) return first;
+  const { jobs } = request.services;
+  switch (request.query.get('state')) {
+    case null:
+      return membersPage(jobs.membersOf(runId, from), first, () => true);
+    case 'failed':
+      return membersPage(
+        jobs.membersOf(runId, from),
+        first,
+        ({ state }) => state === 'failed' || state === 'timed-out',
+      );
+    case 'active': {
+      const members = Array.from(jobs.activeMembersOf(runId).values(), toRunMember).sort((a, b) => a.index - b.index);
+      return membersPage(members, first, ({ index }) => index >= from);
+    }
+    default:
+      return new ErrorReply(422, '"state" must be failed or active');
+  }
+}
+
+function membersPage(candidates: Iterable<RunMember>, first: number, matches: (member: RunMember) => boolean): Reply {
+  const members: RunMember[] = [];
+  let read = 0;
+  for (const member of candidates) {
+    if (members.length === first || read++ === MAX_MEMBERS_READ)
+      return jsonReply({ members, next: member.index } satisfies RunMembersPage);
+    if (matches(member)) members.push(member);
+  }
+  return jsonReply({ members } satisfies RunMembersPage);
+}
+
+function withoutFileContents<Owner extends Pick<Job, 'spec'>>(jobOrRun: Owner): Owner {
+  return mapJobFiles(jobOrRun, withoutContent);
+}
+
+function unknownJob(id: string): ErrorReply {
+  return new ErrorReply(404, `Job '${id}' does not exist`);
+}
+
+/** Creates or replaces a job. Omitted fields get their defaults. `?new=true` and `?basedOn=VERSION` are preconditions. */
+export async function putJob(request: ApiRequest, id: string, { isDryRun = false } = {}): Promise<Reply> {
+  const fields = await request.readFields();
+  const before = request.services.jobs.jobs.get(id);
+  if (before !== undefined && !request.permissions.maySee(before.spec.run))
+    return new ErrorReply(403, forbiddenIdMessage(id));
+  const spec = jobSpecFromRequest(request, fields, { id, before: before?.spec });
+  if (isErrorReply(spec)) return spec;
+  const change = {
+    type: 'put-job',
+    spec,
+    isNew: request.flag('new') || undefined,
+    basedOn: request.query.get('basedOn') ?? undefined,
+  } as const;
+  const reply = isDryRun
+    ? submitJobChange(request, { ...change, isDryRun })
+    : submitJobChange(request, change, 200, () => showJob(request, id));
+  return withWarnings(await reply, jobWarnings(fields, spec));
+}
+
+/** Submits a run. `env` is added to the job's environment, and `args` replaces its command. `readRunRequest` has the other keys. */
+export async function startRun(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await request.readFields();
+  if (isErrorReply(fields)) return fields;
+  const refusal = refusalIfUnknown(request, id);
+  if (refusal !== undefined) return refusal;
+  const { args, env } = fields;
+  if (args !== undefined && !(Array.isArray(args) && args.every((word) => typeof word === 'string')))
+    return new ErrorReply(422, '"args" must be an array of strings');
+  if (env !== undefined && !isTexts(env)) return new ErrorReply(422, '"env" must be an object with string values');
+  const batch = readRunRequest(fields);
+  if (isSpecErrors(batch)) return new ErrorReply(422, batch.message, { details: batch.details });
+  const isAttached = readsAllOutput(fields, { ...request.services.jobs.jobs.get(id)?.spec.run, ...batch.settings });
+  return submitJobChange(request, { type: 'run-job', jobId: id, args, env, isAttached, ...batch }, 201, writeNewRun);
+}
+
+/** Starts a new run that repeats a finished one. The body is optional. */
+export async function retryRun(request: ApiRequest, id: string, runId: string): Promise<Reply> {
+  const fields = await request.readFields();
+  const { jobs } = request.services;
+  const given = jobs.runsOf(id).find((run) => run.id === runId)?.given?.settings;
+  const isAttached = !isErrorReply(fields) && readsAllOutput(fields, { ...jobs.jobs.get(id)?.spec.run, ...given });
+  const change = { type: 'retry-run', jobId: id, runId, isAttached } as const;
+  return refusalIfUnknown(request, id) ?? submitJobChange(request, change, 201, writeNewRun);
+}
+
+/**
+ * Whether the caller reads the output of every task, so that the tasks may wait for it. `attachedRanks` is the number
+ * of gang members that it reads. Released clients read none.
+ */
+function readsAllOutput({ attached, attachedRanks }: JsonFields, { array, nodes = 0 }: BatchSettings): boolean {
+  return attached === true && array === undefined && nodes <= (typeof attachedRanks === 'number' ? attachedRanks : 0);
+}
+
+/** Sets the priority of a job and of its active runs. */
+export async function setJobPriority(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await request.readFields();
+  if (isErrorReply(fields)) return fields;
+  const read = readRunRequest({ priority: fields.priority });
+  if (isSpecErrors(read)) return new ErrorReply(422, read.message, { details: read.details });
+  const priority = read.settings?.priority;
+  if (priority === undefined) return new ErrorReply(422, '"priority" is required');
+  const change = { type: 'set-priority', jobId: id, priority } as const;
+  return refusalIfUnknown(request, id) ?? submitJobChange(request, change, 200, () => showJob(request, id));
+}
+
+export function setJobSchedulesEnabled(request: ApiRequest, id: string, isEnabled: boolean): Reply | Promise<Reply> {
+  const change = { type: 'switch-job', jobId: id, isEnabled } as const;
+  return refusalIfUnknown(request, id) ?? submitJobChange(request, change, 200, () => showJob(request, id));
+}
+
+function refusalIfUnknown(request: ApiRequest, id: string): ErrorReply | undefined {
+  const job = request.services.jobs.jobs.get(id);
+  return job === undefined || !request.permissions.maySee(job.spec.run) ? unknownJob(id) : undefined;
+}
+
+function writeNewRun(answer: JobChangeResult): Reply {
+  return jsonReply(answer.type === 'run' ? withoutFileContents(answer.run) : {}, { status: 201 });
+}
+
+function isTexts(value: unknown): value is Readonly<Record<string, string>> {
+  return isJsonFields(value) && Object.values(value).every((text) => typeof text === 'string');
+}

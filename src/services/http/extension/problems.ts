@@ -1,0 +1,106 @@
+/** GET /mesoctl/v1/problems. The optional overview shares its pass over all apps and jobs, because views poll both. */
+
+import { compareApps } from '../../api/app-order.js';
+import type { App } from '../../api/records/apps.js';
+import type { Job } from '../../api/records/jobs.js';
+import type { ServiceProblem } from '../../api/records/problems.js';
+import type { ListHead, OverviewReport, ProblemsReport } from '../../api/reports.js';
+import { desiredInstancesOf } from '../../core/model/view.js';
+import {
+  type AppStatus,
+  appStatusOf,
+  compareProblems,
+  findJobProblem,
+  toOrphanProblem,
+} from '../../core/read/problems.js';
+import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
+import { routesOf } from '../../spec/network/routes.js';
+import type { ApiRequest } from '../api-request.js';
+import { forEachInTimeSlices } from '../in-slices.js';
+import { deploymentsByApp } from '../marathon/app-list.js';
+import { jsonReply, type Reply } from '../reply.js';
+import { buildAppReport } from './apps.js';
+import { buildJobListEntry } from './jobs.js';
+
+const MAX_PROBLEMS = 500;
+const MAX_OVERVIEW_ROWS = 12;
+
+interface AssessedApp extends AppStatus {
+  readonly id: string;
+  readonly app: App;
+  readonly deployments: readonly string[] | undefined;
+}
+
+interface AssessedJob {
+  readonly job: Job;
+  readonly problem: ServiceProblem | undefined;
+}
+
+export async function listProblems(request: ApiRequest): Promise<Reply> {
+  const { permissions, query, services } = request;
+  const { view } = services;
+  const now = Date.now();
+  const deployments = deploymentsByApp(view);
+  const apps: AssessedApp[] = [];
+  await forEachInTimeSlices(view.apps.values(), (app) => {
+    const { id } = app.spec;
+    if (permissions.maySee(app.spec))
+      apps.push({ id, app, deployments: deployments.get(id), ...appStatusOf(view, app, now, deployments.has(id)) });
+  });
+  const jobs: AssessedJob[] = [];
+  await forEachInTimeSlices(services.jobs.jobs.values(), (job) => {
+    if (permissions.maySee(job.spec.run))
+      jobs.push({ job, problem: findJobProblem(job, services.jobs, view.secrets, now) });
+  });
+  const orphans = view.orphans().filter((orphan) => permissions.maySee(orphan));
+  const found = [...orphans.map(toOrphanProblem), ...[...apps, ...jobs].flatMap(({ problem }) => problem ?? [])];
+  return jsonReply({
+    total: found.length,
+    problems: found.sort(compareProblems).slice(0, MAX_PROBLEMS),
+    overview: query.has('overview')
+      ? buildOverview(request, apps.sort(compareApps), jobs.sort(compareJobs))
+      : undefined,
+  } satisfies ProblemsReport);
+}
+
+function buildOverview(
+  request: ApiRequest,
+  apps: readonly AssessedApp[],
+  jobs: readonly AssessedJob[],
+): OverviewReport {
+  const { view } = request.services;
+  const wantedBy = (app: App) => (app.isDeleting ? 0 : desiredInstancesOf(view, app.spec));
+  const rolling = apps.flatMap(({ app, id, ready, state }) => {
+    const rollout = state === 'deploying' ? view.rolloutOf(id) : undefined;
+    return rollout === undefined || hasRolloutEnded(rollout) ? [] : [{ app, ready, rollout }];
+  });
+  const routed = apps.filter(({ app }) => app.spec.routes !== undefined && !app.isDeleting);
+  const routes = routed
+    .slice(0, MAX_OVERVIEW_ROWS)
+    .flatMap(({ app, id, ready }) => routesOf(app.spec).map(({ key }) => ({ key, app: id, ready: ready.length })));
+  return {
+    apps: {
+      ...headOf(apps, ({ app, deployments }) => buildAppReport(view, app, deployments)),
+      complete: apps.filter(({ app, ready }) => ready.length >= wantedBy(app)).length,
+    },
+    deployments: headOf(rolling, ({ app, ready, rollout }) => ({
+      rollout,
+      done: ready.filter(({ version }) => version === rollout.to).length,
+      wanted: wantedBy(app),
+    })),
+    jobs: headOf(jobs, ({ job }) => buildJobListEntry(request, job)),
+    routes: {
+      total: routed.reduce((sum, { app }) => sum + (app.spec.routes?.length ?? 0), 0),
+      rows: routes.slice(0, MAX_OVERVIEW_ROWS),
+    },
+  };
+}
+
+function headOf<Item, Row>(items: readonly Item[], toRow: (item: Item) => Row): ListHead<Row> {
+  return { total: items.length, rows: items.slice(0, MAX_OVERVIEW_ROWS).map(toRow) };
+}
+
+function compareJobs(a: AssessedJob, b: AssessedJob): number {
+  const rank = ({ job, problem }: AssessedJob) => (problem ? 0 : (job.nextDueAt ?? Number.MAX_SAFE_INTEGER));
+  return rank(a) - rank(b) || (a.job.spec.id < b.job.spec.id ? -1 : 1);
+}

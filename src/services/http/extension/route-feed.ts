@@ -1,0 +1,163 @@
+/**
+ * The route table of one term, its subscribers, and the ingresses among them.
+ *
+ * Invariant: changes are coalesced, so a slow subscriber costs only a set of keys.
+ */
+import { systemClock } from '../../../base/system/clock.js';
+import { pause } from '../../../base/system/pause.js';
+import {
+  compareRoutes,
+  type IngressReport,
+  type Route,
+  type RouteFeedLine,
+  type RoutesReport,
+  STREAM_LEASE_MS,
+} from '../../api/records/routes.js';
+import type { Permissions } from '../../auth/permissions.js';
+import { evaluateServing } from '../../core/read/route-serving.js';
+import { type RouteEntry, RouteTable } from '../../core/read/route-table.js';
+import type { ActiveScheduler } from '../../shell/services.js';
+
+const POLL_INTERVAL_MS = 100;
+/** Number of polls between heartbeats of an idle feed, which gives one per second. */
+const POLLS_PER_HEARTBEAT = 10;
+/** A line ends once it has this many routes and backends. */
+const ITEMS_PER_LINE = 2_000;
+
+interface Subscriber {
+  readonly permissions: Permissions;
+  readonly ingress: IngressReport | undefined;
+  /** The id with which the client renews the stream. Undefined if the stream never expires. */
+  readonly lease: string | undefined;
+  /** In monotonic ms. */
+  renewedAtMs: number;
+  readonly changedKeys: Set<string>;
+  readonly sent: Map<string, Route>;
+}
+
+type IngressSubscriber = Pick<Subscriber, 'permissions'> & { readonly ingress: IngressReport };
+
+const feeds = new WeakMap<ActiveScheduler, RouteFeed>();
+
+export function routeFeedOf(services: ActiveScheduler): RouteFeed {
+  const feed = feeds.get(services) ?? new RouteFeed(services);
+  feeds.set(services, feed);
+  return feed;
+}
+
+class RouteFeed {
+  readonly #services: ActiveScheduler;
+  readonly #table: RouteTable;
+  readonly #subscribers = new Set<Subscriber>();
+
+  constructor(services: ActiveScheduler) {
+    this.#services = services;
+    this.#table = new RouteTable(services.view);
+    // Without subscribers, the ids of deleted apps would accumulate until the next request.
+    services.onPublished(({ type }) => type === 'app_terminated_event' && this.#refresh());
+  }
+
+  /** Returns the routes that the caller may see, of one app or of all. It omits ingresses that serve only other roles. */
+  report(caller: Permissions, appId?: string): RoutesReport {
+    this.#refresh();
+    const all = this.#ingresses();
+    const visible = new Set(all.filter(({ permissions }) => caller.seesAll || permissions.seesAll));
+    const describe = ({ route, spec }: RouteEntry) => {
+      const receivers = all.filter(({ permissions }) => permissions.maySee(spec));
+      for (const receiver of receivers) visible.add(receiver);
+      const ingresses = receivers.map(({ ingress }) => ingress);
+      return { ...route, ...evaluateServing(route, ingresses) };
+    };
+    const entries = appId === undefined ? [...this.#table.entries.values()] : this.#table.entriesOf(appId);
+    const routes = entries.filter(({ spec }) => caller.maySee(spec)).map(describe);
+    return { routes: routes.sort(compareRoutes), ingresses: Array.from(visible, ({ ingress }) => ingress) };
+  }
+
+  /** Returns false if the caller has no stream with this lease. */
+  renewLease({ caller }: Permissions, id: string): boolean {
+    const own = [...this.#subscribers].filter(
+      ({ lease, permissions }) => lease === id && permissions.caller.principal === caller.principal,
+    );
+    for (const subscriber of own) subscriber.renewedAtMs = systemClock.now().monotonicMs;
+    return own.length > 0;
+  }
+
+  /** Yields a snapshot and then changes, until `isWanted` returns false, the lease expires or the term ends. */
+  async *subscribe(
+    client: Pick<Subscriber, 'ingress' | 'lease' | 'permissions'>,
+    isWanted: () => boolean,
+  ): AsyncGenerator<RouteFeedLine, void> {
+    const changedKeys = new Set(this.#table.entries.keys());
+    const subscriber: Subscriber = {
+      ...client,
+      renewedAtMs: systemClock.now().monotonicMs,
+      changedKeys,
+      sent: new Map(),
+    };
+    this.#subscribers.add(subscriber);
+    try {
+      // Until the agents are known, the table would regain the backends on disconnected agents.
+      while (isWanted() && !this.#services.view.hasAgentList) await pause(POLL_INTERVAL_MS);
+      for (let polls = 0; isWanted() && !hasExpired(subscriber); polls++) {
+        const { removed, routes } = this.#takeChanges(subscriber);
+        if (polls === 0 || routes.length + removed.length > 0) {
+          if (!(await this.#services.whenDurable())) return;
+          yield* toLines(routes, removed);
+        } else if (polls % POLLS_PER_HEARTBEAT === 0) yield {};
+        await pause(POLL_INTERVAL_MS);
+      }
+    } finally {
+      this.#subscribers.delete(subscriber);
+    }
+  }
+
+  #takeChanges({ changedKeys, permissions, sent }: Subscriber): { routes: Route[]; removed: string[] } {
+    this.#refresh();
+    const routes: Route[] = [];
+    const removed: string[] = [];
+    for (const key of changedKeys) {
+      const entry = this.#table.entries.get(key);
+      if (entry === undefined || !permissions.maySee(entry.spec)) {
+        if (sent.delete(key)) removed.push(key);
+      } else if (sent.get(key) !== entry.route) {
+        sent.set(key, entry.route);
+        routes.push(entry.route);
+      }
+    }
+    changedKeys.clear();
+    return { routes, removed };
+  }
+
+  #refresh(): void {
+    for (const key of this.#table.refresh()) for (const { changedKeys } of this.#subscribers) changedKeys.add(key);
+  }
+
+  /** Lists each ingress once, although its previous connection may not have timed out yet. */
+  #ingresses(): readonly IngressSubscriber[] {
+    const newest = new Map<string, IngressSubscriber>();
+    for (const { ingress, permissions } of this.#subscribers) {
+      if (ingress === undefined) continue;
+      const identity = [ingress.name, ingress.address, ingress.httpPort, permissions.caller.principal].join(' ');
+      newest.set(identity, { ingress, permissions });
+    }
+    return [...newest].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, subscriber]) => subscriber);
+  }
+}
+
+function hasExpired({ lease, renewedAtMs }: Subscriber): boolean {
+  return lease !== undefined && systemClock.now().monotonicMs - renewedAtMs > STREAM_LEASE_MS;
+}
+
+function* toLines(all: readonly Route[], removed: readonly string[]): Generator<RouteFeedLine, void> {
+  let routes: Route[] = [];
+  let items = 0;
+  for (const route of all) {
+    routes.push(route);
+    items += 1 + route.backends.length;
+    if (items < ITEMS_PER_LINE) continue;
+    yield { routes };
+    routes = [];
+    items = 0;
+  }
+  yield { routes, removed, isWhole: true };
+}

@@ -1,0 +1,135 @@
+/** The routes below `/mesoctl/v1/volumes`. Volume data never passes through the scheduler; clients transfer it with the agents. */
+
+import type { ReservationStatus } from '../../api/records/reservations.js';
+import type { VolumeReport, VolumesReport } from '../../api/reports.js';
+import type { ServicesView } from '../../core/model/view.js';
+import type { ServicesChange } from '../../core/protocol/protocol.js';
+import { absoluteId } from '../../spec/app-id.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { persistentVolumesOf, volumeMountPathOf } from '../../spec/app-traits.js';
+import type { ApiRequest } from '../api-request.js';
+import { change } from '../change.js';
+import { forEachInTimeSlices } from '../in-slices.js';
+import { appNotFoundReply, ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
+
+export async function listVolumes({ permissions, services: { view } }: ApiRequest): Promise<Reply> {
+  const volumes: VolumeReport[] = [];
+  const orphans = view.orphans();
+  const orphanedIds = new Set(orphans.flatMap((one) => (one.isPartial ? one.volumes.map(({ id }) => id) : [])));
+  await forEachInTimeSlices(view.allReservations(), (reservation) => {
+    if (permissions.maySee(specOf(view, reservation) ?? reservation))
+      volumes.push(...describeReservation(view, reservation).filter(({ id }) => !orphanedIds.has(id)));
+  });
+  for (const orphan of orphans.filter((one) => permissions.maySee(one))) {
+    const { agentId, appId, host, instanceId, isPartial, role } = orphan;
+    const common = { appId, instanceId, role, agentId, host, state: 'orphaned', isPartial } as const;
+    // A reservation without volumes still holds resources, so it gets a row by which it can be deleted.
+    if (orphan.volumes.length === 0) volumes.push({ ...common, id: instanceId, name: '', path: '', size: 0 });
+    for (const { containerPath: name, id, size } of orphan.volumes)
+      volumes.push({ ...common, id, name, path: name, size });
+  }
+  return jsonReply({ frameworkId: view.framework.id, volumes } satisfies VolumesReport);
+}
+
+function describeReservation(view: ServicesView, reservation: ReservationStatus): readonly VolumeReport[] {
+  const { appId, instanceId, insteadOf, obstacle, place, reason, role } = reservation;
+  const { agentId, host } = place;
+  const spec = specOf(view, reservation);
+  const common = {
+    appId,
+    instanceId,
+    role,
+    agentId,
+    host,
+    state: stateOf(view, reservation),
+    obstacle,
+    reason,
+    insteadOf,
+    mayBeOutdated: (reservation.restoreHold?.otherCopies.length ?? 0) > 0 || undefined,
+  };
+  // The placement lacks the volumes that were added since the last task started.
+  const names = new Map(
+    [...(place.volumes ?? []), ...(reservation.volumes ?? [])].map((one) => [one.id, one.containerPath]),
+  );
+  for (const [id, name] of names) if (reservation.releasedVolumes?.includes(name)) names.delete(id);
+  return Array.from(names, ([id, name]) => {
+    const defined = spec && persistentVolumesOf(spec).find(({ containerPath }) => containerPath === name);
+    const size = reservation.volumes?.find((volume) => volume.id === id)?.size ?? defined?.persistent.size;
+    return { ...common, id, name, path: spec === undefined ? name : volumeMountPathOf(spec, name), size };
+  });
+}
+
+/** Returns the definition of the reservation's app, unless the app id now belongs to another role. */
+function specOf(view: ServicesView, { appId, role }: ReservationStatus): AppSpec | undefined {
+  const spec = view.apps.get(appId)?.spec;
+  return spec?.role === role ? spec : undefined;
+}
+
+function stateOf(
+  view: ServicesView,
+  { appId, instanceId, isImporting, isMissing, isOutdated, state }: ReservationStatus,
+): VolumeReport['state'] {
+  if (state !== 'created') return state === 'released' ? 'deleting' : state;
+  if (isMissing === true) return 'lost';
+  if (isImporting === true) return 'importing';
+  if (isOutdated === true) return 'outdated';
+  const phase = view.instancesOf(appId).get(instanceId)?.phase;
+  if (phase === undefined) return 'spare';
+  return phase === 'waiting' ? 'waiting' : 'in-use';
+}
+
+/** Reserves empty volumes for an import on a chosen agent. */
+export async function createReservation(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await readStrings(request, 'agentId', 'insteadOf');
+  if (isErrorReply(fields)) return fields;
+  const [agentId, insteadOf] = fields;
+  return changeApp(request, { type: 'create-reservation', appId: absoluteId(id), agentId, insteadOf });
+}
+
+export async function finishImport(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await readStrings(request, 'instanceId', 'insteadOf', 'volume');
+  if (isErrorReply(fields)) return fields;
+  const [instanceId, insteadOf, volume] = fields;
+  const isPartial = request.flag('partial');
+  return changeApp(request, { type: 'finish-import', appId: absoluteId(id), instanceId, insteadOf, volume, isPartial });
+}
+
+export function deleteOrphan(request: ApiRequest, agentId: string, instanceId: string): Promise<Reply> {
+  const { permissions, query } = request;
+  return change(request, (view) => {
+    const orphan = view.orphans().find((one) => one.agentId === agentId && one.instanceId === instanceId);
+    if (orphan === undefined || !permissions.maySee(orphan))
+      return new ErrorReply(404, `Agent ${agentId} has no orphaned reservation of ${instanceId}`);
+    return {
+      type: 'delete-orphan',
+      instanceId,
+      agentId,
+      volumeIds: query.has('volume') ? query.getAll('volume') : undefined,
+    };
+  });
+}
+
+function changeApp(request: ApiRequest, planned: ServicesChange & { readonly appId: string }): Promise<Reply> {
+  return change(request, (view) => {
+    const app = view.apps.get(planned.appId);
+    return app === undefined || !request.permissions.maySee(app.spec) ? appNotFoundReply(planned.appId) : planned;
+  });
+}
+
+async function readStrings(
+  request: ApiRequest,
+  required: string,
+  ...optional: readonly string[]
+): Promise<readonly [string, ...(string | undefined)[]] | ErrorReply> {
+  const fields = await request.readFields();
+  if (isErrorReply(fields)) return fields;
+  const first = fields[required];
+  if (typeof first !== 'string') return new ErrorReply(422, `"${required}" must be a string`);
+  const others: (string | undefined)[] = [];
+  for (const name of optional) {
+    const value = fields[name];
+    if (value !== undefined && typeof value !== 'string') return new ErrorReply(422, `"${name}" must be a string`);
+    others.push(value);
+  }
+  return [first, ...others];
+}

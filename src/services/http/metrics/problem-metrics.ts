@@ -1,0 +1,123 @@
+/** Prometheus metrics for single apps and jobs: their instance counts and their problems. The rules in monitoring/alerts.yml use them. */
+
+import type { ServiceProblem } from '../../api/records/problems.js';
+import { ROUTE_STATES, type RoutesReport, routeStateOf } from '../../api/records/routes.js';
+import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
+import type { JobsView } from '../../core/protocol/job-protocol.js';
+import { appStatusOf, compareProblems, findJobProblem } from '../../core/read/problems.js';
+
+export interface MetricsVisibilityScope {
+  readonly jobs: JobsView;
+  /** Whether the caller may see an app or job of this role. */
+  readonly maySee: (spec: { readonly role: string }) => boolean;
+  readonly routes?: () => RoutesReport;
+}
+
+interface Subject {
+  readonly labels: string;
+  readonly problem: ServiceProblem | undefined;
+}
+
+type Sample = readonly [labels: string, value: number];
+
+/** Maximum number of apps, and separately of jobs, that get their own series. Those with a problem have priority. */
+const MAX_SUBJECTS = 1_000;
+
+/** Formats the per-app and per-job metrics. Pure; `now` is in Unix ms. */
+export function formatProblemMetrics(
+  view: ServicesView,
+  { jobs, maySee }: MetricsVisibilityScope,
+  now: number,
+): string {
+  const apps = [...view.apps.values()]
+    .filter(({ isDeleting, spec }) => !isDeleting && maySee(spec))
+    .map((app) => {
+      const { id, role } = app.spec;
+      const { problem, ready } = appStatusOf(view, app, now);
+      const wanted = desiredInstancesOf(view, app.spec);
+      return { labels: `app=${quoted(id)},role=${quoted(role)}`, problem, wanted, ready: ready.length };
+    });
+  // Prometheus uses the label `job` for its scrape job.
+  const visibleJobs = [...jobs.jobs.values()]
+    .filter(({ spec }) => maySee(spec.run))
+    .map((job) => ({
+      labels: `job_id=${quoted(job.spec.id)},role=${quoted(job.spec.run.role)}`,
+      problem: findJobProblem(job, jobs, view.secrets, now),
+    }));
+  const listedApps = mostUrgent(apps);
+  return [
+    gauge('problems', 'Apps, jobs and orphaned volumes that need attention.', [
+      ...totals('app', apps),
+      ...totals('job', visibleJobs),
+      ['kind="volume"', view.orphans().filter(maySee).length],
+    ]),
+    gauge('app_problem', '1 if the app has the problem named in the label.', problemSamples(listedApps)),
+    gauge('job_problem', '1 if the job has the problem named in the label.', problemSamples(mostUrgent(visibleJobs))),
+    gauge(
+      'app_instances_wanted',
+      'Instances that the app is configured to run.',
+      listedApps.map(({ labels, wanted }) => [labels, wanted]),
+    ),
+    gauge(
+      'app_instances_ready',
+      'Instances of the app that run and pass their checks.',
+      listedApps.map(({ labels, ready }) => [labels, ready]),
+    ),
+    formatQueueMetrics({ jobs, maySee }, now),
+  ].join('');
+}
+
+function formatQueueMetrics({ jobs, maySee }: MetricsVisibilityScope, now: number): string {
+  const counts = new Map<string, number>();
+  const waits = new Map<string, number>();
+  for (const run of [...jobs.jobs.keys()].flatMap((id) => jobs.runsOf(id))) {
+    const queued = jobs.queue.find(run.id);
+    if (queued === undefined || !maySee(run.spec.run)) continue;
+    const role = `role=${quoted(queued.role)}`;
+    const labels = `${role},reason="${queued.reason.type}"`;
+    counts.set(labels, (counts.get(labels) ?? 0) + 1);
+    if (queued.position !== undefined && run.state === 'waiting')
+      waits.set(role, Math.max(waits.get(role) ?? 0, (now - queued.since) / 1000));
+  }
+  return [
+    gauge('queued_runs', 'Runs with a task that waits, by the reason.', [...counts]),
+    gauge('queue_oldest_seconds', 'Age of the oldest run that waits for resources and has no task.', [...waits]),
+  ].join('');
+}
+
+export function formatRouteMetrics({ ingresses, routes }: RoutesReport): string {
+  const states = routes.map(routeStateOf);
+  const counts = ROUTE_STATES.map(
+    (state): Sample => [`state="${state}"`, states.filter((one) => one === state).length],
+  );
+  return [
+    gauge('routes', 'Routes by their state: ok, or their most serious problem.', counts),
+    gauge('ingresses', 'Ingresses that are subscribed to the route table.', [['', ingresses.length]]),
+  ].join('');
+}
+
+function mostUrgent<One extends Subject>(subjects: readonly One[]): readonly One[] {
+  const compare = ({ problem: a }: One, { problem: b }: One) =>
+    a !== undefined && b !== undefined ? compareProblems(a, b) : Number(a === undefined) - Number(b === undefined);
+  return subjects.toSorted(compare).slice(0, MAX_SUBJECTS);
+}
+
+function totals(kind: ServiceProblem['kind'], subjects: readonly Subject[]): readonly Sample[] {
+  return [[`kind="${kind}"`, subjects.filter(({ problem }) => problem !== undefined).length]];
+}
+
+function problemSamples(subjects: readonly Subject[]): readonly Sample[] {
+  return subjects.flatMap(({ labels, problem }): Sample[] =>
+    problem === undefined ? [] : [[`${labels},problem="${problem.code}"`, 1]],
+  );
+}
+
+function gauge(suffix: string, help: string, samples: readonly Sample[]): string {
+  const name = `mesoctl_services_${suffix}`;
+  const lines = samples.map(([labels, value]) => `${name}${labels && `{${labels}}`} ${value}\n`);
+  return `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${lines.join('')}`;
+}
+
+function quoted(value: string): string {
+  return `"${value.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+}

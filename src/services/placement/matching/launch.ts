@@ -1,0 +1,95 @@
+/** Allocates an instance's resources from an offer and builds its task. */
+
+import { assertPresent } from '../../../base/assert.js';
+import type { InstancePlacement } from '../../api/records/instances.js';
+import { persistentVolumesOf } from '../../spec/app-traits.js';
+import { hostPortRequirements } from '../host-ports.js';
+import type { OpenOffer } from '../open-offer.js';
+import type { PlacedTask, PlacementInput } from '../placement.js';
+import {
+  buildReserveOperations,
+  placedVolumesOf,
+  type ReservingFramework,
+  toVolumeResources,
+} from '../reserved-resources.js';
+import { resourceProfileOf } from '../resource-profile.js';
+import type { ConstraintValues } from '../spread.js';
+import { buildTaskOrTaskGroup } from '../task/task-group.js';
+import type { TaskBuildInput } from '../task/task-info.js';
+import type { PendingApp } from './pending-app.js';
+
+interface TaskToPlace extends Pick<PendingApp, 'demand' | 'next'> {
+  /** Returns additional environment variables, which may depend on the assigned ports. */
+  readonly envOf?: (place: InstancePlacement) => Readonly<Record<string, string>>;
+}
+
+/** Places the app's next waiting instance on the offer. The caller must have checked that it fits. */
+export function placeOnOffer(
+  { demand, envOf, next }: TaskToPlace,
+  offer: OpenOffer,
+  values: ConstraintValues,
+  input: PlacementInput,
+): PlacedTask {
+  const { at, isPortCoolingDown, random } = input;
+  const { accepted, amounts, volumes } = resourceProfileOf(demand.spec);
+  const { agentId, hasEngine, lacksDockerSemantics, id: offerId, remaining, agentProperties } = offer;
+  const waiting = assertPresent(next, 'an app selected for placement must have a waiting task');
+  const needs = hostPortRequirements(demand.spec);
+  const scalars = assertPresent(
+    remaining.takeScalars(amounts, accepted),
+    'a matching offer must have the required scalar resources',
+  );
+  const wanted = needs.filter((need) => need !== null);
+  const isLastChoice = (port: number) => isPortCoolingDown(agentId, port);
+  const taken = assertPresent(
+    remaining.takePorts(wanted, { accepted, random, isLastChoice }),
+    'a matching offer must have the required ports',
+  );
+  let count = 0;
+  const place: InstancePlacement = {
+    agentId,
+    host: agentProperties.host,
+    region: agentProperties.region,
+    zone: agentProperties.zone,
+    values,
+    ports: needs.map((need) => (need === null ? null : (taken.ports[count++] ?? null))),
+    launchedAt: at,
+    containers: demand.spec.pod?.containers.map(({ name }) => name),
+  };
+  const { instanceId, taskId } = waiting;
+  const buildInput = {
+    demand,
+    waiting: envOf === undefined ? waiting : { ...waiting, extraEnv: { ...waiting.extraEnv, ...envOf(place) } },
+    place,
+    hasEngine,
+    lacksDockerSemantics,
+    resources: [...scalars, ...taken.resources],
+    random,
+  };
+  const placed = { demandId: demand.id, instanceId, taskId, offerId, place };
+  if (volumes.length === 0) return { ...placed, ...buildTaskOrTaskGroup(buildInput) };
+  const reserver = assertPresent(input.reserver, 'the reserver must be set when placing persistent volumes');
+  const { operations, resources } = newVolumes(buildInput, offer, { ...reserver, instanceId });
+  return {
+    ...placed,
+    operations,
+    place: { ...place, volumes: placedVolumesOf(resources) },
+    ...buildTaskOrTaskGroup({ ...buildInput, resources }),
+  };
+}
+
+/**
+ * Builds the RESERVE and CREATE operations for the first task of a resident instance. `buildInput` excludes the
+ * volumes, which must be known to fit.
+ */
+function newVolumes(
+  buildInput: TaskBuildInput,
+  offer: OpenOffer,
+  reserver: ReservingFramework & { readonly instanceId: string },
+) {
+  const { spec } = buildInput.demand;
+  const wanted = persistentVolumesOf(spec);
+  const disks = offer.disks.take(wanted.map(({ persistent }) => persistent));
+  const volumes = toVolumeResources(disks, wanted, reserver.instanceId);
+  return buildReserveOperations([...buildInput.resources, ...volumes], { ...reserver, role: spec.role });
+}

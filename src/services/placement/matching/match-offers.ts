@@ -1,0 +1,336 @@
+/**
+ * One placement pass: assigns waiting instances to offers in priority order. Each offer takes a fair share per round,
+ * which spreads the load, and rounds continue until nothing more fits. An instance is left over only if it fits no
+ * offer or a launch limit was reached.
+ */
+
+import { mayBackfill } from '../../../offers/claims/backfill.js';
+import { CountedConstraints, constraintFieldsOf, hasCountedConstraints } from '../counted-constraints.js';
+import { constraintValuesOf } from '../field-value.js';
+import { markOfferUsed, type OpenOffer, openOffer } from '../open-offer.js';
+import type { PlacedTask, PlacementDemand, PlacementInput, PlacementResult, UnusedOffer } from '../placement.js';
+import { type Prioritized, PriorityQueue } from '../priority-queue.js';
+import {
+  fitsOffer,
+  minAmountsOf,
+  type ResourceProfile,
+  resourceProfileOf,
+  type ScalarMilliAmounts,
+} from '../resource-profile.js';
+import type { ConstraintValues } from '../spread.js';
+import { placeGang } from './gang-placement.js';
+import { placeOnOffer } from './launch.js';
+import { PendingApp } from './pending-app.js';
+import { type PinnedPlacementResult, placePinnedTasks } from './pinned-placement.js';
+import { RejectionAnalyzer, summarizeRejectedOffers } from './rejection-analyzer.js';
+import { ResidentPlacement } from './resident-placement.js';
+import { SpreadCandidates } from './spread-candidates.js';
+
+const FEW = 100;
+/** Number of offers examined per slice when collecting rejection reasons. */
+const OFFERS_PER_SLICE = 500;
+
+/**
+ * Runs a placement pass in slices of about 50 µs each. What the caller does between slices does not affect the result.
+ */
+export function* matchOffersInTimeSlices(input: PlacementInput): Generator<undefined, PlacementResult, undefined> {
+  const pass = new Pass(input);
+  yield* pass.open();
+  yield* pass.placeGangs();
+  while (yield* pass.round());
+  return yield* pass.result();
+}
+
+class Pass {
+  readonly #input: PlacementInput;
+  readonly #offers: OpenOffer[] = [];
+  readonly #pendingApps: PendingApp[] = [];
+  readonly #queues = new PriorityQueue<ProfileQueue>();
+  readonly #placed: PlacedTask[] = [];
+  readonly #counters = new Map<string, CountedConstraints>();
+  readonly #gangs = new PriorityQueue<PendingApp>();
+  /** The demands that each role's claim serves, in order. */
+  readonly #claimants = new Map<string, PendingApp[]>();
+  /** The number of placed tasks of runs, by role. */
+  readonly #runTasks = new Map<string, number>();
+  #residents: ResidentPlacement | undefined;
+  /** The outcome for each demand with pinned tasks, with the demand's id. */
+  readonly #pinned: (PinnedPlacementResult & { readonly id: string })[] = [];
+  /** Offers that may still fit an instance. */
+  #open: readonly OpenOffer[] = [];
+  /** The minimum requirement for each resource across all waiting apps. */
+  #minimum: ScalarMilliAmounts = minAmountsOf([]);
+  #left = 0;
+  #launching: number;
+  /** Number of apps that still have waiting instances. */
+  #waitingApps = 0;
+  /** True if an app was skipped because of its per-app launch limit. */
+  #hasHeldBack = false;
+
+  constructor(input: PlacementInput) {
+    this.#input = input;
+    this.#launching = input.launching ?? input.demands.reduce((sum, { launching }) => sum + launching, 0);
+  }
+
+  *open(): Generator<undefined, void, undefined> {
+    const { demands, offers } = this.#input;
+    for (const offer of offers) {
+      this.#offers.push(openOffer(offer, this.#input));
+      yield;
+    }
+    yield* this.#placeResidents();
+    yield* this.#placePinned();
+    const cost = ({ claimMark, isLastChoice }: OpenOffer) => (claimMark === 'backfill' ? 2 : Number(isLastChoice));
+    this.#open = this.#offers.toSorted((a, b) => cost(a) - cost(b));
+    const known = new SpreadCandidates(this.#input, this.#offers);
+    const queues = new Map<string, ProfileQueue>();
+    for (const demand of demands) {
+      if (demand.waiting.length === 0) continue;
+      this.#enter(demand, queues, known);
+      yield;
+    }
+    for (const profileQueue of queues.values()) this.#queues.add(profileQueue);
+    this.#minimum = minAmountsOf([...queues.values()].map(({ profile }) => profile));
+  }
+
+  *#placeResidents(): Generator<undefined, void, undefined> {
+    for (const demand of this.#input.demands)
+      for (const returning of demand.returning ?? []) {
+        this.#residents ??= new ResidentPlacement(this.#offers, this.#input);
+        const placed = this.#residents.place(demand, returning);
+        if (placed === undefined) continue;
+        this.#placed.push(placed);
+        this.#launching++;
+        yield;
+      }
+  }
+
+  *#placePinned(): Generator<undefined, void, undefined> {
+    const { demands, maxLaunching } = this.#input;
+    const perApp = demands.length > 1 ? maxLaunching / 2 : maxLaunching;
+    for (const demand of demands) {
+      if (demand.pinned === undefined || demand.pinned.size === 0) continue;
+      const limit = Math.min(perApp - demand.launching, maxLaunching - this.#launching);
+      const result = yield* placePinnedTasks(demand, this.#offers, this.#input, limit);
+      this.#placed.push(...result.placed);
+      this.#launching += result.placed.length;
+      this.#pinned.push({ ...result, id: demand.id });
+      const placedIds = new Set(result.placed.map(({ taskId }) => taskId));
+      const waiting = [...demand.pinned.values()].filter(({ taskId }) => !placedIds.has(taskId));
+      this.#addIfClaimant(new PendingApp({ ...demand, waiting }, undefined));
+    }
+  }
+
+  #addIfClaimant(pendingApp: PendingApp): void {
+    const { spec, traits } = pendingApp.demand;
+    if (traits === undefined || traits.claimKey !== this.#input.claims?.get(spec.role)?.key) return;
+    const claimants = this.#claimants.get(spec.role) ?? [];
+    claimants.push(pendingApp);
+    this.#claimants.set(spec.role, claimants);
+  }
+
+  #enter(demand: PlacementDemand, queues: Map<string, ProfileQueue>, known: SpreadCandidates): void {
+    const profile = resourceProfileOf(demand.spec);
+    const pendingApp = new PendingApp(demand, this.#countersOf(demand, known));
+    this.#pendingApps.push(pendingApp);
+    this.#addIfClaimant(pendingApp);
+    if (demand.traits?.gangId !== undefined) {
+      if (this.#input.allowsGangs === true) this.#gangs.add(pendingApp);
+      return;
+    }
+    const profileQueue = queues.get(profile.key) ?? new ProfileQueue(profile);
+    queues.set(profile.key, profileQueue);
+    profileQueue.apps.add(pendingApp);
+    this.#left += pendingApp.left;
+    this.#waitingApps++;
+  }
+
+  /**
+   * Returns the demand's constraint counters. Runs of one job are separate demands but share counters, so that
+   * constraints apply across them within a pass.
+   */
+  #countersOf(demand: PlacementDemand, known: SpreadCandidates): CountedConstraints | undefined {
+    const { departing, placed, spec, spreadOver, version, waiting } = demand;
+    const { constraints } = spec;
+    if (!hasCountedConstraints(constraints)) return undefined;
+    const key = JSON.stringify([spec.id, version, constraints]);
+    const total = Math.max(spec.instances, placed.length + waiting.length);
+    const candidates = () => spreadOver ?? known.of(resourceProfileOf(spec), constraintFieldsOf(constraints));
+    const counters =
+      this.#counters.get(key) ?? new CountedConstraints(constraints, { placed, departing, total, candidates });
+    this.#counters.set(key, counters);
+    return counters;
+  }
+
+  get #isOver(): boolean {
+    return this.#left === 0 || this.#launching >= this.#input.maxLaunching;
+  }
+
+  /** Places each gang after the work that precedes it. A gang may exceed the launch limit, because it cannot be split. */
+  *placeGangs(): Generator<undefined, void, undefined> {
+    const offers = this.#open;
+    for (let gang = this.#gangs.first; gang !== undefined; gang = this.#gangs.first) {
+      while (this.#queues.first?.apps.first?.isBefore(gang) === true && (yield* this.round()));
+      this.#open = offers;
+      this.#gangs.removeFirst();
+      if (this.#launching < this.#input.maxLaunching) yield* this.#placeGang(gang);
+      yield;
+    }
+  }
+
+  *#placeGang(gang: PendingApp): Generator<undefined, void, undefined> {
+    const offers = this.#open
+      .filter((offer) => this.#allows(gang, offer))
+      .sort((a, b) => Number(b.claimMark === 'ready') - Number(a.claimMark === 'ready'));
+    for (const member of yield* placeGang(gang.demand, offers, this.#input)) {
+      this.#record(gang, member, member.place.values);
+    }
+  }
+
+  #record(pendingApp: PendingApp, task: PlacedTask, values: ConstraintValues): void {
+    const { positions, spec } = pendingApp.demand;
+    this.#placed.push(task);
+    pendingApp.place(values);
+    this.#launching++;
+    if (positions !== undefined) this.#runTasks.set(spec.role, (this.#runTasks.get(spec.role) ?? 0) + 1);
+  }
+
+  #allows(gang: PendingApp, offer: OpenOffer): boolean {
+    return !this.#delaysClaim(gang, offer) && gang.allows(constraintValuesOf(offer.agentProperties, gang.fields));
+  }
+
+  /** Whether a launch would take what a claim waits for. Work that precedes the claimant in the order may do that. */
+  #delaysClaim(pendingApp: PendingApp, { claimMark, role }: OpenOffer): boolean {
+    const { at, claims } = this.#input;
+    const claim = claims?.get(role);
+    if (claim === undefined) return false;
+    const { positions, traits } = pendingApp.demand;
+    const isHeldBack =
+      positions !== undefined && (this.#runTasks.get(role) ?? 0) >= (claim.maxRunTasks ?? Number.POSITIVE_INFINITY);
+    if (claimMark === undefined && !isHeldBack) return false;
+    const claimant = this.#claimants.get(role)?.find(({ left }) => left > 0);
+    if (claimant?.isBefore(pendingApp) !== true) return false;
+    const maxRuntimeMs = traits?.maxRuntime && traits.maxRuntime.seconds * 1000;
+    return claimMark !== 'backfill' || !mayBackfill(at, maxRuntimeMs, claim.expectedAt);
+  }
+
+  /** Runs one round over all open offers. Returns whether another round may place more. */
+  *round(): Generator<undefined, boolean, undefined> {
+    const before = this.#placed.length;
+    // Spread a few instances over different agents. With many, put more into each ACCEPT.
+    const share = this.#left / Math.max(1, this.#open.length);
+    const limit = Math.ceil(this.#left <= FEW ? share : 2 * share);
+    const full = new Set<OpenOffer>();
+    for (const offer of this.#open) {
+      if (this.#isOver) break;
+      if (!this.#fill(offer, limit)) full.add(offer);
+      yield;
+    }
+    this.#open = this.#open.filter((offer) => !full.has(offer));
+    return !this.#isOver && this.#placed.length > before;
+  }
+
+  /** Places up to `limit` instances on the offer. Returns whether it may take more in a later round. */
+  #fill(offer: OpenOffer, limit: number): boolean {
+    const { cpus, mem } = offer.remaining.free();
+    if (cpus < this.#minimum.cpus || mem < this.#minimum.mem) return false;
+    const passedOver = new Set<ProfileQueue>();
+    let count = 0;
+    for (; count < limit && !this.#isOver; count++) {
+      const profileQueue = this.#nextFor(offer, passedOver);
+      if (profileQueue === undefined) break;
+      this.#place(offer, profileQueue);
+    }
+    for (const profileQueue of passedOver) {
+      profileQueue.apps.takeBack();
+      this.#queues.raise(profileQueue);
+    }
+    this.#queues.takeBack();
+    return count > 0 || passedOver.size > 0;
+  }
+
+  /**
+   * Returns the queue headed by the highest-priority app that fits the offer. Queues in which an app was skipped are
+   * added to `passedOver`.
+   */
+  #nextFor(offer: OpenOffer, passedOver: Set<ProfileQueue>): ProfileQueue | undefined {
+    for (;;) {
+      const profileQueue = this.#queues.first;
+      const pendingApp = profileQueue?.apps.first;
+      if (profileQueue === undefined || pendingApp === undefined) return undefined;
+      if (this.#gangs.first?.isBefore(pendingApp) === true) return undefined;
+      if (!fitsOffer(profileQueue.profile, offer, this.#input.region)) this.#queues.setFirstAside();
+      else if (this.#suits(pendingApp, offer)) return profileQueue;
+      else {
+        passedOver.add(profileQueue);
+        profileQueue.apps.setFirstAside();
+        this.#queues.removeFirst();
+        if (profileQueue.apps.first === undefined) this.#queues.setAside(profileQueue);
+        else this.#queues.add(profileQueue);
+      }
+    }
+  }
+
+  #suits(pendingApp: PendingApp, offer: OpenOffer): boolean {
+    const { agentId, agentProperties } = offer;
+    if (pendingApp.demand.avoidedAgents?.has(agentId) === true || this.#delaysClaim(pendingApp, offer)) return false;
+    if (this.#waitingApps > 1 && pendingApp.launching >= this.#input.maxLaunching / 2) {
+      this.#hasHeldBack = true;
+      return false;
+    }
+    return !pendingApp.isCounting || pendingApp.accepts(constraintValuesOf(agentProperties, pendingApp.fields));
+  }
+
+  #place(offer: OpenOffer, profileQueue: ProfileQueue): void {
+    this.#queues.removeFirst();
+    const pendingApp = profileQueue.apps.removeFirst();
+    if (pendingApp === undefined) return;
+    const values = constraintValuesOf(offer.agentProperties, pendingApp.fields);
+    markOfferUsed(offer);
+    this.#record(pendingApp, placeOnOffer(pendingApp, offer, values, this.#input), values);
+    this.#left--;
+    if (pendingApp.left > 0) profileQueue.apps.add(pendingApp);
+    else this.#waitingApps--;
+    if (profileQueue.apps.first !== undefined) this.#queues.add(profileQueue);
+    else this.#queues.setAside(profileQueue);
+  }
+
+  *result(): Generator<undefined, PlacementResult, undefined> {
+    const isHeld = this.#left > 0 && (this.#isOver || this.#hasHeldBack);
+    const retained = new Set([...(isHeld ? this.#open : []), ...this.#pinned.flatMap(({ heldBack }) => heldBack)]);
+    const unused = this.#offers.filter((offer) => offer.taken === 0 && !retained.has(offer));
+    const analyzer = new RejectionAnalyzer(this.#offers, this.#input);
+    const examples = new Map<string, readonly UnusedOffer[]>();
+    const rejects = new Map(this.#residents?.rejects);
+    const skippedForSpread = new Map<string, ReadonlyMap<string, ConstraintValues>>();
+    for (const { id, rejected } of this.#pinned) {
+      if (rejected.length === 0) continue;
+      const found = summarizeRejectedOffers(rejected);
+      rejects.set(id, found.summary);
+      examples.set(id, found.examples);
+    }
+    for (const pendingApp of this.#pendingApps) {
+      if (pendingApp.left === 0) continue;
+      const found = analyzer.of(pendingApp);
+      rejects.set(pendingApp.demand.id, found.summary);
+      examples.set(pendingApp.demand.id, found.examples);
+      if (found.skippedForSpread !== undefined) skippedForSpread.set(pendingApp.demand.id, found.skippedForSpread);
+      for (let seen = 0; seen < this.#offers.length; seen += OFFERS_PER_SLICE) yield;
+    }
+    return { placed: this.#placed, unused: unused.map(({ id }) => id), rejects, examples, skippedForSpread };
+  }
+}
+
+/** A priority queue of apps with the same resource profile. Queues are ordered by their first app. */
+class ProfileQueue implements Prioritized<ProfileQueue> {
+  readonly profile: ResourceProfile;
+  readonly apps = new PriorityQueue<PendingApp>();
+
+  constructor(profile: ResourceProfile) {
+    this.profile = profile;
+  }
+
+  isBefore({ apps }: ProfileQueue): boolean {
+    return this.apps.first !== undefined && (apps.first === undefined || this.apps.first.isBefore(apps.first));
+  }
+}

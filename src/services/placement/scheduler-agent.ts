@@ -1,0 +1,38 @@
+/** What the scheduler knows about an agent, apart from its offers. */
+import type * as mesos from '../../wire/gen/mesos.js';
+import type { TaskSize } from '../api/records/queues.js';
+
+export interface SchedulerAgent {
+  readonly id: string;
+  readonly host: string;
+  /** Undefined until the agent has registered with the current leader. */
+  readonly ip?: string | undefined;
+  /** The agent's resources without revocable ones. Undefined if the leader does not know them. */
+  readonly total?: TaskSize | undefined;
+  readonly isDraining: boolean;
+  /** The exhausted host resource, if that is the only reason for `isDraining`. */
+  readonly full?: string | undefined;
+  /** True if the agent is disconnected from the master. */
+  readonly isAway?: boolean | undefined;
+  /** True if the agent is away because it has not re-registered since an election. */
+  readonly isRecovered?: boolean | undefined;
+  /** True if the master has stopped waiting for the disconnected agent. */
+  readonly isUnreachable?: boolean | undefined;
+  /** Start of the agent's next maintenance window, in Unix ms. */
+  readonly unavailableAt?: number | undefined;
+  readonly attributes: readonly mesos.Attribute[];
+  /** True if the agent can run containers through Docker Engine. */
+  readonly hasEngine?: boolean | undefined;
+  /** True for an agent of an earlier release, which runs every image with Mesos semantics. */
+  readonly lacksDockerSemantics?: boolean | undefined;
+  /** The agent's resources whose reservation has labels. Undefined if the master is older than 0.2.0+142d5a1. */
+  readonly reserved?: readonly mesos.Resource[] | undefined;
+  /** True if `reserved` includes the effect of operations that the agent has not confirmed. */
+  readonly hasPendingOperations?: boolean | undefined;
+  /** True for an agent of an earlier release, which cannot give a task its secrets and files. */
+  readonly lacksSecretSupport?: boolean | undefined;
+  /** True for an agent of an earlier release, or without the built-in bridge. */
+  readonly lacksScopeSupport?: boolean | undefined;
+  readonly region?: string | undefined;
+  readonly zone?: string | undefined;
+}

@@ -1,0 +1,168 @@
+/**
+ * Parses one document of a definition file: an app, pod, group or job, or a list of them. Errors carry field paths,
+ * which the caller maps to lines and columns. Pure.
+ */
+
+import type { z } from 'zod';
+import { absoluteId } from '../app-id.js';
+import { readAppOrPod } from '../apps/read-pod.js';
+import { withoutStatusKeys } from '../apps/status-keys.js';
+import { convertChronosJob, isChronosJob } from '../jobs/chronos-job.js';
+import { jobFileSchema } from '../jobs/job-schema.js';
+import { completeJob } from '../jobs/read-job.js';
+import { groupDependencyWarnings } from '../rules/definition-warnings.js';
+import {
+  type AppInFile,
+  appWithNamedPortsSchema,
+  appWithPortListSchema,
+  groupFileSchema,
+  podFileSchema,
+} from '../schemas/file-schemas.js';
+import { MISSING_KEY_MESSAGE, parseWithCoercion } from '../schemas/schema.js';
+import { withDeclaredSecrets } from '../secrets/declare-secrets.js';
+import { type FieldError, type FieldPath, isSpecErrors } from '../spec-errors.js';
+import { prefixWarningPaths, type SpecWarning, unknownKeyWarnings } from '../warnings.js';
+import { foreignFormatError } from './foreign-formats.js';
+import { type ExpandedDefinition, expandApp, expandPod } from './short-forms.js';
+
+type Json = Readonly<Record<string, unknown>>;
+
+export type AppOrJobDefinition =
+  /** `json` is the API request body, with an absolute id. A pod is an app with `containers`. */
+  | { readonly kind: 'app'; readonly id: string; readonly json: Json; readonly at: FieldPath }
+  | { readonly kind: 'job'; readonly id: string; readonly json: Json; readonly at: FieldPath };
+
+export interface ParsedDefinitionFile {
+  readonly definitions: readonly AppOrJobDefinition[];
+  readonly errors: readonly FieldError[];
+  readonly warnings: readonly SpecWarning[];
+}
+
+/** Parses a document. `textAt` returns the source text of a scalar, as for `parseWithCoercion`. */
+export function parseDefinitionDocument(
+  value: unknown,
+  textAt: (path: FieldPath) => string | undefined,
+): ParsedDefinitionFile {
+  const reader = new DocumentReader(textAt);
+  reader.read(value, [], '/', []);
+  return reader;
+}
+
+const MAX_DEPTH = 50;
+
+class DocumentReader implements ParsedDefinitionFile {
+  readonly definitions: AppOrJobDefinition[] = [];
+  readonly errors: FieldError[] = [];
+  readonly warnings: SpecWarning[] = [];
+  readonly #textAt: (path: FieldPath) => string | undefined;
+
+  constructor(textAt: (path: FieldPath) => string | undefined) {
+    this.#textAt = textAt;
+  }
+
+  /** Parses a definition or a list. `dependencies` are inherited from the enclosing groups. */
+  read(value: unknown, at: FieldPath, base: string, dependencies: readonly string[]): void {
+    if (at.length > MAX_DEPTH) this.errors.push({ at, why: 'groups are nested too deeply' });
+    else if (Array.isArray(value))
+      for (const [i, item] of value.entries()) this.read(item, [...at, i], base, dependencies);
+    else if (typeof value !== 'object' || value === null)
+      this.errors.push({ at, why: 'expected an object that defines an app, a group or a job' });
+    else this.#readObject(value, at, base, dependencies);
+  }
+
+  #readObject(value: object, at: FieldPath, base: string, dependencies: readonly string[]): void {
+    const foreign = foreignFormatError(value);
+    if (foreign !== undefined) this.errors.push({ at, why: foreign });
+    else if (isChronosJob(value)) this.#readChronosJob(value, at);
+    // A response of /v2/groups lists the status of each pod, which contains its definition.
+    else if ('spec' in value && 'status' in value) this.read(value.spec, [...at, 'spec'], base, dependencies);
+    else if ('containers' in value) this.#readPod(value, at, base, dependencies);
+    else if ('apps' in value || 'pods' in value || 'groups' in value) this.#readGroup(value, at, base, dependencies);
+    else if ('run' in value || 'schedule' in value || 'schedules' in value) this.#readJob(value, at);
+    else this.#readApp(withoutStatusKeys(value), at, base, dependencies);
+  }
+
+  #parse<Read>(schema: z.ZodType<Read>, value: unknown, at: FieldPath): Read | undefined {
+    const read = parseWithCoercion(schema, value, (path) => this.#textAt([...at, ...path]));
+    if (Array.isArray(read)) {
+      this.#fail(read, at);
+      return undefined;
+    }
+    this.#warn(unknownKeyWarnings(value, read), at);
+    return read as Read;
+  }
+
+  #warn(warnings: readonly SpecWarning[], at: FieldPath): void {
+    for (const warning of prefixWarningPaths(at, warnings)) this.warnings.push(warning);
+  }
+
+  #fail(errors: readonly FieldError[], at: FieldPath, origins?: ReadonlyMap<string, string>): void {
+    for (const { at: below, why } of errors) {
+      const short = origins?.get(String(below[0]));
+      // The position of an absent key is that of its parent, so the message has to name the key.
+      const message = why === MISSING_KEY_MESSAGE ? `the key "${below.join('.')}" is missing` : why;
+      this.errors.push({ at: [...at, ...(short === undefined ? below : [short])], why: message });
+    }
+  }
+
+  #readGroup(value: unknown, at: FieldPath, base: string, before: readonly string[]): void {
+    const group = this.#parse(groupFileSchema, value, at);
+    if (group === undefined) return;
+    const id = absoluteId(group.id, base);
+    const own = (group.dependencies ?? []).map((dependency) => absoluteId(dependency, id));
+    this.#warn([...groupDependencyWarnings(id, group.dependencies)], at);
+    if (group.enforceRole === true)
+      this.#warn([{ at: ['enforceRole'], why: 'ignored by app deploy: use app import, or PUT /v2/groups' }], at);
+    const dependencies = [...before, ...own];
+    this.read(group.apps ?? [], [...at, 'apps'], id, dependencies);
+    this.read(group.pods ?? [], [...at, 'pods'], id, dependencies);
+    this.read(group.groups ?? [], [...at, 'groups'], id, dependencies);
+  }
+
+  #readApp(value: Json, at: FieldPath, base: string, before: readonly string[]): void {
+    const schema = Array.isArray(value.ports) ? appWithPortListSchema : appWithNamedPortsSchema;
+    const written = this.#parse<AppInFile>(schema as z.ZodType<AppInFile>, value, at);
+    if (written === undefined) return;
+    const { id, dependencies } = idsOf(written, base, before);
+    this.#add(expandApp(written), { id, ...(dependencies.length === 0 ? {} : { dependencies }) }, at);
+  }
+
+  /** Parses a pod. `dependencies` is always set, because omitting it would keep the existing ones. */
+  #readPod(value: unknown, at: FieldPath, base: string, before: readonly string[]): void {
+    const written = this.#parse(podFileSchema, value, at);
+    if (written !== undefined) this.#add(expandPod(written), idsOf(written, base, before), at);
+  }
+
+  #add({ errors, json, origins }: ExpandedDefinition, ids: Json & { readonly id: string }, at: FieldPath): void {
+    const app = { ...json, ...ids };
+    const spec = readAppOrPod(app, { isPartial: false, onWarnings: (warnings) => this.#warn(warnings, at) });
+    this.#fail(errors, at);
+    if (isSpecErrors(spec) && errors.length === 0) this.#fail(spec.errors, at, origins);
+    this.definitions.push({ kind: 'app', id: ids.id, json: app, at });
+  }
+
+  #readChronosJob(value: object, at: FieldPath): void {
+    const converted = convertChronosJob(value);
+    if (isSpecErrors(converted)) this.#fail(converted.errors, at);
+    else {
+      this.#warn(converted.warnings, at);
+      this.#readJob(converted.json, at);
+    }
+  }
+
+  #readJob(value: unknown, at: FieldPath): void {
+    const written = this.#parse(jobFileSchema, value, at);
+    if (written === undefined) return;
+    const job = { ...written, run: withDeclaredSecrets(written.run) };
+    const spec = completeJob(job);
+    if (isSpecErrors(spec)) this.#fail(spec.errors, at);
+    this.definitions.push({ kind: 'job', id: job.id, json: job, at });
+  }
+}
+
+/** Returns the absolute id and dependencies. `before` holds the dependencies of the enclosing groups. */
+function idsOf(written: Pick<AppInFile, 'id' | 'dependencies'>, base: string, before: readonly string[]) {
+  const id = absoluteId(written.id, base);
+  const own = (written.dependencies ?? []).map((dependency) => absoluteId(dependency, base));
+  return { id, dependencies: [...new Set([...own, ...before])].filter((dependency) => dependency !== id) };
+}

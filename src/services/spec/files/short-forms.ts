@@ -1,0 +1,223 @@
+/**
+ * Expands the short forms of definition files to API fields: named ports, sizes, volumes, secrets, a health check and placement.
+ * Using both a short form and its long form is an error, because one would be lost. Expansion is idempotent. Pure.
+ */
+
+import { withoutUndefined } from '../../../base/json-object.js';
+import type { DockerImage } from '../app-spec.js';
+import { PORT_VARIABLES_LABEL } from '../app-traits.js';
+import {
+  definedImageOptionKeys,
+  type ImageOptions,
+  NO_IMAGE_MESSAGE,
+  validateImageOptions,
+  withImageOptions,
+} from '../images/image-options.js';
+import type { AppInFile, HealthInFile, PodInFile, RolloutInFile } from '../schemas/file-schemas.js';
+import { withDeclaredSecrets } from '../secrets/declare-secrets.js';
+import type { FieldError } from '../spec-errors.js';
+
+type Json = Readonly<Record<string, unknown>>;
+
+export interface ExpandedDefinition {
+  readonly json: Json;
+  readonly errors: readonly FieldError[];
+  /** Maps each generated key of `json` to the short form that it came from, for error positions. */
+  readonly origins: ReadonlyMap<string, string>;
+}
+
+/**
+ * Labels for short-form ports, which let a command listen on $PORT_NAME with or without an image. Compared by identity
+ * to distinguish them from user-supplied labels.
+ */
+const SHORT_PORT_LABELS = { [PORT_VARIABLES_LABEL]: 'container' };
+
+/** Returns an expanded app as earlier releases expanded it, without the labels of short-form ports. Undefined if it has no such ports. */
+export function withoutShortPortLabels(json: Json): Json | undefined {
+  const container = json.container as { readonly portMappings?: readonly Json[] } | undefined;
+  if (container?.portMappings?.[0]?.labels !== SHORT_PORT_LABELS) return undefined;
+  const portMappings = container.portMappings.map(({ labels: _, ...mapping }) => mapping);
+  return { ...json, container: { ...container, portMappings } };
+}
+
+export function expandApp(app: AppInFile): ExpandedDefinition {
+  const { cap_add, cap_drop, entrypoint, hostname, shm_size, stop_signal, ulimits, workdir, ...others } = app;
+  const imageOptions = { cap_add, cap_drop, entrypoint, hostname, shm_size, stop_signal, ulimits, workdir };
+  const { grace, health, image, ports, pull_secret, rollout, spread, unique, volumes, where, ...long } = others;
+  const errors: FieldError[] = [];
+  const origins = new Map<string, string>();
+  const json: Record<string, unknown> = { ...long };
+  const set = (key: string, value: unknown, short: string): void => {
+    if (json[key] === undefined) {
+      json[key] = value;
+      origins.set(key, short);
+    } else errors.push({ at: [short], why: `cannot be combined with its long form "${key}"` });
+  };
+
+  if (image !== undefined) {
+    set('container', { type: 'MESOS', docker: { image } }, 'image');
+    json.imageSemantics ??= 'auto';
+  }
+  errors.push(...addImageOptions(imageOptions, json));
+  if (pull_secret !== undefined) errors.push(...addPullSecret(pull_secret, json));
+  if (grace !== undefined) set('taskKillGracePeriodSeconds', grace, 'grace');
+  if (Array.isArray(ports)) json.ports = ports;
+  else if (ports !== undefined) expandNamedPorts(ports, json, set);
+  // Add volumes after ports, so that a container that exists only for volumes stays on the host network.
+  if (volumes !== undefined && !addVolumes(volumes, json))
+    errors.push({ at: ['volumes'], why: 'cannot be combined with its long form "container.volumes"' });
+  if (volumes !== undefined && long.container === undefined && image === undefined) origins.set('container', 'volumes');
+  const { constraints, short } = expandPlacement({ spread, unique, where });
+  if (constraints.length > 0) set('constraints', constraints, short);
+  if (health !== undefined) {
+    const check = expandHealth(health, portNamesOf(json));
+    if (typeof check === 'string') errors.push({ at: ['health'], why: check });
+    else set('healthChecks', [check], 'health');
+  }
+  if (rollout !== undefined) json.rollout = expandRollout(rollout);
+  return { json: withDeclaredSecrets(json), errors, origins };
+}
+
+/** Sets the `pullConfig` of the image in `json`, and returns the errors that prevent it. */
+function addPullSecret(secret: string, json: Record<string, unknown>): readonly FieldError[] {
+  const at = ['pull_secret'];
+  const container = json.container as { readonly docker?: Partial<DockerImage> } | undefined;
+  if (container?.docker === undefined) return [{ at, why: NO_IMAGE_MESSAGE }];
+  if (container.docker.pullConfig !== undefined)
+    return [{ at, why: 'cannot be combined with its long form "pullConfig"' }];
+  json.container = { ...container, docker: { ...container.docker, pullConfig: { secret } } };
+  return [];
+}
+
+/** Adds the image options to the Docker parameters in `json`, and returns their validation errors. */
+function addImageOptions(options: ImageOptions, json: Record<string, unknown>): Iterable<FieldError> {
+  const container = json.container as { readonly docker?: Partial<DockerImage> } | undefined;
+  const docker = container?.docker;
+  if (docker !== undefined && definedImageOptionKeys(options).length > 0)
+    json.container = {
+      ...container,
+      docker: { ...docker, parameters: withImageOptions(docker.parameters ?? [], options) },
+    };
+  return validateImageOptions(options, docker !== undefined);
+}
+
+/** Expands a pod's short forms, and moves its instance count to `instances`, as in apps. */
+export function expandPod(pod: PodInFile): ExpandedDefinition {
+  const { pull_secret: secret, rollout, spread, unique, where, ...long } = pod;
+  // The pod's pull secret is the default for each of its images.
+  const containers = long.containers.map((own) =>
+    secret === undefined || own.image === undefined ? own : { ...own, image: { pullConfig: { secret }, ...own.image } },
+  );
+  const lacksImage = secret !== undefined && containers.every(({ image }) => image === undefined);
+  const errors = lacksImage ? [{ at: ['pull_secret'], why: NO_IMAGE_MESSAGE }] : [];
+  const json: Record<string, unknown> = withDeclaredSecrets({
+    ...long,
+    containers,
+    ...(rollout && { rollout: expandRollout(rollout) }),
+  });
+  if (long.instances === undefined) Object.assign(json, { instances: long.scaling?.instances, scaling: undefined });
+  const { constraints, short } = expandPlacement({ spread, unique, where });
+  if (constraints.length === 0) return { json, errors, origins: new Map() };
+  const { placement } = long.scheduling ?? {};
+  const named = constraints.map(([fieldName, operator, value]) => ({ fieldName, operator, value }));
+  json.scheduling = { ...long.scheduling, placement: { ...placement, constraints: named } };
+  const why = 'cannot be combined with its long form "constraints"';
+  return {
+    json,
+    errors: placement?.constraints === undefined ? errors : [...errors, { at: [short], why }],
+    origins: new Map(long.scheduling === undefined ? [['scheduling', short]] : []),
+  };
+}
+
+/** Expands `spread`, `unique` and `where` to constraints. `short` is the first of these keys that is present. */
+function expandPlacement({ spread, unique, where }: Pick<AppInFile, 'spread' | 'unique' | 'where'>) {
+  const constraints = [
+    ...(spread ?? []).map((field) => [field, 'GROUP_BY']),
+    ...(unique ?? []).map((field) => [field, 'UNIQUE']),
+    ...Object.entries(where ?? {}).map(([field, value]) => [field, 'IS', value]),
+  ];
+  return { constraints, short: spread === undefined ? (unique === undefined ? 'where' : 'unique') : 'spread' };
+}
+
+/**
+ * Expands named ports. Without a container they are host ports, where 0 means any. With one they are fixed container
+ * ports, mapped to dynamic host ports.
+ */
+function expandNamedPorts(
+  ports: Readonly<Record<string, number>>,
+  json: Record<string, unknown>,
+  set: (key: string, value: unknown, short: string) => void,
+): void {
+  const named = Object.entries(ports);
+  if (json.container === undefined) {
+    set(
+      'portDefinitions',
+      named.map(([name, port]) => ({ name, port })),
+      'ports',
+    );
+    if (named.some(([, port]) => port > 0)) json.requirePorts ??= true;
+    return;
+  }
+  const container = json.container as Json;
+  const mappings = named.map(([name, containerPort]) => ({ name, containerPort, labels: SHORT_PORT_LABELS }));
+  if (container.portMappings === undefined) json.container = { ...container, portMappings: mappings };
+  else set('container', mappings, 'ports');
+  json.networks ??= [{ mode: 'container/bridge' }];
+}
+
+/**
+ * Adds persistent volumes. An absolute path gets a sandbox volume named after it, which is mounted at that path.
+ * Returns false if the container already has volumes.
+ */
+function addVolumes(sizes: Readonly<Record<string, number>>, json: Record<string, unknown>): boolean {
+  const container = (json.container ?? { type: 'MESOS' }) as Json;
+  if (Array.isArray(container.volumes) && container.volumes.length > 0) return false;
+  const volumes = Object.entries(sizes).flatMap(([path, size]) => {
+    const name = path.startsWith('/') ? path.split('/').filter(Boolean).join('-') : path;
+    const volume = { containerPath: name, mode: 'RW', persistent: { size: Math.ceil(size) } };
+    return name === path ? [volume] : [volume, { containerPath: path, mode: 'RW', hostPath: name }];
+  });
+  json.container = { ...container, volumes };
+  return true;
+}
+
+function portNamesOf({ container, portDefinitions }: Json): readonly (string | undefined)[] {
+  const ports = (container as Json | undefined)?.portMappings ?? portDefinitions;
+  return Array.isArray(ports) ? ports.map(({ name }: { name?: string }) => name) : [];
+}
+
+const KINDS = { http: 'HTTP', https: 'HTTPS', tcp: 'TCP', cmd: 'COMMAND' } as const;
+
+/** Expands the `health` short form, or returns an error message. */
+function expandHealth(health: HealthInFile, names: readonly (string | undefined)[]): Json | string {
+  const { cmd, failures, grace, http, https, interval, port, timeout } = health;
+  const kinds = (['http', 'https', 'tcp', 'cmd'] as const).filter((key) => (health[key] ?? false) !== false);
+  const [kind] = kinds;
+  if (kind === undefined || kinds.length > 1)
+    return 'a health check needs exactly one of "http", "https" (with a path), "tcp: true" and "cmd"';
+  const portIndex = typeof port === 'string' ? names.indexOf(port) : undefined;
+  if (portIndex === -1) return `the app has no port named "${port}"`;
+  return withoutUndefined({
+    protocol: KINDS[kind],
+    path: http ?? https,
+    command: cmd === undefined ? undefined : { value: cmd },
+    port: typeof port === 'number' ? port : undefined,
+    portIndex,
+    intervalSeconds: interval,
+    timeoutSeconds: timeout,
+    gracePeriodSeconds: grace,
+    maxConsecutiveFailures: failures,
+  });
+}
+
+function expandRollout(rollout: RolloutInFile): Json {
+  return withoutUndefined({
+    canary: rollout.canary,
+    autoPromote: rollout.auto_promote ?? rollout.autoPromote,
+    minHealthySeconds: rollout.min_healthy ?? rollout.minHealthySeconds,
+    deadlineSeconds: rollout.deadline ?? rollout.deadlineSeconds,
+    onFailure: rollout.on_failure ?? rollout.onFailure,
+    drainSeconds: rollout.drain ?? rollout.drainSeconds,
+    onSecretChange: rollout.on_secret_change ?? rollout.onSecretChange,
+  });
+}

@@ -1,0 +1,123 @@
+/**
+ * The stored job definition, with Metronome's field names and all defaults filled in. Durations are in seconds and
+ * sizes in MB.
+ */
+
+import type { AccountDefaults } from './account-defaults.js';
+import type { AppContainer, AppNetwork, ImageSettings } from './app-spec.js';
+import type {
+  Constraint,
+  FetchUri,
+  FileMap,
+  ResourceLimits,
+  SecretDeclarations,
+  SecretReference,
+} from './common-spec.js';
+
+export interface JobSpec {
+  /** Job id, such as "report" or "team.report". */
+  readonly id: string;
+  readonly description?: string | undefined;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly run: RunSpec;
+  readonly schedules: readonly Schedule[];
+  /** Ids of the parent jobs, whose success starts a run. Never empty, and never set together with a schedule. */
+  readonly dependencies?: readonly string[] | undefined;
+  /** True if the success of the parents starts no run. */
+  readonly suspended?: true | undefined;
+}
+
+/** The settings for batch work. Metronome's responses omit them. */
+export interface BatchSettings {
+  /** The indexes of an array in Slurm's syntax, such as "0-999%50". Excludes `nodes`. */
+  readonly array?: string | undefined;
+  /** The number of failed indexes at which an array stops. Undefined means no limit. */
+  readonly maxFailures?: number | undefined;
+  /** The size of a gang, which has one task on each of that many agents. */
+  readonly nodes?: number | undefined;
+  /** From 1 to 100. `priorityOf` supplies the default. */
+  readonly priority?: number | undefined;
+  readonly preemptible?: boolean | undefined;
+}
+
+/** The settings that a single run may override. An absent key keeps the job's value. */
+export type RunSettings = BatchSettings & { readonly maxLaunchDelaySeconds?: number };
+
+export interface RunSpec extends ImageSettings, BatchSettings {
+  readonly cmd?: string | undefined;
+  readonly args?: readonly string[] | undefined;
+  readonly cpus: number;
+  readonly mem: number;
+  readonly disk: number;
+  readonly gpus: number;
+  /** Limits above `cpus` and `mem`. Metronome's responses omit them. */
+  readonly resourceLimits?: ResourceLimits | undefined;
+  readonly env: Readonly<Record<string, string | SecretReference>>;
+  readonly secrets: SecretDeclarations;
+  readonly files?: FileMap | undefined;
+  /** The secret with the image's registry credentials, named as in `files`. Metronome's responses omit it. */
+  readonly pullSecret?: string | undefined;
+  readonly fetch: readonly FetchUri[];
+  readonly container?: AppContainer | undefined;
+  readonly networks: readonly AppNetwork[];
+  /** The scope whose apps the job reaches by name. Metronome's responses omit it. */
+  readonly scope?: string | undefined;
+  readonly constraints: readonly Constraint[];
+  readonly user?: string | undefined;
+  readonly role: string;
+  /** Role and user taken from a bound account's defaults. They also apply to later definitions that omit them. */
+  readonly accountDefaults?: AccountDefaults | undefined;
+  /** Number of retries after a failure. With 0, the command starts at most once. */
+  readonly retries: number;
+  /** Time limit for all attempts of a run together. Undefined means no limit. */
+  readonly timeoutSeconds?: number | undefined;
+  /**
+   * Time from the run's creation after which failures are no longer retried. Never kills a task. Metronome calls it
+   * `activeDeadlineSeconds`.
+   */
+  readonly retryDeadlineSeconds?: number | undefined;
+  readonly maxLaunchDelaySeconds: number;
+  readonly taskKillGracePeriodSeconds?: number | undefined;
+}
+
+/** Value of `retries` that represents Metronome's ON_FAILURE policy, which has no retry limit. */
+export const UNLIMITED_RETRIES = 1_000_000;
+
+/**
+ * Value of `maxLaunchDelaySeconds` that represents no limit (68 years). Earlier releases and Metronome's clients need a
+ * number, and some of those clients store it in 32 bits.
+ */
+export const UNLIMITED_WAIT_SECONDS = 2 ** 31 - 1;
+
+/** The default of `maxLaunchDelaySeconds` in Metronome and in earlier releases. */
+export const METRONOME_WAIT_SECONDS = 3600;
+
+/** Maximum number of parents of a job, and of conditions of a run. */
+export const MAX_PARENTS = 100;
+
+export type CronDialect = 'vixie' | 'metronome';
+
+export interface Schedule {
+  readonly id: string;
+  readonly cron: string;
+  /** Decides how the two day fields combine (schedule/cron-dialect.ts). */
+  readonly dialect?: CronDialect | undefined;
+  /** A name from the tz database, or a fixed offset such as `GMT+2`. */
+  readonly timezone: string;
+  /** An ISO 8601 time before which no run is due. Metronome's responses omit it. */
+  readonly start?: string | undefined;
+  /** Maximum delay between a run's due time and its start. */
+  readonly startingDeadlineSeconds: number;
+  readonly concurrencyPolicy: 'ALLOW' | 'FORBID' | 'REPLACE';
+  readonly enabled: boolean;
+}
+
+/** Without `runId`, the condition refers to the job's newest run. */
+export type RequestedRunCondition = Omit<RunCondition, 'runId'> & { readonly runId?: string | undefined };
+
+/** A condition on the outcome of another run. Every outcome other than `succeeded` is a failure. */
+export interface RunCondition {
+  readonly jobId: string;
+  readonly runId: string;
+  readonly on: 'success' | 'failure' | 'any';
+}

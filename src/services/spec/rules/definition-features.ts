@@ -1,0 +1,81 @@
+/**
+ * The features of definitions that earlier releases would ignore or misread. A change that uses one is refused while such a master could take over,
+ * and `upgrade check` reports the definitions that use one before a downgrade. Pure.
+ */
+
+import type { AppSpec } from '../app-spec.js';
+import type { BatchSettings, JobSpec, RunSpec } from '../job-spec.js';
+import { hasFiles } from '../secrets/file-map.js';
+import { secretReferencesOf } from '../secrets/secret-references.js';
+import { changesReservation } from './resident-rules.js';
+
+interface DefinitionFeature {
+  /** The feature's name in messages, which completes "/shop/web uses ...". */
+  readonly name: string;
+  /** Whether an app or pod uses the feature. `before` is the definition that a change replaces. */
+  isUsedBy(spec: AppSpec, before: AppSpec | undefined): boolean;
+  isUsedByJob?(run: RunSpec, job: JobSpec): boolean;
+}
+
+/** The feature level (`Member.features`) from which a master's scheduler supports all features of the table. */
+export const DEFINITION_FEATURE_LEVEL = 5;
+
+const BATCH_FEATURES = ['array', 'nodes', 'priority', 'preemptible'] as const;
+const RUN_CONDITIONS_FEATURE = 'dependencies between runs';
+
+const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
+  { name: 'instances: all', isUsedBy: ({ allAgents }) => allAgents === true },
+  { name: 'secrets', isUsedBy: hasSecrets, isUsedByJob: hasSecrets },
+  { name: 'files', isUsedBy: hasFiles, isUsedByJob: hasFiles },
+  { name: 'routes', isUsedBy: ({ routes }) => routes !== undefined },
+  { name: 'scope', isUsedBy: hasScope, isUsedByJob: hasScope },
+  { name: 'cap_add or cap_drop', isUsedBy: changesCapabilities, isUsedByJob: changesCapabilities },
+  { name: 'run.resourceLimits', isUsedBy: () => false, isUsedByJob: (run) => run.resourceLimits !== undefined },
+  { name: 'rollout.on_secret_change', isUsedBy: ({ rollout }) => rollout?.onSecretChange !== undefined },
+  ...BATCH_FEATURES.map((name) => {
+    const isUsedBy = (spec: BatchSettings) => Boolean(spec[name]);
+    return { name, isUsedBy, isUsedByJob: isUsedBy };
+  }),
+  { name: 'dependencies between jobs', isUsedBy: () => false, isUsedByJob: (_, job) => job.dependencies !== undefined },
+  {
+    name: 'schedule.start',
+    isUsedBy: () => false,
+    isUsedByJob: (_, job) => job.schedules.some(({ start }) => start !== undefined),
+  },
+  { name: RUN_CONDITIONS_FEATURE, isUsedBy: () => false },
+  {
+    name: 'resizing with persistent volumes',
+    isUsedBy: (spec, before) => before !== undefined && changesReservation(spec, before),
+  },
+];
+
+export function supportedDefinitionFeatures(): readonly string[] {
+  return DEFINITION_FEATURES.map(({ name }) => name);
+}
+
+export function newFeaturesOfApp(spec: AppSpec, before?: AppSpec): readonly string[] {
+  return DEFINITION_FEATURES.filter((feature) => feature.isUsedBy(spec, before)).map(({ name }) => name);
+}
+
+export function newFeaturesOfJob(job: JobSpec): readonly string[] {
+  return DEFINITION_FEATURES.filter((feature) => feature.isUsedByJob?.(job.run, job)).map(({ name }) => name);
+}
+
+/** `spec` includes the run's own settings. */
+export function newFeaturesOfRun(spec: JobSpec, isBlocked: boolean): readonly string[] {
+  return [...newFeaturesOfJob(spec), ...(isBlocked ? [RUN_CONDITIONS_FEATURE] : [])];
+}
+
+/** Earlier releases apply these parameters only to containers of type DOCKER. */
+function changesCapabilities({ container }: AppSpec | RunSpec): boolean {
+  return container?.type === 'MESOS' && (container.docker?.parameters ?? []).some(({ key }) => key.startsWith('cap-'));
+}
+
+function hasScope({ scope }: AppSpec | RunSpec): boolean {
+  return scope !== undefined;
+}
+
+/** Includes unused declarations, because an earlier release would refuse every later update of the definition. */
+function hasSecrets(spec: AppSpec | RunSpec): boolean {
+  return Object.keys(spec.secrets).length > 0 || secretReferencesOf(spec).length > 0;
+}

@@ -1,0 +1,55 @@
+/** Estimates the memory of definitions and the work of reading them, without validating or compiling anything. Pure. */
+import { isJsonObject } from '../../../base/json-object.js';
+import { mapFiles, type SpecWithFiles, withoutContent } from '../secrets/file-map.js';
+import { countPatternExpansion } from './constraint-pattern.js';
+
+export interface JsonSize {
+  /** A low estimate of the memory, with compiled patterns. */
+  readonly bytes: number;
+  /** The work of validating and storing it. One unit is one JSON value, and takes up to 10 µs. */
+  readonly work: number;
+}
+
+const VALUE_BYTES = 16;
+const PATTERN_INSTRUCTION_BYTES = 72;
+const CHARS_PER_UNIT = 100;
+/** The work for an app or group beyond that for its values. */
+const DEFINITION_WORK = 25;
+
+const sizes = new WeakMap<SpecWithFiles, JsonSize>();
+
+/** File contents are left out, because they have their own limit and definitions share them. */
+export function measureDefinition(spec: SpecWithFiles): JsonSize {
+  const size = sizes.get(spec) ?? measureJson(mapFiles(spec, withoutContent));
+  sizes.set(spec, size);
+  return size;
+}
+
+export function measureJson(json: unknown): JsonSize {
+  let [values, chars, definitions, patternChars, expansion] = [0, 0, 0, 0, 0];
+  // A request may be nested too deeply for recursion.
+  for (const pending = [json]; pending.length > 0; values++) {
+    const value = pending.pop();
+    if (typeof value === 'string') chars += value.length;
+    if (typeof value !== 'object' || value === null) continue;
+    const pattern = findConstraintPattern(value);
+    patternChars += pattern?.length ?? 0;
+    expansion += pattern === undefined ? 0 : countPatternExpansion(pattern);
+    if ('id' in value) definitions++;
+    if (!Array.isArray(value)) for (const key of Object.keys(value)) chars += key.length;
+    for (const item of Object.values(value)) if (item !== undefined) pending.push(item);
+  }
+  return {
+    bytes: values * VALUE_BYTES + chars + expansion * PATTERN_INSTRUCTION_BYTES,
+    work: values + chars / CHARS_PER_UNIT + definitions * DEFINITION_WORK + patternChars + expansion,
+  };
+}
+
+/** Apps write a constraint as a list, and pods and jobs as an object. */
+function findConstraintPattern(value: object): string | undefined {
+  const [, operator, pattern]: unknown[] = isJsonObject(value)
+    ? [0, value.operator, value.value]
+    : (value as unknown[]);
+  const isPattern = typeof operator === 'string' && /^(un)?like$/i.test(operator) && typeof pattern === 'string';
+  return isPattern ? pattern : undefined;
+}
