@@ -40,6 +40,33 @@ function orderOf([core, order]) {
   ];
 }
 
+// The folders of a module, in dependency order: a folder may import those before it.
+const modules = {
+  daemon: 'config metrics lifecycle libprocess link http auth master agent emulator dev',
+};
+
+function folderOrderOf([module, order]) {
+  const folders = order.trim().split(/\s+/);
+  const anyOf = (names) => `^src/${module}/(${names.join('|')})/`;
+  const from = `^src/${module}/[^/]+/`;
+  return [
+    {
+      name: `order-${module}`,
+      comment: `Add the new folder of src/${module} to its order in .dependency-cruiser.cjs.`,
+      severity: 'error',
+      from: { path: from, pathNot: anyOf(folders) },
+      to: {},
+    },
+    ...folders.map((name, i) => ({
+      name: `order-${module}-${name}`,
+      comment: `in src/${module} ${name} may import ${folders.slice(0, i).join(', ') || 'no other folder'}`,
+      severity: 'error',
+      from: { path: anyOf([name]) },
+      to: { path: `^src/${module}/`, pathNot: anyOf(folders.slice(0, i + 1)) },
+    })),
+  ];
+}
+
 module.exports = {
   forbidden: [
     {
@@ -58,6 +85,7 @@ module.exports = {
       to: { path: '^src/', pathNot: [`^src/${layer}/`, ...allowed.map((name) => `^src/${name}/`)] },
     })),
     ...Object.entries(cores).flatMap(orderOf),
+    ...Object.entries(modules).flatMap(folderOrderOf),
     { name: 'no-tests-in-source', severity: 'error', from: { path: '^src' }, to: { path: '^(test|tools|examples)/' } },
     {
       name: 'core-is-pure',

@@ -1,5 +1,5 @@
 /**
- * The authenticated identity of a request, as used for authorization. daemon/auth determines it once, and handlers only
+ * The authenticated identity of a request, as used for authorization. The daemon determines it once, and handlers only
  * pass it on.
  */
 

@@ -1,4 +1,4 @@
-/** No task runs as the user who owns the keys of a master on the agent's machine. See src/daemon/auth/agent/key-owners.ts. */
+/** No task runs as the user who owns the keys of a master on the agent's machine. See src/daemon/agent/auth/key-owners.ts. */
 import { chownSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -1,8 +1,8 @@
 /** Serves the web UI outside a master process. */
 import pino from 'pino';
 import { systemClock } from '../../src/base/system/clock.js';
-import { MasterAuthenticator } from '../../src/daemon/auth/master/master-authenticator.js';
-import { addSignInRoutes } from '../../src/daemon/auth/routes/sign-in.js';
+import { MasterAuthenticator } from '../../src/daemon/master/auth/master-authenticator.js';
+import { addSignInRoutes } from '../../src/daemon/master/http/auth/sign-in.js';
 import { addWebUi } from '../../src/daemon/master/views/web-ui.js';
 import { createHostGuard } from '../../src/http/auth/host-guard.js';
 import { Router } from '../../src/http/router.js';

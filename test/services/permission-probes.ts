@@ -3,8 +3,8 @@
  * request and changes the table. A unit test compares the list for the services with their route tables. Requests that pass authorization name
  * objects that do not exist, are dry runs, or change objects that the test restores.
  */
-import * as agentNeeds from '../../src/daemon/auth/agent/call-permissions.js';
-import * as masterNeeds from '../../src/daemon/auth/master/call-permissions.js';
+import * as agentNeeds from '../../src/daemon/agent/auth/call-permissions.js';
+import * as masterNeeds from '../../src/daemon/master/auth/call-permissions.js';
 
 /** The objects of one role that requests refer to. */
 export interface Target {

@@ -6,9 +6,9 @@
 import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { loadOrCreateExecutorJwtKey } from '../../src/daemon/agent/auth/executor-key.js';
 import { checkpointDirectory } from '../../src/daemon/agent/checkpoint/location.js';
 import { SqliteCheckpointStore } from '../../src/daemon/agent/checkpoint/sqlite-store.js';
-import { loadOrCreateExecutorJwtKey } from '../../src/daemon/auth/agent/executor-key.js';
 import { readKeys } from '../../src/daemon/auth/nodes/key-files.js';
 import { readSecurityFile } from '../../src/daemon/auth/nodes/security-file.js';
 import { registryFile } from '../../src/daemon/master/registry/registry-location.js';

@@ -19,15 +19,6 @@ import { Resources } from '../../offers/resources/resources.js';
 import type { Containerizer } from '../../runtime/containerizer.js';
 import { readBootId } from '../../runtime/fingerprint/machine.js';
 import type * as checkpoint from '../../wire/gen/mesoctl-checkpoint.js';
-import {
-  type AgentSecurity,
-  buildMasterTlsTrust,
-  chooseAgentSecurityMode,
-  openAgentSecurity,
-} from '../auth/agent/agent-security.js';
-import { createRevokedCallerFinder } from '../auth/agent/find-revoked.js';
-import { type AgentAccessControl, openAgentAccessControl } from '../auth/agent/open-access.js';
-import { createAgentTicketVerifier } from '../auth/agent/ticket-reader.js';
 import { buildListenerTlsSettings, type OperatorTls, readOperatorTls } from '../auth/nodes/operator-tls.js';
 import type { AgentConfig } from '../config/agent-config.js';
 import { serveExternalLog } from '../http/files.js';
@@ -37,6 +28,15 @@ import { type AdvertisedAddress, advertisedAddress } from '../lifecycle/own-addr
 import { removeReadyFile, writeReadyFile } from '../lifecycle/ready-file.js';
 import { createWorkDir } from '../lifecycle/work-dir.js';
 import type { AgentExitReason, AgentHandle } from './agent-handle.js';
+import {
+  type AgentSecurity,
+  buildMasterTlsTrust,
+  chooseAgentSecurityMode,
+  openAgentSecurity,
+} from './auth/agent-security.js';
+import { createRevokedCallerFinder } from './auth/find-revoked.js';
+import { type AgentAccessControl, openAgentAccessControl } from './auth/open-access.js';
+import { createAgentTicketVerifier } from './auth/ticket-reader.js';
 import { checkpointDirectory } from './checkpoint/location.js';
 import type { AgentCore } from './core/agent-core.js';
 import { createAgentCore } from './core/agent-core.js';

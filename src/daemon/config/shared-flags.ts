@@ -6,8 +6,8 @@ import { isRejection, type Rejection } from '../../base/rejection.js';
 import type { LogLevel } from '../../base/system/logger.js';
 import { isIpAddress } from '../../net/ip.js';
 import { validateRole } from '../../wire/validation/roles.js';
-import { SECURITY_MODES } from '../auth/nodes/security-mode.js';
 import * as daemonKinds from './flag-kinds.js';
+import { SECURITY_MODES } from './security-modes.js';
 import { TLS_FLAGS } from './tls-flags.js';
 import { defaultWorkDir } from './work-dir.js';
 

@@ -15,17 +15,11 @@ import { type Endpoint, hostAndPort } from '../../net/address.js';
 import type { AllocatorOptions } from '../../offers/allocator/allocator.js';
 import type { MemberIdAndAddress } from '../../raft/node/raft-member.js';
 import { TUNNEL_PROTOCOL } from '../../wire/tunnel-protocol.js';
-import { chooseMasterSecurityMode } from '../auth/ca/master-security.js';
-import type { MasterSecurityComponents } from '../auth/ca/secured-master.js';
-import { MasterAuthenticator } from '../auth/master/master-authenticator.js';
-import { createServicesAccessHandler } from '../auth/master/services-access.js';
 import {
   buildListenerTlsSettings,
   readOperatorTls,
   warnIfTlsBlocksInternalClients,
 } from '../auth/nodes/operator-tls.js';
-import { addSignInRoutes } from '../auth/routes/sign-in.js';
-import { TunnelUpgradeRoute } from '../auth/routes/tunnels.js';
 import type { MasterConfig } from '../config/master-config.js';
 import { openAudit } from '../http/audit/open-audit.js';
 import { serveExternalLog } from '../http/files.js';
@@ -33,6 +27,12 @@ import { awaitAddresses } from '../lifecycle/await-address.js';
 import { ShutdownCoordinator } from '../lifecycle/lifecycle.js';
 import { removeReadyFile, writeReadyFile } from '../lifecycle/ready-file.js';
 import { createWorkDir } from '../lifecycle/work-dir.js';
+import { MasterAuthenticator } from './auth/master-authenticator.js';
+import { createServicesAccessHandler } from './auth/services-access.js';
+import { chooseMasterSecurityMode } from './ca/master-security.js';
+import type { MasterSecurityComponents } from './ca/secured-master.js';
+import { addSignInRoutes } from './http/auth/sign-in.js';
+import { TunnelUpgradeRoute } from './http/auth/tunnels.js';
 import { addMasterRoutes } from './http/routes.js';
 import type { MasterHandle, MasterStartOptions } from './master-handle.js';
 import { RaftRegistry } from './registry/raft-registry.js';

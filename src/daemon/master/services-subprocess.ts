@@ -12,9 +12,9 @@ import type { KeyRing } from '../../net/key-ring.js';
 import type { TlsListenerConfig } from '../../net/secure-port.js';
 import { SERVICES_CALLER } from '../../security/caller.js';
 import { issueTicket, MASTERS_AUDIENCE } from '../../security/tickets/tickets.js';
-import type { ServicesAccessHandler } from '../auth/master/services-access.js';
 import type { MasterConfig } from '../config/master-config.js';
 import { allowedHostHeaderNames } from '../lifecycle/own-address.js';
+import type { ServicesAccessHandler } from './auth/services-access.js';
 import { ServicesProcessSupervisor } from './services-child.js';
 
 export interface ServicesSubprocessDeps {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { openWorker } from '../../../src/base/system/worker.js';
-import { MasterAccounts } from '../../../src/daemon/auth/accounts/master-accounts.js';
+import { MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import { readSnapshot } from '../../../src/daemon/master/registry/registry-snapshot.js';
 import { storeLimits } from '../../../src/daemon/master/store/limits.js';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../../src/raft/core/options.js';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
-import { MasterAccounts } from '../../../src/daemon/auth/accounts/master-accounts.js';
+import { MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import type { RecordKey, RecordStore, RecordValue } from '../../../src/daemon/master/registry/record-store.js';
 import { readSnapshot } from '../../../src/daemon/master/registry/registry-snapshot.js';
 import { until } from '../../harness/process.mjs';

@@ -10,8 +10,8 @@ import { reject } from '../../../src/base/rejection.js';
 import {
   AgentAuthenticator,
   type AgentAuthenticatorOptions,
-} from '../../../src/daemon/auth/agent/agent-authenticator.js';
-import { openAgentAccessControl } from '../../../src/daemon/auth/agent/open-access.js';
+} from '../../../src/daemon/agent/auth/agent-authenticator.js';
+import { openAgentAccessControl } from '../../../src/daemon/agent/auth/open-access.js';
 import type { AuthenticatedRealm } from '../../../src/daemon/auth/requests/request-authenticator.js';
 import { AuthenticationFailure, type AuthenticationOutcome } from '../../../src/http/auth/authenticator.js';
 import type { Caller } from '../../../src/security/caller.js';

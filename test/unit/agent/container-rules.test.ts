@@ -1,12 +1,12 @@
 // Authorization for launching containers that are root-equivalent regardless of their user.
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
-import { toMesosContainerId } from '../../../src/daemon/agent/core/model/container-run.js';
 import {
   authorizeAttach,
   authorizeContainerAction,
   authorizeContainerLaunch,
-} from '../../../src/daemon/auth/agent/container-rules.js';
+} from '../../../src/daemon/agent/auth/container-rules.js';
+import { toMesosContainerId } from '../../../src/daemon/agent/core/model/container-run.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';

@@ -3,11 +3,11 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { createFileAuthorizer } from '../../../src/daemon/agent/auth/file-rules.js';
+import { recordSandboxOwner } from '../../../src/daemon/agent/auth/sandbox-owner.js';
+import { filterViewByPermissions } from '../../../src/daemon/agent/auth/visible-view.js';
 import { createFramework } from '../../../src/daemon/agent/core/model/framework.js';
 import type { AgentView, ExecutorView, TaskView } from '../../../src/daemon/agent/core/model/view.js';
-import { createFileAuthorizer } from '../../../src/daemon/auth/agent/file-rules.js';
-import { recordSandboxOwner } from '../../../src/daemon/auth/agent/sandbox-owner.js';
-import { filterViewByPermissions } from '../../../src/daemon/auth/agent/visible-view.js';
 import { SandboxFiles } from '../../../src/runtime/sandbox/files.js';
 import type { Action } from '../../../src/security/rules/actions.js';
 import type { ActionObject } from '../../../src/security/rules/approver.js';

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { RevocationCheckingAuthenticator } from '../../../src/daemon/auth/agent/ticket-revocation.js';
+import { RevocationCheckingAuthenticator } from '../../../src/daemon/agent/auth/ticket-revocation.js';
 import { AuthenticationFailure, type RequestCredentials } from '../../../src/http/auth/authenticator.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { TICKET_LIFE_MS } from '../../../src/security/tickets/tickets.js';

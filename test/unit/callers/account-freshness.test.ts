@@ -1,6 +1,6 @@
 // How long a master without a leader trusts its copy of the accounts.
 import { expect, it } from 'vitest';
-import { AccountFreshness } from '../../../src/daemon/auth/master/account-freshness.js';
+import { AccountFreshness } from '../../../src/daemon/master/auth/account-freshness.js';
 import type { RequestCredentials } from '../../../src/http/auth/authenticator.js';
 import { type Caller, SERVICES_CALLER } from '../../../src/security/caller.js';
 

@@ -3,12 +3,12 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { AuditFileWriter } from '../../../src/daemon/http/audit/audit-file.js';
 import {
   MASTER_CALL_PERMISSIONS,
   MASTER_EXTENSION_CALL_PERMISSIONS,
   SCHEDULER_CALL_PERMISSIONS,
-} from '../../../src/daemon/auth/master/call-permissions.js';
-import { AuditFileWriter } from '../../../src/daemon/http/audit/audit-file.js';
+} from '../../../src/daemon/master/auth/call-permissions.js';
 import { Auditor, auditLineOfCall, auditLineOfRequest } from '../../../src/http/audit/auditor.js';
 import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import { silentLogger } from '../http/fixture.js';

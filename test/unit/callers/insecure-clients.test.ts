@@ -3,7 +3,7 @@ import { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
-import { InsecureClientTracker } from '../../../src/daemon/auth/master/insecure-clients.js';
+import { InsecureClientTracker } from '../../../src/daemon/master/auth/insecure-clients.js';
 import { AuthenticationFailure, type AuthenticationOutcome } from '../../../src/http/auth/authenticator.js';
 import { ANONYMOUS_CALLER, type Caller } from '../../../src/security/caller.js';
 

@@ -3,14 +3,14 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
 import { printWebUiUrl } from '../../../src/cli/show/print-web-ui.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
-import type { Accounts } from '../../../src/daemon/auth/accounts/accounts.js';
+import { RequestAuthenticator } from '../../../src/daemon/auth/requests/request-authenticator.js';
+import type { Accounts } from '../../../src/daemon/master/accounts/accounts.js';
 import {
   BrowserSessions,
   formatSessionSetCookie,
   parseSessionCookie,
-} from '../../../src/daemon/auth/master/browser-sessions.js';
-import { RequestAuthenticator } from '../../../src/daemon/auth/requests/request-authenticator.js';
-import { addSignInRoutes } from '../../../src/daemon/auth/routes/sign-in.js';
+} from '../../../src/daemon/master/auth/browser-sessions.js';
+import { addSignInRoutes } from '../../../src/daemon/master/http/auth/sign-in.js';
 import { createHostGuard } from '../../../src/http/auth/host-guard.js';
 import { LoginRateLimiter } from '../../../src/http/auth/login-rate-limiter.js';
 import { Router } from '../../../src/http/router.js';

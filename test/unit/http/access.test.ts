@@ -1,11 +1,11 @@
 // Pins the realm and permission of each route, and the calls that need no permission, so that additions get reviewed.
 import { afterEach, describe, expect, test } from 'vitest';
 import { isRejection, reject } from '../../../src/base/rejection.js';
+import * as agentNeeds from '../../../src/daemon/agent/auth/call-permissions.js';
 import { AGENT_PROCESS_NAME } from '../../../src/daemon/agent/drivers/process-names.js';
 import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
 import { addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
-import * as agentNeeds from '../../../src/daemon/auth/agent/call-permissions.js';
-import * as masterNeeds from '../../../src/daemon/auth/master/call-permissions.js';
+import * as masterNeeds from '../../../src/daemon/master/auth/call-permissions.js';
 import { canViewWholeCluster } from '../../../src/daemon/master/core/validation/authorization.js';
 import type { MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
 import { addMasterRoutes } from '../../../src/daemon/master/http/routes.js';

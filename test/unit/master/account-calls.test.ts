@@ -3,9 +3,9 @@ import { X509Certificate } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
-import { MasterAccounts } from '../../../src/daemon/auth/accounts/master-accounts.js';
-import { handleAccountCall, isAccountCall, whoAmI } from '../../../src/daemon/auth/routes/account-calls.js';
-import type { AccountServices, MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
+import { type AccountServices, MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
+import { handleAccountCall, isAccountCall, whoAmI } from '../../../src/daemon/master/http/auth/account-calls.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
 import { ANONYMOUS_CALLER, type Caller, SERVICES_CALLER } from '../../../src/security/caller.js';
 import {
   computeCaPin,

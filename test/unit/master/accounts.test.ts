@@ -2,9 +2,9 @@
 import { createHmac } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import { accountToCaller } from '../../../src/daemon/auth/accounts/account-records.js';
-import { MAX_TOKENS, MAX_USERS, MasterAccounts } from '../../../src/daemon/auth/accounts/master-accounts.js';
-import { deleteOutdatedTokens, startTokenCleanup } from '../../../src/daemon/auth/accounts/token-cleanup.js';
+import { accountToCaller } from '../../../src/daemon/master/accounts/account-records.js';
+import { MAX_TOKENS, MAX_USERS, MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
+import { deleteOutdatedTokens, startTokenCleanup } from '../../../src/daemon/master/accounts/token-cleanup.js';
 import type { NodeRole } from '../../../src/security/identity.js';
 import { type CramResponse, createChallenge, parseCramResponse } from '../../../src/security/tokens/cram-md5.js';
 import type { CreatedToken, CreateToken, SetUser } from '../../../src/wire/gen/mesoctl-security.js';

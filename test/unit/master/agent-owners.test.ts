@@ -1,7 +1,7 @@
 // Knowing an agent's ID must not be enough to impersonate the agent.
 import { expect, it } from 'vitest';
-import { AgentIdNodeBindings } from '../../../src/daemon/auth/ca/agent-owners.js';
-import { encodeNodeRecord } from '../../../src/daemon/auth/ca/node-records.js';
+import { AgentIdNodeBindings } from '../../../src/daemon/master/ca/agent-owners.js';
+import { encodeNodeRecord } from '../../../src/daemon/master/ca/node-records.js';
 import { RecordCache, type RecordStore } from '../../../src/daemon/master/registry/record-store.js';
 import { silentLogger } from '../http/fixture.js';
 import { Harness } from './support/harness.js';

@@ -2,9 +2,9 @@
 import type { IncomingMessage } from 'node:http';
 import { expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import { MasterAccounts } from '../../../src/daemon/auth/accounts/master-accounts.js';
-import { createTokenVerifiers } from '../../../src/daemon/auth/master/token-readers.js';
 import { RequestAuthenticator } from '../../../src/daemon/auth/requests/request-authenticator.js';
+import { MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
+import { createTokenVerifiers } from '../../../src/daemon/master/auth/token-readers.js';
 import { LoginRateLimiter } from '../../../src/http/auth/login-rate-limiter.js';
 import {
   createCertificateAuthority,

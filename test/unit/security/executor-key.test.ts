@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { loadOrCreateExecutorJwtKey } from '../../../src/daemon/auth/agent/executor-key.js';
+import { loadOrCreateExecutorJwtKey } from '../../../src/daemon/agent/auth/executor-key.js';
 
 let folder: string;
 beforeEach(() => {

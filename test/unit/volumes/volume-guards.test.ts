@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import { findDeniedVolumeAction, mayImportSetuid } from '../../../src/daemon/auth/agent/volume-rules.js';
+import { findDeniedVolumeAction, mayImportSetuid } from '../../../src/daemon/agent/auth/volume-rules.js';
 import type { Exchange } from '../../../src/http/exchange.js';
 import { type HostPathRules, resolveOrCreateHostPath } from '../../../src/runtime/volumes/host-path.js';
 import { hostPathOf } from '../../../src/runtime/volumes/requested-volumes.js';

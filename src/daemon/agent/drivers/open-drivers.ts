@@ -1,10 +1,10 @@
 /** Creates the components that serve v0 driver executors as soon as the agent listens. */
 import type { Logger } from '../../../base/system/logger.js';
 import { createHostGuard } from '../../../http/auth/host-guard.js';
-import type { AgentAccessControl } from '../../auth/agent/open-access.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import { LibprocessTransport } from '../../libprocess/transport.js';
 import { allowedHostHeaderNames } from '../../lifecycle/own-address.js';
+import type { AgentAccessControl } from '../auth/open-access.js';
 import type { AgentView } from '../core/model/view.js';
 import { DriverListener } from './driver-listener.js';
 import { LibprocessNameSigner } from './process-names.js';

@@ -6,9 +6,9 @@ import { reject } from '../../../base/rejection.js';
 import * as executor from '../../../wire/gen/executor.js';
 import { negotiateFormat } from '../../../wire/media-type.js';
 import { validateExecutorCall } from '../../../wire/validation/executor-call.js';
-import { EXECUTOR_CALL_PERMISSIONS } from '../../auth/agent/call-permissions.js';
-import { verifyExecutorClaims } from '../../auth/agent/executor-claims.js';
 import type { CallApiDefinition } from '../../http/handle-call.js';
+import { EXECUTOR_CALL_PERMISSIONS } from '../auth/call-permissions.js';
+import { verifyExecutorClaims } from '../auth/executor-claims.js';
 import type { AgentHandlerContext } from './handler-context.js';
 import { NOT_RECOVERED_REJECTION } from './operator-api.js';
 

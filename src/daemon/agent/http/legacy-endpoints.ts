@@ -2,9 +2,9 @@
 import { reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
 import * as mesos from '../../../wire/gen/mesos.js';
-import { containerVisibilityFilter } from '../../auth/agent/container-rules.js';
-import { filterViewByPermissions } from '../../auth/agent/visible-view.js';
 import { type JsonObject, messageToRawJson, stringifyLegacy } from '../../http/legacy-json.js';
+import { containerVisibilityFilter } from '../auth/container-rules.js';
+import { filterViewByPermissions } from '../auth/visible-view.js';
 import type { AgentView } from '../core/model/view.js';
 import { type DescribedContainer, describeContainers } from './containers.js';
 import type { AgentHandler, AgentHandlerContext } from './handler-context.js';

@@ -14,9 +14,6 @@ import {
   parseAgentContentType,
 } from '../../../wire/media-type.js';
 import { validateAgentCall } from '../../../wire/validation/agent-call.js';
-import { OPERATOR_CALL_PERMISSIONS } from '../../auth/agent/call-permissions.js';
-import { containerVisibilityFilter } from '../../auth/agent/container-rules.js';
-import { filterViewByPermissions } from '../../auth/agent/visible-view.js';
 import { handleSharedDaemonCall } from '../../http/daemon-routes.js';
 import { handleFileCall, wantsPhysicalFiles } from '../../http/files.js';
 import {
@@ -26,6 +23,9 @@ import {
   type ReceivedCall,
 } from '../../http/handle-call.js';
 import { handleLoggingLevelCall } from '../../http/verbosity.js';
+import { OPERATOR_CALL_PERMISSIONS } from '../auth/call-permissions.js';
+import { containerVisibilityFilter } from '../auth/container-rules.js';
+import { filterViewByPermissions } from '../auth/visible-view.js';
 import type { AgentView } from '../core/model/view.js';
 import { pruneImages } from '../images/prune-images.js';
 import { attachInput } from './containers/attach-input.js';

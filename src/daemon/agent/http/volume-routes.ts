@@ -16,12 +16,7 @@ import {
 } from '../../../runtime/volumes/volume.js';
 import { mayActAsRoot } from '../../../security/rules/root-user.js';
 import { type AgentVolume, TAR_MEDIA_TYPE, TRANSFER_IDLE_TIMEOUT_MS } from '../../../wire/volume-transfer.js';
-import {
-  findDeniedVolumeAction,
-  mayImportSetuid,
-  VOLUME_ACTIONS,
-  type VolumeAccess,
-} from '../../auth/agent/volume-rules.js';
+import { findDeniedVolumeAction, mayImportSetuid, VOLUME_ACTIONS, type VolumeAccess } from '../auth/volume-rules.js';
 import type { AgentView } from '../core/model/view.js';
 import { findVolumeUsers } from '../core/operations/volume-users.js';
 import type { AgentHandlerContext } from './handler-context.js';

@@ -8,7 +8,7 @@ import type { Containerizer, ExecUserScope } from '../../../runtime/containerize
 import type { ContainerStreams } from '../../../runtime/streams/container-streams.js';
 import { findUnsupportedExecField } from '../../../runtime/validation/support.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { hostUserOf } from '../../auth/agent/container-rules.js';
+import { hostUserOf } from '../auth/container-rules.js';
 import { type ContainerExit, toContainerExit } from '../containers/container-exit.js';
 import { formatContainerId } from '../containers/container-id.js';
 import { commandInfoToArgv, findTtyWindowSize } from '../shell/container-spec.js';

@@ -19,7 +19,7 @@ import {
   runDir,
 } from '../../../runtime/sandbox/paths.js';
 import type { ActionObject } from '../../../security/rules/approver.js';
-import { recordSandboxOwner } from '../../auth/agent/sandbox-owner.js';
+import { recordSandboxOwner } from '../auth/sandbox-owner.js';
 
 /** Minimum free inodes, enough for about twenty concurrent launches. */
 const MIN_FREE_INODES = 128;

@@ -2,9 +2,9 @@
 import { assertPresent } from '../../../base/assert.js';
 import { systemClock } from '../../../base/system/clock.js';
 import { readProductVersion } from '../../../base/system/product-version.js';
-import { createFileAuthorizer } from '../../auth/agent/file-rules.js';
 import { LogVerbosityController } from '../../http/verbosity.js';
 import { sortByName } from '../../metrics/snapshot.js';
+import { createFileAuthorizer } from '../auth/file-rules.js';
 import { collectMetrics, type MetricSources } from '../http/agent-metrics.js';
 import { ContainerWaiters } from '../http/containers/waits.js';
 import { addAgentPrometheusMetrics } from '../http/exposed-metrics.js';

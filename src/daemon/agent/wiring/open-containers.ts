@@ -9,7 +9,7 @@ import type { LinuxContainerizerOptions } from '../../../runtime/linux/linux-con
 import { explainCopiedWorkDir, openRuntimeDir } from '../../../runtime/state/runtime-dir.js';
 import { SecretDirectory } from '../../../runtime/state/secret-directory.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { ownedMasterKeysFinder, ownKeyDirectories } from '../../auth/agent/key-owners.js';
+import { ownedMasterKeysFinder, ownKeyDirectories } from '../auth/key-owners.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
 import type { ParentContainer } from '../containers/client-container.js';
 import { formatContainerId } from '../containers/container-id.js';

@@ -4,16 +4,8 @@
  */
 import { MesoError } from '../../../base/error.js';
 import { isIpAddress, isLoopback } from '../../../net/ip.js';
+import type { SecurityMode } from '../../config/security-modes.js';
 import { securityDirectory } from './key-files.js';
-
-export const SECURITY_MODES = ['off', 'optional', 'required'] as const;
-
-export type SecurityMode =
-  /** No TLS, credentials or keys. Used on loopback or with --insecure. */
-  | 'off'
-  /** Accepts both authenticated and anonymous peers, while a cluster migrates between modes. */
-  | 'optional'
-  | 'required';
 
 export interface SecurityModeInput {
   readonly daemon: 'master' | 'agent';

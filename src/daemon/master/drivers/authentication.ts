@@ -13,10 +13,10 @@ import type { Logger } from '../../../base/system/logger.js';
 import { ANONYMOUS_CALLER, type Caller } from '../../../security/caller.js';
 import type { CramResponse } from '../../../security/tokens/cram-md5.js';
 import type { StoredDriver } from '../../../wire/gen/mesoctl-registry.js';
-import type { MasterAuthenticator } from '../../auth/master/master-authenticator.js';
 import { DriverRejectionLog } from '../../libprocess/rejection-log.js';
 import type { IncomingDriverMessage, LibprocessTransport } from '../../libprocess/transport.js';
 import { parseUpid } from '../../libprocess/upid.js';
+import type { MasterAuthenticator } from '../auth/master-authenticator.js';
 import { SaslExchanges } from './sasl.js';
 
 /** How long an unused authentication stays valid. Drivers register immediately, and retry within a minute. */

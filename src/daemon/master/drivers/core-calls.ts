@@ -7,8 +7,8 @@ import { type Auditor, auditLineOfCall } from '../../../http/audit/auditor.js';
 import type { Caller } from '../../../security/caller.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
 import { validateSchedulerCall } from '../../../wire/validation/scheduler-call.js';
-import { SCHEDULER_CALL_PERMISSIONS } from '../../auth/master/call-permissions.js';
 import type { DriverRejectionLog } from '../../libprocess/rejection-log.js';
+import { SCHEDULER_CALL_PERMISSIONS } from '../auth/call-permissions.js';
 import type { MasterEvent, RequestId } from '../core/protocol.js';
 
 /** Maximum number of queued calls across all drivers. The core processes this many in a few seconds. */

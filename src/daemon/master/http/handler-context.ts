@@ -2,22 +2,21 @@
 
 import type { Clock } from '../../../base/clock.js';
 import type { Exchange } from '../../../http/exchange.js';
-import type { KeyRing } from '../../../net/key-ring.js';
 import type { Allocator } from '../../../offers/allocator/allocator.js';
 import type { SandboxFiles } from '../../../runtime/sandbox/files.js';
 import type { Caller } from '../../../security/caller.js';
 import type { Approver } from '../../../security/rules/approver.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { MasterAccounts } from '../../auth/accounts/master-accounts.js';
-import type { CaManager } from '../../auth/ca/ca-manager.js';
-import type { CertificateIssuer } from '../../auth/ca/certificate-issuer.js';
-import type { InsecureClientTracker } from '../../auth/master/insecure-clients.js';
-import type { VisibilityFilterCache } from '../../auth/master/visibility-filters.js';
 import type { MasterKeys } from '../../auth/nodes/master-keys.js';
 import type { MasterConfig } from '../../config/master-config.js';
 import type { LogVerbosityController } from '../../http/verbosity.js';
 import type { Exposition } from '../../metrics/exposition.js';
 import type { Metric } from '../../metrics/snapshot.js';
+import type { AccountServices } from '../accounts/master-accounts.js';
+import type { InsecureClientTracker } from '../auth/insecure-clients.js';
+import type { VisibilityFilterCache } from '../auth/visibility-filters.js';
+import type { CaManager } from '../ca/ca-manager.js';
+import type { CertificateIssuer } from '../ca/certificate-issuer.js';
 import type { MasterView } from '../core/model/view.js';
 import type { ConnectionId, MasterEvent } from '../core/protocol.js';
 import type { DriverVolumeRecords } from '../registry/driver-volume-records.js';
@@ -81,14 +80,6 @@ export interface MasterHandlerContext {
   snapshotSavedAt(): number | undefined;
   /** Records a completed snapshot download. */
   onSnapshotSaved(): void;
-}
-
-/** The dependencies of account calls. They exist only in a secured cluster. */
-export interface AccountServices {
-  readonly mode: 'optional' | 'required';
-  readonly accounts: MasterAccounts;
-  /** The master's identity, which signs tickets. */
-  readonly keys: Pick<KeyRing, 'identity'>;
 }
 
 /** The components that issue and manage node certificates in a secured cluster. */

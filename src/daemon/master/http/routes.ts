@@ -11,12 +11,12 @@ import {
 } from '../../../http/auth/access.js';
 import type { Route, Router } from '../../../http/router.js';
 import type { Action } from '../../../security/rules/actions.js';
-import { addJoiningRoutes } from '../../auth/routes/joining.js';
-import { addTicketRevocationCheckRoute } from '../../auth/routes/ticket-review.js';
 import { addDaemonRoutes } from '../../http/daemon-routes.js';
 import { addFileRoutes } from '../../http/files.js';
 import { createCallApiRoute } from '../../http/handle-call.js';
 import { addVerbosityRoute } from '../../http/verbosity.js';
+import { addJoiningRoutes } from './auth/joining.js';
+import { addTicketRevocationCheckRoute } from './auth/ticket-review.js';
 import { createExtensionApi } from './extension/extension-api.js';
 import { handleGetLeader } from './extension/members.js';
 import { createSnapshotDownloadHandler } from './extension/snapshot-download.js';

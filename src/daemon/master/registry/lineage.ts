@@ -1,7 +1,7 @@
 /**
  * Tracks the cluster that this one was restored from, whose agents may re-register here. Only the master whose
  * directory was created from the snapshot knows it. An open cluster does not replicate it as a record, so that it can
- * be downgraded to a release without records. Secured clusters do (src/daemon/auth/ca/cluster-id-history.ts).
+ * be downgraded to a release without records. Secured clusters do (src/daemon/master/ca/cluster-id-history.ts).
  */
 import type { LeadershipView } from '../../../raft/node/protocol.js';
 

@@ -6,7 +6,7 @@ import type { CertificateAuthority } from '../../../security/certificates/certif
 import { sealDataKey, unsealDataKey } from '../../../security/certificates/seal.js';
 import { AES_KEY_BYTES, decrypt, encrypt } from '../../../security/secrets/aes-gcm.js';
 import type { StoredDataKey, StoredVersion } from '../../../wire/gen/mesoctl-secrets.js';
-import { caFingerprint } from '../../auth/ca/ca-chain.js';
+import { caFingerprint } from '../ca/ca-chain.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
 import { DATA_KEY_RECORDS } from './secret-records.js';
 

@@ -4,7 +4,7 @@
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
-import { commitRecordsWithRetry } from '../../auth/accounts/change-records.js';
+import { commitRecordsWithRetry } from '../accounts/change-records.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
 import type { DataKeys, EncryptionKey } from './data-keys.js';
 import { readStoreState, STATE_ID, STATE_RECORDS } from './secret-records.js';

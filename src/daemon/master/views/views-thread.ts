@@ -8,7 +8,7 @@ import { getErrorMessage } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { openWorker } from '../../../base/system/worker.js';
 import type { Caller } from '../../../security/caller.js';
-import { startRevalidation } from '../../auth/master/revalidation.js';
+import { startRevalidation } from '../auth/revalidation.js';
 import {
   type FromViewsWorker,
   type SandboxFileLocation,

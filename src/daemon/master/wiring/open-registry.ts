@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { MesoError } from '../../../base/error.js';
 import type { MemberIdAndAddress } from '../../../raft/node/raft-member.js';
-import type { MasterSecurityComponents } from '../../auth/ca/secured-master.js';
+import type { MasterSecurityComponents } from '../ca/secured-master.js';
 import { openRaft } from '../registry/open-raft.js';
 import { quietPeriodMs } from '../registry/quiet-period.js';
 import type { RaftRegistry } from '../registry/raft-registry.js';

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { systemClock } from '../../../base/system/clock.js';
 import { type Endpoint, hostAndPort } from '../../../net/address.js';
 import { isWildcard, loopbackForWildcard } from '../../../net/ip.js';
-import { MasterSecurityComponents } from '../../auth/ca/secured-master.js';
-import { openAdminSocket } from '../../auth/master/admin-socket.js';
-import { createTokenVerifiers } from '../../auth/master/token-readers.js';
 import { ADMIN_SOCKET_RELATIVE_PATH } from '../../config/work-dir.js';
 import { allowedHostHeaderNames } from '../../lifecycle/own-address.js';
+import { openAdminSocket } from '../auth/admin-socket.js';
+import { createTokenVerifiers } from '../auth/token-readers.js';
+import { MasterSecurityComponents } from '../ca/secured-master.js';
 import type { RaftRegistry } from '../registry/raft-registry.js';
 import type { MasterComponents } from './components.js';
 

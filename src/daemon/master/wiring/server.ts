@@ -7,19 +7,19 @@ import { HttpServer } from '../../../http/server.js';
 import type { Endpoint } from '../../../net/address.js';
 import { isWildcard, loopbackForWildcard } from '../../../net/ip.js';
 import type { Caller } from '../../../security/caller.js';
-import type { MasterSecurityComponents } from '../../auth/ca/secured-master.js';
-import { startRevalidation } from '../../auth/master/revalidation.js';
-import { createWebUiAccess } from '../../auth/master/web-ui-access.js';
 import { buildListenerTlsSettings, createDriverDialer } from '../../auth/nodes/operator-tls.js';
 import { LibprocessTransport } from '../../libprocess/transport.js';
 import { allowedHostHeaderNames } from '../../lifecycle/own-address.js';
 import { LINK_UPGRADE_PROTOCOL } from '../../link/link-protocol.js';
 import { TRUNK_UPGRADE_PROTOCOL } from '../../link/relay/trunk.js';
+import { startRevalidation } from '../auth/revalidation.js';
+import type { MasterSecurityComponents } from '../ca/secured-master.js';
 import { SCHEDULER_FAST_PATH } from '../http/v1/scheduler-api.js';
 import { createRelay } from '../term/agent-relay.js';
 import { formatMasterApiAddress } from '../term/identity.js';
 import type { MasterShell } from '../term/master-shell.js';
 import { addWebUi } from '../views/web-ui.js';
+import { createWebUiAccess } from '../views/web-ui-tickets.js';
 import type { MasterComponents } from './components.js';
 
 /** Creates the libprocess transport for legacy scheduler drivers, unless they are disabled. */

@@ -7,13 +7,9 @@ import type { Exchange } from '../../../../http/exchange.js';
 import type * as agent from '../../../../wire/gen/agent.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { negotiateAgentResponse } from '../../../../wire/media-type.js';
-import {
-  authorizeAttach,
-  authorizeContainerAction,
-  authorizeContainerLaunch,
-} from '../../../auth/agent/container-rules.js';
-import { findContainerAuthzObject } from '../../../auth/agent/objects.js';
 import type { CallApiResult, ReceivedCall } from '../../../http/handle-call.js';
+import { authorizeAttach, authorizeContainerAction, authorizeContainerLaunch } from '../../auth/container-rules.js';
+import { findContainerAuthzObject } from '../../auth/objects.js';
 import type { ContainerExit } from '../../containers/container-exit.js';
 import { formatContainerId, rootContainerId } from '../../containers/container-id.js';
 import type { AgentView } from '../../core/model/view.js';

@@ -7,12 +7,12 @@
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import * as api from '../../../../wire/gen/mesoctl-api.js';
 import { validateExtensionCall } from '../../../../wire/validation/extension-call.js';
-import { MASTER_EXTENSION_CALL_PERMISSIONS } from '../../../auth/master/call-permissions.js';
-import { handleAccountCall, isAccountCall, whoAmI } from '../../../auth/routes/account-calls.js';
-import { handleNodeCall, isNodeCall } from '../../../auth/routes/node-calls.js';
 import type { CallApiDefinition, CallApiResult, ReceivedCall } from '../../../http/handle-call.js';
+import { MASTER_EXTENSION_CALL_PERMISSIONS } from '../../auth/call-permissions.js';
 import { findEntities } from '../../core/read/find.js';
 import { describeFrameworkCallLog } from '../../core/read/framework-calls.js';
+import { handleAccountCall, isAccountCall, whoAmI } from '../auth/account-calls.js';
+import { handleNodeCall, isNodeCall } from '../auth/node-calls.js';
 import { filterContextForCaller, type MasterHandlerContext } from '../handler-context.js';
 import { requireLeader } from '../leader-only.js';
 import { ownDriverVolumes } from './driver-volumes.js';

@@ -10,7 +10,7 @@ import { decodeJsonValue, tryParseJson } from '../../../../wire/json/json.js';
 import { decodeUtf8Body } from '../../../../wire/message-body.js';
 import type { MessageType } from '../../../../wire/schema.js';
 import { validateMasterCall } from '../../../../wire/validation/master-call.js';
-import { MASTER_CALL_PERMISSIONS } from '../../../auth/master/call-permissions.js';
+import { MASTER_CALL_PERMISSIONS } from '../../auth/call-permissions.js';
 import type { MasterHandlerContext } from '../handler-context.js';
 import { requireLeader } from '../leader-only.js';
 

@@ -1,0 +1,74 @@
+/** Encodes and decodes the account and token records of the registry, and derives a `Caller` from them. */
+import { formatAge } from '../../../base/text/format.js';
+import {
+  type AccessLevel,
+  type AuthenticationMethod,
+  type Caller,
+  SERVICES_PRINCIPAL,
+} from '../../../security/caller.js';
+import * as security from '../../../wire/gen/mesoctl-security.js';
+import { TypedRecords } from '../registry/decoded-records.js';
+import type { RecordStore } from '../registry/record-store.js';
+
+const LEVEL_OF: Readonly<Record<security.Level, AccessLevel | undefined>> = {
+  UNKNOWN_LEVEL: undefined,
+  VIEW: 'view',
+  OPERATE: 'operate',
+  ADMIN: 'admin',
+  FRAMEWORK: 'framework',
+};
+
+const WIRE_LEVEL_OF: Readonly<Record<AccessLevel, security.Level>> = {
+  view: 'VIEW',
+  operate: 'OPERATE',
+  admin: 'ADMIN',
+  framework: 'FRAMEWORK',
+};
+
+export function toWireAccessLevel(level: AccessLevel | undefined): security.Level | undefined {
+  return level && WIRE_LEVEL_OF[level];
+}
+
+export const USER_RECORD_TABLE = new TypedRecords('user', security.StoredUser);
+export const TOKEN_RECORD_TABLE = new TypedRecords('token', security.StoredToken);
+
+/** Returns whether the account for which the token was issued has been deleted. */
+export function isOrphanedToken(records: Pick<RecordStore, 'get'>, { account, token }: security.StoredToken): boolean {
+  return token.join === undefined && USER_RECORD_TABLE.find(records, token.user ?? '')?.account !== account;
+}
+
+export function isTokenExpired({ expires_at: at }: security.Token, nowMs: number): boolean {
+  return at !== undefined && nowMs >= at * 1000;
+}
+
+/** Formats how long ago an expired token expired. */
+export function formatTimeSinceExpiry({ expires_at: at = 0 }: security.Token, nowMs: number): string {
+  return `${formatAge(nowMs / 1000 - at)} ago`;
+}
+
+export function isRestrictedUser({ roles = [], run_as: runAs = [] }: security.User): boolean {
+  return roles.length > 0 || runAs.length > 0;
+}
+
+/**
+ * Converts an account to a caller. Returns undefined if it cannot log in: its level is from a later version, or an
+ * earlier version let it take the services principal's name.
+ */
+export function accountToCaller(
+  { user }: security.StoredUser,
+  proof: AuthenticationMethod,
+  token?: security.Token,
+): Caller | undefined {
+  const level = LEVEL_OF[user.level];
+  if (level === undefined || user.name === SERVICES_PRINCIPAL) return undefined;
+  return {
+    proof,
+    principal: user.name,
+    // Earlier versions stored admins with restrictions. Demote them, because an admin could lift its own restrictions.
+    level: level === 'admin' && isRestrictedUser(user) ? 'operate' : level,
+    roles: user.roles?.length ? user.roles : undefined,
+    runAs: user.run_as?.length ? user.run_as : undefined,
+    credential: token?.id,
+    expiresAtMs: token?.expires_at === undefined ? undefined : token.expires_at * 1000,
+  };
+}

@@ -1,0 +1,66 @@
+/** Runs the import check of `npm run check`, with the project's rules, on a small source tree that has planted imports. */
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, relative } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { projectRoot } from '../../harness/process.mjs';
+
+const TIMEOUT_MS = 120_000;
+const STATEMENTS = {
+  value: (path: string) => `export { value } from '${path}';`,
+  type: (path: string) => `import type { Type } from '${path}';\nexport type Alias = Type;`,
+  lazy: (path: string) => `export const load = () => import('${path}');`,
+};
+
+/** The paths are relative to src/, without an extension. */
+type Import = readonly [from: string, kind: keyof typeof STATEMENTS, to: string];
+
+const ALLOWED: readonly Import[] = [
+  ['cli/app/list', 'value', 'services/api/reports'],
+  ['cli/services/run-services', 'value', 'services/main'],
+  ['services/api/facade', 'value', 'services/spec/app'],
+  ['services/api/client', 'lazy', 'services/compat/earlier'],
+  ['daemon/master/start', 'value', 'daemon/auth/keys'],
+];
+
+const FORBIDDEN: readonly (readonly [rule: string, ...Import])[] = [
+  ['clients-use-the-api', 'cli/app/show', 'value', 'services/core/model'],
+  ['clients-use-the-api', 'cli/app/typed', 'type', 'services/core/model'],
+  ['clients-use-the-api', 'commands/app/show', 'lazy', 'services/core/model'],
+  ['clients-use-the-api', 'views/fields/app', 'value', 'services/spec/app'],
+  ['api-knows-no-scheduler', 'services/api/hidden', 'type', 'services/core/model'],
+  ['api-loads-compat-lazily', 'services/api/eager', 'value', 'services/compat/earlier'],
+  ['order-daemon-auth', 'daemon/auth/accounts', 'value', 'daemon/master/registry'],
+  ['order-daemon', 'daemon/unlisted/file', 'value', 'daemon/auth/keys'],
+];
+
+function checkImports(imports: readonly Import[]) {
+  const root = mkdtempSync(join(tmpdir(), 'mesoctl-import-rules-'));
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  for (const name of ['.dependency-cruiser.cjs', 'tsconfig.json', 'tools/check.mjs'])
+    cpSync(join(projectRoot, name), join(root, name));
+  symlinkSync(join(projectRoot, 'node_modules'), join(root, 'node_modules'));
+  const write = (name: string, text: string) => {
+    mkdirSync(join(root, 'src', dirname(name)), { recursive: true });
+    writeFileSync(join(root, 'src', `${name}.ts`), text);
+  };
+  for (const [from, kind, to] of imports) {
+    write(to, 'export const value = 1;\nexport type Type = number;');
+    write(from, STATEMENTS[kind](`./${relative(dirname(from), to)}.js`));
+  }
+  return spawnSync(process.execPath, [join(root, 'tools/check.mjs'), 'import direction'], {
+    encoding: 'utf8',
+    timeout: TIMEOUT_MS,
+  });
+}
+
+it('passes the imports that the rules allow', { timeout: TIMEOUT_MS }, () => {
+  expect(checkImports(ALLOWED)).toMatchObject({ status: 0, stdout: expect.stringContaining('import direction: ok') });
+});
+
+it('fails on each forbidden import, such as one of services/core in cli', { timeout: TIMEOUT_MS }, () => {
+  const { status, stdout } = checkImports(FORBIDDEN.map(([, ...planted]) => planted));
+  for (const [rule, from, , to] of FORBIDDEN) expect(stdout).toContain(`${rule}: src/${from}.ts → src/${to}.ts`);
+  expect(status).toBe(1);
+});
