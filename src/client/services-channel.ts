@@ -29,6 +29,8 @@ export interface ServicesSettings {
   readonly user: string;
   /** The value of --task-launch-timeout. */
   readonly launchTimeoutMs?: number | undefined;
+  /** The value of --stability-period. */
+  readonly stabilityPeriodMs?: number | undefined;
   /** The value of --scope-subnet. */
   readonly scopeSubnet?: string | undefined;
   /** Delay before the process tries to become the active scheduler. */

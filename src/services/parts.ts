@@ -36,6 +36,8 @@ export interface ServicesDepsOptions {
   readonly user: string;
   /** The value of --task-launch-timeout. */
   readonly launchTimeoutMs?: number | undefined;
+  /** The value of --stability-period. */
+  readonly stabilityPeriodMs?: number | undefined;
   /** The value of --scope-subnet. */
   readonly scopeSubnet?: string | undefined;
   /** DNS server settings. Undefined disables DNS. */
@@ -64,6 +66,7 @@ export function createServicesDeps(options: ServicesDepsOptions): ServicesDeps {
         archiveBytes: () => storeBytes() * ARCHIVE_SHARE,
         memoryBytes: getHeapStatistics().heap_size_limit,
         launchTimeoutMs: options.launchTimeoutMs,
+        stabilityPeriodMs: options.stabilityPeriodMs,
         scopeSubnet: options.scopeSubnet,
         jobs: new JobScheduler({ random, nextDue, clockSteps }),
       });

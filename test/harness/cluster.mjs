@@ -143,6 +143,9 @@ class Daemon {
  */
 export const WITHOUT_SERVICES = { MESOS_SERVICES: 'false' };
 
+/** Shortens the wait of every deployment. It is long enough to notice a command that exits at once. */
+const SHORT_STABILITY_PERIOD = { MESOS_STABILITY_PERIOD: '2secs' };
+
 /**
  * Returns the environment for a daemon under test. It omits inherited variables that would change the daemon's
  * settings, and extra CA certificates, which Node would parse at every start.
@@ -151,7 +154,7 @@ export function cleanEnvironment(extra) {
   const kept = Object.entries(process.env).filter(
     ([name]) => !/^(MESOS_|MESOCTL_|LIBPROCESS_|NODE_OPTIONS$|NODE_EXTRA_CA_CERTS$)/.test(name),
   );
-  return { ...Object.fromEntries(kept), ...WITHOUT_SERVICES, ...extra };
+  return { ...Object.fromEntries(kept), ...WITHOUT_SERVICES, ...SHORT_STABILITY_PERIOD, ...extra };
 }
 
 function createScratchDir() {

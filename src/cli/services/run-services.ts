@@ -22,6 +22,7 @@ export interface ServicesFlags extends ClusterFlags, ListenFlags {
   readonly user?: string | undefined;
   readonly 'dns-port'?: number | undefined;
   readonly 'task-launch-timeout': string;
+  readonly 'stability-period': string;
   readonly 'scope-subnet': string;
   readonly debug: boolean;
 }
@@ -53,6 +54,7 @@ export async function runServices(flags: ServicesFlags): Promise<void> {
     holder: randomUuid(),
     delayMs: 0,
     launchTimeoutMs,
+    stabilityPeriodMs: parseDurationFlag('--stability-period', flags['stability-period']),
     scopeSubnet: flags['scope-subnet'],
     logger: createDaemonLogger('mesoctl-services', flags.debug ? 'debug' : 'info'),
   };

@@ -38,6 +38,11 @@ export default class ServicesStart extends BaseCommand {
       helpValue: 'DURATION',
       default: '5mins',
     }),
+    'stability-period': Flags.string({
+      summary: 'how long a changed app must stay ready before the change has succeeded',
+      helpValue: 'DURATION',
+      default: '10secs',
+    }),
     'scope-subnet': Flags.string({
       summary: 'subnet for the virtual addresses of scopes and named VIPs',
       helpValue: 'CIDR',

@@ -46,6 +46,15 @@ export const SERVICES_FLAGS = {
     },
     '5mins',
   ),
+  stabilityPeriodMs: flagWithDefault(
+    {
+      name: 'stability-period',
+      summary: 'how long a changed app must stay ready before the change has succeeded and is a rollback target',
+      kind: kinds.duration({ min: 0 }),
+      group,
+    },
+    '10secs',
+  ),
   scopeSubnet: flagWithDefault(
     {
       name: 'scope-subnet',

@@ -87,6 +87,7 @@ async function settingsOf(deps: ServicesSubprocessDeps): Promise<ServicesSetting
     ownNames: allowedHostHeaderNames(config),
     user: servicesUser ?? (process.geteuid?.() === 0 ? NOBODY : currentUserName()),
     launchTimeoutMs: config.taskLaunchTimeoutMs,
+    stabilityPeriodMs: config.stabilityPeriodMs,
     scopeSubnet: config.scopeSubnet,
     delayMs: isLeading() ? 0 : DELAY_MS,
     logLevel,

@@ -23,7 +23,7 @@ export interface DockerImageRequest extends Pick<EnginePullRequest, 'image' | 'o
 const HUB = 'docker.io';
 const REFUSED = /\b(access denied|unauthorized|authentication required|no basic auth credentials)\b/;
 
-/** Makes Docker pull the image. Throws Docker's error, or IMAGE_FAILED with advice on credentials. */
+/** Makes Docker pull the image. Throws IMAGE_FAILED if Docker refuses, with advice if credentials are the cause. */
 export async function pullDockerImage(
   engine: Pick<DockerEngine, 'pull'>,
   { credentialSources, image, onProgress }: DockerImageRequest,
@@ -36,10 +36,13 @@ export async function pullDockerImage(
   try {
     await engine.pull({ image, credentials: found && credentialsOf(found, name), onProgress }, signal);
   } catch (error) {
-    if (!(error instanceof MesoError) || !REFUSED.test(error.message)) throw error;
+    if (!(error instanceof MesoError) || error.code !== 'ENGINE_REFUSED') throw error;
     const missing = `provide credentials for ${name}: set a pull secret, fetch .docker/config.json with the task, or set --docker-config on the agent`;
     const advice = found === undefined ? missing : credentialsAdvice({ credentials: found, name });
-    throw new MesoError('IMAGE_FAILED', error.message, { cause: error, suggestions: [advice] });
+    throw new MesoError('IMAGE_FAILED', error.message, {
+      cause: error,
+      suggestions: REFUSED.test(error.message) ? [advice] : [],
+    });
   }
 }
 

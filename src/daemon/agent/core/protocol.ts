@@ -11,7 +11,7 @@ import type {
   ContainerTermination,
 } from '../../../runtime/containerizer.js';
 import type { Volume } from '../../../runtime/volumes/volume.js';
-import type { LabelledCause } from '../../../wire/failure-cause.js';
+import type { ReportedCause } from '../../../wire/failure-cause.js';
 import type * as executor from '../../../wire/gen/executor.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type * as link from '../../../wire/gen/mesoctl-link.js';
@@ -146,7 +146,7 @@ export type AgentEvent =
       readonly containerId: string;
       readonly message: string;
       readonly isUserUnknown?: boolean;
-      readonly failureCause?: LabelledCause | undefined;
+      readonly failureCause?: ReportedCause | undefined;
     }
   | { readonly kind: 'container-terminated'; readonly termination: ContainerTermination }
   /** The result of `terminate-container`, sent even if signaling failed. */

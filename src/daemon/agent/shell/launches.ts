@@ -193,7 +193,7 @@ export class ContainerLaunchQueue {
     clearTimeout(slowTimer);
     this.#byContainer.delete(request.containerId);
     const failure = { message: getErrorMessage(error), ...(isUnknownUserError(error) ? { isUserUnknown: true } : {}) };
-    const failureCause = isCausedByDockerOutage(error) ? 'docker-engine' : undefined;
+    const failureCause = isCausedByDockerOutage(error) ? 'docker-engine' : imageCauseOf(error);
     this.#post({ kind: 'container-launch-failed', containerId: request.containerId, ...failure, failureCause });
   }
 
@@ -204,4 +204,9 @@ export class ContainerLaunchQueue {
 
 function abortError(containerId: string): MesoError {
   return new MesoError('LAUNCH_FAILED', 'the container launch was aborted', { details: { containerId } });
+}
+
+function imageCauseOf(error: unknown): 'image' | undefined {
+  if (error instanceof MesoError && error.code === 'IMAGE_FAILED') return 'image';
+  return error instanceof Error ? imageCauseOf(error.cause) : undefined;
 }

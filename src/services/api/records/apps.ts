@@ -2,6 +2,7 @@
 
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
+import type { ChangeFailure } from '../verdict.js';
 
 export interface App {
   readonly spec: AppSpec;
@@ -16,8 +17,10 @@ export interface App {
   readonly lastConfigChangeAt: string;
   /** True if the app has been deleted and its remaining instances are stopping. */
   readonly isDeleting: boolean;
-  /** True until all wanted instances of this configuration have been ready at once. Undefined in versions that an earlier release stored. */
+  /** True until this configuration has passed its stability period. Undefined in versions that an earlier release stored. */
   readonly isUnproven?: boolean | undefined;
+  /** Set in a previous version whose change had not succeeded when the next one replaced it. */
+  readonly failure?: ChangeFailure | undefined;
   /** Author and reason of the change, shown in the app's history. */
   readonly by?: ChangeAuthorAndMessage | undefined;
   /**
@@ -64,6 +67,8 @@ export interface Rollout {
   /** When the rollout began or a new instance last became ready, in Unix ms. */
   readonly progressAt: number;
   readonly reason?: string | undefined;
+  /** Classifies `reason`, and is meaningless without it. Releases before 0.3.0 neither set nor clear it. */
+  readonly failure?: ChangeFailure | undefined;
 }
 
 export type AppEventType =

@@ -4,6 +4,7 @@ import type { FailureCause } from '../../../wire/failure-cause.js';
 import type { TaskState, TaskStatus_Reason } from '../../../wire/gen/mesos.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
+import type { FailureStreak } from '../verdict.js';
 import { formatContainerTaskId } from './instance-id.js';
 
 export type InstancePhase =
@@ -62,6 +63,8 @@ export interface Instance {
    */
   readonly lastAddresses?: { readonly agent: string | undefined; readonly task: string | undefined } | undefined;
   readonly readiness?: ReadinessResult | undefined;
+  /** The failures of the preceding tasks. Persisted. `currentStreakOf` tells whether they still matter. */
+  readonly failures?: FailureStreak | undefined;
   /** Start of the imminent maintenance of the instance's agent, in Unix ms. */
   readonly leavingAt?: number | undefined;
   /** True if the instance is to be replaced because its agent is about to be drained. Persisted. */

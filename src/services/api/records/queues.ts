@@ -7,6 +7,8 @@ export interface LaunchQueueStatus {
   readonly since: number;
   /** Remaining launch backoff in ms; 0 if the instances wait only for offers. */
   readonly delayLeftMs: number;
+  /** The leader's description of the quota limit that the instances would exceed. Releases before 0.3.0 do not report it. */
+  readonly quotaLimit?: string | undefined;
   /** `instances: all` only: the agents that lack the resources for their instance. Undefined if there are none. */
   readonly fullAgents?: FullAgents | undefined;
   readonly offers: {

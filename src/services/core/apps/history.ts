@@ -2,6 +2,8 @@
 
 import { findLastHealthyVersion, withVersionNumbers } from '../../api/records/app-versions.js';
 import type { App } from '../../api/records/apps.js';
+import type { ChangeFailure } from '../../api/verdict.js';
+import { isInCrashLoop } from '../../plan/failure-streak.js';
 import { recordNewVersion } from '../events/record-events.js';
 import { storeBackendAddresses } from '../instances/instances.js';
 import type { AppEntry } from '../state/app-entry.js';
@@ -11,15 +13,16 @@ export const MAX_PREVIOUS_VERSIONS = 50;
 
 /**
  * Creates an app or replaces its current version, which moves into the history. The caller stores the app with its
- * rollout.
+ * rollout. `failure` is why the replaced version is rolled back, if it is.
  */
-export function setCurrentAppVersion(context: ServicesContext, app: App): AppEntry {
+export function setCurrentAppVersion(context: ServicesContext, app: App, failure?: ChangeFailure): AppEntry {
   const { state, outbox } = context;
   const before = state.appEntry(app.spec.id);
   let current = app;
   if (before !== undefined && before.app.version !== app.version) {
+    const previous = { ...before.app, failure: failure ?? failureOfReplacedVersion(before, context.now.unixMs) };
     // The numbers are stored before the history is trimmed, so that they never change.
-    const [numbered = app, ...older] = withVersionNumbers([app, before.app, ...before.older]);
+    const [numbered = app, ...older] = withVersionNumbers([app, previous, ...before.older]);
     current = numbered;
     before.older = withoutOldest(older, before);
     outbox.put({ kind: 'versions', appId: app.spec.id, versions: before.older });
@@ -32,15 +35,29 @@ export function setCurrentAppVersion(context: ServicesContext, app: App): AppEnt
   return appEntry;
 }
 
-/** Records that the current configuration has been healthy, in every version that has it. */
-export function markConfigurationHealthy(context: ServicesContext, appEntry: AppEntry): void {
-  const { lastConfigChangeAt, spec } = appEntry.app;
-  const needsMark = (app: App): boolean => app.isUnproven === true && app.lastConfigChangeAt === lastConfigChangeAt;
+/** Returns why the change of the current version has not succeeded, at the moment when another one replaces it. */
+function failureOfReplacedVersion({ app, instances, rollout }: AppEntry, now: number): ChangeFailure | undefined {
+  // The failure of a rollout that is rolling back belongs to the version before this one.
+  const failure = rollout?.reason === undefined ? undefined : rollout.failure;
+  if (failure !== undefined && failure.isRolledBack !== true) return failure;
+  for (const instance of app.isUnproven === true ? instances.values() : []) {
+    if (instance.failures === undefined || instance.version !== app.lastConfigChangeAt) continue;
+    const { code, message, taskId } = instance.failures;
+    if (isInCrashLoop(instance, now)) return { code, message, taskId };
+  }
+  return rollout?.state === 'cancelled' ? { code: 'superseded' } : undefined;
+}
+
+/** Records that a configuration has been healthy, in every version that has it. */
+export function markConfigurationHealthy(context: ServicesContext, appEntry: AppEntry, configuration: string): void {
+  const { spec } = appEntry.app;
+  const needsMark = (app: App): boolean => app.isUnproven === true && app.lastConfigChangeAt === configuration;
   if (appEntry.older.some(needsMark)) {
     appEntry.older = appEntry.older.map((app) => (needsMark(app) ? { ...app, isUnproven: false } : app));
     context.outbox.put({ kind: 'versions', appId: spec.id, versions: appEntry.older });
   }
-  storeApp(context, context.state.setApp({ ...appEntry.app, isUnproven: false }));
+  if (needsMark(appEntry.app)) context.state.setApp({ ...appEntry.app, isUnproven: false });
+  storeApp(context, appEntry);
 }
 
 export function storeApp(context: ServicesContext, appEntry: AppEntry): void {

@@ -12,7 +12,7 @@ import { routeDrainMsOf, stopInstance } from '../instances/instances.js';
 import { jobIdInChange } from '../protocol/job-change.js';
 import type { AppChange, AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { cancelDeployment } from '../rollouts/deployments.js';
-import { beginRollback, isRolloutHalted, setRollout } from '../rollouts/rollouts.js';
+import { beginRollback, forgetFailures, isRolloutHalted, setRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
@@ -151,6 +151,8 @@ function resetDelay(context: ServicesContext, appId: string): AppChangeResult {
   return { type: 'done' };
 }
 
+const ABORTED = { code: 'cancelled', reason: 'aborted' } as const;
+
 type RolloutChange = Extract<ServicesChange, { readonly type: 'rollout' }>;
 
 function controlRollout(context: ServicesContext, change: RolloutChange, by: ChangeAuthorAndMessage): AppChangeResult {
@@ -169,13 +171,13 @@ function controlRollout(context: ServicesContext, change: RolloutChange, by: Cha
   else if (action === 'pause' && (state === 'rolling' || state === 'awaiting'))
     setRollout(context, appEntry, { ...rollout, state: 'paused', pausedFrom: state });
   else if (action === 'resume' && state === 'paused') {
-    const { pausedFrom = 'rolling', reason, ...rest } = rollout;
-    appEntry.launchBackoff.reset();
+    const { pausedFrom = 'rolling', reason, failure: _, ...rest } = rollout;
+    forgetFailures(appEntry);
     setRollout(context, appEntry, { ...rest, state: pausedFrom, progressAt });
     // A secret that was corrected since the failure may have caused it.
     if (reason !== undefined) addDueSecretUpdate(context, appEntry, rollout.deploymentId);
   } else if (action !== 'abort' || !['rolling', 'awaiting', 'paused'].includes(rollout.state)) return refusal;
-  else if (!beginRollback(context, appEntry, rollout, 'aborted', by.principal)) return refuseAbort(appId);
+  else if (!beginRollback(context, appEntry, rollout, ABORTED, by.principal)) return refuseAbort(appId);
   return { type: 'done' };
 }
 

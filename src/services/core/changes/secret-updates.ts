@@ -5,6 +5,7 @@
 
 import { describeSecretChanges } from '../../api/messages/secret-messages.js';
 import type { App, ChangeAuthorAndMessage, Rollout } from '../../api/records/apps.js';
+import { LOOP_FAILURES } from '../../plan/failure-streak.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import { storeApp } from '../apps/history.js';
 import { publishEvent } from '../events/publish.js';
@@ -12,7 +13,7 @@ import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from '.
 import type { Deployment } from '../model/records.js';
 import { type SecretListChange, secretsNamedBy } from '../model/secret-catalog.js';
 import { changeApp } from '../rollouts/change-app.js';
-import { beginRollout, hasRolloutEnded, MAX_FAILED_LAUNCHES, STALLED_MS, setRollout } from '../rollouts/rollouts.js';
+import { beginRollout, hasRolloutEnded, STALLED_MS, setRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 import { beginRestartDeployment } from './changes.js';
@@ -88,6 +89,8 @@ function deployDueVersions(context: ServicesContext, appEntry: AppEntry): boolea
   const by = dueUpdateOf(context, app);
   if (by === undefined || isSecretUpdateHeld(state.versionsOf(id), rollout)) return false;
   if (rollout !== undefined && !hasRolloutEnded(rollout)) return updateStuckRollout(context, appEntry, rollout);
+  // If the update failed before the definition has proved itself, its rollback would undo that definition too.
+  if (appEntry.stability?.version === app.lastConfigChangeAt) return false;
   const deployment = state.deployments.get(state.lockOf(id) ?? '');
   if (deployment !== undefined)
     return isStalledByOtherApps(context, id, deployment) && addDueSecretUpdate(context, appEntry, deployment.id);
@@ -146,7 +149,7 @@ function checkStall(context: ServicesContext, appId: string, progressAt: number)
 
 function isFailing({ launchBackoff }: AppEntry, { reason, state, to }: Rollout): boolean {
   const { failures, unhealthy } = launchBackoff.attemptsOf(to);
-  return (state === 'paused' && reason !== undefined) || failures + unhealthy >= MAX_FAILED_LAUNCHES;
+  return (state === 'paused' && reason !== undefined) || failures + unhealthy >= LOOP_FAILURES;
 }
 
 /** Whether the rollout changes only secret versions, and has no ready instance with them yet. */

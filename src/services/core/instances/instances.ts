@@ -22,6 +22,7 @@ import { launchedSecretVersions } from '../model/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { instanceStatusOf } from '../state/instance-index.js';
 import type { ServicesContext } from '../step/context.js';
+import { takeInheritedStreak, withKillForFailure } from './failure-streaks.js';
 import { endProbes } from './probes.js';
 import { unusedTaskNumber } from './restore.js';
 
@@ -88,6 +89,7 @@ export function queueInstance(
     phaseSince: context.now.unixMs,
     isReplacement,
     pinnedAgentId,
+    failures: takeInheritedStreak(appEntry, version),
     health: [],
     isReady: false,
   });
@@ -100,7 +102,8 @@ export function markInstancePlaced(
   waiting: Instance,
   place: InstancePlacement,
 ): void {
-  const { id, appId, incarnation, version } = waiting;
+  const { id, appId, failures, incarnation, version } = waiting;
+  appEntry.quotaLimit = undefined;
   const phaseSince = context.now.unixMs;
   const app = appEntry.appOf(version);
   const secretVersions = app && launchedSecretVersions(context.state.secrets, app);
@@ -113,6 +116,7 @@ export function markInstancePlaced(
     phase: 'placed',
     phaseSince,
     place: { ...place, ...(hasDelegatedCheck && { hasDelegatedCheck }), ...(secretVersions && { secretVersions }) },
+    failures,
     health: [],
     isReady: false,
   });
@@ -151,8 +155,10 @@ function abandonLaunch(context: ServicesContext, appEntry: AppEntry, instance: I
     version,
     at: context.now.unixMs,
   };
-  recordInstanceEvent(context, instance, 'killed', appEntry.lastFailure.message);
-  stopInstance(context, appEntry, instance, 0);
+  const { message } = appEntry.lastFailure;
+  recordInstanceEvent(context, instance, 'killed', message);
+  const failed = withKillForFailure(context, appEntry, instance, { code: 'launch-failed', taskId, message });
+  stopInstance(context, appEntry, failed, 0);
 }
 
 /**
@@ -253,6 +259,7 @@ export function requeueInstance(
     notBefore,
     isReplacement: notBefore === undefined || undefined,
     pinnedAgentId: appEntry.slots && instance.place?.agentId,
+    failures: instance.failures,
     health: [],
     isReady: false,
   });

@@ -312,6 +312,9 @@ export class ClaimManager implements ClaimHandler {
     const before = roleClaimOf(context, claim);
     claim.status = status;
     claim.error = undefined;
+    const [appEntry, reason] = [context.state.appEntry(claim.candidate.id), waitReasonOf(status)];
+    if (appEntry !== undefined && claimStateOf(status) !== 'pending')
+      appEntry.quotaLimit = reason.type === 'limit' ? (reason.message ?? '') : undefined;
     claim.throttle = nextThrottle(context, claim, status);
     const after = roleClaimOf(context, claim);
     if (!this.isSupported) offerManager.reconsiderOffers();

@@ -113,7 +113,7 @@ function failDeployment(context: ServicesContext, deployment: Deployment, reason
   for (const app of deployment.affectedApps) {
     const appEntry = context.state.appEntry(app);
     if (appEntry?.rollout?.deploymentId === deployment.id && appEntry.rollout.state === 'blocked')
-      setRollout(context, appEntry, { ...appEntry.rollout, reason });
+      setRollout(context, appEntry, { ...appEntry.rollout, reason, failure: { code: 'refused', reason } });
   }
   publishStep(context, 'deployment_step_failure', deployment);
   publishDeploymentEvent(context, 'deployment_failed', deployment, { reason });

@@ -5,12 +5,17 @@
  * A rollback is never rolled back: if it fails, the rollout has failed.
  */
 
+import { formatFailedCheckCause } from '../../api/messages/failed-check.js';
+import { findLastHealthyVersion } from '../../api/records/app-versions.js';
 import type { App, Rollout, RolloutState } from '../../api/records/apps.js';
+import { taskIdOf } from '../../api/records/instances.js';
+import type { ChangeFailure } from '../../api/verdict.js';
+import { LOOP_FAILURES } from '../../plan/failure-streak.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveRolloutPolicy } from '../../spec/app-traits.js';
 import { withInstanceCount } from '../../spec/apps/scaled-app.js';
 import { formatRoute } from '../../spec/network/routes.js';
-import { markConfigurationHealthy, setCurrentAppVersion, storeApp } from '../apps/history.js';
+import { setCurrentAppVersion, storeApp } from '../apps/history.js';
 import { canaryCountOf, isCanaryPhase } from '../decisions/phases.js';
 import { publishRolloutChange } from '../events/publish.js';
 import { recordRolloutChange } from '../events/record-events.js';
@@ -19,10 +24,12 @@ import type { AppEntry } from '../state/app-entry.js';
 import type { InstancesByStatus } from '../state/instance-index.js';
 import { countLive } from '../state/instance-index.js';
 import type { ServicesContext } from '../step/context.js';
+import { advanceStabilityPeriod } from './stability.js';
+
+/** A failure for which the scheduler or an operator ends a rollout. */
+type RolloutFailure = ChangeFailure & { readonly reason: string };
 
 const TERMINAL_STATES: ReadonlySet<RolloutState> = new Set<RolloutState>(['done', 'failed', 'returned', 'cancelled']);
-/** Number of failed launches after which a configuration that has never worked fails its rollout. */
-export const MAX_FAILED_LAUNCHES = 3;
 /** Time without progress after which a rollout is considered stalled. */
 export const STALLED_MS = 5 * 60_000;
 /** Default deadline for a new instance to pass a check that never kills tasks. Matches the Kubernetes default. */
@@ -49,6 +56,8 @@ export function isRolloutHalted({ state, reason }: Rollout): boolean {
 export function setRollout(context: ServicesContext, appEntry: AppEntry, rollout: Rollout): void {
   recordRolloutChange(context, appEntry, appEntry.rollout, rollout);
   appEntry.rollout = rollout.state === 'done' ? undefined : rollout;
+  // The failures that a rollout has overcome must not roll it back afterwards.
+  if (rollout.state === 'done') appEntry.lastStreak = undefined;
   appEntry.progress.reset();
   appEntry.revision++;
   context.changed.add(rollout.appId);
@@ -57,17 +66,26 @@ export function setRollout(context: ServicesContext, appEntry: AppEntry, rollout
   publishRolloutChange(context, rollout);
 }
 
+/** Gives the app a fresh start: earlier failures neither delay its tasks nor count against its rollout. */
+export function forgetFailures(appEntry: AppEntry): void {
+  appEntry.launchBackoff.reset();
+  appEntry.lastStreak = undefined;
+  appEntry.killedForFailure = [];
+}
+
 /** Starts a blocked rollout when its deployment step begins. */
 export function beginRollout(context: ServicesContext, appEntry: AppEntry, rollout: Rollout): void {
-  appEntry.launchBackoff.reset();
+  forgetFailures(appEntry);
+  appEntry.quotaLimit = undefined;
   const state = rollout.pausedFrom === undefined ? 'rolling' : 'paused';
   setRollout(context, appEntry, { ...rollout, state, progressAt: context.now.unixMs });
 }
 
 /** Updates the rollout's state from its instances. Called after each reconciliation of the app. */
 export function advanceRollout(context: ServicesContext, appEntry: AppEntry): void {
-  if (appEntry.app.isUnproven === true && isProven(appEntry)) markConfigurationHealthy(context, appEntry);
+  advanceStabilityPeriod(context, appEntry, isAllReady(appEntry));
   const { rollout } = appEntry;
+  if (rollout === undefined) rollBackIfUnstable(context, appEntry);
   if (rollout === undefined || hasRolloutEnded(rollout)) return;
   if (rollout.state !== 'rolling' && rollout.state !== 'returning') return;
   const latest = appEntry.instanceIndex.of(rollout.to);
@@ -89,7 +107,7 @@ export function advanceRollout(context: ServicesContext, appEntry: AppEntry): vo
  * Whether all desired instances of the current configuration are ready. Old instances may still be stopping. Canaries
  * qualify only once promoted.
  */
-function isProven({ app, instanceIndex, rollout, slots }: AppEntry): boolean {
+function isAllReady({ app, instanceIndex, rollout, slots }: AppEntry): boolean {
   if (slots !== undefined) return slots.isUpToDate && slots.byState.ready.size > 0;
   const { instances } = app.spec;
   if (instances === 0 || instanceIndex.of(app.lastConfigChangeAt).ready.size < instances) return false;
@@ -117,6 +135,41 @@ function isComplete({ app, instanceIndex, slots }: AppEntry, { to }: Rollout): b
 
 /* ---------------------------------------------------------------- what goes wrong */
 
+/** Applies `on_failure: rollback` to a version that falls into a crash loop after its rollout, but within its stability period. */
+function rollBackIfUnstable(context: ServicesContext, appEntry: AppEntry): void {
+  const { app, currentStreak, older } = appEntry;
+  const { id: appId, instances } = app.spec;
+  if (app.isUnproven !== true || app.isDeleting || (currentStreak?.count ?? 0) < LOOP_FAILURES) return;
+  if (effectiveRolloutPolicy(app.spec).onFailure !== 'rollback') return;
+  // The app's deployment has usually finished. The rollback then belongs to none, and does not lock the app.
+  const rollout: Rollout = {
+    appId,
+    deploymentId: context.state.lockOf(appId) ?? context.options.uuid(),
+    from: findLastHealthyVersion([app, ...older])?.lastConfigChangeAt,
+    to: app.lastConfigChangeAt,
+    instancesBefore: instances,
+    state: 'rolling',
+    progressAt: context.now.unixMs,
+  };
+  const reason = `${currentStreak?.count} tasks failed within the stability period`;
+  if (beginRollback(context, appEntry, rollout, taskFailureOf(appEntry, reason)))
+    context.outbox.log('warn', 'rolling back a version that is not stable', { app: appId, reason });
+}
+
+function taskFailureOf({ currentStreak }: AppEntry, reason: string): RolloutFailure {
+  const { code = 'crash-loop', message, taskId } = currentStreak ?? {};
+  return { code, reason, message, taskId };
+}
+
+/** Blames a missed deadline on a crash loop if there is one. Otherwise it names a task that is not ready, or that failed last. */
+function deadlineFailureOf(appEntry: AppEntry, { unready }: InstancesByStatus, reason: string): RolloutFailure {
+  const failure = taskFailureOf(appEntry, reason);
+  if ((appEntry.currentStreak?.count ?? 0) >= LOOP_FAILURES) return failure;
+  const [instance] = unready.values();
+  const task = instance && { taskId: taskIdOf(instance), message: formatFailedCheckCause(instance) ?? failure.message };
+  return { ...failure, ...task, code: 'deadline-exceeded' };
+}
+
 function watchDeadline(context: ServicesContext, appEntry: AppEntry): void {
   const { rollout, app } = appEntry;
   const { deadlineSeconds, onFailure } = effectiveRolloutPolicy(app.spec);
@@ -126,14 +179,14 @@ function watchDeadline(context: ServicesContext, appEntry: AppEntry): void {
     return;
   }
   const { failures, unhealthy, hasRun } = appEntry.launchBackoff.attemptsOf(rollout.to);
-  if (!hasRun && failures >= MAX_FAILED_LAUNCHES) {
-    fail(context, appEntry, rollout, `${failures} tasks were started and none ever ran`);
+  if (!hasRun && failures >= LOOP_FAILURES) {
+    fail(context, appEntry, rollout, taskFailureOf(appEntry, `${failures} tasks were started and none ever ran`));
     return;
   }
   const latest = appEntry.instanceIndex.of(rollout.to);
   const count = failures + unhealthy;
-  if (deadlineSeconds === undefined && count >= MAX_FAILED_LAUNCHES && latest.ready.size === 0) {
-    fail(context, appEntry, rollout, `${count} tasks failed and none is ready`);
+  if (deadlineSeconds === undefined && count >= LOOP_FAILURES && latest.ready.size === 0) {
+    fail(context, appEntry, rollout, taskFailureOf(appEntry, `${count} tasks failed and none is ready`));
     return;
   }
   const blocker = appEntry.slots?.blocker;
@@ -143,9 +196,10 @@ function watchDeadline(context: ServicesContext, appEntry: AppEntry): void {
     deadlineSeconds === undefined ? latest.unready.size > 0 : isWaitingForNewInstances(appEntry, rollout);
   const isRunning = context.state.framework.isConnected && (isWaiting || blocker !== undefined);
   const leftMs = Math.floor(seconds * 1000 - appEntry.progress.update(context.now.monotonicMs, isRunning));
-  if (leftMs <= 0)
-    fail(context, appEntry, rollout, blocker ?? `nothing new was ready within ${seconds}s${readinessText(latest)}`);
-  else if (isRunning) context.reconcileLater(appEntry, leftMs);
+  if (leftMs <= 0) {
+    const reason = blocker ?? `nothing new was ready within ${seconds}s${readinessText(latest)}`;
+    fail(context, appEntry, rollout, deadlineFailureOf(appEntry, latest, reason));
+  } else if (isRunning) context.reconcileLater(appEntry, leftMs);
 }
 
 /**
@@ -182,15 +236,16 @@ function isWaitingForNewInstances({ app, instanceIndex, slots }: AppEntry, { to 
   return latest.unconfirmed.size === 0 && ![...instanceIndex.versions()].some(isEnding);
 }
 
-function fail(context: ServicesContext, appEntry: AppEntry, rollout: Rollout, reason: string): void {
+function fail(context: ServicesContext, appEntry: AppEntry, rollout: Rollout, failure: RolloutFailure): void {
   const { appId, state } = rollout;
+  const { reason } = failure;
   context.outbox.log('warn', 'rollout failed to make progress', { app: appId, state, reason });
   const { onFailure } = effectiveRolloutPolicy(appEntry.app.spec);
-  if (state === 'returning') setRollout(context, appEntry, { ...rollout, state: 'failed', reason });
+  if (state === 'returning') setRollout(context, appEntry, { ...rollout, state: 'failed', reason, failure });
   else if (onFailure === 'pause')
-    setRollout(context, appEntry, { ...rollout, state: 'paused', pausedFrom: 'rolling', reason });
-  else if (!beginRollback(context, appEntry, rollout, reason))
-    setRollout(context, appEntry, { ...rollout, state: 'failed', reason });
+    setRollout(context, appEntry, { ...rollout, state: 'paused', pausedFrom: 'rolling', reason, failure });
+  else if (!beginRollback(context, appEntry, rollout, failure))
+    setRollout(context, appEntry, { ...rollout, state: 'failed', reason, failure });
 }
 
 /**
@@ -201,10 +256,11 @@ export function beginRollback(
   context: ServicesContext,
   appEntry: AppEntry,
   rollout: Rollout,
-  reason: string,
+  cause: RolloutFailure,
   principal?: string,
 ): boolean {
   const { from, to } = rollout;
+  const { reason } = cause;
   const before = from === undefined || from === to ? undefined : appEntry.appOf(from);
   if (before === undefined || from === undefined) return false;
   const version = context.newVersion();
@@ -222,11 +278,13 @@ export function beginRollback(
     by,
   };
   const progressAt = context.now.unixMs;
-  appEntry.launchBackoff.reset();
+  // Aborting a rollout that has already failed does not hide why it failed.
+  const failure = { ...((rollout.reason && rollout.failure) || cause), isRolledBack: true } as const;
+  forgetFailures(appEntry);
   const { pausedFrom: _, isPromoted: __, ...rest } = rollout;
   context.state.servicePorts.remove(appEntry.app.spec);
   context.state.servicePorts.add(app.spec);
-  setCurrentAppVersion(context, app);
-  setRollout(context, appEntry, { ...rest, from: to, to: from, state: 'returning', progressAt, reason });
+  setCurrentAppVersion(context, app, failure);
+  setRollout(context, appEntry, { ...rest, from: to, to: from, state: 'returning', progressAt, reason, failure });
   return true;
 }

@@ -6,6 +6,7 @@
 import type { TimerHandle } from '../../../base/timers.js';
 import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
 import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
+import type { FailureStreak } from '../../api/verdict.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AgentUpdate } from '../model/records.js';
 import type { ScopeAddresses } from '../model/scope-index.js';
@@ -15,6 +16,16 @@ import { InstanceIndex } from './instance-index.js';
 import { LaunchBackoff } from './launch-backoff.js';
 import { OfferCounts } from './offer-counts.js';
 import { ProgressClock } from './progress-clock.js';
+
+/** A stability period in progress (`rollouts/stability.ts`). */
+export interface StabilityPeriod {
+  readonly version: string;
+  /** The number of ready instances when the period began. */
+  readonly instances: number;
+  /** The end of the period, in monotonic ms. */
+  readonly endsAtMs: number;
+  readonly failures: number;
+}
 
 export class AppEntry {
   readonly instances = new Map<string, Instance>();
@@ -30,6 +41,8 @@ export class AppEntry {
   readonly runningSinceMs = new Map<string, number>();
   /** Instances that were stored as unreachable and have not been reported alive since the takeover. They are loaded as running. */
   readonly storedAsUnreachable = new Set<string>();
+  /** Instances that were killed for a failure, and whose replacements are not queued yet. */
+  killedForFailure: Instance[] = [];
   app: App;
   /** The app definition that the active instance timers are based on. */
   timerSettings: AppSpec;
@@ -41,6 +54,11 @@ export class AppEntry {
   agentUpdate: AgentUpdate | undefined;
   scopeAddresses: ScopeAddresses | undefined;
   lastFailure: TaskFailure | undefined;
+  /** The streak of the instance that failed last since the rollout began, and its configuration. */
+  lastStreak: { readonly version: string; readonly failures: FailureStreak } | undefined;
+  stability: StabilityPeriod | undefined;
+  /** The leader's description of the quota limit that the last claim for this app exceeded. */
+  quotaLimit: string | undefined;
   /** Recently terminated tasks, newest first. */
   endedTasks: readonly EndedTask[] = [];
   /** Recent events, newest first. */
@@ -62,6 +80,11 @@ export class AppEntry {
   appOf(version: string): App | undefined {
     if (this.app.lastConfigChangeAt === version) return this.app;
     return this.older.find(({ lastConfigChangeAt }) => lastConfigChangeAt === version);
+  }
+
+  /** Returns the streak of the instance that failed last, if it runs the current configuration. */
+  get currentStreak(): FailureStreak | undefined {
+    return this.lastStreak?.version === this.app.lastConfigChangeAt ? this.lastStreak.failures : undefined;
   }
 
   /** Returns the app with all the state that the next scheduler needs after a takeover. */

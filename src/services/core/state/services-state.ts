@@ -263,7 +263,8 @@ export class ServicesState implements ServicesView {
         delayLeftMs = Math.max(delayLeftMs, appEntry.backoffLeftMsOf(instance, this.monotonicMs));
       }
     if (count === 0) return undefined;
-    return { count, since, delayLeftMs, offers: appEntry.offers.now, fullAgents: this.#fullAgentsOf(appEntry) };
+    const { offers, quotaLimit } = appEntry;
+    return { count, since, delayLeftMs, quotaLimit, offers: offers.now, fullAgents: this.#fullAgentsOf(appEntry) };
   }
 
   #fullAgentsOf({ slots }: AppEntry): FullAgents | undefined {

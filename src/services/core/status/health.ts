@@ -19,9 +19,11 @@ import { findRestartBlocker } from '../decisions/restart-blockers.js';
 import { publishFailedCheck } from '../events/health-check-events.js';
 import { publishEvent } from '../events/publish.js';
 import { recordInstanceEvent } from '../events/record-events.js';
+import { withKillForFailure } from '../instances/failure-streaks.js';
 import { put, stopInstance } from '../instances/instances.js';
 import { beginProbes } from '../instances/probes.js';
 import type { ProbeResult } from '../protocol/protocol.js';
+import { hasRolloutEnded } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ProbeOutcome } from '../state/probed-tasks.js';
 import type { ServicesContext } from '../step/context.js';
@@ -171,10 +173,11 @@ function stopUnhealthy(
 ): void {
   const { id, appId, version, place } = instance;
   const reason = cause ?? 'health checks failed';
-  recordUnhealthyKill(context, appEntry, instance, taskIdOf(instance));
+  const taskId = taskIdOf(instance);
+  const message = recordUnhealthyKill(context, appEntry, instance, taskId);
   publishEvent(context, 'unhealthy_instance_kill_event', {
     appId,
-    taskId: taskIdOf(instance),
+    taskId,
     instanceId: id,
     version,
     reason,
@@ -182,22 +185,23 @@ function stopUnhealthy(
     slaveId: place?.agentId ?? null,
   });
   context.outbox.log('info', 'killing a task that failed its health checks', {
-    task_id: taskIdOf(instance),
+    task_id: taskId,
     cause: reason,
   });
-  stopInstance(context, appEntry, instance, 0);
+  const failed = withKillForFailure(context, appEntry, instance, { code: 'unhealthy', taskId, message });
+  stopInstance(context, appEntry, failed, 0);
 }
 
 /**
  * Records a health check kill, by the scheduler or an agent, as the app's last failure. Includes the check with the
- * most consecutive failures and its result.
+ * most consecutive failures and its result. Returns the failure's message.
  */
 export function recordUnhealthyKill(
   context: ServicesContext,
   appEntry: AppEntry,
   instance: Instance,
   taskId: string,
-): void {
+): string {
   const { appId, health, place, version } = instance;
   const failures = health.map(({ consecutiveFailures }) => consecutiveFailures);
   const index = Math.max(0, failures.indexOf(Math.max(...failures)));
@@ -216,6 +220,7 @@ export function recordUnhealthyKill(
     at: context.now.unixMs,
   };
   recordInstanceEvent(context, instance, 'killed', `it failed its health check: ${reason}`, taskId);
+  return appEntry.lastFailure.message;
 }
 
 /** Describes a check, such as `HTTP check of /health` or `COMMAND check "test -f ok"`. */
@@ -235,7 +240,13 @@ function warnOfProber(context: ServicesContext): void {
 
 /* ---------------------------------------------------------------- ready */
 
-/** Updates `isReady`. An instance becomes ready once all its checks have passed for `minHealthySeconds`. */
+/** Whether the instance is part of an update, and not a replacement or an addition in a version that has proved itself. */
+function isPartOfUpdate({ app, rollout }: AppEntry, { version }: Instance): boolean {
+  if (version !== app.lastConfigChangeAt) return false;
+  return app.isUnproven === true || (rollout !== undefined && rollout.from !== version && !hasRolloutEnded(rollout));
+}
+
+/** Updates `isReady`. An instance becomes ready once all its checks pass, and in an update once they have passed for `minHealthySeconds`. */
 export function updateReadiness(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
   const spec = appEntry.appOf(instance.version)?.spec;
   const isChecked = effectiveHealthChecks(spec, instance.place).length > 0;
@@ -246,8 +257,8 @@ export function updateReadiness(context: ServicesContext, appEntry: AppEntry, in
     return;
   }
   if (instance.isReady || context.hasInstanceTimer(instance.id)) return;
-  const leftMs =
-    instance.hasBeenReady === true || spec === undefined ? 0 : effectiveRolloutPolicy(spec).minHealthySeconds * 1000;
+  const isPaced = spec !== undefined && instance.hasBeenReady !== true && isPartOfUpdate(appEntry, instance);
+  const leftMs = isPaced ? effectiveRolloutPolicy(spec).minHealthySeconds * 1000 : 0;
   const becomeReady = (): void => {
     const current = appEntry.instances.get(instance.id);
     if (current?.phase === 'running') put(context, appEntry, { ...current, isReady: true, hasBeenReady: true });

@@ -5,16 +5,19 @@
  * task was dropped deliberately.
  */
 
-import { parseFailureCause } from '../../../wire/failure-cause.js';
+import { isImageFailure, parseFailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from '../../api/records/instance-id.js';
 import { findContainerStatus, type Instance, liveTaskIds } from '../../api/records/instances.js';
+import type { TaskFailureCode } from '../../api/verdict.js';
 import { agentCheckIndexOf } from '../../placement/task/check-targets.js';
+import { currentStreakOf } from '../../plan/failure-streak.js';
 import { effectiveUnreachableStrategy, isSingleInstance } from '../../spec/app-traits.js';
 import { storeApp } from '../apps/history.js';
 import { breaksConstraintOnReturn } from '../decisions/victims.js';
 import { publishEvent, publishInstanceChange, publishStatusUpdate } from '../events/publish.js';
 import { recordInstanceEvent, recordTaskExit } from '../events/record-events.js';
+import { withTaskFailure } from '../instances/failure-streaks.js';
 import {
   put,
   queueKills,
@@ -364,8 +367,27 @@ function handleTerminal(
     return;
   }
   publishInstanceChange(context, ended, conditionOfEnd(status.state));
-  if (isCausedByTask(status)) requeueWithBackoff(context, appEntry, ended, spec);
-  else requeueInstance(context, appEntry, ended, undefined);
+  const code = failureCodeOf(instance, status);
+  const message = (code === 'unhealthy' ? appEntry.lastFailure?.message : status.message) || status.state;
+  const next =
+    code === undefined
+      ? { ...ended, failures: currentStreakOf(instance, context.now.unixMs) }
+      : withTaskFailure(context, appEntry, ended, { code, taskId: status.task_id.value, message });
+  if (isCausedByTask(status)) requeueWithBackoff(context, appEntry, next, spec);
+  else requeueInstance(context, appEntry, next, undefined);
+}
+
+/** Classifies the end of a task. Returns undefined if the task is not to blame, as when its agent was lost. */
+function failureCodeOf(instance: Instance, status: mesos.TaskStatus): TaskFailureCode | undefined {
+  if (isKilledAsUnhealthy(instance, status)) return 'unhealthy';
+  if (!isCausedByTask(status)) return undefined;
+  if (isImageFailure(status)) return 'image-unavailable';
+  const isLaunching = instance.phase === 'placed' || instance.phase === 'starting';
+  return isLaunching || parseFailureCause(status) === 'launch' ? 'launch-failed' : 'crash-loop';
+}
+
+function isKilledAsUnhealthy({ containers = [] }: Instance, { healthy, state }: mesos.TaskStatus): boolean {
+  return state === 'TASK_KILLED' && (healthy === false || containers.some(({ isHealthy }) => isHealthy === false));
 }
 
 function rememberFailure(
@@ -374,9 +396,7 @@ function rememberFailure(
   instance: Instance,
   status: mesos.TaskStatus,
 ): void {
-  const isUnhealthy = status.healthy === false || instance.containers?.some(({ isHealthy }) => isHealthy === false);
-  if (status.state === 'TASK_KILLED' && isUnhealthy === true)
-    recordUnhealthyKill(context, appEntry, instance, status.task_id.value);
+  if (isKilledAsUnhealthy(instance, status)) recordUnhealthyKill(context, appEntry, instance, status.task_id.value);
   else recordTaskExit(context, instance, status);
   if (!isFailure(status.state)) return;
   appEntry.lastFailure = {

@@ -13,6 +13,7 @@ import type { Rollout } from '../../api/records/apps.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import { ClusterCapacity, type measureOffers } from '../../placement/capacity.js';
 import type { PlacementInput, PlacementResult } from '../../placement/placement.js';
+import { DEFAULT_STABILITY_PERIOD_MS } from '../../plan/failure-streak.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { TakenPorts } from '../../spec/network/service-ports.js';
 import type { ClaimCandidate, ClaimsView, JobSchedulerContext, JobSchedulerHooks } from '../protocol/job-hooks.js';
@@ -56,6 +57,8 @@ export interface ServicesCoreOptions {
   readonly memoryBytes?: number | undefined;
   /** How long a task may take to start without any status update. */
   readonly launchTimeoutMs?: number | undefined;
+  /** How long the instances of a new configuration must stay ready before it is a rollback target. */
+  readonly stabilityPeriodMs?: number | undefined;
   /** The value of --scope-subnet. */
   readonly scopeSubnet?: string | undefined;
 }
@@ -181,6 +184,10 @@ export class ServicesContext {
 
   get launchTimeoutMs(): number {
     return this.options.launchTimeoutMs ?? DEFAULT_LAUNCH_TIMEOUT_MS;
+  }
+
+  get stabilityPeriodMs(): number {
+    return this.options.stabilityPeriodMs ?? DEFAULT_STABILITY_PERIOD_MS;
   }
 
   after(delayMs: number, run: () => void): TimerHandle {

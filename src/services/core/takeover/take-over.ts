@@ -139,6 +139,7 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
     isReplacement,
     isRetired: stored.isRetired,
     isEvacuating: stored.isEvacuating,
+    failures: stored.failures,
     lastAddresses: stored.lastAddresses,
     pinnedAgentId: stored.pinnedAgentId,
     health: isReady ? checks.map(() => ASSUMED_HEALTHY) : [],
@@ -177,10 +178,11 @@ export function handleDisconnected(context: ServicesContext): void {
 
 /**
  * Marks all apps with a rollout for re-evaluation, because rollout deadlines run only while the scheduler is connected.
- * The same holds for the decisions of `instances: all` apps.
+ * The same holds for stability periods, and for the decisions of `instances: all` apps.
  */
 function reviewRollouts({ state, changed }: ServicesContext): void {
-  for (const appId of state.apps.keys()) if (state.rolloutOf(appId) !== undefined) changed.add(appId);
+  for (const [appId, { isUnproven }] of state.apps)
+    if (isUnproven === true || state.rolloutOf(appId) !== undefined) changed.add(appId);
   for (const appId of state.slotsByApp.keys()) changed.add(appId);
 }
 

@@ -160,7 +160,8 @@ export class Invariants implements Observer {
       if (isReady && version === app.lastConfigChangeAt) ready++;
     if (instances === 0 || ready < instances || !isGood(release)) return;
     const state = view.rolloutOf(app.spec.id)?.state;
-    this.model.sawHealthy(name, release, state === undefined || state === 'returned');
+    // `checkAllIsWell` verifies that the stability period ends.
+    this.model.sawHealthy(name, release, app.isUnproven !== true && (state === undefined || state === 'returned'));
   }
 
   launching(task: Task): void {

@@ -10,7 +10,7 @@ export type Definitions = ReadonlyMap<AppName, Definition>;
 interface HealthyRelease {
   readonly release: Release;
   /**
-   * True if its deployment finished. Otherwise all its instances were ready at some moment, and a rollback may or may
+   * True if its deployment and its stability period finished. Otherwise all its instances were ready at some moment, and a rollback may or may
    * not choose it.
    */
   readonly isCertain: boolean;

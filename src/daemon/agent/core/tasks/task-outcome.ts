@@ -3,7 +3,7 @@
  * docs/protocol.md#how-tasks-end.
  */
 import type { ContainerTermination } from '../../../../runtime/containerizer.js';
-import type { LabelledCause } from '../../../../wire/failure-cause.js';
+import type { ReportedCause } from '../../../../wire/failure-cause.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { KillIntent } from '../model/container-run.js';
 import { describeWaitStatus, isSuccess } from './wait-status.js';
@@ -16,7 +16,7 @@ export interface TaskOutcome {
   readonly message?: string | undefined;
   readonly limitation?: mesos.TaskResourceLimitation | undefined;
   readonly data?: Uint8Array | undefined;
-  readonly failureCause?: LabelledCause | undefined;
+  readonly failureCause?: ReportedCause | undefined;
   /** The grace period that expired before SIGKILL. See `TaskNotices`. */
   readonly killedAfterGraceSeconds?: number | undefined;
 }

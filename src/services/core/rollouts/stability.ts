@@ -1,0 +1,49 @@
+/**
+ * The stability period of a new configuration. It begins when all instances are ready, and the configuration becomes a
+ * rollback target when it ends. Nothing is stored, so a takeover restarts it.
+ */
+
+import { effectiveRolloutPolicy } from '../../spec/app-traits.js';
+import { markConfigurationHealthy } from '../apps/history.js';
+import type { AppEntry, StabilityPeriod } from '../state/app-entry.js';
+import type { ServicesContext } from '../step/context.js';
+
+/** One instance in this many may fail once without restarting the period. Some task of a large app is always restarting. */
+const INSTANCES_PER_TOLERATED_FAILURE = 10;
+
+/** Begins, restarts or ends the period. `isAllReady` means that all desired instances run the current configuration. */
+export function advanceStabilityPeriod(context: ServicesContext, appEntry: AppEntry, isAllReady: boolean): void {
+  const { app, stability: before } = appEntry;
+  // Without a connection to the master, a crash would go unnoticed.
+  const isObserved = context.state.framework.isConnected && !app.isDeleting;
+  // The period of a replaced configuration continues while its instances serve, as they do next to a failing update.
+  let period = isObserved && before !== undefined && isUninterrupted(appEntry, before) ? before : undefined;
+  if (isObserved && isAllReady && app.isUnproven === true && period?.version !== app.lastConfigChangeAt)
+    period = beginPeriod(context, appEntry);
+  const isOver = period !== undefined && period.endsAtMs - context.now.monotonicMs < 1;
+  appEntry.stability = isOver ? undefined : period;
+  if (period === undefined || !isOver) return;
+  const { rollout } = appEntry;
+  const isUpdating = rollout?.from !== undefined && rollout.state !== 'returning' && rollout.state !== 'returned';
+  if (isUpdating && app.isUnproven === true && rollout.to !== period.version)
+    appEntry.rollout = { ...rollout, from: period.version };
+  markConfigurationHealthy(context, appEntry, period.version);
+  // A secret update may have waited for the end of the period.
+  if (context.state.secretUsers.has(app.spec.id)) context.changed.add(app.spec.id);
+}
+
+function beginPeriod(context: ServicesContext, { app, instanceIndex }: AppEntry): StabilityPeriod {
+  const version = app.lastConfigChangeAt;
+  // Each instance has already stayed healthy for `minHealthySeconds`.
+  const leftMs = context.stabilityPeriodMs - effectiveRolloutPolicy(app.spec).minHealthySeconds * 1000;
+  if (leftMs > 0) context.after(leftMs, () => context.changed.add(app.spec.id));
+  const instances = instanceIndex.of(version).ready.size;
+  return { version, instances, endsAtMs: context.now.monotonicMs + leftMs, failures: 0 };
+}
+
+function isUninterrupted({ app, instanceIndex, slots }: AppEntry, period: StabilityPeriod): boolean {
+  const { leaving, ready } = instanceIndex.of(period.version);
+  const expected = Math.min(period.instances, slots?.size ?? app.spec.instances);
+  const tolerated = Math.floor(expected / INSTANCES_PER_TOLERATED_FAILURE);
+  return expected > 0 && period.failures <= tolerated && ready.size + leaving.size >= expected - tolerated;
+}

@@ -1,0 +1,52 @@
+/** Decides when the consecutive task failures of an instance are a crash loop, and when that loop is over. Pure. */
+
+import type { FailureStreak, TaskFailureCode } from '../api/verdict.js';
+
+/** The default of --stability-period. */
+export const DEFAULT_STABILITY_PERIOD_MS = 10_000;
+/** Number of consecutive failures that make a loop. */
+export const LOOP_FAILURES = 3;
+/** The failure of a task that had been ready for this long begins a new streak. */
+const STREAK_RESET_MS = 60_000;
+const MAX_MESSAGE_CHARS = 300;
+
+export interface FailedTask {
+  readonly code: TaskFailureCode;
+  readonly taskId: string;
+  readonly message: string;
+}
+
+/** Adds a failure to a streak. `uptimeMs` is how long the task ran, or 0 if it never became ready. */
+export function extendStreak(
+  before: FailureStreak | undefined,
+  { code, message, taskId }: FailedTask,
+  uptimeMs: number,
+  stabilityPeriodMs: number,
+): FailureStreak {
+  const isLongLived = uptimeMs >= STREAK_RESET_MS;
+  const count = before === undefined || isLongLived ? 1 : before.count + 1;
+  // A task that crashes every 20 s has not recovered after 10 s.
+  const recoveryMs = Math.max(stabilityPeriodMs, isLongLived ? 0 : Math.min(STREAK_RESET_MS, 2 * uptimeMs));
+  return { code, count, recoveryMs, taskId, message: message.slice(0, MAX_MESSAGE_CHARS) };
+}
+
+interface InstanceWithStreak {
+  readonly failures?: FailureStreak | undefined;
+  readonly hasBeenReady?: boolean | undefined;
+  readonly phase: string;
+  readonly phaseSince: number;
+}
+
+/** Returns the instance's streak, unless its current task has outlasted it. `now` is in Unix ms. */
+export function currentStreakOf(
+  { failures, hasBeenReady, phase, phaseSince }: InstanceWithStreak,
+  now: number,
+): FailureStreak | undefined {
+  if (failures === undefined || phase === 'stopping' || phase === 'unreachable' || phase === 'replaced')
+    return undefined;
+  return hasBeenReady === true && now - phaseSince >= failures.recoveryMs ? undefined : failures;
+}
+
+export function isInCrashLoop(instance: InstanceWithStreak, now: number): boolean {
+  return (currentStreakOf(instance, now)?.count ?? 0) >= LOOP_FAILURES;
+}
