@@ -8,6 +8,7 @@ import { findLastHealthyVersion } from '../api/records/app-versions.js';
 import type { App } from '../api/records/apps.js';
 import { appIdFromInstanceId } from '../api/records/instance-id.js';
 import { buildGroupRevertChanges } from '../core/changes/revert.js';
+import type { Deployment } from '../core/model/records.js';
 import type { ServicesView } from '../core/model/view.js';
 import { jobIdInChange } from '../core/protocol/job-change.js';
 import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
