@@ -67,6 +67,34 @@ function folderOrderOf([module, order]) {
   ];
 }
 
+// The layers of src/services, lowest first (see its DESIGN.md). "." stands for a folder's own files. A layer may import
+// those before it, and nothing may import a folder that is not listed.
+const servicesLayers = {
+  services: 'spec api plan compat placement core jobs store auth shell dns http .',
+  'services/spec': '. schedule images secrets schemas network rules apps jobs native files',
+  'services/placement': '. task matching',
+  'services/core':
+    'model protocol state step decisions validation events instances volumes apps rollouts agents status changes reconcile offers takeover read .',
+  'services/jobs': '.',
+  'services/http': '. marathon metrics metronome extension native server',
+};
+
+function layersOf([parent, order]) {
+  const names = order.split(' ');
+  const pathOf = (name) => (name === '.' ? `^src/${parent}/[^/]+$` : `^src/${parent}/${name}/`);
+  return names.map((name, i) => {
+    // The client loads compat on demand, which 'api-loads-compat-lazily' enforces.
+    const allowed = [...names.slice(0, i + 1), ...(name === 'api' ? ['compat'] : [])];
+    return {
+      name: `layer-${parent}/${name}`,
+      comment: `in src/${parent} ${name} may import ${allowed.join(', ')}`,
+      severity: 'error',
+      from: { path: pathOf(name) },
+      to: { path: `^src/${parent}/`, pathNot: allowed.map(pathOf) },
+    };
+  });
+}
+
 module.exports = {
   forbidden: [
     {
@@ -85,13 +113,14 @@ module.exports = {
       to: { path: '^src/', pathNot: [`^src/${layer}/`, ...allowed.map((name) => `^src/${name}/`)] },
     })),
     ...Object.entries(cores).flatMap(orderOf),
+    ...Object.entries(servicesLayers).flatMap(layersOf),
     ...Object.entries(modules).flatMap(folderOrderOf),
     { name: 'no-tests-in-source', severity: 'error', from: { path: '^src' }, to: { path: '^(test|tools|examples)/' } },
     {
       name: 'core-is-pure',
       severity: 'error',
       from: {
-        path: '^src/(offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|jobs|spec|api/(records|messages)))/',
+        path: '^src/(offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|plan|jobs|spec|api/(records|messages)))/',
       },
       to: { dependencyTypes: ['core'] },
     },
@@ -99,7 +128,7 @@ module.exports = {
       name: 'core-knows-no-system',
       severity: 'error',
       from: {
-        path: '^src/(wire|offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|jobs|spec|api/(records|messages)))/',
+        path: '^src/(wire|offers|simulator|raft/core|daemon/(master|agent)/core|services/(core|placement|plan|jobs|spec|api/(records|messages)))/',
       },
       to: { path: '^src/(base/system|net/(?!address))' },
     },
@@ -133,13 +162,6 @@ module.exports = {
       severity: 'error',
       from: { path: '^src/(cli|commands|views)/', pathNot: '^src/cli/services/run-services\\.ts$' },
       to: { path: '^src/services/', pathNot: '^src/services/api/' },
-    },
-    {
-      name: 'api-knows-no-scheduler',
-      comment: 'Within src/services, the API may import only spec, and compat on demand.',
-      severity: 'error',
-      from: { path: '^src/services/api/' },
-      to: { path: '^src/services/', pathNot: '^src/services/(api|spec|compat)/' },
     },
     {
       name: 'api-loads-compat-lazily',

@@ -1,5 +1,5 @@
 /**
- * Data model of the services core: apps, instances, rollouts and deployments. HTTP handlers read these records
+ * The records of the core that no report contains. The others are in `api/records`. HTTP handlers read both kinds
  * (`view.ts`), and the store persists the durable ones. Records are immutable, so a reader may keep one and compare it
  * with `===`.
  *

@@ -1,6 +1,6 @@
 /**
- * Read-only view of the core between steps. It returns the immutable records of `model/records.ts`, which may be retained and
- * compared with `===`.
+ * Read-only view of the core between steps. It returns immutable records, which may be retained and compared with
+ * `===`.
  */
 
 import type { App, AppEvent, Rollout } from '../../api/records/apps.js';

@@ -1,5 +1,5 @@
 /**
- * Interface between the core and the job scheduler (`../jobs`). Jobs run in the same step as apps, and share their
+ * Interface between the core and the job scheduler (`services/jobs`). Jobs run in the same step as apps, and share their
  * writes, placement passes and acknowledgements.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Input events and output effects of the services core. The shell (`../shell`) writes all `persist` effects of a step
+ * Input events and output effects of the services core. The shell (`services/shell`) writes all `persist` effects of a step
  * in one store write, then performs the `afterPersist` effects in order. `now` effects run immediately. A rejected
  * write ends this process's term as scheduler, and the effects that waited for it are dropped.
  */
