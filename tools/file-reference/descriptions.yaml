@@ -74,6 +74,8 @@ soft: The limit that applies at the start.
 hard: The value up to which a process can raise its limit.
 cap_add: "[Capabilities](docs/services.md#capabilities) to add to the default set, or `ALL`."
 cap_drop: Capabilities to remove from the default set, or `ALL`.
+init: Runs an init process as process 1 of the image.
+run.groups: Additional groups of the image's user.
 container: The long form of `image`, `ports` and `volumes`.
 container.type: "`DOCKER` uses the agent's Docker Engine if it has one. `MESOS` always uses the built-in runtime."
 docker: The image and its options.

@@ -9,7 +9,7 @@ import { directoryPrefix, type FileEntry, readLocalFiles } from './local-files.j
 type Json = Readonly<Record<string, unknown>>;
 
 /** The keys below which a document can have `files`. */
-const NESTING_KEYS: ReadonlySet<string> = new Set(['apps', 'containers', 'groups', 'pods', 'run', 'spec']);
+const NESTING_KEYS: ReadonlySet<string> = new Set(['apps', 'containers', 'groups', 'marathon', 'pods', 'run', 'spec']);
 
 export class FileInliner {
   readonly errors: FieldError[] = [];
@@ -29,6 +29,8 @@ export class FileInliner {
     return Object.fromEntries(
       Object.entries(value).map(([key, child]) => {
         if (key === 'files' && isJsonObject(child)) return [key, this.#inlineMap(child, [...at, key])];
+        // A native pod has its containers in a map, where a container may be named `files`.
+        if (key === 'containers' && isJsonObject(child)) return [key, this.#inlineEach(child, [...at, key])];
         return [key, NESTING_KEYS.has(key) ? this.inline(child, [...at, key]) : child];
       }),
     );
@@ -36,9 +38,13 @@ export class FileInliner {
 
   /** Maps a field path in the result to the one in the document, where a single entry stands for a whole directory. */
   writtenPath(at: FieldPath): FieldPath {
-    const index = at.indexOf('files') + 1;
+    const index = at.lastIndexOf('files', -2) + 1;
     const key = index === 0 ? undefined : this.#writtenKeys.get(JSON.stringify(at.slice(0, index + 1)));
     return key === undefined ? at : at.with(index, key);
+  }
+
+  #inlineEach(owners: Json, at: FieldPath): Json {
+    return Object.fromEntries(Object.entries(owners).map(([name, owner]) => [name, this.inline(owner, [...at, name])]));
   }
 
   #inlineMap(files: Json, at: FieldPath): Json {

@@ -3,10 +3,10 @@
  * should pay for loading it.
  */
 
+export { withoutShortPortLabels } from '../spec/apps/short-forms.js';
 export { serializeApp } from '../spec/apps/write-app.js';
 export { writePod } from '../spec/apps/write-pod.js';
 export { parseArrayIndexes } from '../spec/array-indexes.js';
-export { withoutShortPortLabels } from '../spec/files/short-forms.js';
 export {
   definedImageOptionKeys,
   type ImageOptions,

@@ -12,6 +12,8 @@ import type {
 
 const MIN_CPUS = 0.001;
 
+export const DEFAULT_CHECK_DELAY_SECONDS = 15;
+
 /** Label of a port mapping. With the value `container`, `$PORT0` and `$PORT_NAME` hold the container port and not the host port. */
 export const PORT_VARIABLES_LABEL = 'mesoctl.port-variables';
 

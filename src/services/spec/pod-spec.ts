@@ -12,6 +12,8 @@ export interface PodSpec {
   readonly legacySharedCgroups?: boolean | undefined;
 }
 
+export const DEFAULT_EXECUTOR_RESOURCES = { cpus: 0.1, mem: 32, disk: 10 };
+
 export interface PodResources {
   readonly cpus: number;
   readonly mem: number;

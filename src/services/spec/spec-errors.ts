@@ -8,6 +8,8 @@ export type FieldPath = readonly (string | number)[];
 export interface FieldError {
   readonly at: FieldPath;
   readonly why: string;
+  /** The message for a native document, if `why` names keys of Marathon or Metronome. */
+  readonly native?: string | undefined;
 }
 
 export class SpecErrors {

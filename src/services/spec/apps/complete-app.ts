@@ -83,7 +83,7 @@ export function completeApp(app: AppJson, { id, base, role, isPod = false }: Com
   };
 }
 
-function defaultStrategy(isPinned: boolean, isSingle: boolean): UpgradeStrategy {
+export function defaultStrategy(isPinned: boolean, isSingle: boolean): UpgradeStrategy {
   if (isSingle) return { minimumHealthCapacity: 0, maximumOverCapacity: 0 };
   if (isPinned) return { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 };
   return { minimumHealthCapacity: 1, maximumOverCapacity: 1 };

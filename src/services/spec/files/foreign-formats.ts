@@ -6,10 +6,10 @@ const FORMATS: readonly { readonly matches: (fields: Fields) => boolean; readonl
   {
     matches: ({ apiVersion, kind }) => typeof apiVersion === 'string' && typeof kind === 'string',
     advice:
-      'this is a Kubernetes manifest, which mesoctl does not read. Describe the workload as an app with "id", "image", "instances", "env" and "ports"',
+      'this is a Kubernetes manifest, which mesoctl does not read. Describe the workload with "kind: app", "name", "image", "instances", "env" and "ports"',
   },
   {
-    matches: ({ services }) => typeof services === 'object' && services !== null,
+    matches: ({ kind, services }) => kind === undefined && typeof services === 'object' && services !== null,
     advice:
       'this is a Docker Compose file: deploy it with "mesoctl app deploy", or translate it with "mesoctl app convert"',
   },

@@ -6,10 +6,13 @@
 import type { z } from 'zod';
 import { absoluteId } from '../app-id.js';
 import { readAppOrPod } from '../apps/read-pod.js';
+import { type ExpandedDefinition, expandApp, expandPod } from '../apps/short-forms.js';
 import { withoutStatusKeys } from '../apps/status-keys.js';
 import { convertChronosJob, isChronosJob } from '../jobs/chronos-job.js';
 import { jobFileSchema } from '../jobs/job-schema.js';
 import { completeJob } from '../jobs/read-job.js';
+import { isNativeDocument, parseDocument } from '../native/parse-document.js';
+import { readNativeDocument, targetOfDocument } from '../native/read-document.js';
 import { groupDependencyWarnings } from '../rules/definition-warnings.js';
 import {
   type AppInFile,
@@ -23,12 +26,11 @@ import { withDeclaredSecrets } from '../secrets/declare-secrets.js';
 import { type FieldError, type FieldPath, isSpecErrors } from '../spec-errors.js';
 import { prefixWarningPaths, type SpecWarning, unknownKeyWarnings } from '../warnings.js';
 import { foreignFormatError } from './foreign-formats.js';
-import { type ExpandedDefinition, expandApp, expandPod } from './short-forms.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
 export type AppOrJobDefinition =
-  /** `json` is the API request body, with an absolute id. A pod is an app with `containers`. */
+  /** `json` is a native document, or else the API request body with an absolute id. A pod is an app with `containers`. */
   | { readonly kind: 'app'; readonly id: string; readonly json: Json; readonly at: FieldPath }
   | { readonly kind: 'job'; readonly id: string; readonly json: Json; readonly at: FieldPath };
 
@@ -73,6 +75,7 @@ class DocumentReader implements ParsedDefinitionFile {
   #readObject(value: object, at: FieldPath, base: string, dependencies: readonly string[]): void {
     const foreign = foreignFormatError(value);
     if (foreign !== undefined) this.errors.push({ at, why: foreign });
+    else if (isNativeDocument(value)) this.#readNative(value, at);
     else if (isChronosJob(value)) this.#readChronosJob(value, at);
     // A response of /v2/groups lists the status of each pod, which contains its definition.
     else if ('spec' in value && 'status' in value) this.read(value.spec, [...at, 'spec'], base, dependencies);
@@ -103,6 +106,22 @@ class DocumentReader implements ParsedDefinitionFile {
       const message = why === MISSING_KEY_MESSAGE ? `the key "${below.join('.')}" is missing` : why;
       this.errors.push({ at: [...at, ...(short === undefined ? below : [short])], why: message });
     }
+  }
+
+  #readNative(value: Json, at: FieldPath): void {
+    // A group's id and dependencies would not apply to it.
+    if (at.some((step) => typeof step === 'string')) {
+      this.#fail(
+        [{ at: ['kind'], why: 'a group cannot contain a document with "kind": move it to the top level' }],
+        at,
+      );
+      return;
+    }
+    const textAt = (path: FieldPath) => this.#textAt([...at, ...path]);
+    const spec = readNativeDocument(value, { textAt, onWarnings: (warnings) => this.#warn(warnings, at) });
+    if (isSpecErrors(spec)) this.#fail(spec.errors, at);
+    const { document } = parseDocument(value, textAt);
+    if (document !== undefined) this.definitions.push({ ...targetOfDocument(document), json: document, at });
   }
 
   #readGroup(value: unknown, at: FieldPath, base: string, before: readonly string[]): void {

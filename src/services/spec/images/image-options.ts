@@ -20,11 +20,14 @@ export interface ImageOptions {
   readonly ulimits?: Readonly<Record<string, number | { readonly soft: number; readonly hard: number }>> | undefined;
   readonly cap_add?: readonly string[] | undefined;
   readonly cap_drop?: readonly string[] | undefined;
+  readonly init?: boolean | undefined;
+  /** Additional groups of the user, by name or number. */
+  readonly groups?: readonly string[] | undefined;
 }
 
 export const NO_IMAGE_MESSAGE = 'applies only to an image, but no image is set';
 
-const KEYS = [
+export const IMAGE_OPTION_KEYS = [
   'entrypoint',
   'workdir',
   'stop_signal',
@@ -33,6 +36,8 @@ const KEYS = [
   'ulimits',
   'cap_add',
   'cap_drop',
+  'init',
+  'groups',
 ] as const;
 const ULIMIT_NAMES =
   'core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack'.split(' ');
@@ -43,7 +48,7 @@ const SIGNAL_NAME =
   /^(SIG)?(ABRT|ALRM|BUS|CHLD|CONT|FPE|HUP|ILL|INT|IOT?|KILL|PIPE|POLL|PROF|PWR|QUIT|SEGV|STKFLT|STOP|SYS|TERM|TRAP|TSTP|TTIN|TTOU|URG|USR[12]|VTALRM|WINCH|XCPU|XFSZ|RTMIN(\+[12]?\d)?|RTMAX(-[12]?\d)?)$/i;
 
 export function definedImageOptionKeys(options: ImageOptions): readonly (keyof ImageOptions)[] {
-  return KEYS.filter((key) => options[key] !== undefined);
+  return IMAGE_OPTION_KEYS.filter((key) => options[key] !== undefined);
 }
 
 /** Converts an option key to its Docker parameter and flag name. */
@@ -70,9 +75,10 @@ function parameterValuesOf(option: keyof ImageOptions, options: ImageOptions): r
       .sort();
   if (option === 'cap_add' || option === 'cap_drop')
     return [...new Set(options[option]?.map((name) => name.trim().toUpperCase().replace(/^CAP_/, '')))].sort();
+  if (option === 'groups') return options.groups ?? [];
   const given = options[option] ?? '';
   if (!given && option !== 'entrypoint') return [];
-  return [typeof given === 'number' ? `${Math.ceil(given)}m` : given];
+  return [typeof given === 'number' ? `${Math.ceil(given)}m` : String(given)];
 }
 
 function ulimitsOf({ ulimits = {} }: ImageOptions) {
@@ -90,7 +96,11 @@ export function* validateImageOptions(options: ImageOptions, hasImage: boolean):
   if (stop_signal && !isSignal(stop_signal))
     yield { at: ['stop_signal'], why: `${JSON.stringify(stop_signal)} is not a signal: write SIGQUIT, QUIT or 3` };
   if (shm_size > MAX_SHM_MB)
-    yield { at: ['shm_size'], why: 'must be at most 4 TB. A number without a unit is MB: write 256M or 1G' };
+    yield {
+      at: ['shm_size'],
+      why: 'must be at most 4 TB. A number without a unit is MB: write 256M or 1G',
+      native: 'must be at most 4T',
+    };
   if (hostname && !isHostname(hostname))
     yield { at: ['hostname'], why: `${JSON.stringify(hostname)} is not a host name: use letters, digits, "-" and "."` };
   yield* validateLimits(options);
@@ -117,11 +127,12 @@ function isSignal(text: string): boolean {
 
 /** Reads the options back from the parameters that `withImageOptions` wrote. */
 export function imageOptionsOfParameters(parameters: readonly Parameter[]): ImageOptions {
-  const entries = KEYS.flatMap((option): [string, unknown][] => {
+  const entries = IMAGE_OPTION_KEYS.flatMap((option): [string, unknown][] => {
     const values = parameters.filter(({ key }) => key === parameterKeyOf(option)).map(({ value }) => value);
     const [first] = values;
     if (first === undefined) return [];
-    if (option === 'cap_add' || option === 'cap_drop') return [[option, values]];
+    if (option === 'cap_add' || option === 'cap_drop' || option === 'groups') return [[option, values]];
+    if (option === 'init') return [[option, first === 'true']];
     if (option !== 'ulimits') return [[option, option === 'shm_size' ? Number.parseInt(first, 10) : first]];
     const limits = values.map((value) => value.split(/[=:]/));
     return [
@@ -134,6 +145,7 @@ export function imageOptionsOfParameters(parameters: readonly Parameter[]): Imag
   return Object.fromEntries(entries);
 }
 
-function parameterKeyOf(option: keyof ImageOptions): string {
+export function parameterKeyOf(option: keyof ImageOptions): string {
+  if (option === 'groups') return 'group-add';
   return option === 'ulimits' ? 'ulimit' : toDockerParameterName(option);
 }

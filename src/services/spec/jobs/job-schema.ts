@@ -20,7 +20,7 @@ import { batchSchemas } from './batch-settings.js';
 
 const jobId = z.string().max(MAX_APP_ID_LENGTH).regex(ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE);
 
-function jobSchema(factory: SchemaFactory) {
+export function jobSchema(factory: SchemaFactory) {
   const { fields } = factory;
   const shared = appSchemas(factory);
   const schedule = fields({
@@ -54,6 +54,7 @@ function jobSchema(factory: SchemaFactory) {
     imageSemantics: shared.app.imageSemantics,
     hostUser: shared.app.hostUser,
     ...imageRunOptionSchemas,
+    groups: z.array(nonEmptyText).optional(),
     docker: fields({
       image: nonEmptyText,
       forcePullImage: flag.default(false),

@@ -130,7 +130,7 @@ function placementOf({ attribute, operator, value }: Placement): Constraint {
   return normalizeConstraint(value === undefined ? [attribute, word] : [attribute, word, value]);
 }
 
-function scheduleOf(schedule: NonNullable<JobJson['schedule']>, index: number): Schedule {
+export function scheduleOf(schedule: NonNullable<JobJson['schedule']>, index: number): Schedule {
   const overlap = schedule.overlap?.toUpperCase() as Schedule['concurrencyPolicy'] | undefined;
   return {
     id: schedule.id ?? (index === 0 ? 'default' : `schedule-${index + 1}`),
@@ -152,13 +152,13 @@ function* validateJob({ run, schedule, schedules }: JobJson, spec: JobSpec): Ite
     if (scheduleIds.has(id)) yield { at: ['schedules', i, 'id'], why: `another schedule has the id "${id}"` };
     scheduleIds.add(id);
   }
-  for (const { at, why } of [
+  for (const error of [
     ...validateNetworks(spec.run),
     ...validateScope(spec.run),
     ...validateBatchSettings(spec.run),
     ...validateResourceLimits(spec.run),
   ])
-    yield { at: ['run', ...at], why };
+    yield { ...error, at: ['run', ...error.at] };
   for (const [i, constraint] of (run.placement?.constraints ?? []).entries()) {
     const why = isConstraintValueMissing(constraint) ? undefined : validateConstraint(placementOf(constraint));
     if (why !== undefined) yield { at: ['run', 'placement', 'constraints', i], why };
@@ -204,8 +204,8 @@ function withJobImage(run: RunSpec, json: RunJson, existing: RunSpec | undefined
 }
 
 function* validateJobImage(json: RunJson, run: RunSpec): Iterable<FieldError> {
-  for (const { at, why } of validateImageOptions(json, run.container?.docker !== undefined))
-    yield { at: ['run', ...at], why };
+  for (const error of validateImageOptions(json, run.container?.docker !== undefined))
+    yield { ...error, at: ['run', ...error.at] };
   yield* validateImageSettings(json, run, { at: ['run'], parametersAt: ['run'] });
   if (json.grace !== undefined && json.taskKillGracePeriodSeconds !== undefined)
     yield { at: ['run', 'grace'], why: 'cannot be combined with its long form "taskKillGracePeriodSeconds"' };

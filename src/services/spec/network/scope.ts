@@ -51,7 +51,11 @@ export function* validateScope(
   if (!SCOPE_NAME.test(scope))
     yield { at, why: 'a scope name must consist of up to 63 of a-z, 0-9, "-", "_" and ".", starting with a-z or 0-9' };
   if (networks.some(({ mode }) => mode !== BRIDGE_NETWORK.mode))
-    yield { at, why: 'a scope needs the bridge network: remove "networks" (--network), or remove the scope' };
+    yield {
+      at,
+      why: 'a scope needs the bridge network: remove "networks" (--network), or remove the scope',
+      native: 'a scope needs the bridge network: remove "network", or remove the scope',
+    };
   if (container?.type === 'DOCKER')
     yield { at, why: 'a Docker Engine container cannot join a scope: use "image", or a container of type MESOS' };
   if (executor) yield { at, why: 'a custom executor cannot join a scope: remove "executor", or remove the scope' };

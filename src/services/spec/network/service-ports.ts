@@ -16,6 +16,10 @@ type Port = PortDefinition | PortMapping;
 
 export type TakenPorts = Pick<ReadonlySet<number>, 'has'>;
 
+export function isAssignableServicePort(port: number): boolean {
+  return port >= FIRST && port <= LAST;
+}
+
 /** Returns the app's service ports in declaration order; 0 means not assigned yet. */
 export function servicePortsOf(spec: AppSpec): readonly number[] {
   return declaredPortsOf(spec).map(servicePortOf);
@@ -28,7 +32,7 @@ export function countServicePorts(specs: readonly AppSpec[]): number {
   for (const spec of specs)
     for (const port of declaredPortsOf(spec)) {
       const number = servicePortOf(port);
-      if (number >= FIRST && number <= LAST) numbers.add(number);
+      if (isAssignableServicePort(number)) numbers.add(number);
       else if (number === 0 && getsServicePorts(spec)) missing++;
     }
   return numbers.size + missing;

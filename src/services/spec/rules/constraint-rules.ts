@@ -6,6 +6,11 @@ import { compilePattern } from './constraint-pattern.js';
 const WHOLE_NUMBER = /^\d{1,9}$/;
 const PLAIN = /^[a-zA-Z0-9_/.-]*$/;
 
+/** Whether IS accepts the value. */
+export function isPlainValue(value: string): boolean {
+  return PLAIN.test(value);
+}
+
 export function validateConstraint([field, operator, value]: Constraint): string | undefined {
   if (field === '') return 'the constraint field must be an attribute name or "hostname"';
   switch (operator) {
@@ -24,7 +29,7 @@ export function validateConstraint([field, operator, value]: Constraint): string
       if (compilePattern(value) !== undefined) return undefined;
       return `"${value}" is not a supported regular expression: use RE2 syntax, without backreferences, possessive quantifiers or lookahead after the start`;
     case 'IS':
-      return PLAIN.test(value ?? '')
+      return isPlainValue(value ?? '')
         ? undefined
         : 'the value of IS may contain only letters, digits, "_", "/", "." and "-"';
     default:

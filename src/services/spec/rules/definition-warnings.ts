@@ -5,10 +5,10 @@
 
 import { absoluteId, isWithinGroup } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
-import { isAgentCheck, isOnHostNetwork } from '../app-traits.js';
+import { DEFAULT_CHECK_DELAY_SECONDS, isAgentCheck, isOnHostNetwork } from '../app-traits.js';
 import { gainsCapabilities } from '../images/image-semantics.js';
 import { dcosNameWarnings, vipWarnings } from '../network/vip-warnings.js';
-import { type AppJson, DEFAULT_CHECK_DELAY_SECONDS } from '../schemas/app-schema.js';
+import type { AppJson } from '../schemas/app-schema.js';
 import type { PodJson } from '../schemas/pod-schema.js';
 import type { FieldPath } from '../spec-errors.js';
 import { isEmpty, type SpecWarning } from '../warnings.js';

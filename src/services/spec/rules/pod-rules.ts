@@ -44,7 +44,7 @@ export function validatePod(pod: PodJson, app: AppSpec, roles: readonly string[]
         IN_CONTAINER,
       ),
       ...validatePodContainer(container, pod, app),
-    ].map(({ at, why }) => ({ at: ['containers', i, ...at], why })),
+    ].map((error) => ({ ...error, at: ['containers', i, ...error.at] })),
   );
   const ofApp = validateApp(app, roles);
   return [
@@ -93,7 +93,11 @@ function* validatePodFields({ containers, instances, linuxInfo, scaling }: PodJs
   if (hasDuplicates(containers.map(({ name }) => name)))
     yield { at: ['containers'], why: 'container names must be unique' };
   if (hasDuplicates(endpoints.map(({ name }) => name)))
-    yield { at: [], why: 'endpoint names must be unique across all containers' };
+    yield {
+      at: [],
+      why: 'endpoint names must be unique across all containers',
+      native: 'port names must be unique across all containers',
+    };
   if (hasDuplicates(endpoints.flatMap(({ containerPort }) => containerPort ?? [])))
     yield { at: [], why: 'container ports must be unique across all containers' };
   if (hasDuplicates(endpoints.flatMap(({ hostPort }) => hostPort || [])))
@@ -172,7 +176,11 @@ function* validateEndpoint(
   if (containerPort !== undefined && isHost)
     yield { at: [...at, 'containerPort'], why: 'is not allowed when using host-mode networking' };
   if (containerPort === undefined && names.size > 0)
-    yield { at: [...at, 'containerPort'], why: 'is required when using container-mode networking' };
+    yield {
+      at: [...at, 'containerPort'],
+      why: 'is required when using container-mode networking',
+      native: 'on a CNI network, the ports of a pod need fixed numbers',
+    };
   if (hasDuplicates(protocol))
     yield { at: [...at, 'protocol'], why: 'Duplicate protocols within the same endpoint are not allowed' };
   const unknown = networkNames.find((name) => !names.has(name));
@@ -195,6 +203,7 @@ function* validateCheck(check: PodCheck | undefined, { endpoints }: PodContainer
     yield {
       at: [...at, 'timeoutSeconds'],
       why: `must be less than "intervalSeconds", but is ${check.timeoutSeconds}`,
+      native: `in a pod, "timeout" (${check.timeoutSeconds}s) must be less than "interval" (${check.intervalSeconds}s)`,
     };
 }
 

@@ -17,6 +17,10 @@ const MAX_INSTANCES = 1_000;
 const MAX_VOLUMES = 500;
 /** Names that already exist in every sandbox. */
 const TAKEN: ReadonlySet<string> = new Set(['.', '..', 'stdout', 'stderr']);
+const SAME_PATH_ERROR = {
+  why: 'another volume has the same "containerPath"',
+  native: 'another volume is mounted at the path that is the name of this volume: choose another "name"',
+};
 const ANY_UUID = '0'.repeat(36);
 
 /** Returns a persistence id in Marathon's format, such as "shop_db#data#UUID". */
@@ -50,16 +54,20 @@ export function* validateResidentApp(app: AppSpec): Iterable<FieldError> {
   for (const [i, volume] of volumes.entries()) {
     if (!('persistent' in volume)) continue;
     const isTwice = volumes.some((other) => other !== volume && other.containerPath === volume.containerPath);
-    const why = isTwice ? 'another volume has the same "containerPath"' : validateVolumePath(id, volume.containerPath);
-    if (why !== undefined) yield { at: ['container', 'volumes', i, 'containerPath'], why };
+    const error = isTwice ? SAME_PATH_ERROR : validateVolumePath(id, volume.containerPath);
+    if (error !== undefined) yield { at: ['container', 'volumes', i, 'containerPath'], ...error };
   }
 }
 
-function validateVolumePath(appId: string, path: string): string | undefined {
+function validateVolumePath(appId: string, path: string): Omit<FieldError, 'at'> | undefined {
   if (/[/#]/.test(path) || TAKEN.has(path))
-    return 'must be an unused name in the task sandbox, without "/" or "#"; to mount it elsewhere, add a volume with that name as "hostPath"';
-  return validateId(formatPersistenceId(appId, path, ANY_UUID), 'the volume ID (built from the app id and this path)')
-    ?.message;
+    return {
+      why: 'must be an unused name in the task sandbox, without "/" or "#"; to mount it elsewhere, add a volume with that name as "hostPath"',
+      native: `"${path}" cannot be the name of a volume: set "name" to one without "/" or "#", other than stdout and stderr`,
+    };
+  const id = formatPersistenceId(appId, path, ANY_UUID);
+  const why = validateId(id, 'the volume ID (built from the app id and this path)')?.message;
+  return why === undefined ? undefined : { why };
 }
 
 /**

@@ -2,7 +2,9 @@
  * Schema of Marathon's app JSON, including deprecated fields. Top-level fields get no defaults here, because a partial
  * update must show which are absent. Nested objects do, because they are replaced as a whole. Pure.
  */
+
 import { z } from 'zod';
+import { DEFAULT_CHECK_DELAY_SECONDS } from '../app-traits.js';
 import { MAX_PRIORITY, MIN_PRIORITY } from '../priority.js';
 import { filesSchema } from './files-schema.js';
 import {
@@ -25,7 +27,6 @@ import {
   typoCheckingSchemaFactory,
 } from './schema.js';
 
-export const DEFAULT_CHECK_DELAY_SECONDS = 15;
 const CONSTRAINT_FIELDS = { min: 2, max: 3 };
 
 const constraint = z

@@ -53,6 +53,7 @@ export const imageRunOptionSchemas = {
   ulimits: z.record(z.string(), ulimit).optional(),
   cap_add: z.array(text).optional(),
   cap_drop: z.array(text).optional(),
+  init: flag.optional(),
   grace: durationSecondsSchema.transform(Math.ceil).optional(),
 };
 

@@ -1,6 +1,9 @@
 /** Schema of Marathon's pod JSON. Pods have no partial updates, so defaults are applied here. Pure. */
+
 import { z } from 'zod';
-import { appSchemas, DEFAULT_CHECK_DELAY_SECONDS } from './app-schema.js';
+import { DEFAULT_CHECK_DELAY_SECONDS } from '../app-traits.js';
+import { DEFAULT_EXECUTOR_RESOURCES } from '../pod-spec.js';
+import { appSchemas } from './app-schema.js';
 import {
   caseInsensitiveEnum,
   count,
@@ -15,12 +18,14 @@ import {
   text,
 } from './schema.js';
 
-const MAX_CONTAINERS = 100;
+export const MAX_CONTAINERS = 100;
 
-const name = z
+/** The name of a container, an endpoint or a volume. */
+export const podMemberName = z
   .string()
   .max(63)
   .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/, 'a name must consist of a-z and 0-9, separated by "-"');
+const name = podMemberName;
 const user = text.transform((given) => given || undefined).optional();
 const path = nonEmptyText.max(1024);
 
@@ -124,9 +129,9 @@ export function podSchemas(factory: SchemaFactory, size: z.ZodType<number> = non
     scaling: fields({ kind: caseInsensitiveEnum(['fixed']).optional(), instances: app.instances }).optional(),
     scheduling: scheduling.optional(),
     executorResources: fields({
-      cpus: z.number().min(0.01).default(0.1),
-      mem: size.pipe(z.number().min(32)).default(32),
-      disk: size.pipe(z.number().min(10)).default(10),
+      cpus: z.number().min(0.01).default(DEFAULT_EXECUTOR_RESOURCES.cpus),
+      mem: size.pipe(z.number().min(32)).default(DEFAULT_EXECUTOR_RESOURCES.mem),
+      disk: size.pipe(z.number().min(10)).default(DEFAULT_EXECUTOR_RESOURCES.disk),
     }).prefault({}),
     role: app.role,
     linuxInfo: linuxInfo.optional(),

@@ -31,16 +31,27 @@ export const typoCheckingSchemaFactory: SchemaFactory = strictExcept((key, known
   return meant === undefined || Object.hasOwn(object, meant);
 });
 
-function strictExcept(isTolerated: (key: string, known: readonly string[], object: object) => boolean): SchemaFactory {
+/** Like `strictSchemaFactory`. `advise` returns the message for an unknown key, or undefined for the usual one. */
+export function advisingSchemaFactory(advise: KeyAdvisor): SchemaFactory {
+  return strictExcept(() => false, advise);
+}
+
+type KeyAdvisor = (key: string, known: readonly string[]) => string | undefined;
+
+function strictExcept(
+  isTolerated: (key: string, known: readonly string[], object: object) => boolean,
+  advise?: KeyAdvisor,
+): SchemaFactory {
   return {
     fields: <Shape extends z.ZodRawShape>(shape: Shape) => {
       const known = Object.keys(shape);
-      const object = z.strictObject(shape, {
-        error: (issue) => (issue.code === 'unrecognized_keys' ? unknownKey(issue.keys?.[0] ?? '', known) : undefined),
-      });
+      const explain = (key: string) => advise?.(key, known) ?? unknownKey(key, likelyMeant(key, known), known);
+      // Unlike a strict object, this reports each unknown key at its own path.
+      const refusal = z.unknown().refine(() => false, { error: ({ path }) => explain(String(path?.at(-1))) });
+      const object = z.object(shape).catchall(refusal).meta({ additionalProperties: false });
       const isLeftOut = (key: string, parent: object) =>
         isFree(key) || (!Object.hasOwn(shape, key) && isTolerated(key, known, parent));
-      return z.preprocess((value) => withoutNulls(value, isLeftOut), object);
+      return z.preprocess((value) => withoutNulls(value, isLeftOut), object as z.ZodObject as z.ZodObject<Shape>);
     },
   };
 }
@@ -66,7 +77,7 @@ const MIN_BEGINNING = 3;
 /** Maximum edit distance for a typo. Low enough that "maintainer" is not taken for "container". */
 const MAX_TYPOS = 2;
 
-function likelyMeant(key: string, known: readonly string[]): string | undefined {
+export function likelyMeant(key: string, known: readonly string[]): string | undefined {
   const typed = key.toLowerCase();
   const alias = Object.hasOwn(ALIASES, typed) ? ALIASES[typed] : undefined;
   return (
@@ -79,8 +90,7 @@ function likelyMeant(key: string, known: readonly string[]): string | undefined 
   );
 }
 
-function unknownKey(key: string, known: readonly string[]): string {
-  const meant = likelyMeant(key, known);
+export function unknownKey(key: string, meant: string | undefined, known: readonly string[]): string {
   const guess = meant === undefined ? `Valid keys: ${known.join(', ')}` : `Did you mean "${meant}"?`;
   return `unknown key "${key}". ${guess}`;
 }
@@ -115,8 +125,8 @@ const PROTO = '__proto__';
 const STAND_IN = `${PROTO}\0`;
 
 /** Returns the schema of a map with arbitrary keys, such as environment variables or labels. */
-export function mapSchema<Value extends z.ZodType>(value: Value) {
-  const named = z.record(z.string(), value);
+export function mapSchema<Value extends z.ZodType>(value: Value, key = z.string()) {
+  const named = z.record(key, value);
   return z
     .preprocess((given) => renamed(given, PROTO, STAND_IN), named)
     .transform((read) => renamed(read, STAND_IN, PROTO));
@@ -149,12 +159,25 @@ export function parseWithCoercion<Read>(
   const first = shape.safeParse(value, { error: messageFor });
   if (first.success) return first.data;
   const copies = new Set<unknown>();
-  for (const issue of first.error.issues) {
+  for (const issue of first.error.issues.flatMap(withinUnion)) {
     const path = fieldPathOf(issue);
     const item = coerce(textAt(path), kindsWanted(issue));
     if (item !== undefined) meant = withAt(meant, path, item, copies);
   }
-  return parseWithSchema(shape, meant);
+  const second = shape.safeParse(meant, { error: messageFor });
+  return second.success ? second.data : second.error.issues.flatMap(withinUnion).map(fieldErrorOf);
+}
+
+/** Replaces the issue of a union with those of the only alternative that has the value's type. */
+function withinUnion(issue: z.core.$ZodIssue): readonly z.core.$ZodIssue[] {
+  if (issue.code !== 'invalid_union') return [issue];
+  const [only, other] = issue.errors.filter((issues) => !issues.some(isTypeMismatch));
+  if (only === undefined || other !== undefined) return [issue];
+  return only.flatMap(withinUnion).map((inner) => ({ ...inner, path: [...issue.path, ...inner.path] }));
+}
+
+function isTypeMismatch({ code, path }: z.core.$ZodIssue): boolean {
+  return path.length === 0 && (code === 'invalid_type' || code === 'invalid_value');
 }
 
 function kindsWanted(issue: z.core.$ZodIssue): readonly string[] {
@@ -198,10 +221,7 @@ function fieldPathOf({ path }: z.core.$ZodIssue): FieldPath {
 }
 
 function fieldErrorOf(issue: z.core.$ZodIssue): FieldError {
-  const at = fieldPathOf(issue);
-  // Point at the unknown key rather than at its parent object.
-  const key = issue.code === 'unrecognized_keys' ? issue.keys[0] : undefined;
-  return { at: key === undefined ? at : [...at, key], why: issue.message };
+  return { at: fieldPathOf(issue), why: issue.message };
 }
 
 /** The message for a required key that is absent. */
@@ -231,6 +251,8 @@ function messageFor(issue: z.core.$ZodRawIssue): string | undefined {
       if (issue.origin === 'string') return `must have at most ${issue.maximum} characters`;
       if (issue.origin === 'array') return `must have at most ${issue.maximum} items`;
       return `must be ${issue.maximum} or less`;
+    case 'invalid_key':
+      return issue.issues[0]?.message;
     case 'invalid_union': {
       const kinds = (issue.errors ?? []).flatMap(([first]) => (first?.path.length === 0 ? first.message : []));
       return [...new Set(kinds)].join(', or ') || undefined;

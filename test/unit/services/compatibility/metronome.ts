@@ -202,6 +202,8 @@ export const ownJobKeys: readonly KeyRow[] = [
     'A warning says that the agent needs `linux/capabilities` in `--isolation`.',
   ),
   key('run.cap_drop', IMAGE, ['KILL']),
+  key('run.init', IMAGE, true),
+  key('run.groups', IMAGE, ['audio']),
   key('run.resourceLimits.cpus', PLAIN, 2),
   key('run.resourceLimits.mem', PLAIN, 'unlimited'),
   key('run.scope', PLAIN, 'shop'),

@@ -1,7 +1,7 @@
 import { describe, expect, it, test } from 'vitest';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { type ReadAppOptions, readApp } from '../../../../src/services/spec/apps/read-app.js';
-import { expandApp } from '../../../../src/services/spec/files/short-forms.js';
+import { expandApp } from '../../../../src/services/spec/apps/short-forms.js';
 import { changesReservation } from '../../../../src/services/spec/rules/resident-rules.js';
 import { appWithNamedPortsSchema } from '../../../../src/services/spec/schemas/file-schemas.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';

@@ -41,8 +41,8 @@ export function withoutShortPortLabels(json: Json): Json | undefined {
 }
 
 export function expandApp(app: AppInFile): ExpandedDefinition {
-  const { cap_add, cap_drop, entrypoint, hostname, shm_size, stop_signal, ulimits, workdir, ...others } = app;
-  const imageOptions = { cap_add, cap_drop, entrypoint, hostname, shm_size, stop_signal, ulimits, workdir };
+  const { cap_add, cap_drop, entrypoint, hostname, init, shm_size, stop_signal, ulimits, workdir, ...others } = app;
+  const imageOptions = { cap_add, cap_drop, entrypoint, hostname, init, shm_size, stop_signal, ulimits, workdir };
   const { grace, health, image, ports, pull_secret, rollout, spread, unique, volumes, where, ...long } = others;
   const errors: FieldError[] = [];
   const origins = new Map<string, string>();
@@ -173,12 +173,16 @@ function addVolumes(sizes: Readonly<Record<string, number>>, json: Record<string
   const container = (json.container ?? { type: 'MESOS' }) as Json;
   if (Array.isArray(container.volumes) && container.volumes.length > 0) return false;
   const volumes = Object.entries(sizes).flatMap(([path, size]) => {
-    const name = path.startsWith('/') ? path.split('/').filter(Boolean).join('-') : path;
+    const name = volumeNameOfPath(path);
     const volume = { containerPath: name, mode: 'RW', persistent: { size: Math.ceil(size) } };
     return name === path ? [volume] : [volume, { containerPath: path, mode: 'RW', hostPath: name }];
   });
   json.container = { ...container, volumes };
   return true;
+}
+
+export function volumeNameOfPath(path: string): string {
+  return path.startsWith('/') ? path.split('/').filter(Boolean).join('-') : path;
 }
 
 function portNamesOf({ container, portDefinitions }: Json): readonly (string | undefined)[] {
@@ -189,7 +193,7 @@ function portNamesOf({ container, portDefinitions }: Json): readonly (string | u
 const KINDS = { http: 'HTTP', https: 'HTTPS', tcp: 'TCP', cmd: 'COMMAND' } as const;
 
 /** Expands the `health` short form, or returns an error message. */
-function expandHealth(health: HealthInFile, names: readonly (string | undefined)[]): Json | string {
+export function expandHealth(health: HealthInFile, names: readonly (string | undefined)[]): Json | string {
   const { cmd, failures, grace, http, https, interval, port, timeout } = health;
   const kinds = (['http', 'https', 'tcp', 'cmd'] as const).filter((key) => (health[key] ?? false) !== false);
   const [kind] = kinds;
@@ -210,7 +214,7 @@ function expandHealth(health: HealthInFile, names: readonly (string | undefined)
   });
 }
 
-function expandRollout(rollout: RolloutInFile): Json {
+export function expandRollout(rollout: RolloutInFile): Json {
   return withoutUndefined({
     canary: rollout.canary,
     autoPromote: rollout.auto_promote ?? rollout.autoPromote,

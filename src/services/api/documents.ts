@@ -1,0 +1,18 @@
+/** The documents that define apps, pods and jobs. This module loads the schemas and readers, so a command that only reads must not import it. */
+
+import { parseDefinitionDocument } from '../spec/files/read-files.js';
+import type { NativeDocument } from '../spec/native/document-schema.js';
+import type { FieldPath } from '../spec/spec-errors.js';
+
+export type { NativeDocument };
+
+export interface DocumentError {
+  /** The document's index, followed by the keys and indexes that lead to the invalid value. */
+  readonly path: FieldPath;
+  readonly message: string;
+}
+
+/** Returns every error that can be found without a cluster, for documents with and without `kind`. */
+export function checkDocuments(values: readonly unknown[]): readonly DocumentError[] {
+  return parseDefinitionDocument(values, () => undefined).errors.map(({ at, why }) => ({ path: at, message: why }));
+}

@@ -1,0 +1,100 @@
+/** Converts `health` to the checks of apps and pods, and back. Pure. */
+import type { HealthCheck } from '../app-spec.js';
+import { DEFAULT_CHECK_DELAY_SECONDS } from '../app-traits.js';
+import { expandHealth } from '../apps/short-forms.js';
+import type { PodEndpoint, PodHealthCheck } from '../pod-spec.js';
+import type { FieldPath } from '../spec-errors.js';
+import type { HealthKeys } from './document-schema.js';
+import { compact, type Json, type RequestDraft } from './request-draft.js';
+import { DURATION, formatUnlessDefault, wholeAmountOf } from './units.js';
+
+/** The defaults of the `--health-*` flags, in seconds. */
+const DEFAULTS = { interval: 10, timeout: 20, grace: 300, failures: 3 };
+
+type NamedPort = Partial<Pick<PodEndpoint, 'containerPort' | 'hostPort'>> & { readonly name?: string | undefined };
+
+/** Returns the check of an app that has `ports`, or undefined after an error. */
+export function expandAppHealth(health: HealthKeys, ports: readonly NamedPort[], at: FieldPath, draft: RequestDraft) {
+  const check = expandHealth(
+    {
+      ...health,
+      interval: wholeAmountOf(DURATION, health.interval) ?? DEFAULTS.interval,
+      timeout: wholeAmountOf(DURATION, health.timeout),
+      grace: wholeAmountOf(DURATION, health.grace),
+    },
+    ports.map(({ name }) => name),
+  );
+  if (typeof check === 'string') return draft.fail(at, check);
+  if (health.cmd !== undefined && health.port !== undefined)
+    return draft.fail([...at, 'port'], 'a check with "cmd" has no port: remove this key');
+  if (health.cmd === undefined && health.port === undefined && ports.length === 0)
+    return draft.fail(at, 'the check needs a port: add "ports", as in {http: 8000}');
+  return draft.from<Partial<HealthCheck>>(at, check);
+}
+
+export function expandPodHealth(
+  health: HealthKeys,
+  ports: readonly NamedPort[],
+  at: FieldPath,
+  draft: RequestDraft,
+): Json | undefined {
+  const { port: wanted } = health;
+  const port = ports.find((one) => [undefined, one.name, one.containerPort ?? one.hostPort].includes(wanted));
+  if (wanted !== undefined && port === undefined)
+    return draft.fail([...at, 'port'], `the container has no port ${wanted}: add it to its "ports"`);
+  const check = expandAppHealth({ ...health, port: wanted && port?.name }, ports, at, draft);
+  if (check === undefined) return undefined;
+  const { command, path, portIndex: _, protocol, ...times } = check;
+  const endpoint = port?.name;
+  return draft.from(at, {
+    timeoutSeconds: defaultPodTimeout(times.intervalSeconds),
+    ...times,
+    ...(command && { exec: { command: { shell: command.value } } }),
+    ...(protocol === 'TCP' && { tcp: { endpoint } }),
+    ...(path !== undefined && { http: { endpoint, path: path || '/', scheme: protocol } }),
+  });
+}
+
+/** In a pod, the timeout must be less than the interval. */
+function defaultPodTimeout(interval = DEFAULTS.interval): number {
+  return Math.max(1, Math.min(DEFAULTS.timeout, interval - 1));
+}
+
+/** Returns `health`, or undefined if that key cannot express the check. */
+export function printAppHealth(check: HealthCheck, ports: readonly NamedPort[]): HealthKeys | undefined {
+  const { command, ignoreHttp1xx, ipProtocol, path = '/', port, portIndex = 0, protocol } = check;
+  const named = port ?? (portIndex === 0 ? undefined : ports[portIndex]?.name);
+  const isLost = named === undefined ? portIndex > 0 : named === 0;
+  if (protocol.startsWith('MESOS_') || ignoreHttp1xx || ipProtocol !== 'IPv4' || isLost) return undefined;
+  const probe = {
+    http: protocol === 'HTTP' ? path : undefined,
+    https: protocol === 'HTTPS' ? path : undefined,
+    tcp: protocol === 'TCP' || undefined,
+    cmd: command?.value,
+  };
+  return withTimes({ ...probe, port: named }, check, DEFAULTS.timeout);
+}
+
+export function printPodHealth(check: PodHealthCheck, [first]: readonly PodEndpoint[]): HealthKeys | undefined {
+  const { exec, http, intervalSeconds, tcp } = check;
+  if (exec?.command.argv !== undefined) return undefined;
+  const endpoint = (http ?? tcp)?.endpoint;
+  const probe = {
+    ...(http && { [http.scheme.toLowerCase()]: http.path ?? '/' }),
+    tcp: tcp && true,
+    cmd: exec?.command.shell,
+    port: endpoint === first?.name ? undefined : endpoint,
+  };
+  return withTimes(probe, check, defaultPodTimeout(intervalSeconds));
+}
+
+function withTimes(probe: HealthKeys, check: HealthCheck | PodHealthCheck, timeout: number): HealthKeys | undefined {
+  if (check.delaySeconds !== DEFAULT_CHECK_DELAY_SECONDS) return undefined;
+  return compact({
+    ...probe,
+    interval: formatUnlessDefault(DURATION, check.intervalSeconds, DEFAULTS.interval),
+    timeout: formatUnlessDefault(DURATION, check.timeoutSeconds, timeout),
+    failures: check.maxConsecutiveFailures === DEFAULTS.failures ? undefined : check.maxConsecutiveFailures,
+    grace: formatUnlessDefault(DURATION, check.gracePeriodSeconds, DEFAULTS.grace),
+  });
+}

@@ -1,0 +1,152 @@
+/** Converts `network`, `ports` and `routes` to the fields of a request, and back. Pure. */
+import type { AppNetwork, AppSpec, PortDefinition, PortMapping, RouteSpec } from '../app-spec.js';
+import { declaredPortsOf, isOnHostNetwork, PORT_VARIABLES_LABEL } from '../app-traits.js';
+import { BRIDGE_NETWORK } from '../network/scope.js';
+import { isAssignableServicePort, servicePortsOf } from '../network/service-ports.js';
+import type { PodEndpoint } from '../pod-spec.js';
+import type { FieldPath } from '../spec-errors.js';
+import { isEmpty } from '../warnings.js';
+import type { AppDocument, ContainerKeys, PortKeys } from './document-schema.js';
+import { compact, type RequestDraft, shorten } from './request-draft.js';
+
+type Mode = AppNetwork['mode'];
+type Labels = Readonly<Record<string, string>> | undefined;
+
+/** A port of a document, with the defaults of its network. On the host network both numbers are equal. */
+interface Port {
+  readonly name: string | undefined;
+  readonly container: number;
+  readonly host: number | undefined;
+  readonly protocol: PortDefinition['protocol'];
+}
+
+/** The port of an image has a fixed number, so on the host network an agent could run only one instance. */
+export function defaultNetworkOf(containers: readonly ContainerKeys[], scope: string | undefined): string {
+  const publishesImage = containers.some(({ image, ports }) => image !== undefined && !isEmpty(ports));
+  return publishesImage || scope !== undefined ? 'bridge' : 'host';
+}
+
+export function expandNetwork(name: string): AppNetwork {
+  if (name === 'host') return { mode: 'host' };
+  return name === 'bridge' ? BRIDGE_NETWORK : { mode: 'container', name };
+}
+
+/** Returns the value of `network`, or undefined if that key cannot express the networks. */
+export function printNetwork([first, second]: readonly AppNetwork[]): string | undefined {
+  if (first === undefined || second !== undefined || !isEmpty(first.labels)) return undefined;
+  const name = first.name ?? (first.mode === 'host' ? 'host' : 'bridge');
+  return expandNetwork(name).mode === first.mode ? name : undefined;
+}
+
+function readPorts(ports: ContainerKeys['ports'], mode: Mode, at: FieldPath, draft: RequestDraft) {
+  const entries = Array.isArray(ports) ? [...ports.entries()] : Object.entries(ports ?? {});
+  return entries.map(([key, written]): [Port, FieldPath] => {
+    const { container = 0, host, protocol = 'tcp' } = typeof written === 'number' ? { container: written } : written;
+    const common = { name: typeof key === 'string' ? key : undefined, protocol };
+    if (mode !== 'host') return [{ ...common, container, host }, [...at, key]];
+    if (container > 0 && host !== undefined && host !== container)
+      draft.fail([...at, key], 'the host network cannot map one port to another: set "network: bridge"');
+    return [{ ...common, container: host || container, host: host || container }, [...at, key]];
+  });
+}
+
+function writePorts(ports: readonly Port[], mode: Mode): ContainerKeys['ports'] {
+  const written = ports.map(({ container, host, protocol }): PortKeys => {
+    const isImplied = mode === 'host' || (mode === 'container/bridge' && host === 0);
+    return shorten(
+      compact({ container, host: isImplied ? undefined : host, protocol }, { protocol: 'tcp' }),
+      'container',
+    );
+  });
+  if (ports.every(({ name }) => name === undefined)) return written;
+  const byName = Object.fromEntries(ports.map(({ name }, i) => [name ?? '', written[i] as PortKeys]));
+  // A map cannot hold unnamed ports, and it moves numeric names to its front.
+  return Object.keys(byName).every((name, i) => name === ports[i]?.name) ? byName : undefined;
+}
+
+/** A named port puts the number to listen on into `$PORT_NAME`, unless the app has no such variables. */
+function portLabelsOf(name: string | undefined, appLabels: Labels): Labels {
+  return name === undefined || appLabels?.[PORT_VARIABLES_LABEL] === 'none'
+    ? undefined
+    : { [PORT_VARIABLES_LABEL]: 'container' };
+}
+
+export function expandAppPorts({ labels, ports }: AppDocument, mode: Mode, draft: RequestDraft) {
+  const read = readPorts(ports, mode, ['ports'], draft);
+  if (mode === 'host')
+    return {
+      portDefinitions: read.map(([{ container: port, name, protocol }, at]) =>
+        draft.from(at, { name, port, protocol }),
+      ),
+      requirePorts: read.some(([{ container }]) => container > 0) || undefined,
+    };
+  const portMappings = read.map(([{ container: containerPort, host: hostPort, name, protocol }, at]) =>
+    draft.from(at, { name, containerPort, hostPort, protocol, labels: portLabelsOf(name, labels) }),
+  );
+  return { portMappings };
+}
+
+/** Returns `ports`, or undefined if that key cannot express all of the app's ports. Assigned service ports are omitted. */
+export function printAppPorts(spec: AppSpec): ContainerKeys['ports'] {
+  const declared = declaredPortsOf(spec);
+  const numbers = servicePortsOf(spec).filter(Boolean);
+  const areAssigned = numbers.every(isAssignableServicePort) && new Set(numbers).size === numbers.length;
+  if (!(areAssigned || spec.requirePorts) || !declared.every((one) => hasOnlyNativeKeys(one, spec.labels)))
+    return undefined;
+  const ports = declared.map((one): Port => {
+    const { name, protocol } = one;
+    if ('containerPort' in one) return { name, protocol, container: one.containerPort, host: one.hostPort };
+    return { name, protocol, container: spec.requirePorts ? one.port : 0, host: undefined };
+  });
+  return writePorts(ports, modeOf(spec));
+}
+
+function hasOnlyNativeKeys(port: PortDefinition | PortMapping, appLabels: Labels): boolean {
+  if (!('containerPort' in port)) return isEmpty(port.labels);
+  // The label has no effect on a port that has the same number inside and outside.
+  if (port.containerPort === 0 && isEmpty(port.labels)) return isEmpty(port.networkNames);
+  const implied = portLabelsOf(port.name, appLabels);
+  return isEmpty(port.networkNames) && JSON.stringify(port.labels ?? {}) === JSON.stringify(implied ?? {});
+}
+
+export function expandEndpoints({ ports }: ContainerKeys, mode: Mode, at: FieldPath, draft: RequestDraft) {
+  if (Array.isArray(ports) && ports.length > 0)
+    draft.fail([...at, 'ports'], 'the ports of a pod need names: write a map such as {http: 8000}');
+  return readPorts(ports, mode, [...at, 'ports'], draft).map(([{ container, host, name, protocol }, from], i) =>
+    draft.from(from, {
+      name: name ?? `port-${i}`,
+      containerPort: (mode !== 'host' && container) || undefined,
+      hostPort: host,
+      protocol: protocol.split(',').sort(),
+    }),
+  );
+}
+
+export function printEndpoints(endpoints: readonly PodEndpoint[], spec: AppSpec): ContainerKeys['ports'] {
+  const ports = endpoints.flatMap(
+    ({ containerPort = 0, hostPort, labels, name, networkNames, protocol }): Port | [] => {
+      const known = (['tcp', 'udp', 'udp,tcp'] as const).find((one) => one === protocol.toSorted().reverse().join());
+      if (known === undefined || !isEmpty(labels) || !isEmpty(networkNames)) return [];
+      return {
+        name,
+        protocol: known,
+        container: isOnHostNetwork(spec) ? (hostPort ?? 0) : containerPort,
+        host: hostPort,
+      };
+    },
+  );
+  return ports.length === endpoints.length ? writePorts(ports, modeOf(spec)) : undefined;
+}
+
+export function modeOf({ networks }: Pick<AppSpec, 'networks'>): Mode {
+  return networks[0]?.mode ?? 'host';
+}
+
+/** Returns `routes`, or undefined if one of them selects its port by position. */
+export function printRoutes(routes: readonly RouteSpec[] = []): AppDocument['routes'] {
+  if (routes.some(({ portIndex }) => portIndex !== undefined)) return undefined;
+  return routes.map(({ listen, middlewares = [], port, stripPath, url }) => {
+    const route = compact({ url, listen, port, strip_path: stripPath, middlewares: [...middlewares] });
+    return shorten(route, 'url');
+  });
+}

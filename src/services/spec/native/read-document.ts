@@ -1,0 +1,128 @@
+/** Reads a native document into the definition to store. The readers of apps, pods and jobs supply the defaults and rules. Pure. */
+
+import { isJsonObject } from '../../../base/json-object.js';
+import type { CallerDefaults } from '../account-defaults.js';
+import { absoluteId } from '../app-id.js';
+import type { AppSpec } from '../app-spec.js';
+import { readAppOrPod } from '../apps/read-pod.js';
+import { isDeepEqual } from '../configuration.js';
+import type { JobSpec } from '../job-spec.js';
+import { jobRequestSchema } from '../jobs/job-schema.js';
+import { jobWarnings } from '../jobs/job-warnings.js';
+import { readJob, scheduleOf } from '../jobs/read-job.js';
+import { keepServicePorts } from '../network/service-ports.js';
+import { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../rules/instance-count.js';
+import { readSchedules } from '../schedule/read-schedules.js';
+import { type FieldError, isSpecErrors, SpecErrors } from '../spec-errors.js';
+import type { OnWarnings } from '../warnings.js';
+import type { NativeDocument } from './document-schema.js';
+import { expandDocument, jobIdOfName } from './expand-document.js';
+import { parseDocument, type TextAt } from './parse-document.js';
+import { toNativeDocument } from './print-document.js';
+import { type Json, RequestDraft } from './request-draft.js';
+
+type Spec = AppSpec | JobSpec;
+
+export interface ReadDocumentOptions {
+  /** The stored app, pod or job that `targetOfDocument` names, if it exists. */
+  readonly existing?: Spec | undefined;
+  readonly defaults?: CallerDefaults | undefined;
+  /** True if the app's top-level group enforces its name as the role. */
+  readonly enforceRole?: boolean | undefined;
+  /** The current time. Without it, a schedule that is never due again is accepted. */
+  readonly nowMs?: number | undefined;
+  readonly onWarnings?: OnWarnings | undefined;
+  readonly textAt?: TextAt | undefined;
+}
+
+/** Returns the stored object that a document defines. Pods count as apps. */
+export function targetOfDocument({ kind, name }: Pick<NativeDocument, 'kind' | 'name'>) {
+  return kind === 'job' ? { kind, id: jobIdOfName(name) } : { kind: 'app' as const, id: absoluteId(name) };
+}
+
+/**
+ * Returns the definition, or all errors with their paths in the document. Settings that equal the printed form of `existing` keep their stored form.
+ * A new port has the service port 0 until the scheduler assigns one.
+ */
+export function readNativeDocument(value: unknown, options: ReadDocumentOptions = {}): Spec | SpecErrors {
+  const { document, errors } = parseDocument(value, options.textAt);
+  if (document === undefined) return new SpecErrors('type', errors);
+  const { existing } = options;
+  const printed = existing && parseDocument(toNativeDocument(existing)).document;
+  // The caller's defaults must not fill in a role or user that the stored definition lacks.
+  if (existing && errors.length === 0 && JSON.stringify(document) === JSON.stringify(printed)) return existing;
+  const spec = readParsed(document, options);
+  if (errors.length > 0) return new SpecErrors('type', [...errors, ...(isSpecErrors(spec) ? spec.errors : [])]);
+  if (isSpecErrors(spec) || printed === undefined) return spec;
+  const base = readParsed(printed, { existing, defaults: { chooseHostUser: options.defaults?.chooseHostUser } });
+  const merged = isSpecErrors(base) ? spec : (mergeChanges(base, spec, existing) as Spec);
+  // Stored and changed parts can contradict each other, as when a new reference uses the name of a secret that is stored under another key.
+  return isDeepEqual(toNativeDocument(merged), toNativeDocument(spec)) ? merged : spec;
+}
+
+function readParsed(document: NativeDocument, options: ReadDocumentOptions): Spec | SpecErrors {
+  const draft = new RequestDraft(document);
+  const request = expandDocument(document, draft);
+  const toNative = (errors: readonly FieldError[]) => errors.map((error) => draft.toNative(error, request));
+  const { onWarnings } = options;
+  const own = {
+    ...options,
+    onWarnings: onWarnings && ((warnings) => onWarnings(toNative(warnings))),
+  } satisfies ReadDocumentOptions;
+  const spec = document.kind === 'job' ? readJobRequest(request, own) : readAppRequest(request, own);
+  if (!isSpecErrors(spec) && draft.errors.length === 0) return spec;
+  // The rules restate some errors of the expansion in Marathon's terms.
+  const failed = new Set(draft.errors.map(({ at }) => JSON.stringify(at)));
+  const others = toNative(isSpecErrors(spec) ? spec.errors : []).filter(({ at }) => !failed.has(JSON.stringify(at)));
+  return new SpecErrors('rule', [...draft.errors, ...others]);
+}
+
+function readAppRequest(request: Json, { defaults, enforceRole, onWarnings, ...options }: ReadDocumentOptions) {
+  const existing = options.existing as AppSpec | undefined;
+  const instances = request.instances as InstanceCount | undefined;
+  const count = existing && buildInstanceCountRequest(instances ?? instanceCountOf(existing), existing);
+  const spec = readAppOrPod(
+    { ...request, ...count },
+    { existing, isPartial: false, defaults, enforceRole, onWarnings },
+  );
+  return isSpecErrors(spec) ? spec : keepServicePorts(spec, existing);
+}
+
+function readJobRequest(request: Json, { defaults, nowMs = 0, onWarnings, ...options }: ReadDocumentOptions) {
+  const existing = options.existing as JobSpec | undefined;
+  const spec = readJob(request, defaults, existing && withoutParameters(existing.run));
+  const written = jobRequestSchema.out.shape.schedules.safeParse(request.schedules).data ?? [];
+  const results = written.map((one, i) => readSchedules([scheduleOf(one, i)], nowMs, existing?.schedules));
+  const errors = results.flatMap((result, i) =>
+    isSpecErrors(result) ? result.errors.map((error) => ({ ...error, at: error.at.with(1, i) })) : [],
+  );
+  if (isSpecErrors(spec) || errors.length > 0)
+    return new SpecErrors('rule', [...(isSpecErrors(spec) ? spec.errors : []), ...errors]);
+  const job = { ...spec, schedules: results.flatMap((result) => (isSpecErrors(result) ? [] : result)) };
+  onWarnings?.(jobWarnings(request, job));
+  return job;
+}
+
+/** A request with `ucr` would inherit the stored Docker parameters. */
+function withoutParameters(run: JobSpec['run']): JobSpec['run'] {
+  const { container } = run;
+  return container?.docker
+    ? { ...run, container: { ...container, docker: { ...container.docker, parameters: [] } } }
+    : run;
+}
+
+/** Applies the differences between `base` and `next` to `stored`. The containers of a pod and the schedules of a job are matched by name. */
+function mergeChanges(base: unknown, next: unknown, stored: unknown, key?: string): unknown {
+  if (isDeepEqual(base, next)) return stored;
+  if ((key === 'containers' || key === 'schedules') && [base, next, stored].every(Array.isArray)) {
+    const nameOf = ({ id, name }: Json) => name ?? id;
+    const [bases, storeds] = [base, stored].map((list) => new Map((list as Json[]).map((one) => [nameOf(one), one])));
+    return (next as Json[]).map((one) => mergeChanges(bases?.get(nameOf(one)), one, storeds?.get(nameOf(one))));
+  }
+  if (!isJsonObject(base) || !isJsonObject(next) || !isJsonObject(stored)) return next;
+  const [bases, nexts, storeds] = [base, next, stored].map((fields) => new Map(Object.entries(fields)));
+  const entries = Object.keys({ ...stored, ...next }).map(
+    (name) => [name, mergeChanges(bases?.get(name), nexts?.get(name), storeds?.get(name), name)] as const,
+  );
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+}

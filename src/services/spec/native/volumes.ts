@@ -1,0 +1,207 @@
+/** Converts `volumes` to the volumes of apps, jobs and pods, and back. Pure. */
+import { groupBy } from '../../../base/group-by.js';
+import type { AppVolume, ExternalVolume } from '../app-spec.js';
+import { volumeNameOfPath } from '../apps/short-forms.js';
+import type { PersistentVolume } from '../common-spec.js';
+import type { PodContainer, PodSpec, PodVolume, VolumeMount } from '../pod-spec.js';
+import type { FieldPath } from '../spec-errors.js';
+import type { ContainerKeys, NativeDocument, VolumeKeys } from './document-schema.js';
+import { compact, type Json, type RequestDraft, shorten } from './request-draft.js';
+import { SIZE, wholeAmountOf } from './units.js';
+
+type Kind = NativeDocument['kind'];
+type Volumes = ContainerKeys['volumes'];
+
+const DRIVER_PREFIX = 'dvdi/';
+
+/** The keys of each type of volume, by the key that selects the type. Each type also has `read_only`. */
+const KEYS_OF_TYPE: Readonly<Record<Kind, Readonly<Record<string, readonly string[]>>>> = {
+  app: { host: [], driver: ['name', 'options'], size: ['name', 'disk'] },
+  pod: { host: ['name'], size: ['name', 'disk'], name: [] },
+  job: { host: [] },
+};
+
+const SUPPORTED_TYPES: Readonly<Record<Kind, string>> = {
+  app: 'the volume of an app needs "size", "host" or "driver"',
+  pod: 'the volume of a pod needs "size", "host", or a "name" that its containers share. Only apps have "driver"',
+  job: 'a job can mount only a path of the agent, because it has no volumes of its own: write {host: PATH}',
+};
+
+interface Mount extends VolumeKeys {
+  readonly path: string;
+  readonly at: FieldPath;
+}
+
+function readMounts(volumes: Volumes, kind: Kind, parent: FieldPath, draft: RequestDraft): Mount[] {
+  return Object.entries(volumes ?? {}).flatMap(([path, written]) => {
+    const volume = compact<VolumeKeys>(typeof written === 'string' ? { size: written } : written);
+    const at = [...parent, 'volumes', path];
+    const [type, keys = []] = Object.entries(KEYS_OF_TYPE[kind]).find(([key]) => key in volume) ?? [];
+    const others = Object.keys(volume).filter((key) => ![type, 'read_only', ...keys].includes(key));
+    if (type === undefined || (kind === 'pod' && 'driver' in volume))
+      return draft.fail(at, SUPPORTED_TYPES[kind]) ?? [];
+    for (const key of others) draft.fail([...at, key], `cannot be combined with "${type}": remove one of them`);
+    if (type === 'driver' && volume.name === undefined) draft.fail(at, 'the volume of a driver needs "name"');
+    return { ...volume, path, at };
+  });
+}
+
+/** Returns the volumes of an app or job. A persistent volume is in the sandbox, and a second entry mounts it at another path. */
+export function expandVolumes(volumes: Volumes, kind: Kind, draft: RequestDraft): readonly Json[] {
+  const declared = new Declarations(draft);
+  return readMounts(volumes, kind, [], draft).flatMap<Json>((mount) => {
+    const { at, driver, host, name = volumeNameOfPath(mount.path), options = {}, path, read_only } = mount;
+    const place = { containerPath: path, mode: read_only === true ? 'RO' : 'RW' };
+    if (host !== undefined) return draft.from(at, { ...place, hostPath: host });
+    if (driver !== undefined) {
+      const all = Object.entries({ ...options, driver }).map(([key, value]) => [DRIVER_PREFIX + key, value]);
+      return draft.from(at, { ...place, external: { name, provider: 'dvdi', options: Object.fromEntries(all) } });
+    }
+    if (name === path && read_only === true)
+      draft.fail([...at, 'read_only'], 'a volume in the sandbox is always writable: mount it at an absolute path');
+    return [
+      ...(declared.add(name, mount) ? [{ containerPath: name, mode: 'RW', persistent: persistentOf(mount) }] : []),
+      ...(name === path ? [] : [{ ...place, hostPath: name }]),
+    ].map((volume) => draft.from(at, volume));
+  });
+}
+
+/** Returns the volumes of a pod, and the mounts of each of its containers. */
+export function expandPodVolumes(containers: Readonly<Record<string, ContainerKeys>>, draft: RequestDraft) {
+  const declared = new Declarations(draft);
+  const volumes: Json[] = [];
+  const mounts = Object.entries(containers).map(([container, own]) =>
+    readMounts(own.volumes, 'pod', ['containers', container], draft).map((mount) => {
+      const { at, host, path, read_only, size } = mount;
+      const name = mount.name ?? defaultPodVolumeName(path, host);
+      if (declared.add(name, mount))
+        volumes.push(draft.from(at, { name, host, persistent: size && persistentOf(mount) }));
+      return draft.from(at, { name, mountPath: path, readOnly: read_only });
+    }),
+  );
+  return { volumes, mounts };
+}
+
+/** Tracks the mounts of each volume name, which must agree. */
+class Declarations {
+  readonly #first = new Map<string, Mount>();
+  readonly #draft: RequestDraft;
+
+  constructor(draft: RequestDraft) {
+    this.#draft = draft;
+  }
+
+  /** Returns true for the first mount of a volume. */
+  add(name: string, mount: Mount): boolean {
+    const first = this.#first.get(name);
+    if (first === undefined) return this.#first.set(name, mount).has(name);
+    const sourceOf = (one: Mount) => JSON.stringify([one.host, persistentOf(one)]);
+    const other = `the volume at "${first.path}"`;
+    if (sourceOf(first) !== sourceOf(mount))
+      this.#draft.fail(
+        mount.at,
+        `${other} is also named "${name}", but differs: repeat its keys, or set another "name"`,
+      );
+    else if (mount.host === undefined && mount.name === undefined)
+      this.#draft.fail(
+        mount.at,
+        `${other} is also named "${name}": set "name" to that to share it, or to another name`,
+      );
+    return false;
+  }
+}
+
+function persistentOf({ disk = 'root', size }: VolumeKeys) {
+  return { size: wholeAmountOf(SIZE, size), type: disk };
+}
+
+/** The name of a pod's volume is a DNS label. */
+function defaultPodVolumeName(path: string, host: string | undefined): string {
+  const words = (host === undefined ? path : `host/${host}`).toLowerCase().match(/[a-z0-9]+/g) ?? ['volume'];
+  return words.join('-').slice(-63).replace(/^-/, '');
+}
+
+/** Returns the keys of a persistent volume, or undefined if it has settings without one. */
+function printPersistent({ constraints, maxSize, profileName, size, type }: PersistentVolume): VolumeKeys | undefined {
+  if (constraints.length > 0 || (maxSize ?? profileName) !== undefined) return undefined;
+  return { size: SIZE.format(size), disk: type === 'root' ? undefined : type };
+}
+
+function printExternal({ name, options, shared, size }: ExternalVolume): VolumeKeys | undefined {
+  const entries = Object.entries(options);
+  const isPlain = entries.every(([key, value]) => key.startsWith(DRIVER_PREFIX) && typeof value === 'string');
+  if (!isPlain || (shared ?? size) !== undefined) return undefined;
+  const { driver, ...others } = Object.fromEntries(
+    entries.map(([key, value]) => [key.slice(DRIVER_PREFIX.length), value]),
+  );
+  return { driver, name, options: others };
+}
+
+function toVolumes(entries: readonly (readonly [path: string, keys: VolumeKeys])[]): Volumes {
+  return Object.fromEntries(
+    entries.map(([path, keys]) => [path, shorten(compact(keys, { read_only: false }), 'size')]),
+  );
+}
+
+/** Returns `volumes` for an app or job, and the volumes that this key cannot express. */
+export function printVolumes(all: readonly AppVolume[] = []): { volumes: Volumes; others: readonly AppVolume[] } {
+  const byPath = groupBy(all, ({ containerPath }) => containerPath);
+  const isAlone = ({ containerPath }: AppVolume) => byPath.get(containerPath)?.length === 1;
+  const persistentAt = (name: string) => {
+    const [volume] = byPath.get(name) ?? [];
+    return volume && isAlone(volume) && 'persistent' in volume ? printPersistent(volume.persistent) : undefined;
+  };
+  const mountsOf = groupBy(all.filter(isAlone), (volume) => ('hostPath' in volume ? volume.hostPath : undefined));
+  const keysOf = (volume: AppVolume): VolumeKeys | undefined => {
+    if ('persistent' in volume) return persistentAt(volume.containerPath);
+    if ('external' in volume) return printExternal(volume.external);
+    if ('secret' in volume) return undefined;
+    const { containerPath, hostPath } = volume;
+    if (hostPath.startsWith('/')) return { host: hostPath };
+    const persistent = persistentAt(hostPath);
+    const isImplied = hostPath === volumeNameOfPath(containerPath) && mountsOf.get(hostPath)?.length === 1;
+    return persistent && { name: isImplied ? undefined : hostPath, ...persistent };
+  };
+  const entries: [string, VolumeKeys][] = [];
+  const others = all.filter((volume) => {
+    const keys = isAlone(volume) ? keysOf(volume) : undefined;
+    const isMountedElsewhere = 'persistent' in volume && mountsOf.has(volume.containerPath);
+    if (keys !== undefined && !isMountedElsewhere)
+      entries.push([volume.containerPath, { ...keys, read_only: 'mode' in volume && volume.mode === 'RO' }]);
+    return keys === undefined;
+  });
+  return { volumes: toVolumes(entries), others };
+}
+
+/** Returns the volumes of a pod that `volumes` cannot express, and a function that divides a container's mounts in the same way. */
+export function printPodVolumes({ containers, volumes }: PodSpec) {
+  const clashing = new Set(
+    containers
+      .flatMap(({ volumeMounts }) => [...groupBy(volumeMounts, ({ mountPath }) => mountPath).values()])
+      .flatMap((mounts) => (mounts.length > 1 ? mounts.map(({ name }) => name) : [])),
+  );
+  const keysOf = ({ host, name, persistent, secret }: PodVolume): VolumeKeys | undefined => {
+    if (secret !== undefined || clashing.has(name) || host?.startsWith('/') === false) return undefined;
+    return persistent === undefined ? { host } : printPersistent(persistent);
+  };
+  const keysByName = new Map(volumes.map((volume) => [volume.name, keysOf(volume)]));
+  const mountsByName = groupBy(
+    containers.flatMap(({ volumeMounts }) => volumeMounts),
+    ({ name }) => name,
+  );
+  const entryOf = ({ mountPath, name, readOnly }: VolumeMount): [string, VolumeKeys][] => {
+    const keys = keysByName.get(name);
+    if (keys === undefined) return [];
+    const mayOmitName = keys.host !== undefined || (keys.size !== undefined && mountsByName.get(name)?.length === 1);
+    const isImplied = mayOmitName && name === defaultPodVolumeName(mountPath, keys.host);
+    return [[mountPath, { name: isImplied ? undefined : name, ...keys, read_only: readOnly }]];
+  };
+  const isForeign = ({ name }: { readonly name: string }) => keysByName.get(name) === undefined;
+  return {
+    others: volumes.filter(isForeign),
+    ofContainer: ({ volumeMounts }: PodContainer) => ({
+      volumes: toVolumes(volumeMounts.flatMap(entryOf)),
+      others: volumeMounts.filter(isForeign),
+    }),
+  };
+}
