@@ -1,7 +1,7 @@
 /** Response types of the `/mesoctl/v1` API, used by `mesoctl app`, `mesoctl job`, `top` and the web UI. */
 
 import type { AppSpec } from '../spec/app-spec.js';
-import type { App, AppEvent, ChangeAuthorAndMessage, Rollout } from './records/apps.js';
+import type { App, AppEvent, ChangeAuthorAndMessage, Rollout, VersionTarget } from './records/apps.js';
 import type { EndedTask, Instance, TaskFailure } from './records/instances.js';
 import type { Job, Run, RunMember } from './records/jobs.js';
 import type { AppState, ServiceProblem } from './records/problems.js';
@@ -42,6 +42,8 @@ export interface AppReport {
   readonly rollout?: Rollout | undefined;
   /** Why the update of an `instances: all` app cannot continue. */
   readonly updateBlocker?: string | undefined;
+  /** The target of each configuration, the current one first. Present together with `instances`, since 0.3.0. */
+  readonly targets?: readonly VersionTarget[] | undefined;
   /** An instance that is not replaced, because its task could not start again. Present only together with `instances`. */
   readonly heldInstance?: RestartBlocker | undefined;
   /** The unsuccessful rollout that a secret update has replaced. */

@@ -44,18 +44,24 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     'if (place !== undefined) context.unanswered.add(id);',
     '',
   ),
-  bug(
-    'old tasks are killed before new ones are ready',
-    'decisions/reconcile-app.ts',
-    "const readyVictims = old('ready', ready - minReady);",
-    "const readyVictims = old('ready', spec.instances - latest.ready.size);",
-  ),
-  bug(
-    'instances that are unconfirmed after a takeover are treated as surplus',
-    'decisions/reconcile-app.ts',
-    'const surplus = chooseVictims(spec, [latest], Math.min(limit, latestLive - latest.unconfirmed.size - spec.instances));\n  return {',
-    'const surplus = chooseVictims(spec, [latest], Math.min(limit, latestLive - spec.instances));\n  return {',
-  ),
+  {
+    name: 'old tasks are killed before new ones are ready',
+    changes: [
+      { file: 'decisions/targets.ts', from: 'return minReady - current.ready;', to: 'return 0;' },
+      { file: 'decisions/converge.ts', from: 'spareReady-- > 0', to: 'true' },
+    ],
+  },
+  {
+    name: 'instances that are unconfirmed after a takeover are treated as surplus',
+    changes: [
+      { file: 'decisions/converge.ts', from: ' - instances.unconfirmed.size', to: '' },
+      {
+        file: 'decisions/converge.ts',
+        from: '({ ready }) => ready.size',
+        to: '(it) => it.ready.size + it.unconfirmed.size',
+      },
+    ],
+  },
   bug(
     'a kill that is lost is not sent again',
     'step/kills.ts',

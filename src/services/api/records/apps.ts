@@ -97,3 +97,13 @@ export interface AppEvent {
   /** Set if the event has occurred more than once. */
   readonly repeats?: { readonly count: number; readonly firstAt: number } | undefined;
 }
+
+/** The number of instances that one configuration of an app should have now. */
+export interface VersionTarget {
+  /** The number of the newest app version with this configuration. Undefined if it has left the history. */
+  readonly number: number | undefined;
+  readonly target: number;
+  readonly ready: number;
+  /** `minimum` and `held` keep old instances: for the minimum of ready ones, or because the rollout does not advance. */
+  readonly reason: 'current' | 'canary' | 'minimum' | 'held';
+}

@@ -7,6 +7,7 @@ import type { App } from '../../api/records/apps.js';
 import { type Instance, taskIdOf } from '../../api/records/instances.js';
 import type { AppHistory, AppListPage, AppReport } from '../../api/reports.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../../core/decisions/absent-agents.js';
+import { reportTargets } from '../../core/decisions/report-targets.js';
 import { findHeldInstance } from '../../core/decisions/restart-blockers.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import { appStatusOf } from '../../core/read/problems.js';
@@ -72,6 +73,7 @@ export function showApp({ permissions, services }: ApiRequest, id: string): Repl
     ...buildAppReport(view, app, deploymentsByApp(view).get(id), now),
     spec: app.spec,
     instances: buildInstanceReports(view, app, now),
+    targets: reportTargets(view, app),
     heldInstance: findHeldInstance(view, app, now),
     areHealthKillsHeld: view.areHealthKillsHeld || undefined,
     reservations,

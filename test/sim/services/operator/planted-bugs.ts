@@ -175,8 +175,8 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     name: 'a replacement starts next to the killed task',
     changes: [
-      { file: 'decisions/stop-before-start.ts', from: 'allowed - restarting', to: 'count' },
-      { file: 'decisions/stop-before-start.ts', from: 'Math.max(0, excess)', to: '0' },
+      { file: 'decisions/converge.ts', from: ' - countRestarting(instances)', to: '' },
+      { file: 'decisions/converge.ts', from: 'surplus + countRestarting(instances)', to: '0' },
     ],
     invariant: 'stop before start',
     scenario: after({ stopSeconds: 8 }, { do: 'kill-task', app: 'a' }),
@@ -189,7 +189,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'an update forgets the unreachable task of a single-instance app',
-      'decisions/stop-before-start.ts',
+      'decisions/reconcile-app.ts',
       "instance.phase !== 'unreachable'",
       'true',
     ),
@@ -209,12 +209,12 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'a single-instance app starts while its old task stops',
-      'decisions/stop-before-start.ts',
-      ' + byStatus.stopping.size;',
-      ';',
+      'decisions/reconcile-app.ts',
+      'countTasks(instances) > 0);',
+      'countLive(instances) > 0);',
     ),
     invariant: 'constraints',
-    scenario: after({ ...SINGLE, stopSeconds: 8 }, { do: 'kill-task', app: 'a' }),
+    scenario: after({ ...SINGLE, stopSeconds: 70 }, scale(0), scale(1)),
   },
   {
     ...bug(
@@ -229,9 +229,9 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'unready old instances block the update that repairs them',
-      'decisions/reconcile-app.ts',
-      'mustStopOne ? 1 : 0',
-      '0',
+      'decisions/targets.ts',
+      'return minReady - current.ready;',
+      'return wanted - current.ready;',
     ),
     invariant: 'convergence',
     scenario: {
@@ -242,11 +242,12 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
     },
   },
   {
-    name: 'old instances that keep restarting block the update that repairs them',
-    changes: [
-      { file: 'decisions/reconcile-app.ts', from: 'isStuck ? unneeded + 1 : unneeded', to: 'unneeded' },
-      { file: 'decisions/reconcile-app.ts', from: '? headroom - 1 : headroom', to: '? headroom : headroom' },
-    ],
+    ...bug(
+      'old instances that keep restarting block the update that repairs them',
+      'decisions/targets.ts',
+      'return minReady - current.ready;',
+      'return Math.max(minReady - current.ready, sum(Array.from(old.values(), (it) => it.unproven)));',
+    ),
     invariant: 'convergence',
     scenario: {
       policy: {
@@ -268,9 +269,9 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'the last healthy instance is not restored during a bad update',
-      'decisions/reconcile-app.ts',
-      ' && restoreOld(app.spec, rollout, tally, 1).length === 0',
-      '',
+      'decisions/phases.ts',
+      "state === 'rolling' && restores",
+      'false',
     ),
     invariant: 'convergence',
     scenario: { ...after({}, deploy('crashing'), FLAP), instances: 1 },
@@ -278,9 +279,9 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'a paused update does not restore a healthy instance',
-      'decisions/reconcile-app.ts',
-      'Math.max(spec.instances - live, restored)',
-      'spec.instances - live',
+      'decisions/targets.ts',
+      'Math.min(minReady, maxRestored) - current.ready',
+      '0',
     ),
     invariant: 'convergence',
     scenario: after({ onFailure: 'pause' }, deploy('crashing'), FLAP),
@@ -288,9 +289,9 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'a replaced old instance keeps surplus instances alive',
-      'decisions/reconcile-app.ts',
-      'oldTasks === 0',
-      'tally.old.length === 0',
+      'decisions/converge.ts',
+      'all.map(({ ready }) => ready.size)) - limits.minReady;',
+      'all.map(({ ready, replaced }) => ready.size - replaced.size)) - limits.minReady;',
     ),
     invariant: 'convergence',
     scenario: {
