@@ -229,9 +229,9 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'unready old instances block the update that repairs them',
-      'decisions/targets.ts',
-      'return minReady - current.ready;',
-      'return wanted - current.ready;',
+      'decisions/victims.ts',
+      'for (const status of ORDER) {',
+      "for (const status of ORDER.filter((it) => it !== 'unready')) {",
     ),
     invariant: 'convergence',
     scenario: {
@@ -246,7 +246,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
       'old instances that keep restarting block the update that repairs them',
       'decisions/targets.ts',
       'return minReady - current.ready;',
-      'return Math.max(minReady - current.ready, sum(Array.from(old.values(), (it) => it.unproven)));',
+      'return wanted - current.ready;',
     ),
     invariant: 'convergence',
     scenario: {
