@@ -53,7 +53,7 @@ const CHECKS_IN_PLACE: PlantedBug['changes'] = [
     to: `setCurrentAppVersion(context, after);
       if (!isDeepEqual(before.spec.healthChecks, spec.healthChecks))
         for (const it of appEntry.instances.values())
-          if (it.phase === 'running' && it.task !== undefined) require('../health/probes.js').beginProbes(context, appEntry, it);`,
+          if (it.phase === 'running' && it.task !== undefined) require('../instances/probes.js').beginProbes(context, appEntry, it);`,
   },
 ];
 
