@@ -1,10 +1,10 @@
 /** Waits for the deployments that the scheduler starts for a new version of a secret, one for each app. */
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
+import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.js';
 import type { SecretUpdate } from '../../services/api/records/secrets.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
-import { simplifyFailureMessage } from '../../views/fields/services/plain-cause.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
 import { pausedRolloutMessage } from '../app/rollout/paused-rollout.js';
 import { RolloutWait } from '../app/rollout/rollout-wait.js';

@@ -11,6 +11,7 @@ import {
 import { formatFailedCheckCause } from '../../services/api/messages/failed-check.js';
 import { isLaunchTimeoutMessage } from '../../services/api/messages/launch-timeout.js';
 import { outdatedText } from '../../services/api/messages/outdated.js';
+import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.js';
 import { effectiveHealthChecks, liveTaskIds } from '../../services/api/records/instances.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
@@ -19,7 +20,6 @@ import { rolloutText } from '../fields/services/app.js';
 import { appDisplayName } from '../fields/services/app-name.js';
 import { explainHeldInstance, explainVolumeWait } from '../fields/services/app-volumes.js';
 import { suggestFailureRemedy } from '../fields/services/failure-remedy.js';
-import { simplifyFailureMessage } from '../fields/services/plain-cause.js';
 import { collectTaskWarnings, coverageWarning } from '../fields/services/task-warnings.js';
 import { explainBlockedBridge } from './blocked-bridge.js';
 import { explainResizeWait } from './explain-resize.js';

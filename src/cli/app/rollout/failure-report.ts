@@ -1,7 +1,7 @@
 /** Adds the last task failure and the end of that task's log to the error of a deployment, so that the user needs no second command. */
 
 import { MesoError } from '../../../base/error.js';
-import { simplifyFailureMessage } from '../../../views/fields/services/plain-cause.js';
+import { simplifyFailureMessage } from '../../../services/api/messages/plain-cause.js';
 import type { ClusterSession } from '../../cluster/session.js';
 import type { LogStreamName } from '../../task/task-logs.js';
 

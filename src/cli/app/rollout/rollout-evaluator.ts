@@ -5,11 +5,11 @@ import { formatCountWithNoun, formatElapsedMs } from '../../../base/text/format.
 import { sh } from '../../../base/text/shell-word.js';
 import { effectiveRolloutPolicy } from '../../../services/api/definitions.js';
 import { formatFailedCheckCause } from '../../../services/api/messages/failed-check.js';
+import { simplifyFailureMessage } from '../../../services/api/messages/plain-cause.js';
 import { describeUnavailableSecret } from '../../../services/api/messages/secret-messages.js';
 import type { Rollout } from '../../../services/api/records/apps.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { appDisplayName } from '../../../views/fields/services/app-name.js';
-import { simplifyFailureMessage } from '../../../views/fields/services/plain-cause.js';
 import type { AppObservation } from '../app-watch.js';
 import type { FailedTask } from './failure-report.js';
 import { needsManualAction } from './paused-rollout.js';
