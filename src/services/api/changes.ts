@@ -133,6 +133,13 @@ export const actionRequestSchema = z.discriminatedUnion('kind', [
 
 export const deleteQuerySchema = z.strictObject({ if_version: ifVersion });
 
+export const deleteVolumeQuerySchema = z.strictObject({
+  whole_instance: z
+    .enum(['true', 'false'])
+    .optional()
+    .describe('Also deletes the other volumes of the same instance, without which this one cannot be deleted.'),
+});
+
 export const runRequestSchema = z.strictObject({
   job: name.optional().describe('The name of a stored job. Excludes `document`.'),
   document: document.optional().describe('A job to store and run. Without a name, it is deleted a day after the run.'),

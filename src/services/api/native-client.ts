@@ -19,7 +19,10 @@ export interface DeleteRequest {
   readonly kind: 'app' | 'job' | 'volume';
   /** The name of an app or job, or the id of a volume. */
   readonly name: string;
+  /** Only for an app or job. */
   readonly if_version?: string | undefined;
+  /** Only for a volume: also deletes the other volumes of its instance. */
+  readonly whole_instance?: boolean | undefined;
 }
 
 export interface ReadRequest {
@@ -80,9 +83,12 @@ export class HttpNativeClient implements NativeClient {
     return this.#request({ path: 'actions', json }, signal);
   }
 
-  delete({ if_version, kind, name }: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse> {
-    const query = if_version === undefined ? '' : `?${new URLSearchParams({ if_version })}`;
-    return this.#request({ path: `${kind}s/${encodeURIComponent(name)}${query}`, method: 'DELETE' }, signal);
+  delete({ if_version, kind, name, whole_instance }: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse> {
+    const query = new URLSearchParams({
+      ...(if_version && { if_version }),
+      ...(whole_instance && { whole_instance: 'true' }),
+    });
+    return this.#request({ path: `${kind}s/${encodeURIComponent(name)}?${query}`, method: 'DELETE' }, signal);
   }
 
   submitRun(json: RunRequest, signal: AbortSignal): Promise<ChangeResponse> {

@@ -112,6 +112,11 @@ export class Permissions {
     return this.#may('view_frameworks', inRole(role, this.#defaultUser));
   }
 
+  /** Whether the masters would list a secret with these roles to the caller. */
+  maySeeSecret(roles: readonly string[]): boolean {
+    return this.#may('view_secrets', { roles });
+  }
+
   get mayUseAllRoles(): boolean {
     return this.#approver.approvesAll(this.caller, 'register_frameworks');
   }

@@ -20,12 +20,14 @@ export type FinalChangeResult = Exclude<AppChangeResult, { readonly type: 'stale
 
 export async function change(
   request: ApiRequest,
-  plan: (view: ServicesView) => ServicesChange | ErrorReply,
+  plan: (view: ServicesView) => ServicesChange | ErrorReply | Promise<ServicesChange>,
   write: (answer: FinalChangeResult, warnings: readonly string[]) => Reply = replyToChangeResult,
 ): Promise<Reply> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     request.warnings = [];
-    const planned = plan(request.services.view);
+    const planning = plan(request.services.view);
+    // A synchronous plan is authorized against the same state that it has read.
+    const planned = planning instanceof Promise ? await planning : planning;
     if (isErrorReply(planned)) return planned;
     const { permissions, services } = request;
     const jobs = planned.type === 'apps' ? (planned.jobs ?? []).map((one) => one.change) : [];

@@ -1,5 +1,6 @@
 /** Limits on deployments and on the archive of deleted apps, with the real core in virtual time. */
 import { expect, it } from 'vitest';
+import { reject } from '../../../src/base/rejection.js';
 import { isArchiveGap } from '../../../src/services/core/apps/archive.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { ServicesSimulation } from '../../sim/services/services-simulation.js';
@@ -31,6 +32,14 @@ it('a dry run changes nothing and is rejected like the real change', () => {
   expect(world.core.view.apps.size).toBe(0);
   change(world, '/web', appSpec('/web'));
   expect(check(world.core.view.apps.get('/web')?.version ?? null)).toMatchObject({ type: 'locked' });
+});
+
+it('a dry run is rejected if no service port is free', () => {
+  const world = new ServicesSimulation({ core: { assignServicePorts: () => reject('invalid', 'none is free') } });
+  const apps = [{ id: '/web', spec: appSpec('/web'), basedOn: null }];
+  const request = world.ask({ type: 'apps', apps, force: false, isDryRun: true });
+  world.advance(10);
+  expect(world.answers.get(request)).toMatchObject({ type: 'refused', message: 'none is free' });
 });
 
 it('limits the archive of deleted apps, leaves one gap per remaining group, and keeps it across a takeover', () => {

@@ -67,6 +67,37 @@ describe('a change whose write is not confirmed', () => {
     },
   );
 
+  test.each([true, false])('submits exactly one inline run if the key is repeated (stored: %s)', async (stored) => {
+    const store = new MemoryStore();
+    store.appliesUnanswered = stored;
+    const old = await startScheduler(store);
+    const submit = ({ ask }: typeof old) =>
+      ask('POST', '/mesoctl/v2/runs', { document: { kind: 'job', cmd: 'true' } }, KEY);
+    const { answer, next } = await takeOverDuring(store, old, () => submit(old));
+    expect(await answer).toMatchObject({ status: 504, json: { error: { code: 'OUTCOME_UNKNOWN' } } });
+    const { job, name } = (await submit(next)).json;
+    expect([...next.services.jobs.jobs.keys()]).toEqual([job]);
+    expect(next.services.jobs.runsOf(job).map(({ id }) => id)).toEqual([name]);
+    expect(await submit(old)).toMatchObject({ status: 504, json: { error: { code: 'OUTCOME_UNKNOWN' } } });
+    const late = await old.ask('POST', '/mesoctl/v2/apply', { documents: [APP] });
+    expect(late).toMatchObject({ status: 503, json: { error: { code: 'NO_LEADER' } } });
+  });
+
+  test.each([true, false])('is retried by the native client, with the same key (stored: %s)', async (stored) => {
+    const store = new MemoryStore();
+    store.appliesUnanswered = stored;
+    const old = await startScheduler(store);
+    let { address } = old;
+    const { signal } = new AbortController();
+    const client = await new ServicesClient({ address, lookUpAddress: async () => address }).native(signal);
+    const document = { kind: 'job', cmd: 'true' };
+    const { answer, next } = await takeOverDuring(store, old, () => client.submitRun({ document }, signal));
+    address = next.address;
+    const { name } = await answer;
+    const { jobs } = next.services;
+    expect([...jobs.jobs.keys()].flatMap((id) => jobs.runsOf(id)).map(({ id }) => id)).toEqual([name]);
+  });
+
   test('is not visible in any answer', async () => {
     const store = new MemoryStore();
     const old = await startScheduler(store);

@@ -62,7 +62,9 @@ export function canUpdateWithoutRestart(before: AppSpec, after: AppSpec): boolea
 function describeUnchanged(report: AppReport): DescribedChange {
   const outdated = outdatedText(report);
   if (outdated !== undefined) return { text: `unchanged. ${outdated}. Resuming that deployment.`, hasChanges: true };
-  const { deployments, problem } = report;
+  const { deployments, problem, ready, rollout, wanted } = report;
+  if (rollout !== undefined && rollout.state !== 'returned' && deployments.length === 0 && ready < wanted)
+    return { text: 'unchanged. Its deployment did not succeed, and is tried again.', hasChanges: true };
   const warning = problem?.severity === 'bad' && deployments.length === 0 ? ` It ${problem.summary}.` : '';
   return { text: `no changes.${warning}`, hasChanges: false };
 }

@@ -58,13 +58,14 @@ function changeAppsAndJobs(
   by: ChangeAuthorAndMessage,
 ): AppChangeResult {
   const { apps, boundRoles, isDryRun, jobs = [] } = request;
+  if (jobs.length === 0) return apps.length === 0 ? { type: 'planned', steps: [] } : changeApps(context, request, by);
   const scheduler = assertPresent(context.options.jobs, 'a core that receives changes of jobs schedules jobs');
   const versionOf = (id: string) => scheduler.view.jobs.get(id)?.version ?? null;
   if (jobs.some(({ basedOn, change }) => versionOf(jobIdInChange(change)) !== basedOn)) return { type: 'stale' };
   const changes = jobs.map(({ change }) => ({ ...change, account: by.principal, boundRoles }));
   const refusal = scheduler.checkAll(changes, context.jobsHost);
   if (refusal?.type === 'refused') return refusal;
-  if (apps.length === 0 && (isDryRun === true || jobs.length === 0)) return { type: 'planned', steps: [] };
+  if (apps.length === 0 && isDryRun === true) return { type: 'planned', steps: [] };
   const result = apps.length === 0 ? ({ type: 'done' } as const) : changeApps(context, request, by);
   if (result.type !== 'deployed' && result.type !== 'done') return result;
   const results = scheduler.applyAll(changes, context.jobsHost);

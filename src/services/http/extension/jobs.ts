@@ -153,7 +153,7 @@ export async function retryRun(request: ApiRequest, id: string, runId: string): 
  * Whether the caller reads the output of every task, so that the tasks may wait for it. `attachedRanks` is the number
  * of gang members that it reads. Released clients read none.
  */
-function readsAllOutput({ attached, attachedRanks }: JsonFields, { array, nodes = 0 }: BatchSettings): boolean {
+export function readsAllOutput({ attached, attachedRanks }: JsonFields, { array, nodes = 0 }: BatchSettings): boolean {
   return attached === true && array === undefined && nodes <= (typeof attachedRanks === 'number' ? attachedRanks : 0);
 }
 

@@ -12,7 +12,13 @@ import { change } from '../change.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { appNotFoundReply, ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
 
-export async function listVolumes({ permissions, services: { view } }: ApiRequest): Promise<Reply> {
+export async function listVolumes(request: ApiRequest): Promise<Reply> {
+  const volumes = await collectVolumes(request);
+  return jsonReply({ frameworkId: request.services.view.framework.id, volumes } satisfies VolumesReport);
+}
+
+/** Returns the volumes that the caller may see. */
+export async function collectVolumes({ permissions, services: { view } }: ApiRequest): Promise<VolumeReport[]> {
   const volumes: VolumeReport[] = [];
   const orphans = view.orphans();
   const orphanedIds = new Set(orphans.flatMap((one) => (one.isPartial ? one.volumes.map(({ id }) => id) : [])));
@@ -28,7 +34,7 @@ export async function listVolumes({ permissions, services: { view } }: ApiReques
     for (const { containerPath: name, id, size } of orphan.volumes)
       volumes.push({ ...common, id, name, path: name, size });
   }
-  return jsonReply({ frameworkId: view.framework.id, volumes } satisfies VolumesReport);
+  return volumes;
 }
 
 function describeReservation(view: ServicesView, reservation: ReservationStatus): readonly VolumeReport[] {

@@ -5,7 +5,7 @@ import { invalidFieldsError } from '../../api/invalid-fields.js';
 import { NATIVE_API_PATH } from '../../api/native-client.js';
 import { parseWithSchema } from '../../spec/schemas/schema.js';
 import type { FieldError } from '../../spec/spec-errors.js';
-import type { ApiRequest } from '../api-request.js';
+import { type ApiRequest, isJsonFields, type JsonFields } from '../api-request.js';
 import { matchRoute, type RouteTable } from '../match-route.js';
 import { isErrorReply, type Reply } from '../reply.js';
 import { errorReplyOf } from './errors.js';
@@ -32,11 +32,19 @@ export async function handleNativeRequest(request: ApiRequest, path: string, ser
       throw new MesoError('BAD_INPUT', `${request.method} ${route.path} takes no query parameters`);
     const query = route.query && parse(route.query, Object.fromEntries(request.query));
     const body = route.body && parse(route.body, json?.value);
-    return await route.handle(request, { name, query, body, server });
+    const reply = await route.handle(request, { name, query, body, server });
+    if (isJsonFields(body)) auditBodyFlags(request, body);
+    return reply;
   } catch (error) {
     if (error instanceof MesoError) return errorReplyOf(error);
     throw error;
   }
+}
+
+/** The other APIs have the action and `force` in the path and the query, which the audit log records. */
+function auditBodyFlags({ exchange }: ApiRequest, { action, force }: JsonFields): void {
+  const flags = [typeof action === 'string' ? `action=${action}` : [], force === true ? 'force=true' : []].flat();
+  if (flags.length > 0) exchange.extendAuditLine({ action: `${exchange.method} ${exchange.path}?${flags.join('&')}` });
 }
 
 function parse(schema: z.ZodType, value: unknown): unknown {

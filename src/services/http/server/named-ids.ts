@@ -1,6 +1,7 @@
 /**
  * Extracts the app, pod, group or job ids from a request, for auditing requests that are denied before routing. Pure.
  */
+import { NATIVE_API_PATH } from '../../api/native-client.js';
 import { absoluteId } from '../../spec/app-id.js';
 import { isJsonFields } from '../api-request.js';
 import { EXTENSION_ROUTES } from '../extension/extension-api.js';
@@ -21,7 +22,14 @@ export interface RequestRouteAndBody {
 
 const JOB_PATH = /^(?:dry-run\/|scheduled-)?jobs(?:\/|$)/;
 
+function namesInNativeRequest(path: string, body: unknown): readonly string[] {
+  if (!isJsonFields(body)) return path.includes('/') ? [path.slice(path.indexOf('/') + 1)] : [];
+  const objects = [body, body.document, body.documents].flat().filter(isJsonFields);
+  return objects.map(({ id, job, name }) => name ?? id ?? job).filter((name) => typeof name === 'string');
+}
+
 export function extractRequestTargetIds({ base, body, method, path }: RequestRouteAndBody): readonly string[] {
+  if (base === NATIVE_API_PATH) return namesInNativeRequest(path, body);
   const isMetronome = base !== '/v2' && base !== '/mesoctl/v1';
   const paths: RouteTable<unknown> = isMetronome
     ? METRONOME_ROUTES

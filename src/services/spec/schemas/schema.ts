@@ -143,7 +143,7 @@ export const stringMap = mapSchema(z.string());
 
 export function parseWithSchema<Read>(shape: z.ZodType<Read>, value: unknown): Read | readonly FieldError[] {
   const read = shape.safeParse(value, { error: messageFor });
-  return read.success ? read.data : read.error.issues.map(fieldErrorOf);
+  return read.success ? read.data : read.error.issues.flatMap(fieldErrorsOf);
 }
 
 /**
@@ -165,7 +165,7 @@ export function parseWithCoercion<Read>(
     if (item !== undefined) meant = withAt(meant, path, item, copies);
   }
   const second = shape.safeParse(meant, { error: messageFor });
-  return second.success ? second.data : second.error.issues.flatMap(withinUnion).map(fieldErrorOf);
+  return second.success ? second.data : second.error.issues.flatMap(withinUnion).flatMap(fieldErrorsOf);
 }
 
 /** Replaces the issue of a union with those of the only alternative that has the value's type. */
@@ -220,8 +220,10 @@ function fieldPathOf({ path }: z.core.$ZodIssue): FieldPath {
   return path.map((step) => (typeof step === 'number' ? step : step === STAND_IN ? PROTO : String(step)));
 }
 
-function fieldErrorOf(issue: z.core.$ZodIssue): FieldError {
-  return { at: fieldPathOf(issue), why: issue.message };
+function fieldErrorsOf(issue: z.core.$ZodIssue): FieldError[] {
+  const at = fieldPathOf(issue);
+  if (issue.code !== 'unrecognized_keys') return [{ at, why: issue.message }];
+  return issue.keys.map((key) => ({ at: [...at, key], why: `unknown key "${key}"` }));
 }
 
 /** The message for a required key that is absent. */

@@ -1,0 +1,191 @@
+/** `POST actions` and the DELETE routes. */
+import { MesoError } from '../../../base/error.js';
+import { sh } from '../../../base/text/shell-word.js';
+import type { ActionRequest, ChangeResponse } from '../../api/changes.js';
+import { invalidFieldsError } from '../../api/invalid-fields.js';
+import { previousReleaseOf } from '../../api/records/app-versions.js';
+import type { App } from '../../api/records/apps.js';
+import { isRunFinished } from '../../api/records/jobs.js';
+import type { JobChange } from '../../core/protocol/job-protocol.js';
+import type { ServicesChange } from '../../core/protocol/protocol.js';
+import { nameOf, requireVersion } from '../../plan/planner.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { readAppOrPod } from '../../spec/apps/read-pod.js';
+import { withInstanceCount } from '../../spec/apps/scaled-app.js';
+import { jobIdOfName } from '../../spec/native/expand-document.js';
+import { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../../spec/rules/instance-count.js';
+import { isSpecErrors } from '../../spec/spec-errors.js';
+import type { ApiRequest } from '../api-request.js';
+import { readsAllOutput } from '../extension/jobs.js';
+import { collectVolumes } from '../extension/volumes.js';
+import type { Reply } from '../reply.js';
+import { planStateOf } from './apply.js';
+import { describeNewRun } from './runs.js';
+import { jobsChange, outcomeOfApp, requireApp, requireJob, type Submission, submit } from './submit.js';
+
+type Action<Kind> = Extract<ActionRequest, { readonly kind: Kind }>;
+
+export function performAction(request: ApiRequest, action: ActionRequest): Promise<Reply> {
+  return submit(request, () => {
+    if (action.kind === 'app') return prepareAppAction(request, action);
+    return action.kind === 'job' ? prepareJobAction(request, action) : prepareRunAction(request, action);
+  });
+}
+
+function prepareAppAction(request: ApiRequest, action: Action<'app'>): Submission {
+  const app = requireApp(request, action.name);
+  const { id } = app.spec;
+  // Any change of the definition would create the app again.
+  if (app.isDeleting) throw new MesoError('NOT_FOUND', `${nameOf(id)} is being deleted`);
+  requireVersion('app', id, app.version, action.if_version);
+  return {
+    change: appChangeOf(request, app, action),
+    respond(result): ChangeResponse {
+      // An abort creates a version within the existing deployment.
+      const current = request.services.view.apps.get(id) ?? app;
+      return { kind: 'app', name: nameOf(id), ...outcomeOfApp(request, id, current.version, result) };
+    },
+  };
+}
+
+function appChangeOf(request: ApiRequest, app: App, action: Action<'app'>): ServicesChange {
+  const { id } = app.spec;
+  const versions = request.services.view.versionsOf(id).filter(({ spec }) => request.permissions.maySee(spec));
+  const changeTo = (spec: AppSpec, more: object = {}): ServicesChange => ({
+    type: 'apps',
+    apps: [{ id, spec, basedOn: app.version, ...more }],
+    force: 'force' in action && action.force === true,
+  });
+  switch (action.action) {
+    case 'scale':
+      return changeTo(scaled(request, app, action.instances));
+    case 'stop':
+      return changeTo(scaled(request, app, 0));
+    case 'start': {
+      const counts = versions.map(({ spec }) => instanceCountOf(spec));
+      return changeTo(scaled(request, app, counts.find((count) => count !== 0) ?? 1));
+    }
+    case 'restart':
+      return changeTo(app.spec, { restarts: true });
+    case 'rollback':
+      return changeTo(withInstanceCount(rollbackTarget(app, versions, action.version).spec, app.spec), {
+        isRollback: true,
+      });
+    default:
+      return { type: 'rollout', appId: id, action: action.action };
+  }
+}
+
+function scaled(request: ApiRequest, { spec: existing }: App, count: InstanceCount): AppSpec {
+  const { id } = existing;
+  const state = planStateOf(request);
+  const options = { id, existing, isPartial: true, defaults: state.defaults, enforceRole: state.enforcesRole(id) };
+  const spec = readAppOrPod(buildInstanceCountRequest(count, existing), options);
+  if (isSpecErrors(spec)) throw invalidFieldsError(spec.errors.map(({ why }) => ({ at: ['instances'], why })));
+  return spec;
+}
+
+function rollbackTarget({ spec }: App, versions: readonly App[], wanted: string | undefined): App {
+  const target =
+    wanted === undefined ? previousReleaseOf(versions) : versions.find(({ version }) => version === wanted);
+  if (target !== undefined) return target;
+  const name = nameOf(spec.id);
+  const withoutName =
+    versions.length > 1 ? 'other release that was healthy. To restore a version anyway, name it.' : 'older version';
+  throw new MesoError('NOT_FOUND', `${name} has no ${wanted === undefined ? withoutName : `version ${wanted}`}`, {
+    suggestions: [sh`mesoctl app history ${name}`],
+  });
+}
+
+function prepareJobAction(request: ApiRequest, { action, if_version, name }: Action<'job'>): Submission {
+  const { permissions, services } = request;
+  const { spec, version } = requireJob(request, name);
+  const jobId = spec.id;
+  requireVersion('job', jobId, version, if_version);
+  const changes: readonly JobChange[] =
+    action === 'stop'
+      ? services.jobs
+          .runsOf(jobId)
+          .filter((run) => !isRunFinished(run) && permissions.maySee(run.spec.run))
+          .map(({ id }) => ({ type: 'stop-run', jobId, runId: id }))
+      : [{ type: 'switch-job', jobId, isEnabled: action === 'resume' }];
+  return {
+    change: jobsChange(request, changes),
+    respond: (): ChangeResponse => ({ kind: 'job', name: jobId, version: services.jobs.jobs.get(jobId)?.version }),
+  };
+}
+
+function prepareRunAction(request: ApiRequest, action: Action<'run'>): Submission {
+  const { permissions, services } = request;
+  const run = services.jobs.findRun(jobIdOfName(action.name));
+  const job = run && services.jobs.jobs.get(run.jobId);
+  if (run === undefined || job === undefined || ![run, job].every(({ spec }) => permissions.maySee(spec.run)))
+    throw new MesoError('NOT_FOUND', `run "${action.name}" not found`);
+  const { id: runId, jobId } = run;
+  if (action.action === 'stop')
+    return {
+      change: jobsChange(request, [{ type: 'stop-run', jobId, runId }]),
+      respond: (): ChangeResponse => ({ kind: 'run', name: runId, job: jobId }),
+    };
+  const { attached, attached_ranks: attachedRanks } = action;
+  const isAttached = readsAllOutput({ attached, attachedRanks }, { ...job.spec.run, ...run.given?.settings });
+  return { change: jobsChange(request, [{ type: 'retry-run', jobId, runId, isAttached }]), respond: describeNewRun };
+}
+
+export function deleteApp(request: ApiRequest, name: string, ifVersion: string | undefined): Promise<Reply> {
+  return submit(request, () => {
+    const { spec, version } = requireApp(request, name);
+    requireVersion('app', spec.id, version, ifVersion);
+    return {
+      change: { type: 'apps', apps: [{ id: spec.id, spec: null, basedOn: version }], force: true },
+      respond: (result): ChangeResponse => ({
+        kind: 'app',
+        name: nameOf(spec.id),
+        deployment: result.type === 'deployed' ? result.deploymentId : undefined,
+      }),
+    };
+  });
+}
+
+export function deleteJob(request: ApiRequest, name: string, ifVersion: string | undefined): Promise<Reply> {
+  return submit(request, () => {
+    const { spec, version } = requireJob(request, name);
+    requireVersion('job', spec.id, version, ifVersion);
+    return {
+      change: jobsChange(request, [{ type: 'delete-job', jobId: spec.id, stopsRuns: true }]),
+      respond: (): ChangeResponse => ({ kind: 'job', name: spec.id }),
+    };
+  });
+}
+
+/** The volumes of one instance share a reservation, so deleting one deletes the others. The caller must ask for that. */
+export function deleteVolume(request: ApiRequest, id: string, isWholeInstance: boolean): Promise<Reply> {
+  return submit(request, async () => {
+    const volumes = await collectVolumes(request);
+    const volume = volumes.find((one) => one.id === id);
+    if (volume === undefined)
+      throw new MesoError('NOT_FOUND', `volume "${id}" not found`, { suggestions: ['mesoctl volume list'] });
+    const { agentId, appId, instanceId, isPartial, state } = volume;
+    const phase = request.services.view.instancesOf(appId).get(instanceId)?.phase ?? 'waiting';
+    if (state !== 'orphaned' && phase !== 'waiting' && state !== 'lost')
+      throw new MesoError('REFUSED', `cannot delete volume ${id}: a task uses it`, {
+        suggestions: [sh`mesoctl app scale ${nameOf(appId)} 0`],
+      });
+    const others = volumes.filter(
+      (one) => one !== volume && one.instanceId === instanceId && one.agentId === agentId && one.isPartial !== true,
+    );
+    if (isPartial !== true && others.length > 0 && !isWholeInstance)
+      throw new MesoError(
+        'REFUSED',
+        `cannot delete volume ${id} alone: its instance also has ${others.map(({ name }) => name).join(', ')}`,
+        { suggestions: ['add ?whole_instance=true to delete all of them'] },
+      );
+    return {
+      change:
+        state === 'orphaned'
+          ? { type: 'delete-orphan', instanceId, agentId, volumeIds: isPartial === true ? [id] : undefined }
+          : { type: 'kill', instances: [instanceId], scale: false, wipe: true, force: false },
+      respond: (): ChangeResponse => ({ kind: 'volume', name: id }),
+    };
+  });
+}

@@ -1,0 +1,179 @@
+/** `POST plan` and `POST apply`. Both submit the same change, so a plan is refused exactly if its application would be. */
+import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { systemClock } from '../../../base/system/clock.js';
+import type { SecretInfo } from '../../../wire/gen/mesoctl-secrets.js';
+import type { ApplyRequest, ApplyResponse, PlanRequest, PlanResponse } from '../../api/changes.js';
+import type { App } from '../../api/records/apps.js';
+import type { ServicesView } from '../../core/model/view.js';
+import type { AppChange } from '../../core/protocol/protocol.js';
+import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
+import { describeObject, describePlannedObject, describeWarnings } from '../../plan/describe-plan.js';
+import { currentStreakOf } from '../../plan/failure-streak.js';
+import type { PlannedObject, PlanState } from '../../plan/plan-state.js';
+import { type Plan, Planner } from '../../plan/planner.js';
+import { requireUsableSecrets, secretNamesOf } from '../../plan/require-secrets.js';
+import { segmentsOf } from '../../spec/app-id.js';
+import type { ApiRequest } from '../api-request.js';
+import { buildAppReport } from '../extension/apps.js';
+import { forEachInTimeSlices } from '../in-slices.js';
+import { deploymentsByApp } from '../marathon/app-list.js';
+import type { Reply } from '../reply.js';
+import { type AppsChange, outcomeOfApp, submit } from './submit.js';
+
+export function planDocuments(request: ApiRequest, body: PlanRequest): Promise<Reply> {
+  return submit(request, async () => {
+    const { change, entries, plan } = await prepare(request, body, describePlannedObject);
+    return {
+      change: { ...change, isDryRun: true },
+      respond: (_, warnings): PlanResponse => ({
+        changes: entries,
+        warnings: describeWarnings(plan.warnings, warnings),
+      }),
+    };
+  });
+}
+
+export function applyDocuments(request: ApiRequest, body: ApplyRequest): Promise<Reply> {
+  return submit(request, async () => {
+    const { change, entries, plan } = await prepare(request, body, (planned) => ({
+      planned,
+      ...describeObject(planned),
+    }));
+    return {
+      change,
+      respond(result, warnings): ApplyResponse {
+        const stored = ('jobs' in result ? (result.jobs ?? []) : []).flatMap((one) =>
+          one.type === 'job' ? one.job : [],
+        );
+        const jobVersions = new Map(stored.map(({ spec, version }) => [spec.id, version]));
+        const changes = entries.map(({ planned: { before, kind, spec }, ...entry }) =>
+          kind === 'app'
+            ? { ...entry, ...outcomeOfApp(request, spec.id, before?.version, result) }
+            : { ...entry, version: jobVersions.get(spec.id) ?? before?.version ?? '' },
+        );
+        return { changes, warnings: describeWarnings(plan.warnings, warnings) };
+      },
+    };
+  });
+}
+
+/** A large request yields to other work. The core detects what has changed meanwhile by the versions that were planned against. */
+async function prepare<Entry>(request: ApiRequest, body: PlanRequest, describe: (planned: PlannedObject) => Entry) {
+  const planner = new Planner(planStateOf(request));
+  await forEachInTimeSlices(body.documents.entries(), ([i, document]) => planner.add(document, ['documents', i]));
+  const plan = planner.finish(body.if_version);
+  const entries: Entry[] = [];
+  await forEachInTimeSlices(plan.objects, (planned) => entries.push(describe(planned)));
+  await checkSecrets(request, plan, body.pending_secrets);
+  return { change: changeOf(request, plan, body.force === true), entries, plan };
+}
+
+export function planStateOf({ permissions, services: { jobs, view } }: ApiRequest): PlanState {
+  const deployments = deploymentsByApp(view);
+  return {
+    app(id) {
+      const app = view.apps.get(id);
+      if (app === undefined || !permissions.maySee(app.spec)) return undefined;
+      return { ...buildAppReport(view, app, deployments.get(id)), spec: app.spec };
+    },
+    job(id) {
+      const job = jobs.jobs.get(id);
+      return job !== undefined && permissions.maySee(job.spec.run) ? job : undefined;
+    },
+    enforcesRole: (id) => view.groups.get(`/${segmentsOf(id)[0]}`)?.enforceRole === true,
+    defaults: permissions.defaults,
+    nowMs: systemClock.now().unixMs,
+  };
+}
+
+/** Throws NOT_FOUND for an unusable secret. A definition that the caller may not run is left to the authorization. */
+export async function checkSecrets(
+  { permissions, services }: ApiRequest,
+  plan: Plan,
+  pending?: PlanRequest['pending_secrets'],
+): Promise<void> {
+  const objects = plan.objects.filter(
+    ({ kind, spec }) => permissions.whyNotRun(kind === 'app' ? spec : spec.run) === undefined,
+  );
+  const names = secretNamesOf(objects);
+  if (names.length === 0) return;
+  let secrets: readonly SecretInfo[];
+  try {
+    secrets = await services.listSecrets(names);
+  } catch (cause) {
+    // The feature gate refuses secrets while the leader's release has none.
+    if (cause instanceof MesoError && cause.details.status === 501) return;
+    const message = `cannot check the secrets with the leading master, so nothing was changed: ${getErrorMessage(cause)}`;
+    throw new MesoError(cause instanceof MesoError && cause.code === 'BAD_INPUT' ? 'BAD_INPUT' : 'NO_LEADER', message, {
+      cause,
+    });
+  }
+  requireUsableSecrets(
+    objects,
+    secrets.filter(({ roles = [] }) => permissions.maySeeSecret(roles)),
+    pending,
+  );
+}
+
+function changeOf(request: ApiRequest, { objects }: Plan, force: boolean): AppsChange {
+  const { view } = request.services;
+  const changed = objects.filter(({ change }) => change !== 'none');
+  const apps = changed.flatMap(({ before, definition, kind, spec }): AppChange[] => {
+    if (kind !== 'app') return [];
+    const stored = view.apps.get(spec.id);
+    // The planner treats an app that is being deleted as absent. A hidden app fails the authorization.
+    return [
+      {
+        id: spec.id,
+        spec,
+        at: definition.at,
+        basedOn: before?.version ?? (stored?.isDeleting ? stored.version : null),
+      },
+    ];
+  });
+  const jobs = changed.flatMap(({ before, kind, spec }) =>
+    kind === 'job' ? { change: { type: 'put-job', spec } as const, basedOn: before?.version ?? null } : [],
+  );
+  return { type: 'apps', jobs, ...resolveLocks(request, apps, force) };
+}
+
+/**
+ * Decides whether the change replaces the deployments that lock its apps. It does so without `force` if all of them are
+ * failing. Their other apps continue in the new deployment, which would otherwise leave them half updated.
+ */
+function resolveLocks(
+  request: ApiRequest,
+  apps: readonly AppChange[],
+  force: boolean,
+): Pick<AppsChange, 'apps' | 'force'> {
+  const { permissions, services } = request;
+  const { view } = services;
+  const ids = new Set(apps.map(({ id }) => id));
+  const locks = [...view.deployments.values()]
+    .filter(({ affectedApps }) => affectedApps.some((id) => ids.has(id)))
+    .map(({ affectedApps, id }) => ({ id, members: affectedApps.flatMap((one) => view.apps.get(one) ?? []) }));
+  const members = locks.flatMap((lock) => lock.members);
+  const mayChange = ({ spec }: App) => (permissions.whyNotStop(spec) ?? permissions.whyNotRun(spec)) === undefined;
+  const supersedes =
+    members.every(mayChange) && locks.every(({ id, members }) => members.some((app) => isFailing(view, app, id)));
+  if (locks.length === 0 || !(force || supersedes)) return { apps, force };
+  const continuing = members.flatMap((app) => {
+    const { spec, version } = app;
+    const rollout = view.rolloutOf(spec.id);
+    const isUnfinished = rollout !== undefined && !hasRolloutEnded(rollout);
+    return !ids.has(spec.id) && isUnfinished && mayChange(app) ? { id: spec.id, spec, basedOn: version } : [];
+  });
+  return { apps: [...apps, ...continuing], force: true };
+}
+
+/** Whether the app has a problem, or a task of its current configuration has failed or fails its health check. */
+function isFailing(view: ServicesView, app: App, deploymentId: string): boolean {
+  const { unixMs } = systemClock.now();
+  const instances = [...view.instancesOf(app.spec.id).values()].filter(
+    ({ version }) => version === app.lastConfigChangeAt,
+  );
+  return (
+    buildAppReport(view, app, [deploymentId]).problem !== undefined ||
+    instances.some((instance) => instance.isHealthy === false || currentStreakOf(instance, unixMs) !== undefined)
+  );
+}

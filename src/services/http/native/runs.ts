@@ -1,0 +1,78 @@
+/** `POST runs`. An inline document is stored in the same step as its run, so neither exists without the other. */
+import { assert, assertPresent } from '../../../base/assert.js';
+import { randomUuid } from '../../../base/system/random.js';
+import type { ChangeResponse, RunRequest } from '../../api/changes.js';
+import { invalidFieldsError } from '../../api/invalid-fields.js';
+import type { JobChange } from '../../core/protocol/job-protocol.js';
+import { describeWarnings } from '../../plan/describe-plan.js';
+import { Planner, requireVersion } from '../../plan/planner.js';
+import type { JobSpec } from '../../spec/job-spec.js';
+import { readRunRequest } from '../../spec/jobs/batch-settings.js';
+import { jobIdOfName } from '../../spec/native/expand-document.js';
+import { isSpecErrors } from '../../spec/spec-errors.js';
+import type { ApiRequest } from '../api-request.js';
+import { readsAllOutput } from '../extension/jobs.js';
+import type { Reply } from '../reply.js';
+import { checkSecrets, planStateOf } from './apply.js';
+import { type AcceptedResult, jobsChange, requireJob, type Submission, submit } from './submit.js';
+
+export function submitRun(request: ApiRequest, body: RunRequest): Promise<Reply> {
+  const { document, if_version, job } = body;
+  if ((job === undefined) === (document === undefined))
+    throw invalidFieldsError([{ at: ['job'], why: 'specify either "job" or "document"' }]);
+  if (document !== undefined) return submit(request, () => prepareInlineRun(request, document, body));
+  return submit(request, () => {
+    const { spec, version } = requireJob(request, job ?? '');
+    requireVersion('job', spec.id, version, if_version);
+    return { change: jobsChange(request, [runChangeOf(spec, body)]), respond: describeNewRun };
+  });
+}
+
+async function prepareInlineRun(request: ApiRequest, document: object, body: RunRequest): Promise<Submission> {
+  const nameKey = 'kind' in document ? 'name' : 'id';
+  const isTemporary = !('name' in document || 'id' in document) || undefined;
+  const planner = new Planner(planStateOf(request));
+  planner.add(isTemporary ? { ...document, [nameKey]: `run-${randomUuid().slice(-12)}` } : document, ['document']);
+  const plan = planner.finish(isTemporary ? null : body.if_version);
+  const [planned] = plan.objects;
+  if (planned?.kind !== 'job')
+    throw invalidFieldsError([{ at: ['document'], why: 'must be a job: set "kind" to job' }]);
+  const { before, spec } = planned;
+  if (isTemporary && (spec.schedules.length > 0 || spec.dependencies !== undefined))
+    throw invalidFieldsError([{ at: ['document', nameKey], why: 'is required for a job with a schedule or parents' }]);
+  await checkSecrets(request, plan);
+  const put = planned.change === 'none' ? [] : [{ type: 'put-job', spec, isTemporary } as const];
+  const jobs = [...put, runChangeOf(spec, body)].map((change) => ({ change, basedOn: before?.version ?? null }));
+  return {
+    change: { type: 'apps', apps: [], jobs, force: false },
+    respond: (result, warnings) => ({
+      ...describeNewRun(result),
+      warnings: describeWarnings(
+        [...plan.warnings, ...planned.warnings.map((why) => ({ at: ['document'], why }))],
+        warnings,
+      ),
+    }),
+  };
+}
+
+function runChangeOf({ id, run }: JobSpec, body: RunRequest): JobChange {
+  const after = body.after?.map(({ job, on, run: runId }) => ({ jobId: jobIdOfName(job), runId, on }));
+  const batch = readRunRequest({ ...body, after });
+  if (isSpecErrors(batch)) throw invalidFieldsError(batch.errors);
+  const { args, attached, attached_ranks: attachedRanks } = body;
+  const isAttached = readsAllOutput({ attached, attachedRanks }, { ...run, ...batch.settings });
+  return {
+    type: 'run-job',
+    jobId: id,
+    args,
+    env: body.env as Record<string, string> | undefined,
+    isAttached,
+    ...batch,
+  };
+}
+
+export function describeNewRun(result: AcceptedResult): ChangeResponse {
+  const last = assertPresent('jobs' in result ? result.jobs?.at(-1) : undefined, 'a request for a run has a result');
+  assert(last.type === 'run', 'an accepted request for a run creates one');
+  return { kind: 'run', name: last.run.id, job: last.run.jobId };
+}

@@ -1,0 +1,99 @@
+/** Submits the changes of native routes through the checks that all APIs share, and converts the core's results. */
+import { MesoError } from '../../../base/error.js';
+import type { ChangeResponse } from '../../api/changes.js';
+import { invalidFieldsError } from '../../api/invalid-fields.js';
+import type { App } from '../../api/records/apps.js';
+import type { Job } from '../../api/records/jobs.js';
+import { jobIdInChange } from '../../core/protocol/job-change.js';
+import type { JobChange } from '../../core/protocol/job-protocol.js';
+import type { ServicesChange } from '../../core/protocol/protocol.js';
+import { nameOf } from '../../plan/planner.js';
+import { absoluteId } from '../../spec/app-id.js';
+import { jobIdOfName } from '../../spec/native/expand-document.js';
+import type { ApiRequest } from '../api-request.js';
+import { change, type FinalChangeResult } from '../change.js';
+import { ErrorReply, jsonReply, type Reply } from '../reply.js';
+import { errorReplyOf } from './errors.js';
+
+export type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
+export type AcceptedResult = Exclude<FinalChangeResult, { readonly type: 'locked' | 'unknown' | 'refused' }>;
+
+/** A change, and the function that builds the response once the core has accepted it. That function must not do I/O. */
+export interface Submission {
+  readonly change: ServicesChange;
+  respond(result: AcceptedResult, warnings: readonly string[]): object;
+}
+
+/** Calls `prepare` again if a concurrent change makes its result stale. */
+export function submit(request: ApiRequest, prepare: () => Submission | Promise<Submission>): Promise<Reply> {
+  let submission: Submission;
+  const plan = async () => {
+    submission = await prepare();
+    return submission.change;
+  };
+  return change(request, plan, (result, warnings) => {
+    if (result.type === 'locked') return errorReplyOf(lockedError(request, submission.change, result.deployments));
+    if (result.type === 'unknown') return new ErrorReply(404, `${result.what} does not exist`);
+    if (result.type !== 'refused') return jsonReply(submission.respond(result, warnings));
+    const code = result.status === 422 ? 'BAD_INPUT' : 'REFUSED';
+    return new ErrorReply(
+      result.status,
+      result.message,
+      {},
+      {},
+      result.errors && invalidFieldsError(result.errors.errors, code),
+    );
+  });
+}
+
+function lockedError({ services }: ApiRequest, refused: ServicesChange, deployments: readonly string[]): MesoError {
+  const [first = ''] = deployments;
+  const locked = new Set(services.view.deployments.get(first)?.affectedApps);
+  const app = refused.type === 'apps' ? refused.apps.find(({ id }) => locked.has(id)) : undefined;
+  return new MesoError('REFUSED', `${app ? nameOf(app.id) : 'the app'} is locked by deployment ${first}`, {
+    details: { reason: 'locked', deployments: deployments.map((id) => ({ id })) },
+    suggestions: [
+      'wait for the deployment to finish: mesoctl app list',
+      'if the deployment is paused or awaits promotion: mesoctl app promote, resume or abort',
+      '--force to replace that deployment',
+    ],
+  });
+}
+
+/** Builds a request that changes only jobs, and only if none of them changes first. */
+export function jobsChange({ services }: ApiRequest, changes: readonly JobChange[]): AppsChange {
+  const versionOf = (one: JobChange) => services.jobs.jobs.get(jobIdInChange(one))?.version ?? null;
+  return {
+    type: 'apps',
+    apps: [],
+    jobs: changes.map((one) => ({ change: one, basedOn: versionOf(one) })),
+    force: false,
+  };
+}
+
+/** Returns the version and deployment to wait for. `before` is the version on which the change was based. */
+export function outcomeOfApp(
+  { services: { view } }: ApiRequest,
+  id: string,
+  before: string | undefined,
+  result: AcceptedResult,
+): Pick<ChangeResponse, 'deployment'> & { readonly version: string } {
+  const isChanged = result.type === 'deployed' && view.versionsOf(id).some(({ version }) => version === result.version);
+  if (isChanged) return { version: result.version, deployment: result.deploymentId };
+  const running = view.rolloutOf(id)?.deploymentId ?? '';
+  return { version: before ?? '', deployment: view.deployments.has(running) ? running : undefined };
+}
+
+/** Throws NOT_FOUND if the app does not exist or belongs to another role. */
+export function requireApp({ permissions, services }: ApiRequest, name: string): App {
+  const app = services.view.apps.get(absoluteId(name));
+  if (app !== undefined && permissions.maySee(app.spec)) return app;
+  throw new MesoError('NOT_FOUND', `app "${name}" not found`, { suggestions: ['mesoctl app list'] });
+}
+
+/** Throws NOT_FOUND if the job does not exist or belongs to another role. */
+export function requireJob({ permissions, services }: ApiRequest, name: string): Job {
+  const job = services.jobs.jobs.get(jobIdOfName(name));
+  if (job !== undefined && permissions.maySee(job.spec.run)) return job;
+  throw new MesoError('NOT_FOUND', `job "${name}" not found`, { suggestions: ['mesoctl job list'] });
+}

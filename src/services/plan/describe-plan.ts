@@ -1,0 +1,54 @@
+/** Converts planned objects into the entries of the responses of `plan` and `apply`. Pure. */
+import type { ApplyResponse, PlanResponse } from '../api/changes.js';
+import { diffFiles } from '../api/messages/describe-files.js';
+import { isDeepEqual } from '../spec/configuration.js';
+import { toNativeDocument } from '../spec/native/print-document.js';
+import { keepServicePorts } from '../spec/network/service-ports.js';
+import { listFiles } from '../spec/secrets/file-map.js';
+import type { SpecWarning } from '../spec/warnings.js';
+import type { PlannedObject } from './plan-state.js';
+import { nameOf } from './planner.js';
+
+/** A diff takes time proportional to the size of the files times the number of edits that it searches for. */
+const MAX_DIFF_WORK = 50_000_000;
+const MAX_DIFF_EDITS = 2_000;
+
+/** Returns the entry of `apply` without the version and deployment, which only the change determines. */
+export function describeObject(planned: PlannedObject): Omit<ApplyResponse['changes'][number], 'version'> {
+  const { change, kind, restarts, spec, summary, warnings } = planned;
+  const keys = change === 'none' ? [] : changedKeysOf(planned);
+  return { kind, name: nameOf(spec.id), change, keys, restarts, summary, warnings };
+}
+
+/** Returns the entry of `plan`. */
+export function describePlannedObject(planned: PlannedObject): PlanResponse['changes'][number] {
+  const [before, after] =
+    planned.kind === 'app' ? [planned.before?.spec, planned.spec] : [planned.before?.spec.run, planned.spec.run];
+  const files = [after, before ?? {}].flatMap(listFiles);
+  const chars = files.reduce((sum, { content = '' }) => sum + content.length, 1);
+  return {
+    ...describeObject(planned),
+    version: planned.before?.version,
+    deployment: planned.kind === 'app' ? planned.before?.deployments.at(-1) : undefined,
+    files: diffFiles(before, after, Math.min(MAX_DIFF_EDITS, Math.ceil(MAX_DIFF_WORK / chars))),
+    definition: documentOf(planned),
+  };
+}
+
+/** `others` are warnings about the request as a whole. */
+export function describeWarnings(located: readonly SpecWarning[], others: readonly string[]): PlanResponse['warnings'] {
+  return [
+    ...located.map(({ at, why }) => ({ path: [...at], message: why })),
+    ...others.map((message) => ({ message })),
+  ];
+}
+
+function documentOf({ before, kind, spec }: PlannedObject): Record<string, unknown> {
+  return { ...toNativeDocument(kind === 'app' && before !== undefined ? keepServicePorts(spec, before.spec) : spec) };
+}
+
+function changedKeysOf(planned: PlannedObject): string[] {
+  const before: Record<string, unknown> = { ...(planned.before && toNativeDocument(planned.before.spec)) };
+  const after = documentOf(planned);
+  return Object.keys({ ...after, ...before }).filter((key) => !isDeepEqual(before[key], after[key]));
+}

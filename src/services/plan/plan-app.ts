@@ -1,0 +1,70 @@
+/** Plans the change of one app or pod, given the app as it is now. Pure. */
+import { canUpdateWithoutRestart, describeChange } from '../api/messages/describe-change.js';
+import { fileEncodingWarnings } from '../api/messages/describe-files.js';
+import type { AppReport } from '../api/reports.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import type { ReadAppOptions } from '../spec/apps/read-app.js';
+import { readAppOrPod } from '../spec/apps/read-pod.js';
+import { withoutShortPortLabels } from '../spec/apps/short-forms.js';
+import { isDeepEqual } from '../spec/configuration.js';
+import { isNativeDocument } from '../spec/native/parse-document.js';
+import { readNativeDocument } from '../spec/native/read-document.js';
+import { keepServicePorts } from '../spec/network/service-ports.js';
+import { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../spec/rules/instance-count.js';
+import { hasFiles } from '../spec/secrets/file-map.js';
+import { isSpecErrors, type SpecErrors } from '../spec/spec-errors.js';
+import type { PlannedApp, PlanState } from './plan-state.js';
+import type { Definition } from './read-documents.js';
+
+type Json = Definition['json'];
+
+export function planApp(definition: Definition, state: PlanState): PlannedApp | SpecErrors {
+  const report = state.app(definition.id);
+  const before = report?.state === 'deleting' ? undefined : report;
+  const options = { existing: before?.spec, defaults: state.defaults, enforceRole: state.enforcesRole(definition.id) };
+  const { json, spec } = isNativeDocument(definition.json)
+    ? { json: undefined, spec: readNativeDocument(definition.json, options) as AppSpec | SpecErrors }
+    : readOlderFormat(definition.json, options);
+  if (isSpecErrors(spec)) return spec;
+  const { hasChanges, text: summary } = describeChange(before, spec);
+  const change = hasChanges ? changeOf(before, spec) : 'none';
+  const restarts = change === 'retry' ? (before?.outdated ?? 0) > 0 : change === 'restart' && before?.wanted !== 0;
+  const warnings = [...fileEncodingWarnings(before?.spec, spec)];
+  return { kind: 'app', definition, json, spec, before, change, restarts, summary, warnings };
+}
+
+function changeOf(before: AppReport | undefined, after: AppSpec): PlannedApp['change'] {
+  if (before === undefined) return 'create';
+  if (!canUpdateWithoutRestart(before.spec, after)) return 'restart';
+  const { allAgents, instances } = before.spec;
+  if (!isDeepEqual(before.spec, { ...keepServicePorts(after, before.spec), allAgents, instances })) return 'update';
+  return instanceCountOf(before.spec) === instanceCountOf(after) ? 'retry' : 'scale';
+}
+
+function readOlderFormat(written: Json, options: Omit<ReadAppOptions, 'isPartial'>) {
+  const { existing } = options;
+  const read = (json: Json) => ({ json, spec: readAppOrPod(json, { ...options, isPartial: false }) });
+  if (existing === undefined) return read(written);
+  // The API keeps these keys if a request omits them, but a document is the whole definition.
+  const retained = (['priority', 'rollout', 'routes', 'scope', 'aliases'] as const).filter(
+    (key) => existing[key] !== undefined,
+  );
+  const whole = {
+    ...withExplicitCount(written, existing),
+    ...Object.fromEntries(retained.map((key) => [key, written[key] ?? null])),
+    ...(hasFiles(existing) && { files: written.files ?? null }),
+  };
+  // For an app deployed by an earlier release, add port labels only if the change replaces its tasks anyway.
+  const withoutLabels = withoutShortPortLabels(whole);
+  const unlabelled = withoutLabels && read(withoutLabels);
+  const staysUnlabelled =
+    unlabelled !== undefined && !isSpecErrors(unlabelled.spec) && canUpdateWithoutRestart(existing, unlabelled.spec);
+  return staysUnlabelled ? unlabelled : read(whole);
+}
+
+/** Keeps the current instance count if the document omits it, because it is often set manually or by an autoscaler. */
+function withExplicitCount(json: Json, existing: AppSpec): Json {
+  if (json.allAgents !== undefined) return json;
+  const count = (json.instances as InstanceCount | undefined) ?? instanceCountOf(existing);
+  return { ...json, ...buildInstanceCountRequest(count, existing) };
+}

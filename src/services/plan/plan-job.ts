@@ -1,0 +1,55 @@
+/** Plans the change of one job, given the job as it is now. Pure. */
+import { fileEncodingWarnings } from '../api/messages/describe-files.js';
+import { dueTimeText } from '../api/messages/due-time.js';
+import { isDeepEqual } from '../spec/configuration.js';
+import type { JobSpec } from '../spec/job-spec.js';
+import { writeBatchSettings } from '../spec/jobs/batch-settings.js';
+import { jobWarnings } from '../spec/jobs/job-warnings.js';
+import { normalizeJobDefinition } from '../spec/jobs/normalize-job.js';
+import { isNativeDocument } from '../spec/native/parse-document.js';
+import { readNativeDocument } from '../spec/native/read-document.js';
+import { nextJobDueTime } from '../spec/schedule/job-due-time.js';
+import { nextDue } from '../spec/schedule/next-due.js';
+import { isSpecErrors, type SpecErrors } from '../spec/spec-errors.js';
+import { formatWarning } from '../spec/warnings.js';
+import type { PlannedJob, PlanState } from './plan-state.js';
+import type { Definition } from './read-documents.js';
+
+const WORDS = { create: 'new job', update: 'changed job', none: 'no changes' } as const;
+
+export function planJob(definition: Definition, state: PlanState): PlannedJob | SpecErrors {
+  const { defaults, nowMs } = state;
+  const before = state.job(definition.id);
+  const json = isNativeDocument(definition.json) ? undefined : asWholeDefinition(definition.json, before?.spec);
+  const spec =
+    json === undefined
+      ? (readNativeDocument(definition.json, { existing: before?.spec, defaults, nowMs }) as JobSpec | SpecErrors)
+      : normalizeJobDefinition(json, nowMs, { before: before?.spec, defaults });
+  if (isSpecErrors(spec)) return spec;
+  const change = before === undefined ? 'create' : isDeepEqual(before.spec, spec) ? 'none' : 'update';
+  const dueAt = change === 'none' ? before?.nextDueAt : nextJobDueTime(spec, nowMs, nextDue);
+  const summary = `${WORDS[change]}${describeTrigger(spec, dueAt)}.`;
+  // The warnings of a native document were reported when it was read.
+  const ofKeys = json === undefined ? [] : jobWarnings(json, spec).map(formatWarning);
+  const warnings = [...ofKeys, ...fileEncodingWarnings(before?.spec.run, spec.run)];
+  return { kind: 'job', definition, json, spec, before, change, restarts: false, summary, warnings };
+}
+
+/** The API keeps some keys if a request omits them, but a document is the whole definition. */
+function asWholeDefinition(json: Definition['json'], before: JobSpec | undefined): object {
+  const { files, pullSecret, resourceLimits, scope } = before?.run ?? {};
+  const run = {
+    ...(files && { files: null }),
+    ...(pullSecret && { pull_secret: null }),
+    ...(resourceLimits && { resourceLimits: null }),
+    ...(scope && { scope: null }),
+    ...Object.fromEntries(Object.keys(writeBatchSettings(before?.run)).map((key) => [key, null])),
+    ...(json.run as object),
+  };
+  return { ...(before?.suspended && { suspended: false }), ...json, run };
+}
+
+function describeTrigger({ dependencies, schedules, suspended }: JobSpec, dueAt: number | undefined): string {
+  if (dependencies !== undefined) return suspended ? ', suspended' : `, runs after ${dependencies.join(', ')}`;
+  return dueAt === undefined ? '' : `, next at ${dueTimeText(dueAt, schedules)}`;
+}

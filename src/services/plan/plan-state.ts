@@ -1,0 +1,41 @@
+/** The input and output of the planner. */
+import type { PlanResponse } from '../api/changes.js';
+import type { Job } from '../api/records/jobs.js';
+import type { AppReport } from '../api/reports.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import type { ReadAppOptions } from '../spec/apps/read-app.js';
+import type { JobSpec } from '../spec/job-spec.js';
+import type { Definition } from './read-documents.js';
+
+/** What the caller may see of the cluster. */
+export interface PlanState {
+  /** Returns the report of an app, with the contents of its files. */
+  app(id: string): AppReport | undefined;
+  /** Returns a job with the contents of its files. Other jobs than the request's are needed only for their parents. */
+  job(id: string): Job | undefined;
+  /** Whether the app's top-level group enforces its name as the role. */
+  enforcesRole(id: string): boolean;
+  readonly defaults: ReadAppOptions['defaults'];
+  readonly nowMs: number;
+}
+
+interface Planned extends Pick<PlanResponse['changes'][number], 'change' | 'restarts' | 'summary' | 'warnings'> {
+  readonly definition: Definition;
+  /** The body for the routes of Marathon or `/mesoctl/v1` that results in `spec`. Undefined for a native document. */
+  readonly json: object | undefined;
+}
+
+export interface PlannedApp extends Planned {
+  readonly kind: 'app';
+  readonly spec: AppSpec;
+  /** Undefined if the app does not exist or is being deleted. */
+  readonly before: AppReport | undefined;
+}
+
+export interface PlannedJob extends Planned {
+  readonly kind: 'job';
+  readonly spec: JobSpec;
+  readonly before: Job | undefined;
+}
+
+export type PlannedObject = PlannedApp | PlannedJob;

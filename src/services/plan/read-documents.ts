@@ -1,0 +1,33 @@
+/** Validates the documents of a request as far as that is possible without the cluster. Pure. */
+import { type AppOrJobDefinition, parseDefinitionDocument } from '../spec/files/read-files.js';
+import type { FieldError, FieldPath } from '../spec/spec-errors.js';
+import { prefixWarningPaths, type SpecWarning } from '../spec/warnings.js';
+
+/** An app, pod or job of a request. `at` is its path in the request, and `id` its stored id. */
+export type Definition = AppOrJobDefinition & {
+  /** The definition as the request has it. */
+  readonly written: unknown;
+};
+
+export interface ReadDocument {
+  readonly definitions: readonly Definition[];
+  readonly errors: readonly FieldError[];
+  readonly warnings: readonly SpecWarning[];
+}
+
+/** Reads the document at the path `at` of a request. A group in the older format has several definitions. */
+export function readDocument(document: object, at: FieldPath): ReadDocument {
+  const { definitions, errors, warnings } = parseDefinitionDocument(document, (path) => {
+    const value = valueAt(document, path);
+    return value === undefined || typeof value === 'object' ? undefined : String(value);
+  });
+  return {
+    definitions: definitions.map((one) => ({ ...one, at: [...at, ...one.at], written: valueAt(document, one.at) })),
+    errors: prefixWarningPaths(at, errors),
+    warnings: prefixWarningPaths(at, warnings),
+  };
+}
+
+function valueAt(root: unknown, path: FieldPath): unknown {
+  return path.reduce((value, step) => (value as Record<string | number, unknown> | undefined)?.[step], root);
+}

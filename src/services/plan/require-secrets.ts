@@ -1,0 +1,106 @@
+/** Refuses definitions whose tasks could not get their secrets. The core would accept them and let the tasks wait. Pure. */
+import { MesoError } from '../../base/error.js';
+import { isRejection } from '../../base/rejection.js';
+import { sh } from '../../base/text/shell-word.js';
+import {
+  DEFAULT_SECRET_ROLES,
+  parseSecretReference,
+  type SecretReference,
+  secretAllowsRole,
+} from '../../security/secrets/secret-rules.js';
+import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
+import type { PlanRequest } from '../api/changes.js';
+import { invalidFieldsError } from '../api/invalid-fields.js';
+import { secretReferencesOf } from '../spec/secrets/secret-references.js';
+import type { FieldPath } from '../spec/spec-errors.js';
+import type { PlannedObject } from './plan-state.js';
+
+/** No format nests a reference deeper, but the value of an `x-` key may be arbitrarily deep. */
+const MAX_DEPTH = 6;
+
+interface SecretUse extends SecretReference {
+  /** The reference as the definition has it. */
+  readonly source: string;
+  readonly role: string;
+  readonly planned: PlannedObject;
+}
+
+/** Returns the names of the secrets that `requireUsableSecrets` needs to know. */
+export function secretNamesOf(objects: readonly PlannedObject[]): readonly string[] {
+  return [...new Set(objects.flatMap(usesOf).map(({ name }) => name))];
+}
+
+/**
+ * Throws NOT_FOUND with a field for each unusable secret. `visible` must have only the secrets that the caller may see, so
+ * that a hidden secret is reported like one that does not exist. `pending` secrets count as set.
+ */
+export function requireUsableSecrets(
+  objects: readonly PlannedObject[],
+  visible: readonly SecretInfo[],
+  pending: PlanRequest['pending_secrets'] = [],
+): void {
+  const secrets = new Map(visible.map((secret) => [secret.name, secret]));
+  for (const { name, roles } of pending) {
+    const { version: newest = 0, versions = [] } = secrets.get(name) ?? {};
+    secrets.set(name, {
+      name,
+      roles,
+      version: newest + 1,
+      versions: [{ version: newest + 1, created_at: 0 }, ...versions],
+    });
+  }
+  const uses = objects.flatMap(usesOf);
+  // A fix names the roles of all definitions, because --role replaces the list.
+  const rolesByName = new Map<string, Set<string>>();
+  for (const { name, role } of uses) rolesByName.set(name, (rolesByName.get(name) ?? new Set<string>()).add(role));
+  const problems = uses.flatMap((use) => {
+    const why = findProblem(use, secrets.get(use.name), rolesByName.get(use.name) ?? []);
+    const { at, written } = use.planned.definition;
+    return why === undefined ? [] : { name: use.name, at: [...at, ...(findReference(written, use.source) ?? [])], why };
+  });
+  if (problems.length === 0) return;
+  const { details, message } = invalidFieldsError(problems);
+  const names = [...new Set(problems.map(({ name }) => name))];
+  throw new MesoError('NOT_FOUND', `${message}\nNothing was changed.`, { details: { ...details, secrets: names } });
+}
+
+function usesOf(planned: PlannedObject): readonly SecretUse[] {
+  const spec = planned.kind === 'app' ? planned.spec : planned.spec.run;
+  return [...new Set(secretReferencesOf(spec).map(({ source }) => source))].map((source) => {
+    const reference = parseSecretReference(source);
+    if (isRejection(reference)) throw invalidFieldsError([{ at: planned.definition.at, why: reference.message }]);
+    return { ...reference, source, role: spec.role, planned };
+  });
+}
+
+function findProblem(
+  { name, role, version }: SecretUse,
+  secret: SecretInfo | undefined,
+  neededRoles: Iterable<string>,
+): string | undefined {
+  const set = sh`mesoctl secret set ${name}`;
+  if (secret === undefined || !secretAllowsRole(secret.roles ?? [], role)) {
+    const roles = [...new Set([...(secret?.roles ?? []), ...neededRoles])];
+    const roleFlag = sh` --role ${roles.join(',')}`;
+    const create = `${set}${roles.every((one) => DEFAULT_SECRET_ROLES.includes(one)) ? '' : roleFlag}`;
+    return `no secret ${name} for role ${role}. ${secret === undefined ? `Create it: ${create}` : `Allow the role: ${set} --keep-value${roleFlag}`}`;
+  }
+  const stored = secret.versions?.find((one) => one.version === (version ?? secret.version));
+  if (stored !== undefined && stored.lost !== true) return undefined;
+  if (version === undefined) return `the value of secret ${name} is lost. Set it again: ${set}`;
+  return `version ${version} of secret ${name} ${stored === undefined ? 'does not exist' : 'is lost'}. See: ${sh`mesoctl secret show ${name}`}`;
+}
+
+/** Returns the path at which a document of any format names the secret. A use is preferred to a declaration. */
+function findReference(written: unknown, source: string): FieldPath | undefined {
+  const search = (value: unknown, keys: readonly string[], depth: number): FieldPath | undefined => {
+    if (typeof value !== 'object' || value === null || depth === 0) return undefined;
+    for (const [key, item] of Object.entries(value)) {
+      if (item === source && keys.includes(key)) return key === 'secret' ? [] : [key];
+      const below = search(item, keys, depth - 1);
+      if (below !== undefined) return [Array.isArray(value) ? Number(key) : key, ...below];
+    }
+    return undefined;
+  };
+  return search(written, ['secret', 'pull_secret'], MAX_DEPTH) ?? search(written, ['source'], MAX_DEPTH);
+}
