@@ -61,7 +61,9 @@ describe('description of a definition change', () => {
     [{ instances: 3 }, { instances: 5 }, 'instances 3 -> 5.'],
     [{ env: { A: '1', B: '1' } }, { env: { A: '2', C: '1' } }, 'env A -B +C. Restarts 1 instance, new ones first.'],
     [{ user: 'a' }, {}, 'user a -> none. Restarts 1 instance, new ones first.'],
-    [{ backoffSeconds: 1 }, { backoffSeconds: 5 }, 'backoffSeconds 1 -> 5.'],
+    [{ backoffSeconds: 1 }, { backoffSeconds: 5 }, 'marathon.backoffSeconds default -> 5.'],
+    [{}, { constraints: [['rack', 'IS', 'a']] }, 'where. Restarts 1 instance, new ones first.'],
+    [{}, { taskKillGracePeriodSeconds: 30 }, 'grace none -> 30s. Restarts 1 instance, new ones first.'],
     [{ portDefinitions: [{ port: 10_005, name: 'http' }] }, { portDefinitions: [{ name: 'http' }] }, 'no changes.'],
   ])('describes the change from %j to %j', (before, after, text) => expect(change(before, after)).toBe(text));
 

@@ -28,7 +28,7 @@ test.each([
 test('a change names Mesos semantics and omits the recorded account defaults', () => {
   const before = { ...specOf({ container }), accountDefaults: { user: 'ann' } };
   expect(formatAppSpecDiff(before, specOf({ container, imageSemantics: 'mesos' }))).toBe(
-    'imageSemantics docker -> mesos',
+    'marathon.imageSemantics default -> mesos',
   );
 });
 

@@ -89,7 +89,7 @@ it('grows and adds volumes with the flags of app set', () => {
   };
   expect(diffOf({ data: 100 }, { volumeSize: '2G' })).toBe('volume data 100 -> 2048');
   expect(diffOf({ data: 100, log: 10 }, { volumeSize: '20', volumes: ['log:log'] })).toBe('volume log 10 -> 20');
-  expect(diffOf({ data: 100 }, { volumes: ['log:log'] })).toMatch(/^container[^,]*, volume log .*1024$/);
+  expect(diffOf({ data: 100 }, { volumes: ['log:log'] })).toMatch(/^volumes, volume log .*1024$/);
   expect(() => diffOf({ data: 100, log: 10 }, { volumeSize: '2G' })).toThrow('the app has the volumes data, log');
 });
 

@@ -5,27 +5,17 @@ import { replaceControlChars } from '../../../base/text/sanitize.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
+import type { AppDocument, PodDocument } from '../../spec/native/document-schema.js';
+import { toNativeDocument } from '../../spec/native/print-document.js';
 import { formatRoute } from '../../spec/network/routes.js';
 import { keepServicePorts } from '../../spec/network/service-ports.js';
-import type { PodSpec } from '../../spec/pod-spec.js';
-import { instanceCountOf } from '../../spec/rules/instance-count.js';
 import type { AppReport } from '../reports.js';
 import { outdatedText } from './outdated.js';
 
 const MAX_CHANGES = 6;
 const MAX_VALUE = 40;
 /** Map fields, whose changes are listed by key without values. */
-const MAPS: ReadonlySet<string> = new Set(['env', 'labels', 'containers', 'files', 'secrets', 'routes', 'aliases']);
-const DERIVED_POD_FIELDS: ReadonlySet<string> = new Set<keyof AppSpec>([
-  'cpus',
-  'mem',
-  'disk',
-  'gpus',
-  'portDefinitions',
-  'requirePorts',
-  'healthChecks',
-  'taskKillGracePeriodSeconds',
-]);
+const MAPS: ReadonlySet<string> = new Set(['env', 'labels', 'containers', 'files', 'routes', 'aliases']);
 
 export interface DescribedChange {
   readonly text: string;
@@ -69,7 +59,7 @@ function describeUnchanged(report: AppReport): DescribedChange {
   return { text: `no changes.${warning}`, hasChanges: false };
 }
 
-/** Lists the differences, such as `mem 256 -> 512, env +MODE`. Returns '' if there are none. */
+/** Lists the differences by their native keys, such as `mem 256 -> 512, env +MODE`. Returns '' if there are none. */
 export function formatAppSpecDiff(before: AppSpec, after: AppSpec): string {
   const [old, now] = [comparedFieldsOf(before), comparedFieldsOf(after)];
   const changed = Object.keys({ ...old, ...now }).filter((key) => !isDeepEqual(old[key], now[key]));
@@ -78,48 +68,43 @@ export function formatAppSpecDiff(before: AppSpec, after: AppSpec): string {
   return `${words.join(', ')}${more}`;
 }
 
+/** Returns the keys of the native document. Those whose old and new values are shown get their defaults too. */
 function comparedFieldsOf(spec: AppSpec): Readonly<Record<string, unknown>> {
-  // These lists are compared as maps, so that the added and removed entries are shown.
-  const toMap = (names: readonly string[] = []) => Object.fromEntries(names.map((name) => [name, true]));
-  return {
-    ...withImageApart(spec),
-    instances: instanceCountOf(spec),
-    allAgents: undefined,
-    routes: toMap(spec.routes?.map(formatRoute)),
-    aliases: toMap(spec.aliases),
-  };
-}
-
-/** Moves the image and the volume sizes to top-level keys for comparison, so that their values are shown. */
-function withImageApart({
-  accountDefaults: _defaults,
-  container,
-  listsHostPortsOnly: _,
-  pod,
-  ...spec
-}: AppSpec): Readonly<Record<string, unknown>> {
-  if (pod !== undefined) return keysOfPod(spec, pod);
-  const docker = container?.docker && { ...container.docker, image: undefined };
+  const { container, cpus, disk, gpus, mem, pod, role } = spec;
   const volumes = container?.volumes.map((one) =>
-    'persistent' in one ? { ...one, persistent: { ...one.persistent, size: 0 } } : one,
+    'persistent' in one ? { ...one, persistent: { ...one.persistent, size: 1 } } : one,
   );
+  const withoutSizes = { ...spec, container: container && volumes && { ...container, volumes } };
+  const { image, marathon, ...keys } = toNativeDocument(withoutSizes) as AppDocument;
+  const { name, ...pulling } = typeof image === 'object' ? image : { name: image };
+  const prefixed = (prefix: string, values: object = {}) =>
+    Object.entries(values).map(([key, value]) => [`${prefix}.${key}`, value] as const);
   const sizes = persistentVolumesOf({ container }).map(
     ({ containerPath, persistent }) => [`volume ${containerPath}`, persistent.size] as const,
   );
+  // These lists are compared as maps, so that the added and removed entries are shown.
+  const toMap = (names: readonly string[] = []) => Object.fromEntries(names.map((one) => [one, true]));
+  const { routes: _, ...foreign } = marathon ?? {};
   return {
-    image: container?.docker?.image,
-    ...spec,
-    imageSemantics: spec.imageSemantics ?? 'mesos',
-    container: container && { ...container, docker, volumes },
-    ...Object.fromEntries(sizes),
+    image: name,
+    cmd: undefined,
+    args: undefined,
+    instances: undefined,
+    ...(pod === undefined && { cpus, mem, disk, gpus }),
+    ...keys,
+    ...(pod === undefined && { mem, disk }),
+    role,
+    routes: toMap(spec.routes?.map(formatRoute)),
+    aliases: toMap(spec.aliases),
+    // The order of a pod's containers is significant.
+    containers: Object.fromEntries(
+      Object.entries((keys as Partial<PodDocument>).containers ?? {}).map(([own, values], at) => [
+        own,
+        { ...values, at },
+      ]),
+    ),
+    ...Object.fromEntries([...prefixed('image', pulling), ...prefixed('marathon', foreign), ...sizes]),
   };
-}
-
-/** Returns a pod's fields for comparison, without those derived from its containers. Container order is significant. */
-function keysOfPod(spec: Omit<AppSpec, 'container' | 'pod'>, { containers, ...shared }: PodSpec) {
-  const byName = containers.map((container, at) => [container.name, { ...container, at }]);
-  const own = Object.entries(spec).filter(([key]) => !DERIVED_POD_FIELDS.has(key));
-  return { containers: Object.fromEntries(byName), ...shared, ...Object.fromEntries(own) };
 }
 
 function noRestartText(before: AppSpec, after: AppSpec): string {
@@ -138,8 +123,8 @@ function restartText({ wanted }: AppReport, spec: AppSpec): string {
 function describeField(key: string, before: unknown, after: unknown): string {
   if (MAPS.has(key)) return `${key} ${namesOf(before ?? {}, after ?? {})}`;
   if (key === 'image') return `image ${imageText(before)} -> ${imageText(after)}`;
-  if (isPlain(before) && isPlain(after)) return `${key} ${plain(before)} -> ${plain(after)}`;
-  return key;
+  const absent = key.startsWith('marathon.') ? 'default' : undefined;
+  return isPlain(before) && isPlain(after) ? `${key} ${plain(before ?? absent)} -> ${plain(after ?? absent)}` : key;
 }
 
 /** Lists the added, removed and changed keys of a map: `+NEW -OLD CHANGED`. */
