@@ -98,7 +98,7 @@ function comparedFieldsOf(spec: AppSpec): Readonly<Record<string, unknown>> {
     aliases: toMap(spec.aliases),
     // The order of a pod's containers is significant.
     containers: Object.fromEntries(
-      Object.entries((keys as Partial<PodDocument>).containers ?? {}).map(([own, values], at) => [
+      Object.entries((keys as Partial<Pick<PodDocument, 'containers'>>).containers ?? {}).map(([own, values], at) => [
         own,
         { ...values, at },
       ]),
