@@ -4,8 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
 import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE } from '../../services/api/definitions.js';
-import type { Run } from '../../services/api/records/jobs.js';
-import type { JobReport } from '../../services/api/reports.js';
+import type { JobReport, RunReport } from '../../services/api/reports.js';
 
 /** Returns the job with the given name. Throws NOT_FOUND if there is none. */
 export function findJob<Found extends { readonly spec: { readonly id: string } }>(
@@ -36,7 +35,7 @@ export function parseJobRunReference(target: string): { readonly job: string; re
 }
 
 /** Finds a run by its ID, or by a unique prefix or suffix. Throws NOT_FOUND or AMBIGUOUS. */
-export function findRun({ runs, spec }: JobReport, name: string): Run {
+export function findRun({ runs, spec }: JobReport, name: string): RunReport {
   // Prefer an exact match: a scheduled run's ID is a prefix of the IDs of manual runs from the same second.
   const exact = runs.find(({ id }) => id === name || id === `${spec.id}.${name}`);
   if (exact !== undefined) return exact;

@@ -9,6 +9,12 @@ import type { LaunchQueueStatus, QueuedRun } from './records/queues.js';
 import type { ReservationStatus, RestartBlocker } from './records/reservations.js';
 import type { RouteServing } from './records/routes.js';
 import type { SecretStatus, UnavailableSecret } from './records/secrets.js';
+import type { Verdict } from './verdict.js';
+
+interface VersionReport extends Pick<App, 'by' | 'failure' | 'isUnproven' | 'number' | 'version'> {
+  /** True if the version keeps the definition of its predecessor's tasks, as scaling and a secret update do. */
+  readonly isContinuation?: true | undefined;
+}
 
 interface InstanceReport extends Instance {
   readonly taskId: string;
@@ -25,10 +31,13 @@ interface InstanceReport extends Instance {
 export interface AppReport {
   readonly id: string;
   readonly state: AppState;
+  /** Schedulers before 0.3.0 report no verdicts, so `ServicesClient` adds them. */
+  readonly verdict: Verdict;
   readonly spec: AppSpec;
   readonly version: string;
-  readonly versions: readonly Pick<App, 'by' | 'number' | 'version'>[];
+  readonly versions: readonly VersionReport[];
   readonly wanted: number;
+  /** An instance in a crash loop is not ready, even while its task runs. */
   readonly ready: number;
   /** The number of instances that run an earlier definition and that no deployment replaces. Earlier releases do not report it. */
   readonly outdated?: number | undefined;
@@ -140,6 +149,7 @@ export interface AppHistory {
  * JobReport[]}` with only each job's newest run. `?run=ID` selects one run, except in earlier releases.
  */
 export interface JobReport extends Job {
+  readonly verdict: Verdict;
   readonly runs: readonly RunReport[];
   /** Undefined if the definition names no secret. */
   readonly secrets?: readonly SecretStatus[] | undefined;
@@ -148,6 +158,7 @@ export interface JobReport extends Job {
 }
 
 export interface RunReport extends Run {
+  readonly verdict: Verdict;
   /** Present while a task of the run waits, except from earlier releases. */
   readonly queued?: QueuedRun | undefined;
 }

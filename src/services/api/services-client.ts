@@ -84,23 +84,30 @@ export class ServicesClient {
     const { apps } = (await this.#request({ path: '/mesoctl/v1/apps' }, signal)) as {
       readonly apps: readonly AppReport[];
     };
-    return apps;
+    return withAppVerdicts(apps);
   }
 
   /** Returns the first `first` apps that match the filter `text`, such as one screenful. */
   async firstApps(first: number, text: string, signal: AbortSignal): Promise<AppListPage> {
     const query = new URLSearchParams({ first: String(first), text });
-    return (await this.#request({ path: `/mesoctl/v1/apps?${query}` }, signal)) as AppListPage;
+    const page = (await this.#request({ path: `/mesoctl/v1/apps?${query}` }, signal)) as AppListPage;
+    return { ...page, apps: await withAppVerdicts(page.apps) };
   }
 
   /** Returns undefined if the app does not exist. */
   async app(id: string, signal: AbortSignal): Promise<AppReport | undefined> {
-    return (await this.#requestOptional(`/mesoctl/v1/apps${pathOf(id)}`, signal)) as AppReport | undefined;
+    const app = (await this.#requestOptional(`/mesoctl/v1/apps${pathOf(id)}`, signal)) as AppReport | undefined;
+    return app && (await withAppVerdicts([app]))[0];
   }
 
   /** Fetches the problem list and the overview. Returns undefined if the scheduler predates this route. */
   async problems(signal: AbortSignal): Promise<ProblemsReport | undefined> {
-    return (await this.#requestOptional('/mesoctl/v1/problems?overview', signal)) as ProblemsReport | undefined;
+    const report = (await this.#requestOptional('/mesoctl/v1/problems?overview', signal)) as ProblemsReport | undefined;
+    if (report?.overview === undefined) return report;
+    const { overview } = report;
+    const apps = { ...overview.apps, rows: await withAppVerdicts(overview.apps.rows) };
+    const jobs = { ...overview.jobs, rows: await withJobVerdicts(overview.jobs.rows) };
+    return { ...report, overview: { ...overview, apps, jobs } };
   }
 
   /**
@@ -297,18 +304,20 @@ export class ServicesClient {
     const { jobs } = (await this.#request({ path: '/mesoctl/v1/jobs' }, signal)) as {
       readonly jobs: readonly JobReport[];
     };
-    return jobs;
+    return withJobVerdicts(jobs);
   }
 
   /** Returns undefined if the job does not exist. */
   async job(id: string, signal: AbortSignal): Promise<JobReport | undefined> {
-    return (await this.#requestOptional(pathOfJob(id), signal)) as JobReport | undefined;
+    const job = await this.#requestOptional(pathOfJob(id), signal);
+    return job === undefined ? undefined : toJobReport(job);
   }
 
   /** Like `job`, but the report may omit all other runs, of which there can be thousands. */
   async jobWithRun({ id, jobId }: Run, signal: AbortSignal): Promise<JobReport | undefined> {
     const path = `${pathOfJob(jobId)}?run=${encodeURIComponent(id)}`;
-    return (await this.#requestOptional(path, signal)) as JobReport | undefined;
+    const job = await this.#requestOptional(path, signal);
+    return job === undefined ? undefined : toJobReport(job);
   }
 
   /** Returns the indexes or ranks that have had a task, in ascending order. A run that no longer exists has none. */
@@ -339,14 +348,14 @@ export class ServicesClient {
 
   /** Sets the priority of a job and of its active runs. */
   async setJobPriority(id: string, priority: number, signal: AbortSignal): Promise<JobReport> {
-    return (await this.#request({ path: `${pathOfJob(id)}/priority`, json: { priority } }, signal)) as JobReport;
+    return toJobReport(await this.#request({ path: `${pathOfJob(id)}/priority`, json: { priority } }, signal));
   }
 
   /** Creates or replaces a job. `basedOn` is the version that the job must have, or null if it must not exist. */
   async putJob(id: string, job: object, signal: AbortSignal, basedOn?: string | null): Promise<JobReport> {
     const query =
       basedOn === undefined ? '' : `?${new URLSearchParams(basedOn === null ? { new: 'true' } : { basedOn })}`;
-    return (await this.#request({ path: pathOfJob(id) + query, method: 'PUT', json: job }, signal)) as JobReport;
+    return toJobReport(await this.#request({ path: pathOfJob(id) + query, method: 'PUT', json: job }, signal));
   }
 
   /** Starts one run of the job immediately. */
@@ -370,7 +379,7 @@ export class ServicesClient {
    * Suspends or resumes all schedules of a job; active runs continue. Rejects with REFUSED if the job has no schedule.
    */
   async switchJob(id: string, step: ScheduleControlAction, signal: AbortSignal): Promise<JobReport> {
-    return (await this.#request({ path: `${pathOfJob(id)}/${step}`, json: {} }, signal)) as JobReport;
+    return toJobReport(await this.#request({ path: `${pathOfJob(id)}/${step}`, json: {} }, signal));
   }
 
   /** Deletes the job and stops its active runs. */
@@ -517,4 +526,20 @@ function eventOf(text: string): ServicesStreamEvent | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Adds the verdicts that a scheduler before 0.3.0 does not report. */
+async function withAppVerdicts(apps: readonly AppReport[]): Promise<readonly AppReport[]> {
+  if (apps.every((app) => 'verdict' in app)) return apps;
+  const { withAppVerdict } = await import('../compat/add-verdicts.js');
+  return apps.map((app) => withAppVerdict(app, Date.now()));
+}
+
+function withJobVerdicts(jobs: readonly JobReport[]): Promise<readonly JobReport[]> {
+  return Promise.all(jobs.map(toJobReport));
+}
+
+async function toJobReport(body: unknown): Promise<JobReport> {
+  const job = body as JobReport;
+  return job.verdict === undefined ? (await import('../compat/add-verdicts.js')).withJobVerdict(job) : job;
 }

@@ -7,7 +7,7 @@
 import { backoffMs } from '../../base/backoff.js';
 import { findProcessEnd } from '../../client/task-exit.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
-import { parseFailureCause } from '../../wire/failure-cause.js';
+import { isImageFailure, parseFailureCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../wire/task-notices.js';
 import { isDroppedAtLaunch } from '../../wire/task-state.js';
@@ -32,7 +32,7 @@ const RETRY_MS = MAX_RUN_BACKOFF_MS;
 const FIRST_PAUSE_MS = 1_000;
 const SIGNAL_BASE = 128;
 
-type TaskResult = Pick<Run, 'exitStatus' | 'message' | 'cause' | 'killedAfterGraceSeconds'>;
+type TaskResult = Pick<Run, 'exitStatus' | 'message' | 'cause' | 'isImageUnavailable' | 'killedAfterGraceSeconds'>;
 
 export interface NewRunOptions {
   readonly id: string;
@@ -92,6 +92,7 @@ export function placeRun(run: Run, place: InstancePlacement | undefined): Run {
     place,
     notBefore: undefined,
     cause: undefined,
+    isImageUnavailable: undefined,
     startBy: undefined,
     isReplacing: undefined,
   };
@@ -136,6 +137,7 @@ function resultOf(status: mesos.TaskStatus): TaskResult {
     exitStatus: status.state === 'TASK_FINISHED' ? 0 : exitStatusOf(status),
     message: status.message,
     cause: parseFailureCause(status),
+    isImageUnavailable: isImageFailure(status) || undefined,
     killedAfterGraceSeconds: parseNoticeLabels(status.labels).killedAfterGraceSeconds,
   };
 }

@@ -74,6 +74,7 @@ class DisplayServicesClient extends ServicesClient {
     const { events, instances, lastFailure, problem, reservations } = app;
     return {
       ...app,
+      verdict: { ...app.verdict, message: this.#nameIn(app.verdict.message) },
       problem: problem && this.#nameProblem(problem),
       lastFailure: lastFailure && this.#nameHost(lastFailure),
       events: events?.map((event) => ({ ...event, host: this.names.ofAddress(event.host ?? '') ?? event.host })),

@@ -1,4 +1,5 @@
 import type { AppReport } from '../../../src/services/api/reports.js';
+import { withAppVerdict } from '../../../src/services/compat/add-verdicts.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
@@ -14,7 +15,7 @@ export function specOf(json: object): AppSpec {
 /** Builds the report of a running app whose instances are all ready. */
 export function reportOf(json: object, more: Partial<AppReport> = {}): AppReport {
   const spec = specOf(json);
-  return {
+  const report = {
     id: spec.id,
     state: 'running',
     spec,
@@ -25,5 +26,6 @@ export function reportOf(json: object, more: Partial<AppReport> = {}): AppReport
     addresses: [],
     deployments: [],
     ...more,
-  };
+  } as const;
+  return { verdict: withAppVerdict(report, Date.now()).verdict, ...report };
 }

@@ -71,6 +71,12 @@ export interface Rollout {
   readonly failure?: ChangeFailure | undefined;
 }
 
+/** Whether the rollout can still continue. A blocked one has a `reason` if its deployment has failed, and then never starts. */
+export function isRolloutActive(rollout: Rollout | undefined): boolean {
+  if (rollout?.state === 'blocked') return rollout.reason === undefined;
+  return rollout !== undefined && ['rolling', 'awaiting', 'paused', 'returning'].includes(rollout.state);
+}
+
 export type AppEventType =
   /** A new version was accepted. */
   | 'changed'

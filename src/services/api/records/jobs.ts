@@ -104,6 +104,8 @@ export interface Run {
   readonly endedAt?: number | undefined;
   readonly exitStatus?: number | undefined;
   readonly cause?: FailureCause | undefined;
+  /** True if the launch failed because of the image. */
+  readonly isImageUnavailable?: true | undefined;
   /** The grace period that expired before the agent sent SIGKILL. */
   readonly killedAfterGraceSeconds?: number | undefined;
   readonly message?: string | undefined;

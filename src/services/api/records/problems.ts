@@ -18,7 +18,7 @@ export type AppState =
 export const SEVERITIES = {
   /** An app wants instances, and none is ready. */
   down: 'bad',
-  /** The tasks of an app keep failing, so a replacement waits for a long back-off. */
+  /** An instance is in a crash loop, or its replacement waits for a long back-off. */
   failing: 'bad',
   /** Fewer instances are ready than the app wants. */
   degraded: 'bad',
@@ -59,4 +59,12 @@ export interface ServiceProblem {
   readonly since: number;
   /** The agent of an orphaned volume. */
   readonly agentId?: string | undefined;
+}
+
+/** Returns the one word with which every view labels an app: its state, or `down` if the problem list says so. */
+export function labelOfApp(app: {
+  readonly state: AppState;
+  readonly problem?: ServiceProblem | undefined;
+}): AppState | 'down' {
+  return app.problem?.code === 'down' ? 'down' : app.state;
 }

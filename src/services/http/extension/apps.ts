@@ -6,13 +6,14 @@ import { withVersionNumbers } from '../../api/records/app-versions.js';
 import type { App } from '../../api/records/apps.js';
 import { type Instance, taskIdOf } from '../../api/records/instances.js';
 import type { AppHistory, AppListPage, AppReport } from '../../api/reports.js';
-import { isAgentDisconnected, isInstanceStateUnknown } from '../../core/decisions/absent-agents.js';
 import { reportTargets } from '../../core/decisions/report-targets.js';
 import { findHeldInstance } from '../../core/decisions/restart-blockers.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
+import { asReported } from '../../core/read/app-facts.js';
 import { appStatusOf } from '../../core/read/problems.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../../core/read/secret-reports.js';
 import { findReachableEndpoint } from '../../placement/task/task-addresses.js';
+import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import { mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import type { ApiRequest } from '../api-request.js';
 import { forEachInTimeSlices, toJsonArrayInTimeSlices } from '../in-slices.js';
@@ -47,7 +48,7 @@ async function firstApps(
   let complete = 0;
   await forEachInTimeSlices(apps, (app) => {
     const { id } = app.spec;
-    const { problem, ready, state } = appStatusOf(view, app, now, deployments.has(id));
+    const { problem, ready, state } = appStatusOf(view, app, now, deployments.get(id));
     const listed = { id, app, state, problem };
     if (app.isDeleting || ready.length >= desiredInstancesOf(view, app.spec)) complete += 1;
     if (fits(listed)) found.push(listed);
@@ -91,12 +92,7 @@ export function showApp({ permissions, services }: ApiRequest, id: string): Repl
 
 export function buildInstanceReports(view: ServicesView, app: App, now: number): NonNullable<AppReport['instances']> {
   return Array.from(view.instancesOf(app.spec.id).values(), (instance) => ({
-    ...instance,
-    // In an unknown state, a past check failure is still reported, but a past success is stale.
-    ...(instance.isReady && isInstanceStateUnknown(view, instance, now)
-      ? { isReady: false, isHealthy: undefined }
-      : {}),
-    isAgentAway: isAgentDisconnected(view, instance) || undefined,
+    ...asReported(view, instance, now),
     taskId: taskIdOf(instance),
     address: addressOf(view, app, instance),
   }));
@@ -119,14 +115,15 @@ export function buildAppReport(
   now = Date.now(),
 ): AppReport {
   const { id } = app.spec;
-  const { outdated, problem, ready, state } = appStatusOf(view, app, now, deployments.length > 0);
+  const { outdated, problem, ready, state, verdict } = appStatusOf(view, app, now, deployments);
   const claim = view.scopes.claimsOf(id).find(({ scope }) => scope.name === app.spec.scope);
   return {
     id,
     state,
+    verdict,
     spec: mapFiles(app.spec, withoutContent),
     version: app.version,
-    versions: withVersionNumbers(view.versionsOf(id).map(({ by, number, version }) => ({ version, number, by }))),
+    versions: withVersionNumbers(view.versionsOf(id).map(toVersionReport)),
     wanted: app.isDeleting ? 0 : desiredInstancesOf(view, app.spec),
     ready: ready.length,
     outdated,
@@ -142,6 +139,23 @@ export function buildAppReport(
     wait: view.waitOf(id),
     secrets: appSecretStatuses(view, app),
     awaitedSecret: findSecretAwaitedByApp(view, app),
+  };
+}
+
+function toVersionReport(app: App, at: number, versions: readonly App[]): AppReport['versions'][number] {
+  const { by, failure, isUnproven, number, version } = app;
+  const before = versions[at + 1];
+  const isContinuation =
+    before !== undefined &&
+    (before.lastConfigChangeAt === app.lastConfigChangeAt ||
+      (!isDeepEqual(before.secretVersions, app.secretVersions) && !needsNewTasks(before.spec, app.spec)));
+  return {
+    version,
+    number,
+    by,
+    failure,
+    isUnproven: isUnproven || undefined,
+    isContinuation: isContinuation || undefined,
   };
 }
 

@@ -3,12 +3,14 @@
  * lacks.
  */
 
-import { isRunFinished, type Job, type RunMember } from '../../api/records/jobs.js';
+import { isRunFinished, type Job, type Run, type RunMember } from '../../api/records/jobs.js';
 import type { JobReport, RunMembersPage } from '../../api/reports.js';
 import { forbiddenIdMessage } from '../../auth/permissions.js';
 import type { JobChangeResult } from '../../core/protocol/job-protocol.js';
 import { findSecretAwaitedByRuns, jobSecretStatuses } from '../../core/read/secret-reports.js';
 import { toRunMember } from '../../jobs/outcome-pages.js';
+import { findDecidingRun } from '../../plan/run-verdict.js';
+import { verdictOf } from '../../plan/verdict.js';
 import type { BatchSettings } from '../../spec/job-spec.js';
 import { readRunRequest } from '../../spec/jobs/batch-settings.js';
 import { jobWarnings } from '../../spec/jobs/job-warnings.js';
@@ -46,12 +48,17 @@ export function showJob(request: ApiRequest, id: string): Reply {
 function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueue, maxRuns?: number): JobReport {
   const { secrets } = request.services.view;
   const runId = request.query.get('run');
-  const runs = visibleRuns(request, job.spec.id).filter(({ id }) => runId === null || id === runId);
+  const visible = visibleRuns(request, job.spec.id);
+  const runs = visible.filter(({ id }) => runId === null || id === runId);
+  const withQueue = (run: Run) => ({ ...run, queued: isRunFinished(run) ? undefined : queue.find(run.id) });
+  const deciding = findDecidingRun(visible);
   return {
     ...job,
+    verdict: verdictOf({ kind: 'job', job: { spec: job.spec, run: deciding && withQueue(deciding) } }),
     runs: runs
       .slice(0, maxRuns)
-      .map((run) => ({ ...withoutFileContents(run), queued: isRunFinished(run) ? undefined : queue.find(run.id) })),
+      .map(withQueue)
+      .map((run) => ({ ...withoutFileContents(run), verdict: verdictOf({ kind: 'run', run }) })),
     secrets: jobSecretStatuses(secrets, job.spec.run),
     awaitedSecret: findSecretAwaitedByRuns(secrets, runs),
   };

@@ -45,7 +45,7 @@ export async function listProblems(request: ApiRequest): Promise<Reply> {
   await forEachInTimeSlices(view.apps.values(), (app) => {
     const { id } = app.spec;
     if (permissions.maySee(app.spec))
-      apps.push({ id, app, deployments: deployments.get(id), ...appStatusOf(view, app, now, deployments.has(id)) });
+      apps.push({ id, app, deployments: deployments.get(id), ...appStatusOf(view, app, now, deployments.get(id)) });
   });
   const jobs: AssessedJob[] = [];
   await forEachInTimeSlices(services.jobs.jobs.values(), (job) => {

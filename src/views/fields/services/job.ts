@@ -32,17 +32,17 @@ export function runStateLabel({
 }
 
 /** Returns the name of a member of the run, which is also the flag of `job logs` that selects one. */
-export function memberNoun({ spec }: Run): 'index' | 'rank' {
+export function memberNoun({ spec }: Pick<Run, 'spec'>): 'index' | 'rank' {
   return spec.run.nodes === undefined ? 'index' : 'rank';
 }
 
 /** Returns the number of indexes that the retry of an array omits because they have already succeeded. */
-export function earlierSuccessCount({ arrayCount, members }: Run): number {
+export function earlierSuccessCount({ arrayCount, members }: Omit<Run, 'verdict'>): number {
   return arrayCount === undefined || members === undefined ? 0 : arrayCount - members.total;
 }
 
 /** Formats the counts of an array or gang, such as "7 of 10 succeeded, 1 failed, 2 running". Empty for other runs. */
-export function memberCountsText(run: Run): string {
+export function memberCountsText(run: Omit<Run, 'verdict'>): string {
   if (run.members === undefined) return '';
   const { active, failed, stopped, succeeded, total, waiting } = run.members;
   const others = { failed, stopped, running: active, [isRunActive(run) ? 'waiting' : 'not started']: waiting };

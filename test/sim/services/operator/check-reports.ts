@@ -43,6 +43,8 @@ export function checkReports({ app, isFine }: Reports, { cluster, definition, qu
   if (app.state === 'running' && !isGood(release) && !release.checks.includes('readiness') && isNoticed)
     fail('app list says "running" although the health checks fail');
   if (isFine && instances > 0 && current < instances) fail('why says that nothing needs to be done');
+  if (app.verdict.state === 'ok' && current < instances) fail('the verdict is ok');
+  if (app.verdict.state === 'failed' && app.problem === undefined) fail('a failed verdict is not a problem');
   if (app.problem?.code === 'down' && app.ready > 0) fail('the problem list says "down"');
   if (app.problem !== undefined) return;
   const isAtRest = app.state !== 'deploying';
@@ -60,6 +62,8 @@ export function checkAllIsWell({ app, isFine }: Reports): void {
       'reports',
       `${app.id} runs as defined, but is reported ${app.state}: ${JSON.stringify(problem)}`,
     );
+  if (app.verdict.state !== 'ok')
+    throw new Violation('reports', `${app.id} runs as defined, but its verdict is: ${app.verdict.message}`);
   if (!isFine && app.wanted > 0 && app.problem === undefined)
     throw new Violation('reports', `${app.id} runs as defined, but why asks for action`);
 }

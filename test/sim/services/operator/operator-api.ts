@@ -70,8 +70,7 @@ export class OperatorApi {
     const instances = Array.from(view.instancesOf(id).values(), (it) => ({ ...it, taskId: taskIdOf(it) }));
     const stored = assertPresent(view.apps.get(id), id);
     const report = buildAppReport(view, stored, deploymentsByApp(view).get(id), unixMs);
-    const { outdated, problem, state } =
-      this.planted.appStatusOf?.(view, stored, unixMs, report.deployments.length > 0) ?? report;
+    const { outdated, problem, state } = this.planted.appStatusOf?.(view, stored, unixMs, report.deployments) ?? report;
     const app = { ...report, outdated, problem, state, instances };
     return { app, isFine: explainAppState(app).first_step === 'No action needed.' };
   }

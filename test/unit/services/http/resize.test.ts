@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import type { ClusterReleases } from '../../../../src/cli/upgrade/cluster-releases.js';
 import { checkDowngrades } from '../../../../src/cli/upgrade/downgrade-check.js';
+import { DEFAULT_STABILITY_PERIOD_MS } from '../../../../src/services/plan/failure-streak.js';
 import { explainResizeWait } from '../../../../src/views/explain/explain-resize.js';
 import { serviceProblemList } from '../../../../src/views/fields/health/problems.js';
 import { POD, startSimulatedPort, WEB } from './simulated-port.js';
@@ -21,6 +22,7 @@ async function startDatabase(cluster?: Parameters<typeof startSimulatedPort>[0])
     const response = await port.ask('PUT', path, body);
     port.world.advance(60_000);
     port.report('TASK_RUNNING');
+    port.world.advance(DEFAULT_STABILITY_PERIOD_MS);
     return response;
   };
   const { version } = (await put({ ...WEB, id: '/shop/db', ...withVolumes({ data: 100 }) })).json;

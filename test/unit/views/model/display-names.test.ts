@@ -116,6 +116,7 @@ it("names agents in an app's report, and keeps the addresses that clients connec
   const request = vi.spyOn(ServicesClient.prototype, 'app').mockResolvedValue({
     instances: [{ id: INSTANCE, phase: 'staging', place: { agentId: '1', host: '10.0.0.1', ports: [80] } }],
     events: [{ host: '10.0.0.1' }, { host: '10.0.0.11' }],
+    verdict: { message: 'shop/web has 0 of 1 instance ready: 10.0.0.1 is unreachable.' },
     problem: { summary: 'is down', cause: 'it is on 10.0.0.1, not 10.0.0.11; 10.0.0.1:80 refused' },
   } as unknown as AppReport);
   onTestFinished(() => request.mockRestore());
@@ -125,5 +126,6 @@ it("names agents in an app's report, and keeps the addresses that clients connec
   const report = assertPresent(await services?.app('/shop/web', signal), 'the app must exist');
   expect(instanceRows(report, 'f')).toMatchObject([{ host: 'oak@10.0.0.1', address: '10.0.0.1:80' }]);
   expect(report.events).toEqual([{ host: 'oak@10.0.0.1' }, { host: '10.0.0.11' }]);
+  expect(report.verdict.message).toContain('oak@10.0.0.1 is unreachable');
   expect(report.problem?.cause).toBe('it is on oak@10.0.0.1, not 10.0.0.11; 10.0.0.1:80 refused');
 });

@@ -1,0 +1,102 @@
+/**
+ * Adds verdicts to the reports of a scheduler before 0.3.0. It has no stability period and counts no failures, so those
+ * facts are derived from its instances and its ended tasks. A list has neither, and its verdicts are less precise.
+ */
+
+import type { Rollout } from '../api/records/apps.js';
+import { parseTaskId } from '../api/records/instance-id.js';
+import type { EndedTask, Instance } from '../api/records/instances.js';
+import type { AppReport, JobReport, RunReport } from '../api/reports.js';
+import type { FailureStreak } from '../api/verdict.js';
+import { isLiveInstance } from '../plan/app-obstacle.js';
+import { rolloutFailureOf } from '../plan/app-verdict.js';
+import { DEFAULT_STABILITY_PERIOD_MS, extendStreak, isInCrashLoop } from '../plan/failure-streak.js';
+import { findDecidingRun } from '../plan/run-verdict.js';
+import { verdictOf } from '../plan/verdict.js';
+import { effectiveRolloutPolicy } from '../spec/app-traits.js';
+
+type EarlierAppReport = Omit<AppReport, 'verdict'>;
+type EarlierJobReport = Omit<JobReport, 'runs' | 'verdict'> & {
+  readonly runs: readonly Omit<RunReport, 'verdict'>[];
+};
+
+const EXITS: ReadonlySet<EndedTask['state']> = new Set(['TASK_FAILED', 'TASK_ERROR', 'TASK_FINISHED', 'TASK_DROPPED']);
+/** A configuration that is older than this has proved itself, even if one of its tasks is young. */
+const NEW_CONFIGURATION_MS = 5 * 60_000;
+
+/** `now` is in Unix ms. */
+export function withAppVerdict(report: EarlierAppReport, now: number): AppReport {
+  const { spec, state } = report;
+  const all = report.instances?.map((instance) => ({ ...instance, failures: streakOf(report, instance) }));
+  const instances = all?.map((one) => (isInCrashLoop(one, now) ? { ...one, isReady: false } : one));
+  const looping = all?.filter((one) => one.isReady && isInCrashLoop(one, now)).length ?? 0;
+  const live = instances?.filter((instance) => isLiveInstance(spec, instance)) ?? [];
+  const rollout = report.rollout && {
+    ...report.rollout,
+    failure: rolloutFailureOf(report.rollout, report.lastFailure),
+  };
+  const configuration = rollout?.to ?? live.at(-1)?.version;
+  const periodMs = DEFAULT_STABILITY_PERIOD_MS - effectiveRolloutPolicy(spec).minHealthySeconds * 1000;
+  const isYoung = ({ phaseSince }: Instance) => now - phaseSince < DEFAULT_STABILITY_PERIOD_MS;
+  const isNew = configuration === report.version && now - Date.parse(configuration) < NEW_CONFIGURATION_MS;
+  const isUnproven = isNew && periodMs > 0 && live.some(isYoung);
+  const versions = versionsOf(report, rollout, configuration);
+  const ready = report.ready - looping;
+  const derived = {
+    ready,
+    rollout,
+    isUnproven,
+    isDeleting: state === 'deleting',
+    isFirstVersion: versions.length === 1,
+  };
+  const verdict = verdictOf({ kind: 'app', app: { ...report, ...derived, instances: live }, now });
+  return { ...report, instances, ready, versions, verdict };
+}
+
+export function withJobVerdict(report: EarlierJobReport): JobReport {
+  const runs = report.runs.map((run) => ({ ...run, verdict: verdictOf({ kind: 'run', run }) }));
+  return { ...report, runs, verdict: verdictOf({ kind: 'job', job: { ...report, run: findDecidingRun(runs) } }) };
+}
+
+/** Counts the exits of the instance's tasks. Each is assumed to have run since the previous one. */
+function streakOf(
+  { endedTasks = [], events = [], lastFailure }: EarlierAppReport,
+  instance: Instance,
+): FailureStreak | undefined {
+  let streak: FailureStreak | undefined;
+  let previous: { readonly at: number; readonly incarnation: number } | undefined;
+  for (const { at, message, reason, state, taskId } of endedTasks.toReversed()) {
+    const task = parseTaskId(taskId);
+    // The containers of a pod end together. An instance with volumes keeps its id across versions.
+    const isOwn = task?.instanceId === instance.id && at >= Date.parse(instance.version);
+    if (!isOwn || !EXITS.has(state) || task.incarnation === previous?.incarnation) continue;
+    const hasRun = reason !== 'REASON_CONTAINER_LAUNCH_FAILED' && state !== 'TASK_ERROR' && state !== 'TASK_DROPPED';
+    const failed = { code: hasRun ? 'crash-loop' : 'launch-failed', taskId, message: message || state } as const;
+    streak = extendStreak(streak, failed, hasRun ? at - (previous?.at ?? at) : 0, DEFAULT_STABILITY_PERIOD_MS);
+    previous = { at, incarnation: task.incarnation };
+  }
+  if (streak !== undefined || instance.hasBeenReady === true) return streak;
+  // A task that the scheduler kills is replaced by another instance, so only the events count such kills.
+  const kills = events.find(({ taskId, type }) => type === 'killed' && taskId === lastFailure?.taskId);
+  if (kills === undefined || lastFailure?.state !== 'TASK_KILLED' || lastFailure.version !== instance.version)
+    return undefined;
+  const { message, taskId } = lastFailure;
+  return { code: 'unhealthy', count: kills.repeats?.count ?? 1, taskId, message, recoveryMs: 0 };
+}
+
+/** Marks the version that is being rolled back, and those that keep the current configuration. */
+function versionsOf(
+  { lastFailure, precedingRollout, versions }: EarlierAppReport,
+  rollout: Rollout | undefined,
+  configuration: string | undefined,
+): AppReport['versions'] {
+  const isRolledBack = rollout?.failure?.isRolledBack === true;
+  // A queued secret update starts in the step in which a deployment ends, and replaces its rollout.
+  const preceding = precedingRollout && rolloutFailureOf(precedingRollout, lastFailure);
+  const failedAt = preceding?.isRolledBack === true ? 2 : 1;
+  return versions.map((one, at) => ({
+    ...one,
+    failure: at === failedAt ? (preceding ?? (isRolledBack ? rollout.failure : undefined)) : undefined,
+    isContinuation: (!isRolledBack && configuration !== undefined && one.version > configuration) || undefined,
+  }));
+}

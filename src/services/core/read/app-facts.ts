@@ -1,0 +1,53 @@
+/** Collects the facts of an app's verdict from the view. Pure; times are Unix ms. */
+
+import { type App, isRolloutActive } from '../../api/records/apps.js';
+import type { Instance } from '../../api/records/instances.js';
+import { type AppFacts, isLiveInstance } from '../../plan/app-obstacle.js';
+import { isInCrashLoop } from '../../plan/failure-streak.js';
+import { isAgentDisconnected, isInstanceStateUnknown } from '../decisions/absent-agents.js';
+import { findHeldInstance } from '../decisions/restart-blockers.js';
+import { desiredInstancesOf, type ServicesView } from '../model/view.js';
+import { findSecretAwaitedByApp } from './secret-reports.js';
+
+export function appFactsOf(view: ServicesView, app: App, now: number, deployments: readonly string[] = []): AppFacts {
+  const { isDeleting, lastConfigChangeAt, spec } = app;
+  const instances = [...view.instancesOf(spec.id).values()]
+    .filter((instance) => isLiveInstance(spec, instance))
+    .map((instance) => asReported(view, instance, now));
+  const rollout = view.rolloutOf(spec.id);
+  // An `instances: all` app updates the agents that its deployment skipped as soon as they are available.
+  const isCatchingUp = spec.allAgents === true && (rollout === undefined || rollout.state === 'returned');
+  const isOutdated = ({ phase, version }: Instance) => phase !== 'replaced' && version !== lastConfigChangeAt;
+  const lastFailure = view.lastFailureOf(spec.id);
+  return {
+    spec,
+    isDeleting,
+    isUnproven: app.isUnproven === true,
+    isFirstVersion: (app.number ?? view.versionsOf(spec.id).length) === 1,
+    deployments,
+    instances,
+    wanted: desiredInstancesOf(view, spec),
+    ready: instances.filter(isReadyInstance).length,
+    outdated: isRolloutActive(rollout) || isCatchingUp ? 0 : instances.filter(isOutdated).length,
+    rollout,
+    wait: view.waitOf(spec.id),
+    lastFailure,
+    awaitedSecret: findSecretAwaitedByApp(view, app),
+    heldInstance: findHeldInstance(view, app, now),
+    updateBlocker: spec.allAgents && view.updateBlockerOf(spec.id),
+    reservations: view.reservationsOf(spec.id),
+  };
+}
+
+export function isReadyInstance({ isReady, phase }: Instance): boolean {
+  return isReady && phase === 'running';
+}
+
+/** Returns the instance as reports show it. It is not ready while its state is unknown, or between the crashes of a loop. */
+export function asReported(view: ServicesView, instance: Instance, now: number): AppFacts['instances'][number] {
+  const reported = isAgentDisconnected(view, instance) ? { ...instance, isAgentAway: true as const } : instance;
+  if (!instance.isReady) return reported;
+  // In an unknown state, a past check failure is still reported, but a past success is stale.
+  if (isInstanceStateUnknown(view, instance, now)) return { ...reported, isReady: false, isHealthy: undefined };
+  return isInCrashLoop(instance, now) ? { ...reported, isReady: false } : reported;
+}

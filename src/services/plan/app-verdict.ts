@@ -1,0 +1,200 @@
+/** The verdicts of an app and of its changes. Use them through `verdictOf`. Pure. */
+
+import { formatCountWithNoun } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
+import { simplifyFailureMessage } from '../api/messages/plain-cause.js';
+import { isRolloutActive, type Rollout } from '../api/records/apps.js';
+import { type TaskFailure, taskIdOf } from '../api/records/instances.js';
+import type { AppReport } from '../api/reports.js';
+import {
+  type ChangeFailure,
+  type FailureStreak,
+  STATE_OF_VERDICT_CODE,
+  type TaskFailureCode,
+  type Verdict,
+  type VerdictCode,
+} from '../api/verdict.js';
+import { effectiveRolloutPolicy } from '../spec/app-traits.js';
+import { type AppFacts, findObstacle } from './app-obstacle.js';
+import { currentStreakOf, LOOP_FAILURES } from './failure-streak.js';
+
+export type ChangeFacts = Pick<AppReport, 'rollout' | 'verdict' | 'versions'>;
+
+/** A verdict without the app's name. `text` follows that name, and `commands` precede it. */
+interface Finding {
+  readonly code: VerdictCode;
+  readonly text: string;
+  readonly task?: string | undefined;
+  readonly commands?: readonly string[];
+}
+
+const WHY = 'why app';
+
+const LOOP_TEXTS: Readonly<Record<TaskFailureCode, (count: number) => string>> = {
+  'image-unavailable': (count) => `failed to start ${count} times`,
+  'launch-failed': (count) => `failed to start ${count} times`,
+  'crash-loop': (count) => `is in a crash loop: its task exited ${count} times`,
+  unhealthy: (count) => `does not become ready: ${count} tasks in a row were killed`,
+};
+
+export function judgeApp(app: AppFacts, now: number): Verdict {
+  const finding = app.isDeleting
+    ? ({ code: 'stopping', text: ' is being deleted.' } as const)
+    : (judgeHaltedRollout(app) ?? judgeLoop(app, now) ?? judgeCanaries(app) ?? judgeProgress(app, now));
+  return toVerdict(app.spec.id.slice(1), finding);
+}
+
+/** A later version that keeps the definition of the tasks, such as scaling, continues a change instead of superseding it. */
+export function judgeChange({ rollout, verdict, versions }: ChangeFacts, version: string): Verdict {
+  const { name } = verdict.subject;
+  const first = versions.findIndex((one) => one.version === version);
+  if (first === 0) return verdict;
+  for (let at = first; at > 0; at--) {
+    const failure = versions[at]?.failure;
+    if (failure !== undefined && at !== first && versions[first]?.isUnproven !== true) break;
+    if (failure !== undefined) {
+      const rollback = at === 1 && rollout?.state !== 'returned' ? rollout : undefined;
+      if (failure.isRolledBack && rollback?.state === 'returning' && verdict.state === 'pending') return verdict;
+      const outcome = rollback === undefined ? ' and was rolled back' : ', and its rollback has not succeeded';
+      return toVerdict(name, describeFailure(failure, failure.isRolledBack ? outcome : '', ['app show']));
+    }
+    if (versions[at - 1]?.isContinuation !== true) break;
+    if (at === 1) return verdict;
+  }
+  return toVerdict(name, describeFailure({ code: 'superseded' }, '', ['app history']));
+}
+
+function toVerdict(name: string, { code, commands = [], task, text }: Finding): Verdict {
+  return {
+    state: STATE_OF_VERDICT_CODE[code],
+    code,
+    subject: { kind: 'app', name, task },
+    message: `${name}${text}`,
+    try: commands.map((command) => {
+      const [, verb, flags] = /^(\S+ \S+)(.*)$/.exec(command) ?? [];
+      return `mesoctl ${verb} ${sh`${name}`}${flags}`;
+    }),
+  };
+}
+
+/** Ends a sentence, with the cause if there is one. */
+function because(cause: string | undefined): string {
+  return cause ? `: ${simplifyFailureMessage(cause)}` : '.';
+}
+
+function describeFailure(failure: ChangeFailure, outcome: string, commands: readonly string[]): Finding {
+  const { code, isRolledBack, message, reason, taskId } = failure;
+  const texts: Partial<Record<ChangeFailure['code'], string>> = {
+    superseded: 'was superseded by another one.',
+    cancelled: `was ${isRolledBack ? 'aborted' : 'cancelled'}${outcome}.`,
+    refused: `was not started${because(reason)}`,
+  };
+  const last = message ? ` Last failure${because(message)}` : '';
+  return {
+    code,
+    text: `: the deployment ${texts[code] ?? `failed${outcome}${because(reason)}${last}`}`,
+    task: taskId,
+    commands,
+  };
+}
+
+/** Returns why the rollout has failed, if it has. A release before 0.3.0 stored only the text, so its last task failure supplies the code. */
+export function rolloutFailureOf(rollout: Rollout, lastFailure: TaskFailure | undefined): ChangeFailure | undefined {
+  const { failure, from, reason, state, to } = rollout;
+  if (reason === undefined) return undefined;
+  if (failure !== undefined) return failure;
+  if (state === 'blocked') return { code: 'refused', reason };
+  const isRolledBack = state === 'returning' || state === 'returned' || undefined;
+  if (lastFailure === undefined || lastFailure.version !== (isRolledBack ? from : to))
+    return { code: 'deadline-exceeded', reason, isRolledBack };
+  const { cause, message, taskId } = lastFailure;
+  const ofExit = cause === 'launch' || lastFailure.state === 'TASK_ERROR' ? 'launch-failed' : 'crash-loop';
+  return { code: lastFailure.state === 'TASK_KILLED' ? 'unhealthy' : ofExit, reason, taskId, message, isRolledBack };
+}
+
+/** Judges a rollout that only an operator can continue. One that has ended matters until the app runs as defined anyway. */
+function judgeHaltedRollout(app: AppFacts): Finding | undefined {
+  const { outdated = 0, ready, rollout, wanted } = app;
+  const steps = ['app resume', 'app abort'];
+  if (rollout === undefined) return undefined;
+  const { state } = rollout;
+  const failure = rolloutFailureOf(rollout, app.lastFailure);
+  if (state === 'paused' && failure === undefined)
+    return { code: 'paused', text: ': the deployment is paused.', commands: steps };
+  const isIncomplete = outdated > 0 || ready < wanted;
+  if (state === 'cancelled' && isIncomplete) return describeFailure({ code: 'cancelled' }, '', steps);
+  if (failure === undefined) return undefined;
+  if (state === 'paused') return describeFailure(failure, ' and is paused', steps);
+  if (state === 'blocked') return describeFailure(failure, '', steps);
+  return state === 'failed' && isIncomplete ? describeFailure(failure, '', remediesOf(app)) : undefined;
+}
+
+/** Returns the longest streak of the current configuration. A change is not to blame for the tasks that it replaces. */
+function findLongestStreak({ instances, rollout }: AppFacts, now: number): FailureStreak | undefined {
+  let longest: FailureStreak | undefined;
+  for (const instance of instances) {
+    const streak = instance.version === (rollout?.to ?? instance.version) ? currentStreakOf(instance, now) : undefined;
+    if (streak !== undefined && streak.count > (longest?.count ?? 0)) longest = streak;
+  }
+  return longest;
+}
+
+function judgeLoop(app: AppFacts, now: number): Finding | undefined {
+  const { rollout, spec } = app;
+  const streak = findLongestStreak(app, now);
+  // The master refuses launches without their secret, which says nothing about the app.
+  if (streak === undefined || streak.count < LOOP_FAILURES || app.awaitedSecret !== undefined) return undefined;
+  // The scheduler is going to pause or roll back this update, and that will be its outcome.
+  if (rollout?.state === 'rolling' && isUpdate(rollout) && effectiveRolloutPolicy(spec).onFailure !== 'none')
+    return undefined;
+  const { code, count, message, taskId } = streak;
+  const text = ` ${LOOP_TEXTS[code](count)}${because(message)} The scheduler will keep restarting the app.`;
+  return { code, text, task: taskId, commands: remediesOf(app) };
+}
+
+function isUpdate({ from, to }: Rollout): boolean {
+  return from !== undefined && from !== to;
+}
+
+function remediesOf({ deployments, isFirstVersion, rollout }: AppFacts): readonly string[] {
+  const isLocked = deployments.length > 0;
+  if (isFirstVersion) return [WHY, `app set${isLocked ? ' --force' : ''} -- COMMAND`];
+  return [WHY, isLocked && rollout !== undefined && isUpdate(rollout) ? 'app abort' : 'app rollback'];
+}
+
+function judgeCanaries({ rollout, spec }: AppFacts): Finding | undefined {
+  if (rollout?.state !== 'awaiting') return undefined;
+  const count = Math.min(spec.rollout?.canary ?? 0, spec.instances);
+  const text = `: ${formatCountWithNoun(count, 'new instance')} ${count === 1 ? 'is' : 'are'} ready alongside the old ones.`;
+  return { code: 'awaiting-promotion', text, commands: ['app promote', 'app abort'] };
+}
+
+function judgeProgress(app: AppFacts, now: number): Finding {
+  const { instances, isUnproven, ready, rollout, spec, wait, wanted } = app;
+  const count = `${ready} of ${formatCountWithNoun(wanted, 'instance')} ready`;
+  // An `instances: all` app is complete without the agents on which it does not fit.
+  const placeable = wanted - (wait?.fullAgents?.count ?? 0);
+  if (ready < placeable || isRolloutActive(rollout)) {
+    const obstacle = findObstacle(app, now);
+    const unready = instances.find(({ isReady, phase }) => phase === 'running' && !isReady);
+    const details = { task: obstacle?.taskId ?? (unready && taskIdOf(unready)), commands: [WHY, 'app show'] };
+    if (rollout?.state === 'returning')
+      return {
+        ...details,
+        code: 'rolling-back',
+        text: ` is rolling back, with ${count}${because(obstacle?.cause ?? rollout.reason)}`,
+      };
+    const code = obstacle?.code ?? 'starting';
+    const verb = isRolloutActive(rollout) ? 'is deploying, with' : 'has';
+    return { ...details, code, text: ` ${verb} ${count}${because(obstacle?.cause)}` };
+  }
+  if (spec.instances === 0) return { code: 'stopped', text: ' is scaled to 0 instances.', commands: ['app scale 1'] };
+  // A single crash of a version that has proved itself needs no new proof.
+  const streak = findLongestStreak(app, now);
+  if ((isUnproven && ready > 0) || (streak?.count ?? 0) > 1) {
+    const last = streak === undefined ? '' : ` Last failure${because(streak.message)}`;
+    const text = ` has ${count}, and must stay ready for the stability period.${last}`;
+    return { code: 'stabilizing', text, task: streak?.taskId, commands: streak === undefined ? [] : [WHY] };
+  }
+  return { code: 'ready', text: ` has ${count}.` };
+}

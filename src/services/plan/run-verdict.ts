@@ -1,0 +1,82 @@
+/** The verdicts of a run and of its job. Use them through `verdictOf`. Pure. */
+
+import { sh } from '../../base/text/shell-word.js';
+import { simplifyFailureMessage } from '../api/messages/plain-cause.js';
+import { canNeverStart, describeWaitReason } from '../api/messages/queue-messages.js';
+import { isRunFinished, type Job, type Run } from '../api/records/jobs.js';
+import type { QueuedRun } from '../api/records/queues.js';
+import { STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../api/verdict.js';
+
+export type RunFacts = Run & { readonly queued?: QueuedRun | undefined };
+
+export interface JobFacts extends Pick<Job, 'spec'> {
+  /** The run that `findDecidingRun` returns. */
+  readonly run: RunFacts | undefined;
+}
+
+const OUTCOMES: Readonly<Partial<Record<Run['state'], readonly [VerdictCode, string]>>> = {
+  succeeded: ['completed', 'succeeded'],
+  failed: ['run-failed', 'failed'],
+  'timed-out': ['deadline-exceeded', 'timed out'],
+  missed: ['deadline-exceeded', 'was missed'],
+  stopped: ['cancelled', 'was stopped'],
+  skipped: ['refused', 'was skipped'],
+};
+
+const CODES_OF_WAITS: Readonly<Partial<Record<QueuedRun['reason']['type'], VerdictCode>>> = {
+  parent: 'awaiting-dependency',
+  secret: 'secret-unavailable',
+  limit: 'over-quota',
+};
+
+/** Returns the run whose verdict is that of the job. `runs` has the active ones and then the finished ones, newest first. */
+export function findDecidingRun<One extends Run>(runs: readonly One[]): One | undefined {
+  return runs.find(({ state }) => state !== 'skipped') ?? runs[0];
+}
+
+export function judgeJob({ run, spec }: JobFacts): Verdict {
+  const subject = { kind: 'job', name: spec.id } as const;
+  if (run !== undefined) {
+    const verdict = judgeRun(run);
+    return { ...verdict, subject: { ...verdict.subject, ...subject } };
+  }
+  return { state: 'ok', code: 'ready', subject, message: `${spec.id} has not run yet.`, try: [] };
+}
+
+export function judgeRun(run: RunFacts): Verdict {
+  const { id, jobId, members, place, taskId } = run;
+  const [code, text] = isRunFinished(run) ? judgeOutcome(run) : judgeActiveRun(run);
+  const state = STATE_OF_VERDICT_CODE[code];
+  const isFine = state === 'ok' || code === 'running' || code === 'starting';
+  return {
+    state,
+    code,
+    subject: { kind: 'run', name: id, task: members === undefined && place !== undefined ? taskId : undefined },
+    message: `${jobId} ${text}`,
+    try: isFine ? [] : [sh`mesoctl why job ${jobId}`, sh`mesoctl job show ${jobId}`],
+  };
+}
+
+function judgeOutcome({
+  cause,
+  isImageUnavailable,
+  message,
+  startedAt,
+  state,
+}: RunFacts): readonly [VerdictCode, string] {
+  const [code, phrase] = OUTCOMES[state] ?? ['run-failed', state];
+  const text = `${phrase}${message && code !== 'completed' ? `: ${simplifyFailureMessage(message)}` : '.'}`;
+  if (code !== 'run-failed') return [code, text];
+  if (isImageUnavailable === true) return ['image-unavailable', text];
+  return [cause === 'launch' || (cause === 'docker-engine' && startedAt === undefined) ? 'launch-failed' : code, text];
+}
+
+function judgeActiveRun({ blockedBy, isAgentLost, place, queued, state }: RunFacts): readonly [VerdictCode, string] {
+  if (state !== 'waiting' && isAgentLost === true)
+    return ['agent-unreachable', `has a task on ${place?.host ?? 'an agent'}, which is unreachable.`];
+  if (state === 'starting' || state === 'running') return [state, `is ${state}.`];
+  // A scheduler without a queue does not report why a run waits.
+  if (queued === undefined) return [blockedBy === undefined ? 'queued' : 'awaiting-dependency', 'is waiting.'];
+  const code = CODES_OF_WAITS[queued.reason.type] ?? (canNeverStart(queued) ? 'unplaced' : 'queued');
+  return [code, `${describeWaitReason(queued).replace(/\.$/, '')}.`];
+}

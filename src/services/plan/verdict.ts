@@ -1,0 +1,33 @@
+/**
+ * The only place that decides whether an app, a change, a job or a run has succeeded, has failed or is still under way
+ * (docs/verdicts.md). The facts have the shape of the reports, so a client can judge those of a scheduler before 0.3.0. Pure.
+ */
+
+import { unreachable } from '../../base/assert.js';
+import type { Verdict } from '../api/verdict.js';
+import type { AppFacts } from './app-obstacle.js';
+import { type ChangeFacts, judgeApp, judgeChange } from './app-verdict.js';
+import { type JobFacts, judgeJob, judgeRun, type RunFacts } from './run-verdict.js';
+
+export type VerdictFacts =
+  /** The app as it is at `now`, in Unix ms. */
+  | { readonly kind: 'app'; readonly app: AppFacts; readonly now: number }
+  /** The change that created `version`. A report of the list is sufficient. */
+  | { readonly kind: 'change'; readonly app: ChangeFacts; readonly version: string }
+  | { readonly kind: 'job'; readonly job: JobFacts }
+  | { readonly kind: 'run'; readonly run: RunFacts };
+
+export function verdictOf(facts: VerdictFacts): Verdict {
+  switch (facts.kind) {
+    case 'app':
+      return judgeApp(facts.app, facts.now);
+    case 'change':
+      return judgeChange(facts.app, facts.version);
+    case 'job':
+      return judgeJob(facts.job);
+    case 'run':
+      return judgeRun(facts.run);
+    default:
+      return unreachable(facts);
+  }
+}
