@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { assertPresent } from '../../../src/base/assert.js';
 import { diffLines } from '../../../src/base/text/line-diff.js';
 import { definitionsOf, readDefinitionSources } from '../../../src/cli/app/definition-files.js';
 import { formatJsonOrYaml } from '../../../src/cli/output/output-format.js';
 import { fileEncodingWarnings, formatFileDiff } from '../../../src/services/api/messages/describe-files.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { fileSection } from '../../../src/views/fields/details/files.js';
-import { planAppDeploy } from '../../../src/views/operations/plan-app.js';
+import type { PlannedApp } from '../../../src/services/plan/plan-state.js';
+import { planOf } from './plan-fixture.js';
 import { reportOf } from './fixtures.js';
 
 const APP = 'id: web\ncmd: ./serve\n';
@@ -35,10 +35,7 @@ function read(text: string) {
 
 async function plan(text: string, spec?: AppSpec) {
   const [found] = await read(text);
-  return planAppDeploy(
-    assertPresent(found, 'the file has an app'),
-    new Map(spec && [['/web', { ...reportOf({}), spec }]]),
-  );
+  return planOf(found?.definition.json, { app: spec && { ...reportOf({}), spec } }) as PlannedApp;
 }
 
 describe('from', () => {
@@ -94,7 +91,7 @@ describe('the plan', () => {
     const contents = ['a\u00A0b\n\u00A0c\n', '\uFEFFa\n\uFEFFb', ' a\r\n\t\n\n', '\u001b[0m\u0085', '0440', '\0', ''];
     for (const [i, content] of contents.entries()) write(`conf/${i}`, content);
     const { spec } = await plan(`${APP}env: {A: {secret: a}}\nfiles: {conf: {from: conf, mode: 0440}}`);
-    expect((await plan(await formatJsonOrYaml(format, spec), spec)).text).toBe('no changes.');
+    expect((await plan(await formatJsonOrYaml(format, spec), spec)).summary).toBe('no changes.');
   });
 
   test('accepts content that a web page has indented with non-breaking spaces', async () => {
@@ -104,7 +101,7 @@ describe('the plan', () => {
 
   test('removes the files that the definition no longer has', async () => {
     const { spec } = await plan(`${APP}files: {a: {content: x}}`);
-    expect(await plan(APP, spec)).toMatchObject({ text: expect.stringMatching(/^files -a\. /), json: { files: null } });
+    expect(await plan(APP, spec)).toMatchObject({ summary: expect.stringMatching(/^files -a\. /), json: { files: null } });
   });
 });
 

@@ -9,9 +9,7 @@ import type { SpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { formatAppDefinition, formatJobDefinition } from '../../../src/views/fields/services/definition.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
-import { planAppDeploy } from '../../../src/views/operations/plan-app.js';
-import { planJobs } from '../../../src/views/operations/plan-jobs.js';
-import type { DeploySession } from '../../../src/views/operations/session.js';
+import { planOf } from './plan-fixture.js';
 import { deployDefinition } from '../../../src/views/web-backend/operations/definitions.js';
 import type { BrowserClientContext } from '../../../src/views/web-backend/subscriptions/subscription.js';
 import { FULL_APPS, FULL_JOBS } from '../../upgrade/full-definitions.js';
@@ -40,8 +38,6 @@ test.each([...FULL_JOBS, { id: 'image', run: { ...IMAGE, cmd: 'true' } }])(
   },
 );
 
-const located = (yaml: string) =>
-  parseDefinitions(yaml, 'shown.yaml').map((definition) => ({ definition, file: 'shown.yaml' }));
 const ODD_TEXTS = {
   id: '/odd',
   cmd: 'a\u00A0b',
@@ -52,20 +48,13 @@ const ODD_TEXTS = {
 test.each([...FULL_APPS, ODD_TEXTS])('the plan for the YAML of app $id has no changes', (json) => {
   const spec = valid(readAppOrPod(json, { isPartial: false }));
   const report = { spec, state: 'running', deployments: [], outdated: 0, ready: 0, wanted: 0 } as unknown as AppReport;
-  const plans = located(formatAppDefinition(spec)).map((app) => planAppDeploy(app, new Map([[spec.id, report]])));
-  expect(plans).toMatchObject([{ hasChanges: false, spec }]);
+  expect(planOf(parse(formatAppDefinition(spec)), { app: report })).toMatchObject({ change: 'none', spec });
 });
 
-test.each(FULL_JOBS)('the plan for the YAML of job $id has no changes', async (json) => {
+test.each(FULL_JOBS)('the plan for the YAML of job $id has no changes', (json) => {
   const spec = JSON.parse(JSON.stringify(valid(normalizeJobDefinition(json, 0))));
-  const session = { cluster: { timeoutMs: 60_000 }, nowMs: () => 0, services: { job: async () => ({ spec }) } };
-  const plans = await planJobs(
-    located(formatJobDefinition(spec)),
-    session as unknown as DeploySession,
-    {},
-    () => undefined,
-  );
-  expect(plans).toMatchObject([{ hasChanges: false }]);
+  const job = { spec, version: '1' };
+  expect(planOf(parse(formatJobDefinition(spec)), { job })).toMatchObject({ change: 'none' });
 });
 
 function previewAs(level: string | undefined, text: string) {

@@ -1,11 +1,10 @@
 /** What `app deploy` reports and sends for a definition that was deployed before. */
 
 import { expect, test } from 'vitest';
-import { assertPresent } from '../../../src/base/assert.js';
 import type { JobSpec } from '../../../src/services/spec/job-spec.js';
 import { normalizeJobDefinition } from '../../../src/services/spec/jobs/normalize-job.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
-import { planAppDeploy } from '../../../src/views/operations/plan-app.js';
+import { planOf } from './plan-fixture.js';
 import { reportOf } from './fixtures.js';
 
 const LABELS = { 'mesoctl.port-variables': 'container' };
@@ -22,8 +21,7 @@ function longForm(mapping: object = {}) {
 function plan(written: object, stored: object = {}) {
   const [definition] = parseDefinitions(JSON.stringify({ id: 'web', cmd: './serve', ...written }), 'web.json');
   const report = reportOf(longForm({ servicePort: 10_001, ...stored }));
-  const found = { definition: assertPresent(definition, 'the file has an app'), file: 'web.json' };
-  const { json, text } = planAppDeploy(found, new Map([['/web', report]]));
+  const { json, summary: text } = planOf(definition?.json, { app: report });
   return { text, hasLabels: JSON.stringify(json).includes('mesoctl.port-variables') };
 }
 
@@ -46,9 +44,8 @@ test.each([
 test('a file that relies on the defaults of its account changes nothing when it is deployed again', () => {
   const defaults = { role: 'a', user: 'team-a' };
   const [definition] = parseDefinitions(JSON.stringify({ id: 'web', cmd: './serve', ...longForm() }), 'web.json');
-  const found = { definition: assertPresent(definition, 'the file has an app'), file: 'web.json' };
-  const reports = new Map([['/web', reportOf({ ...longForm(), ...defaults })]]);
-  expect(planAppDeploy(found, reports, defaults)).toMatchObject({ text: 'no changes.', hasChanges: false });
+  const app = reportOf({ ...longForm(), ...defaults });
+  expect(planOf(definition?.json, { app, defaults })).toMatchObject({ summary: 'no changes.', change: 'none' });
 
   const job = { id: 'report', run: { cmd: 'true' } };
   const before = normalizeJobDefinition({ ...job, run: { ...job.run, ...defaults } }, 0) as JobSpec;

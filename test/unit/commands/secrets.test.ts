@@ -16,14 +16,13 @@ import { writeJob } from '../../../src/services/spec/jobs/write-job.js';
 import { secretReferencesOf } from '../../../src/services/spec/secrets/secret-references.js';
 import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
-import { planAppDeploy } from '../../../src/views/operations/plan-app.js';
-import { requireUsableSecrets } from '../../../src/views/operations/require-secrets.js';
+import type { PlannedApp } from '../../../src/services/plan/plan-state.js';
+import { requireUsableSecrets } from '../../../src/services/plan/require-secrets.js';
+import { planOf } from '../apps/plan-fixture.js';
 import { FakeConsole } from './support/fake-console.js';
 
 function plansOf(text: string) {
-  return parseDefinitions(text, 'web.yaml').map((definition) =>
-    planAppDeploy({ definition, file: 'web.yaml' }, new Map()),
-  );
+  return parseDefinitions(text, 'web.yaml').map(({ json }) => planOf(json) as PlannedApp);
 }
 
 describe('the value of secret set', () => {
@@ -93,12 +92,12 @@ describe('the secret flags', () => {
     [{ secret: ['A=gone'] }, { env: ['A=plain'] }],
     [{ 'secret-file': ['key=gone'] }, { 'secret-file': ['key-'] }],
     [{ 'pull-secret': 'gone' }, { 'pull-secret': 'fine' }],
-  ])('repair the missing secret of %j with %j', async (broken, repair) => {
+  ])('repair the missing secret of %j with %j', (broken, repair) => {
     const fine = { name: 'fine', roles: ['*'], version: 1, versions: [{ version: 1, created_at: 0 }] };
-    const check = (spec: AppSpec) =>
-      requireUsableSecrets([{ spec }], { client: { listSecrets: async () => [fine] }, timeoutMs: 60_000 });
-    await expect(check(run(broken))).rejects.toThrow('no secret gone');
-    await expect(check(set(run(broken), repair))).resolves.toBeUndefined();
+    const check = (spec: AppSpec) => () =>
+      requireUsableSecrets([{ ...(planOf({ id: 'web', cmd: 'true' }) as PlannedApp), spec }], [fine]);
+    expect(check(run(broken))).toThrow('no secret gone');
+    expect(check(set(run(broken), repair))).not.toThrow();
   });
 
   test('add and remove secrets of an app, and keep the mode of a file that is set again', () => {
@@ -163,7 +162,7 @@ describe('the secret flags', () => {
   });
 });
 
-test('the check before a deployment names the line and the fix for each unusable secret', async () => {
+test('the check before a deployment names the key and the fix for each unusable secret', () => {
   const plans = plansOf(`id: web
 role: eng/web
 image: web:1
@@ -180,12 +179,12 @@ env:
     version: 2,
     versions: [{ version: 2, created_at: 0, lost }],
   });
-  const client = { listSecrets: async () => [info('other', '*'), info('lost', 'eng/%', true), info('fine', 'eng/%')] };
-  await expect(requireUsableSecrets(plans, { client, timeoutMs: 60_000 })).rejects.toThrow(
-    `web.yaml line 5, column 16: no secret other for role eng/web. Allow the role: mesoctl secret set other --keep-value --role '*,eng/web'
-web.yaml line 8, column 3: the value of secret lost is lost. Set it again: mesoctl secret set lost
-web.yaml line 9, column 3: version 1 of secret fine does not exist. See: mesoctl secret show fine
-web.yaml line 4, column 1: no secret missing for role eng/web. Create it: mesoctl secret set missing --role eng/web
+  const secrets = [info('other', '*'), info('lost', 'eng/%', true), info('fine', 'eng/%')];
+  expect(() => requireUsableSecrets(plans, secrets)).toThrow(
+    `secrets.pw.source: no secret other for role eng/web. Allow the role: mesoctl secret set other --keep-value --role '*,eng/web'
+env.B: the value of secret lost is lost. Set it again: mesoctl secret set lost
+env.C: version 1 of secret fine does not exist. See: mesoctl secret show fine
+container.docker.pullConfig: no secret missing for role eng/web. Create it: mesoctl secret set missing --role eng/web
 Nothing was changed.`,
   );
 });

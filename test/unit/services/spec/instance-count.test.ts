@@ -5,8 +5,7 @@ import type { AppReport } from '../../../../src/services/api/reports.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { readAppOrPod } from '../../../../src/services/spec/apps/read-pod.js';
 import { newFeaturesOfApp } from '../../../../src/services/spec/rules/definition-features.js';
-import type { DefinitionWithFile } from '../../../../src/views/operations/parse-definitions.js';
-import { planAppDeploy } from '../../../../src/views/operations/plan-app.js';
+import { planOf } from '../../apps/plan-fixture.js';
 
 const APP = { id: '/logs', cmd: 'ship' };
 const read = (fields: object) => readAppOrPod({ ...APP, instances: 'all', ...fields }, { isPartial: false });
@@ -37,8 +36,7 @@ it.each([
   [{ mem: 64 }, 'mem 128 -> 64. Restarts 3 instances, one agent at a time.'],
 ])('plans a file with %j for an app on all agents', (fields, text) => {
   const report = { spec: read({}), state: 'running', wanted: 3, deployments: [] } as unknown as AppReport;
-  const file = { file: 'f', definition: { id: APP.id, json: { ...APP, ...fields } } } as unknown as DefinitionWithFile;
-  expect(planAppDeploy(file, new Map([[APP.id, report]])).text).toBe(text);
+  expect(planOf({ ...APP, ...fields }, { app: report }).summary).toBe(text);
 });
 
 it.each(['', '-1', '1.5', '100001', 'al'])('rejects the count %j on the command line', (text) => {

@@ -17,7 +17,7 @@ import { vipsOf } from '../../../../src/services/spec/network/vips.js';
 import { newFeaturesOfApp, newFeaturesOfJob } from '../../../../src/services/spec/rules/definition-features.js';
 import { isSpecErrors, type SpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { parseDefinitions } from '../../../../src/views/operations/parse-definitions.js';
-import { planAppDeploy } from '../../../../src/views/operations/plan-app.js';
+import { planOf } from '../../apps/plan-fixture.js';
 import { reportOf } from '../../apps/fixtures.js';
 import { startSimulatedPort } from '../http/simulated-port.js';
 
@@ -54,7 +54,7 @@ const pod = (endpoint: object, keys: object = {}) =>
 
 function plan(before: object, file: object) {
   const definition = assertPresent(parseDefinitions(JSON.stringify(file), 'web.yaml')[0], 'the file has an app');
-  return planAppDeploy({ definition, file: 'web.yaml' }, new Map([['/web', reportOf(before)]]));
+  return planOf(definition.json, { app: reportOf(before) });
 }
 
 function warningsOf(keys: object): readonly string[] {
@@ -196,11 +196,11 @@ it('needs current masters for routes and scopes, and drains even an app that sto
 
 it('describes a deployment, in which an omitted key is removed', () => {
   const before = { ...WEB, ...KEYS };
-  expect(plan(before, app(KEYS)).hasChanges).toBe(false);
-  expect(plan(before, { ...WEB, scope: 'shop', routes: [{ listen: 1 }] }).text).toBe(
+  expect(plan(before, app(KEYS)).change).toBe('none');
+  expect(plan(before, { ...WEB, scope: 'shop', routes: [{ listen: 1 }] }).summary).toBe(
     'aliases -www, routes -https://a.test (port admin) +tcp://:1. Nothing restarts.',
   );
-  expect(plan(before, { ...before, scope: 'other' }).text).toMatch(/^scope shop -> other\. Restarts/);
+  expect(plan(before, { ...before, scope: 'other' }).summary).toMatch(/^scope shop -> other\. Restarts/);
   expect(plan(before, WEB).spec).toEqual(app({}));
 });
 
