@@ -8,11 +8,11 @@ import { diffLines } from '../../../src/base/text/line-diff.js';
 import { definitionsOf, readDefinitionSources } from '../../../src/cli/app/definition-files.js';
 import { formatJsonOrYaml } from '../../../src/cli/output/output-format.js';
 import { fileEncodingWarnings, formatFileDiff } from '../../../src/services/api/messages/describe-files.js';
+import type { PlannedApp } from '../../../src/services/plan/plan-state.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { fileSection } from '../../../src/views/fields/details/files.js';
-import type { PlannedApp } from '../../../src/services/plan/plan-state.js';
-import { planOf } from './plan-fixture.js';
 import { reportOf } from './fixtures.js';
+import { planOf } from './plan-fixture.js';
 
 const APP = 'id: web\ncmd: ./serve\n';
 let root: string;
@@ -101,7 +101,10 @@ describe('the plan', () => {
 
   test('removes the files that the definition no longer has', async () => {
     const { spec } = await plan(`${APP}files: {a: {content: x}}`);
-    expect(await plan(APP, spec)).toMatchObject({ summary: expect.stringMatching(/^files -a\. /), json: { files: null } });
+    expect(await plan(APP, spec)).toMatchObject({
+      summary: expect.stringMatching(/^files -a\. /),
+      json: { files: null },
+    });
   });
 });
 

@@ -9,10 +9,10 @@ import type { SpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { formatAppDefinition, formatJobDefinition } from '../../../src/views/fields/services/definition.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
-import { planOf } from './plan-fixture.js';
 import { deployDefinition } from '../../../src/views/web-backend/operations/definitions.js';
 import type { BrowserClientContext } from '../../../src/views/web-backend/subscriptions/subscription.js';
 import { FULL_APPS, FULL_JOBS } from '../../upgrade/full-definitions.js';
+import { planOf } from './plan-fixture.js';
 
 function valid<Spec extends object>(spec: Spec | SpecErrors): Spec {
   if (isSpecErrors(spec)) throw new Error(JSON.stringify(spec.details));

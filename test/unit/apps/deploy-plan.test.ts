@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import type { JobSpec } from '../../../src/services/spec/job-spec.js';
 import { normalizeJobDefinition } from '../../../src/services/spec/jobs/normalize-job.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
-import { planOf } from './plan-fixture.js';
 import { reportOf } from './fixtures.js';
+import { planOf } from './plan-fixture.js';
 
 const LABELS = { 'mesoctl.port-variables': 'container' };
 const SHORT = { image: 'web:1', ports: { http: 8000 } };

@@ -9,6 +9,8 @@ import { parseTaskRequest } from '../../../src/cli/launch/request/task-request.j
 import { buildLaunchSpec } from '../../../src/cli/launch/requested-launch.js';
 import { loadSecretInput, type TaskSecretFlags } from '../../../src/cli/secret/secret-input.js';
 import { readSecretValue, type SecretValueFlags } from '../../../src/cli/secret/secret-value.js';
+import type { PlannedApp } from '../../../src/services/plan/plan-state.js';
+import { requireUsableSecrets } from '../../../src/services/plan/require-secrets.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { readJob } from '../../../src/services/spec/jobs/read-job.js';
@@ -16,8 +18,6 @@ import { writeJob } from '../../../src/services/spec/jobs/write-job.js';
 import { secretReferencesOf } from '../../../src/services/spec/secrets/secret-references.js';
 import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
-import type { PlannedApp } from '../../../src/services/plan/plan-state.js';
-import { requireUsableSecrets } from '../../../src/services/plan/require-secrets.js';
 import { planOf } from '../apps/plan-fixture.js';
 import { FakeConsole } from './support/fake-console.js';
 

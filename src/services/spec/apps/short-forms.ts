@@ -26,16 +26,15 @@ export interface ExpandedDefinition {
   readonly origins: ReadonlyMap<string, string>;
 }
 
-/**
- * Labels for short-form ports, which let a command listen on $PORT_NAME with or without an image. Compared by identity
- * to distinguish them from user-supplied labels.
- */
+/** Labels for short-form ports, which let a command listen on $PORT_NAME with or without an image. */
 const SHORT_PORT_LABELS = { [PORT_VARIABLES_LABEL]: 'container' };
+/** Marks an expanded app whose port labels the user did not write. It lets the scheduler plan a file that a client has expanded. */
+export const SHORT_PORTS_MARK = 'x-mesoctl-short-ports';
 
 /** Returns an expanded app as earlier releases expanded it, without the labels of short-form ports. Undefined if it has no such ports. */
 export function withoutShortPortLabels(json: Json): Json | undefined {
   const container = json.container as { readonly portMappings?: readonly Json[] } | undefined;
-  if (container?.portMappings?.[0]?.labels !== SHORT_PORT_LABELS) return undefined;
+  if (json[SHORT_PORTS_MARK] !== true || container?.portMappings === undefined) return undefined;
   const portMappings = container.portMappings.map(({ labels: _, ...mapping }) => mapping);
   return { ...json, container: { ...container, portMappings } };
 }
@@ -163,6 +162,7 @@ function expandNamedPorts(
   if (container.portMappings === undefined) json.container = { ...container, portMappings: mappings };
   else set('container', mappings, 'ports');
   json.networks ??= [{ mode: 'container/bridge' }];
+  json[SHORT_PORTS_MARK] = true;
 }
 
 /**

@@ -6,7 +6,7 @@
 import type { z } from 'zod';
 import { absoluteId } from '../app-id.js';
 import { readAppOrPod } from '../apps/read-pod.js';
-import { type ExpandedDefinition, expandApp, expandPod } from '../apps/short-forms.js';
+import { type ExpandedDefinition, expandApp, expandPod, SHORT_PORTS_MARK } from '../apps/short-forms.js';
 import { withoutStatusKeys } from '../apps/status-keys.js';
 import { convertChronosJob, isChronosJob } from '../jobs/chronos-job.js';
 import { jobFileSchema } from '../jobs/job-schema.js';
@@ -143,7 +143,8 @@ class DocumentReader implements ParsedDefinitionFile {
     const written = this.#parse<AppInFile>(schema as z.ZodType<AppInFile>, value, at);
     if (written === undefined) return;
     const { id, dependencies } = idsOf(written, base, before);
-    this.#add(expandApp(written), { id, ...(dependencies.length === 0 ? {} : { dependencies }) }, at);
+    const mark = value[SHORT_PORTS_MARK] === true && { [SHORT_PORTS_MARK]: true };
+    this.#add(expandApp(written), { id, ...mark, ...(dependencies.length === 0 ? {} : { dependencies }) }, at);
   }
 
   /** Parses a pod. `dependencies` is always set, because omitting it would keep the existing ones. */

@@ -17,8 +17,8 @@ import { vipsOf } from '../../../../src/services/spec/network/vips.js';
 import { newFeaturesOfApp, newFeaturesOfJob } from '../../../../src/services/spec/rules/definition-features.js';
 import { isSpecErrors, type SpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { parseDefinitions } from '../../../../src/views/operations/parse-definitions.js';
-import { planOf } from '../../apps/plan-fixture.js';
 import { reportOf } from '../../apps/fixtures.js';
+import { planOf } from '../../apps/plan-fixture.js';
 import { startSimulatedPort } from '../http/simulated-port.js';
 
 const BRIDGE = [{ mode: 'container/bridge' }];
