@@ -4,14 +4,14 @@ import { systemClock } from '../../../base/system/clock.js';
 import type { SecretInfo } from '../../../wire/gen/mesoctl-secrets.js';
 import type { ApplyRequest, ApplyResponse, PlanRequest, PlanResponse } from '../../api/changes.js';
 import type { App } from '../../api/records/apps.js';
-import type { ServicesView } from '../../core/model/view.js';
 import type { AppChange } from '../../core/protocol/protocol.js';
+import { appFactsOf } from '../../core/read/app-facts.js';
 import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
 import { describeObject, describePlannedObject, describeWarnings } from '../../plan/describe-plan.js';
-import { currentStreakOf } from '../../plan/failure-streak.js';
 import type { PlannedObject, PlanState } from '../../plan/plan-state.js';
 import { type Plan, Planner } from '../../plan/planner.js';
 import { requireUsableSecrets, secretNamesOf } from '../../plan/require-secrets.js';
+import { isFailing } from '../../plan/superseding.js';
 import { segmentsOf } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { buildAppReport } from '../extension/apps.js';
@@ -148,6 +148,7 @@ function resolveLocks(
 ): Pick<AppsChange, 'apps' | 'force'> {
   const { permissions, services } = request;
   const { view } = services;
+  const now = systemClock.now().unixMs;
   const ids = new Set(apps.map(({ id }) => id));
   const locks = [...view.deployments.values()]
     .filter(({ affectedApps }) => affectedApps.some((id) => ids.has(id)))
@@ -155,7 +156,8 @@ function resolveLocks(
   const members = locks.flatMap((lock) => lock.members);
   const mayChange = ({ spec }: App) => (permissions.whyNotStop(spec) ?? permissions.whyNotRun(spec)) === undefined;
   const supersedes =
-    members.every(mayChange) && locks.every(({ id, members }) => members.some((app) => isFailing(view, app, id)));
+    members.every(mayChange) &&
+    locks.every(({ id, members }) => members.some((app) => isFailing(appFactsOf(view, app, now, [id]), now)));
   if (locks.length === 0 || !(force || supersedes)) return { apps, force };
   const continuing = members.flatMap((app) => {
     const { spec, version } = app;
@@ -164,16 +166,4 @@ function resolveLocks(
     return !ids.has(spec.id) && isUnfinished && mayChange(app) ? { id: spec.id, spec, basedOn: version } : [];
   });
   return { apps: [...apps, ...continuing], force: true };
-}
-
-/** Whether the app has a problem, or a task of its current configuration has failed or fails its health check. */
-function isFailing(view: ServicesView, app: App, deploymentId: string): boolean {
-  const { unixMs } = systemClock.now();
-  const instances = [...view.instancesOf(app.spec.id).values()].filter(
-    ({ version }) => version === app.lastConfigChangeAt,
-  );
-  return (
-    buildAppReport(view, app, [deploymentId]).problem !== undefined ||
-    instances.some((instance) => instance.isHealthy === false || currentStreakOf(instance, unixMs) !== undefined)
-  );
 }

@@ -1,0 +1,23 @@
+/** Decides whether a corrected document may replace an app's deployment without `force`. Pure. */
+import type { VerdictCode } from '../api/verdict.js';
+import type { AppFacts } from './app-obstacle.js';
+import { currentStreakOf } from './failure-streak.js';
+import { verdictOf } from './verdict.js';
+
+/** The pending codes of a deployment that will not finish by merely continuing. */
+const OBSTACLES: ReadonlySet<VerdictCode> = new Set<VerdictCode>([
+  'rolling-back',
+  'unplaced',
+  'over-quota',
+  'secret-unavailable',
+  'volume-unavailable',
+  'agent-unreachable',
+]);
+
+/** The verdict fails only after several attempts. A correction need not wait for them, so one failure is enough. */
+export function isFailing(app: AppFacts, now: number): boolean {
+  const { code, state } = verdictOf({ kind: 'app', app, now });
+  if (state === 'failed' || OBSTACLES.has(code)) return true;
+  const deployed = app.instances.filter(({ version }) => version === app.rollout?.to);
+  return deployed.some((instance) => instance.isHealthy === false || currentStreakOf(instance, now) !== undefined);
+}
