@@ -20,6 +20,7 @@ const PARTS = [
   ['table of calls', process.execPath, ['--import', 'tsx', 'tools/gen-api-table.mjs', '--check']],
   ['Marathon reference', process.execPath, ['--import', 'tsx', 'tools/gen-marathon-page.mjs', '--check']],
   ['file reference', process.execPath, ['--import', 'tsx', 'tools/file-reference/generate.mjs', '--check']],
+  ['OpenAPI description', process.execPath, ['--import', 'tsx', 'tools/gen-openapi.mjs', '--check']],
   ['generated wire types', process.execPath, ['tools/gen-wire.mjs', '--check']],
   ['tidy', process.execPath, ['tools/tidy.mjs']],
 ];

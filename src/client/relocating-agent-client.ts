@@ -83,8 +83,9 @@ export class RelocatingAgentClient implements AgentFileClient {
 export async function findAgentAddress(
   client: Pick<OperatorClient, 'find'>,
   agentId: string,
+  signal?: AbortSignal,
 ): Promise<Address | undefined> {
-  const { matches = [] } = await client.find({ kind: 'AGENTS', reference: agentId, limit: 1 });
+  const { matches = [] } = await client.find({ kind: 'AGENTS', reference: agentId, limit: 1 }, { signal });
   const agent = matches[0]?.agent;
   return agent?.ip === undefined || agent.port === undefined ? undefined : { host: agent.ip, port: agent.port };
 }

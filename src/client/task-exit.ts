@@ -54,6 +54,15 @@ export function findProcessEnd({ message }: Pick<mesos.TaskStatus, 'message'>): 
   return number === undefined ? undefined : { kind: 'signaled', signal: number };
 }
 
+const SIGNAL_BASE = 128;
+
+/** Returns the exit status as a shell reports it, which is 128 plus the number of a terminating signal. */
+export function exitStatusOf(status: Pick<mesos.TaskStatus, 'message'>): number | undefined {
+  const found = findProcessEnd(status);
+  if (found === undefined) return undefined;
+  return found.kind === 'exited' ? found.exitStatus : SIGNAL_BASE + found.signal;
+}
+
 /** Returns the id of the task in the same group whose failure or kill terminated this task, if any. */
 export function findFailedGroupTask({ message = '' }: Pick<mesos.TaskStatus, 'message'>): string | undefined {
   return /: task '(.+)' of its group (?:has failed|was killed)$/.exec(message)?.[1];

@@ -9,11 +9,12 @@ import { projectRoot } from './process.mjs';
 
 const DIRECTORY = join(projectRoot, 'docs/schemas');
 const DATE_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
-const ajv = new Ajv2020({ allErrors: true, formats: { 'date-time': DATE_TIME } });
+export const FORMATS = { 'date-time': DATE_TIME };
+const ajv = new Ajv2020({ allErrors: true, formats: FORMATS });
 const validators = new Map<string, ValidateFunction>();
 
 export const SCHEMA_NAMES: readonly string[] = readdirSync(DIRECTORY)
-  .filter((name) => name.endsWith('.json'))
+  .filter((name) => name.endsWith('.json') && name !== 'openapi.json')
   .map((name) => name.slice(0, -'.json'.length));
 
 /** Returns the validation errors of `value`, or an empty list if it is valid. */
@@ -31,7 +32,7 @@ export function schemaErrors(name: string, value: unknown): readonly string[] {
 }
 
 /** Returns a copy of the schema in which objects with declared properties allow no others. */
-function closed(schema: unknown): unknown {
+export function closed(schema: unknown): unknown {
   if (Array.isArray(schema)) return schema.map(closed);
   if (typeof schema !== 'object' || schema === null) return schema;
   const copy = Object.fromEntries(Object.entries(schema).map(([key, value]) => [key, closed(value)]));

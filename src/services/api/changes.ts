@@ -7,9 +7,13 @@ import { stringMap } from '../spec/schemas/schema.js';
 
 const name = z.string().min(1);
 const path = z.array(z.union([z.string(), z.int()])).describe('The keys and indexes from the root of the request.');
-const document = z
-  .record(z.string(), z.unknown())
-  .describe('An app, pod or job in the native format. Without `kind`, an app, pod, group or job in the older format.');
+const document = z.record(z.string(), z.unknown()).meta({
+  id: 'AnyDocument',
+  description:
+    'An app, pod or job in the native format. Without `kind`, an app, pod, group or job in the older format.',
+  // The readers of the formats validate a document, because they also know the rules that a schema cannot express.
+  anyOf: [{ $ref: '#/components/schemas/Document' }, { type: 'object' }],
+});
 const force = z.boolean().optional().describe('Replaces a deployment that is in progress.');
 const ifVersion = name.optional().describe('Refuses the change unless the object has this version.');
 const ifVersionOrAbsent = name
@@ -23,7 +27,7 @@ export const errorSchema = z.object({
     message: z.string(),
     details: z.looseObject({
       fields: z
-        .array(z.object({ path, message: z.string() }))
+        .array(z.object({ path, message: z.string() }).meta({ id: 'FieldError', description: 'An invalid value.' }))
         .optional()
         .describe('Every invalid value.'),
       reason: z
@@ -55,36 +59,40 @@ const changedObjectSchema = z.object({
   deployment: z.string().optional().describe('The id of the deployment that changes the app, if there is one.'),
 });
 
-const appliedChangeSchema = changedObjectSchema.extend({
-  kind: z.enum(['app', 'job']).describe('Pods count as apps.'),
-  version: z.string().describe('The version to wait for. An unchanged object keeps its version.'),
-  change: z
-    .enum(['create', 'update', 'scale', 'restart', 'retry', 'none'])
-    .describe(
-      '`update` keeps the tasks, and `restart` replaces them. `retry` repeats the failed or cancelled deployment of an unchanged definition.',
-    ),
-  keys: z.array(z.string()).describe('The top-level native keys whose values change.'),
-  restarts: z.boolean().describe('Whether existing instances are replaced.'),
-  summary: z.string().describe('The change in words, without the name.'),
-  warnings: z.array(z.string()),
-});
+const appliedChangeSchema = changedObjectSchema
+  .extend({
+    kind: z.enum(['app', 'job']).describe('Pods count as apps.'),
+    version: z.string().describe('The version to wait for. An unchanged object keeps its version.'),
+    change: z
+      .enum(['create', 'update', 'scale', 'restart', 'retry', 'none'])
+      .describe(
+        '`update` keeps the tasks, and `restart` replaces them. `retry` repeats the failed or cancelled deployment of an unchanged definition.',
+      ),
+    keys: z.array(z.string()).describe('The top-level native keys whose values change.'),
+    restarts: z.boolean().describe('Whether existing instances are replaced.'),
+    summary: z.string().describe('The change in words, without the name.'),
+    warnings: z.array(z.string()),
+  })
+  .meta({ id: 'AppliedChange', description: 'What `apply` did with one document.' });
 
-const plannedChangeSchema = appliedChangeSchema.extend({
-  version: z.string().optional().describe('The current version. Absent for a new object.'),
-  files: z
-    .array(
-      z.object({
-        path: z.string(),
-        change: z.enum(['create', 'update', 'delete']),
-        diff: z.array(z.string()).describe('The lines of a unified diff.'),
-      }),
-    )
-    .describe('The files that differ.'),
-  definition: document.describe('The resulting definition in the native format.'),
-});
+const plannedChangeSchema = appliedChangeSchema
+  .extend({
+    version: z.string().optional().describe('The current version. Absent for a new object.'),
+    files: z
+      .array(
+        z.object({
+          path: z.string(),
+          change: z.enum(['create', 'update', 'delete']),
+          diff: z.array(z.string()).describe('The lines of a unified diff.'),
+        }),
+      )
+      .describe('The files that differ.'),
+    definition: document.describe('The resulting definition in the native format.'),
+  })
+  .meta({ id: 'PlannedChange', description: 'What `apply` would do with one document.' });
 
 const warnings = z
-  .array(z.object({ path: path.optional(), message: z.string() }))
+  .array(z.object({ path: path.optional(), message: z.string() }).meta({ id: 'Warning' }))
   .describe('Warnings about a part of a document, which have a path, and about the request as a whole.');
 
 export const planResponseSchema = z.object({ changes: z.array(plannedChangeSchema), warnings });
@@ -161,10 +169,15 @@ export const runRequestSchema = z.strictObject({
   ...attachment,
 });
 
-export const changeResponseSchema = changedObjectSchema.extend({
-  job: z.string().optional().describe('The job of a run.'),
-  warnings: warnings.optional(),
-});
+export const changeResponseSchema = changedObjectSchema
+  .extend({
+    job: z.string().optional().describe('The job of a run.'),
+    warnings: warnings.optional(),
+  })
+  .meta({
+    id: 'ChangeResponse',
+    description: 'The object that a request changed. For a submission or a retry, it is the new run.',
+  });
 
 export type ErrorResponse = z.infer<typeof errorSchema>;
 export type ApplyRequest = z.input<typeof applyRequestSchema>;

@@ -3,6 +3,8 @@
  * them, so a released field keeps its name and meaning. Commands import only the types, because zod is slow to load.
  */
 import { z } from 'zod';
+import { documentSchemas } from '../spec/native/document-schema.js';
+import { strictSchemaFactory } from '../spec/schemas/schema.js';
 import { STATE_OF_VERDICT_CODE, VERDICT_STATES, type VerdictCode } from './verdict.js';
 import { MAX_WAIT_MS, parseWaitMs, WAIT_PATTERN } from './wait-parameter.js';
 
@@ -15,11 +17,18 @@ const time = (description: string) => z.string().meta({ description, format: 'da
 const listOf = <Item extends z.ZodType>(item: Item, description: string) =>
   z.array(item).readonly().describe(description);
 
-const nativeDocument = z.record(z.string(), z.unknown());
 const role = text('The role whose resources it uses.');
 const labels = z.record(z.string(), z.string()).describe('The labels of the definition.');
 const version = text('Identifies the stored definition. It is opaque, and changes with every accepted change.');
 const next = text('The `after` of the next page. Absent on the last page. A page may be short although more follow.');
+
+const definitionSchema = z
+  .union([
+    documentSchemas.app.meta({ id: 'AppDocument', description: 'The definition of an app.' }),
+    documentSchemas.pod.meta({ id: 'PodDocument', description: 'The definition of a pod.' }),
+    documentSchemas.job.meta({ id: 'JobDocument', description: 'The definition of a job.' }),
+  ])
+  .meta({ id: 'Document', description: 'A definition in the native format. `kind` selects the alternative.' });
 
 const verdict = z
   .object({
@@ -85,7 +94,7 @@ const appSummary = z
 export const appResource = appSummary
   .extend({
     ready_outdated: count('How many of the ready instances run an earlier definition.'),
-    definition: nativeDocument,
+    definition: definitionSchema,
     tasks: listOf(task, 'The tasks of the current instances, oldest first.'),
     ended_tasks: listOf(task, 'The last 20 tasks that ended, newest first.'),
   })
@@ -124,14 +133,14 @@ const runSummary = z
 
 export const runResource = runSummary
   .extend({
-    definition: nativeDocument,
+    definition: definitionSchema,
     tasks: listOf(
       task,
       'The task of each attempt, oldest first. For an array or gang, one page with the latest task of each index that has had one.',
     ),
     next: next.optional(),
   })
-  .meta({ id: 'Run', description: 'One execution of a job. Its definition omits the contents of files.' });
+  .meta({ id: 'Run', description: 'One execution of a job, with the definition that it runs.' });
 
 const jobSummary = z
   .object({
@@ -146,7 +155,7 @@ const jobSummary = z
 
 export const jobResource = jobSummary
   .extend({
-    definition: nativeDocument,
+    definition: definitionSchema,
     runs: listOf(runSummary, 'At most 20 runs: the active ones, and then the ended ones, newest first.'),
   })
   .meta({ id: 'Job', description: 'A job.' });
@@ -194,7 +203,7 @@ const event = z
     kind: z.enum(['app', 'job', 'run']).describe('Pods count as apps.'),
     name: text('The name of the app or job, or the id of the run.'),
     version: text('The version of the app or job.').optional(),
-    deleted: z.boolean().describe('Whether the app or job has been deleted. The event then has no verdict.'),
+    deleted: z.boolean().describe('Whether the object has been deleted. The event then has no verdict.'),
     verdict: verdict.optional(),
   })
   .meta({ id: 'Event', description: "A new version, a deletion, or a change of a verdict's code." });
@@ -214,6 +223,7 @@ export const infoResource = z
   })
   .meta({ id: 'Info', description: 'What the cluster supports.' });
 
+const { fields } = strictSchemaFactory;
 const integerParameter = (min: number, max: number) =>
   z.preprocess(
     (value) => (typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value),
@@ -230,23 +240,37 @@ const waitUntil = (condition: string) =>
     .describe(`Delays the response until ${condition}, for at most this long or ${MAX_WAIT_MS / 1000}s.`);
 const waitForVerdict = waitUntil('the verdict is no longer pending');
 
-export const pageQuery = z.strictObject({ after, limit });
-export const runPageQuery = pageQuery.extend({ job: text('Selects the runs of one job.').optional() });
-export const appQuery = z.strictObject({
+export const pageQuery = fields({ after, limit });
+export const runPageQuery = fields({ after, limit, job: text('Selects the runs of one job.').optional() });
+export const appQuery = fields({
   version: text('Returns the verdict of the change that created this version, even after a rollback.').optional(),
   wait: waitForVerdict,
 });
-export const jobQuery = z.strictObject({ wait: waitForVerdict });
-export const runQuery = z.strictObject({ after, limit, wait: waitForVerdict });
-export const eventQuery = z.strictObject({
+export const jobQuery = fields({ wait: waitForVerdict });
+export const runQuery = fields({
+  after: z
+    .string()
+    .regex(/^[0-9]{1,9}$/, 'must be the `next` of a page')
+    .optional()
+    .describe('The `next` of the previous page of tasks.'),
+  limit,
+  wait: waitForVerdict,
+});
+export const eventQuery = fields({
   after: text('The `cursor` of the previous response. Without it, the events start with the oldest.').optional(),
   limit,
   wait: waitUntil('there is an event'),
 });
-export const logQuery = z.strictObject({
+export const logQuery = fields({
   stream: z.enum(['stdout', 'stderr']).default('stdout').describe('The stream to read.'),
   offset: integerParameter(0, Number.MAX_SAFE_INTEGER).default(0).describe('The position in all output, in bytes.'),
   wait: waitUntil('there is output or the task has ended'),
+});
+
+export const logHeaders = z.object({
+  'Mesoctl-Offset': count('The offset of the first byte. It exceeds `offset` if log rotation has deleted output.'),
+  'Mesoctl-Next-Offset': count('The `offset` of the next request.'),
+  'Mesoctl-End': z.boolean().describe('Whether the task has ended and no output follows.'),
 });
 
 export type TaskResource = z.infer<typeof task>;

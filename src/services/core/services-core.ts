@@ -29,7 +29,7 @@ export type { ServicesCoreOptions } from './step/context.js';
 
 const NO_JOBS: JobsView = {
   jobs: new Map(),
-  queue: { list: () => [], find: () => undefined },
+  queue: { list: () => [], find: () => undefined, findWithoutPosition: () => undefined },
   runsOf: () => [],
   findRun: () => undefined,
   membersOf: () => [],

@@ -244,7 +244,6 @@ export class RunQueue implements QueueView, JobQueueHooks {
     return { ...queued, position: this.#positionsIn(role).get(entry), reason: behind ?? reason };
   }
 
-  /** Omits the position and the work ahead, which require ordering the role's whole queue after each change. */
   findWithoutPosition(runId: string): QueuedRun | undefined {
     const entry = this.#entries.get(runId);
     const reason = entry?.group === undefined ? entry?.hold : this.#reasonOf(entry, entry.group);

@@ -5,7 +5,7 @@
  */
 
 import { backoffMs } from '../../base/backoff.js';
-import { findProcessEnd } from '../../client/task-exit.js';
+import { exitStatusOf } from '../../client/task-exit.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import { isImageFailure, parseFailureCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -30,7 +30,6 @@ const RETRY_MS = MAX_RUN_BACKOFF_MS;
  * launched no task.
  */
 const FIRST_PAUSE_MS = 1_000;
-const SIGNAL_BASE = 128;
 
 type TaskResult = Pick<Run, 'exitStatus' | 'message' | 'cause' | 'isImageUnavailable' | 'killedAfterGraceSeconds'>;
 
@@ -236,12 +235,6 @@ export function withLateExitStatus(run: Run, status: mesos.TaskStatus): Run {
   return exitStatus === undefined || run.exitStatus !== undefined
     ? run
     : { ...run, exitStatus, message: status.message };
-}
-
-function exitStatusOf(status: mesos.TaskStatus): number | undefined {
-  const found = findProcessEnd(status);
-  if (found === undefined) return undefined;
-  return found.kind === 'exited' ? found.exitStatus : SIGNAL_BASE + found.signal;
 }
 
 function pauseAfter(run: Run): number {

@@ -156,7 +156,7 @@ export interface RunTotals {
   readonly failed: number;
 }
 
-export function isRunFinished({ state }: Run): boolean {
+export function isRunFinished({ state }: Pick<Run, 'state'>): boolean {
   return state !== 'waiting' && state !== 'starting' && state !== 'running';
 }
 

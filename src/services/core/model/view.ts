@@ -61,6 +61,8 @@ export interface ServicesView {
   versionsOf(appId: string): readonly App[];
   /** Returns the rollout in progress, or the last one if it did not succeed. */
   rolloutOf(appId: string): Rollout | undefined;
+  /** Returns the id of the deployment that is changing the app. */
+  lockOf(appId: string): string | undefined;
   lastFailureOf(appId: string): TaskFailure | undefined;
   /** Returns the app's recent events, newest first. */
   eventsOf(appId: string): readonly AppEvent[];

@@ -127,4 +127,6 @@ export interface QueueView {
   list(role?: string): readonly QueuedRun[];
   /** Returns undefined if no task of the run waits. */
   find(runId: string): QueuedRun | undefined;
+  /** Omits the position and the work ahead, which require ordering the role's whole queue after each change. */
+  findWithoutPosition(runId: string): QueuedRun | undefined;
 }

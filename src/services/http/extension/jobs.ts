@@ -4,7 +4,7 @@
  */
 
 import { isRunFinished, type Job, type Run, type RunMember } from '../../api/records/jobs.js';
-import type { JobReport, RunMembersPage } from '../../api/reports.js';
+import type { JobReport, RunMembersPage, RunReport } from '../../api/reports.js';
 import { forbiddenIdMessage } from '../../auth/permissions.js';
 import type { JobChangeResult } from '../../core/protocol/job-protocol.js';
 import { findSecretAwaitedByRuns, jobSecretStatuses } from '../../core/read/secret-reports.js';
@@ -45,23 +45,24 @@ export function showJob(request: ApiRequest, id: string): Reply {
   return jsonReply(buildJobReport(request, job, new VisibleQueue(request)));
 }
 
-function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueue, maxRuns?: number): JobReport {
+export function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueue, maxRuns?: number): JobReport {
   const { secrets } = request.services.view;
   const runId = request.query.get('run');
   const visible = visibleRuns(request, job.spec.id);
   const runs = visible.filter(({ id }) => runId === null || id === runId);
-  const withQueue = (run: Run) => ({ ...run, queued: isRunFinished(run) ? undefined : queue.find(run.id) });
   const deciding = findDecidingRun(visible);
   return {
     ...job,
-    verdict: verdictOf({ kind: 'job', job: { spec: job.spec, run: deciding && withQueue(deciding) } }),
-    runs: runs
-      .slice(0, maxRuns)
-      .map(withQueue)
-      .map((run) => ({ ...withoutFileContents(run), verdict: verdictOf({ kind: 'run', run }) })),
+    verdict: verdictOf({ kind: 'job', job: { spec: job.spec, run: deciding && buildRunReport(deciding, queue) } }),
+    runs: runs.slice(0, maxRuns).map((run) => buildRunReport(withoutFileContents(run), queue)),
     secrets: jobSecretStatuses(secrets, job.spec.run),
     awaitedSecret: findSecretAwaitedByRuns(secrets, runs),
   };
+}
+
+export function buildRunReport(run: Run, queue: VisibleQueue): RunReport {
+  const facts = { ...run, queued: isRunFinished(run) ? undefined : queue.find(run.id) };
+  return { ...facts, verdict: verdictOf({ kind: 'run', run: facts }) };
 }
 
 export function listRunMembers(request: ApiRequest, id: string, runId: string): Reply {
@@ -75,31 +76,32 @@ export function listRunMembers(request: ApiRequest, id: string, runId: string): 
   const { jobs } = request.services;
   switch (request.query.get('state')) {
     case null:
-      return membersPage(jobs.membersOf(runId, from), first, () => true);
+      return jsonReply(pageOfMembers(jobs.membersOf(runId, from), first));
     case 'failed':
-      return membersPage(
-        jobs.membersOf(runId, from),
-        first,
-        ({ state }) => state === 'failed' || state === 'timed-out',
+      return jsonReply(
+        pageOfMembers(jobs.membersOf(runId, from), first, ({ state }) => state === 'failed' || state === 'timed-out'),
       );
     case 'active': {
       const members = Array.from(jobs.activeMembersOf(runId).values(), toRunMember).sort((a, b) => a.index - b.index);
-      return membersPage(members, first, ({ index }) => index >= from);
+      return jsonReply(pageOfMembers(members, first, ({ index }) => index >= from));
     }
     default:
       return new ErrorReply(422, '"state" must be failed or active');
   }
 }
 
-function membersPage(candidates: Iterable<RunMember>, first: number, matches: (member: RunMember) => boolean): Reply {
+export function pageOfMembers(
+  candidates: Iterable<RunMember>,
+  first: number,
+  matches = (_member: RunMember) => true,
+): RunMembersPage {
   const members: RunMember[] = [];
   let read = 0;
   for (const member of candidates) {
-    if (members.length === first || read++ === MAX_MEMBERS_READ)
-      return jsonReply({ members, next: member.index } satisfies RunMembersPage);
+    if (members.length === first || read++ === MAX_MEMBERS_READ) return { members, next: member.index };
     if (matches(member)) members.push(member);
   }
-  return jsonReply({ members } satisfies RunMembersPage);
+  return { members };
 }
 
 function withoutFileContents<Owner extends Pick<Job, 'spec'>>(jobOrRun: Owner): Owner {

@@ -35,17 +35,9 @@ export class VisibleQueue {
 
   #redact(entry: QueuedRun): QueuedRun | undefined {
     if (this.request.permissions.seesAll) return entry;
-    return this.#maySee(entry.runId) ? { ...entry, reason: this.#redactReason(entry.reason) } : undefined;
-  }
-
-  #redactReason(reason: WaitReason): WaitReason {
-    if (reason.type === 'behind' && !this.#maySee(reason.ahead)) return { ...reason, ahead: HIDDEN_WORK };
-    if (reason.type !== 'claim') return reason;
-    const awaited = reason.awaited.map((agent) => ({
-      ...agent,
-      taskIds: agent.taskIds.filter((id) => this.#maySee(runIdFromTaskId(id) ?? '')),
-    }));
-    return { ...reason, awaited, message: undefined };
+    return this.#maySee(entry.runId)
+      ? { ...entry, reason: redactWaitReason(entry.reason, (id) => this.#maySee(id)) }
+      : undefined;
   }
 
   /** `id` is that of an app or a run. */
@@ -57,4 +49,15 @@ export class VisibleQueue {
     this.#runIds.set(jobId, runIds);
     return runIds.has(id);
   }
+}
+
+/** Removes the apps, runs and tasks that `maySee` rejects. It receives the id of an app or a run. */
+export function redactWaitReason(reason: WaitReason, maySee: (id: string) => boolean): WaitReason {
+  if (reason.type === 'behind' && !maySee(reason.ahead)) return { ...reason, ahead: HIDDEN_WORK };
+  if (reason.type !== 'claim') return reason;
+  const awaited = reason.awaited.map((agent) => ({
+    ...agent,
+    taskIds: agent.taskIds.filter((id) => maySee(runIdFromTaskId(id) ?? '')),
+  }));
+  return { ...reason, awaited, message: undefined };
 }

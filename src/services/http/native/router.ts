@@ -11,6 +11,7 @@ import { isErrorReply, type Reply } from '../reply.js';
 import { errorReplyOf } from './errors.js';
 import type { NativeRoute, ServerContext } from './route.js';
 import { NATIVE_ROUTES } from './routes.js';
+import { verdictFeedOf } from './verdict-feed.js';
 
 export const NATIVE_ROUTE_TABLE: RouteTable<NativeRoute> = [...new Set(NATIVE_ROUTES.map(({ path }) => path))].map(
   (path) => [
@@ -21,6 +22,8 @@ export const NATIVE_ROUTE_TABLE: RouteTable<NativeRoute> = [...new Set(NATIVE_RO
 
 /** `path` is relative to `/mesoctl/v2`, without leading or trailing slashes. */
 export async function handleNativeRequest(request: ApiRequest, path: string, server: ServerContext): Promise<Reply> {
+  // Events are recorded from the first request of a term, so they include every change that this API makes.
+  verdictFeedOf(request.services);
   const found = matchRoute(NATIVE_ROUTE_TABLE, { base: NATIVE_API_PATH, method: request.method, path });
   if (isErrorReply(found)) return found;
   const { first: name, handler: route } = found;

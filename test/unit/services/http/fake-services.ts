@@ -43,7 +43,7 @@ export class FakeServices implements ActiveScheduler {
     jobs: new Map<string, Job>(),
     runsOf: (id: string): readonly Run[] => this.runs.get(id) ?? [],
     findRun: (id: string) => [...this.runs.values()].flat().find((run) => run.id === id),
-    queue: { list: () => [], find: () => undefined },
+    queue: { list: () => [], find: () => undefined, findWithoutPosition: () => undefined },
     membersOf: () => [],
     activeMembersOf: () => new Map<number, Run>(),
   };
@@ -92,6 +92,7 @@ export class FakeServices implements ActiveScheduler {
       awaySinceOf: () => undefined,
       versionsOf: (id) => this.versions.get(id) ?? [],
       rolloutOf: (id) => this.rollouts.get(id),
+      lockOf: (id) => [...this.deployments.values()].find(({ affectedApps }) => affectedApps.includes(id))?.id,
       lastFailureOf: (id) => this.failures.get(id),
       eventsOf: () => [],
       endedTasksOf: () => [],

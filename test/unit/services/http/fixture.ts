@@ -6,6 +6,7 @@ import {
   type ServicesHttpOptions,
   startHttp,
 } from '../../../../src/services/http/server/server.js';
+import { assertDescribed } from '../../../harness/openapi.js';
 import { silentLogger } from '../../http/fixture.js';
 import { FakeMaster } from './fake-master.js';
 import { FakeServices } from './fake-services.js';
@@ -78,6 +79,7 @@ export async function ask(
     ...(body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) }),
   });
   const text = await answer.text();
+  assertDescribed(method, url, { status: answer.status, headers: answer.headers, text });
   const isJson = answer.headers.get('content-type') === 'application/json';
   return {
     status: answer.status,

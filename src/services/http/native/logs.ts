@@ -1,0 +1,173 @@
+/** `GET logs/TASK`. It calls the masters and the agent with the caller's credentials, so that their rules apply. */
+import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { pause } from '../../../base/system/pause.js';
+import { type AgentClient, sandboxPath } from '../../../client/agent-client.js';
+import { createAgentClient } from '../../../client/agent-endpoint.js';
+import { OperatorClient } from '../../../client/operator-client.js';
+import { findAgentAddress } from '../../../client/relocating-agent-client.js';
+import { BodyPart } from '../../../http/body-parts.js';
+import { isTerminal } from '../../../wire/task-state.js';
+import { logHeaders, logQuery } from '../../api/resources.js';
+import type { ApiRequest } from '../api-request.js';
+import { locateTask, type TaskLocation } from './locate-task.js';
+import { defineRoute } from './route.js';
+import { countWaits, holdRequest } from './waits.js';
+
+/** The time for the calls to the masters and the agent, in addition to the wait. It is below a standby's timeout. */
+const READ_TIMEOUT_MS = 15_000;
+const MIN_POLL_MS = 200;
+/** Polling slows down as more requests wait, so that together they make at most 200 calls a second. */
+const POLL_MS_PER_WAIT = 5;
+/** The statuses with which agents before 0.2.0+142d5a1 answer READ_OUTPUT. That release requires attach permission. */
+const UNAVAILABLE_STATUSES: readonly unknown[] = [400, 403, 404, 501];
+
+interface LogPart {
+  /** The position of `data` in all output. */
+  readonly offset: number;
+  readonly data: Uint8Array;
+  /** The size of all output so far. */
+  readonly sizeBytes: number;
+}
+
+export const LOG_ROUTE = defineRoute({
+  method: 'get',
+  path: 'logs/{task}',
+  operationId: 'readLog',
+  summary: "Reads up to 1 MiB of a task's output.",
+  query: logQuery,
+  response: 'bytes',
+  responseHeaders: logHeaders,
+  handle: (request, { name, query: { offset, stream, wait: waitMs = 0 }, server }) =>
+    // A read without `wait` takes a slot too, because it holds connections and a buffer.
+    holdRequest(request, { server, waitMs }, async (over) => {
+      const authorization = request.exchange.header('authorization');
+      const access = { authorities: server.authorities?.(), authorization: () => authorization };
+      const reader = new TaskLogReader(request, new OperatorClient({ masters: server.masters, access }), name);
+      try {
+        for (;;) {
+          const { data, isEnd, offset: start } = await reader.read(stream, offset);
+          if (data.length === 0 && !isEnd && waitMs > 0)
+            await pause(Math.max(MIN_POLL_MS, POLL_MS_PER_WAIT * countWaits(request.services)), over);
+          if (data.length === 0 && !isEnd && waitMs > 0 && !over.aborted) continue;
+          const headers = {
+            'Mesoctl-Offset': String(start),
+            'Mesoctl-Next-Offset': String(start + data.length),
+            'Mesoctl-End': String(isEnd),
+          } satisfies Record<keyof typeof logHeaders.shape, string>;
+          return { status: 200, contentType: 'application/octet-stream', body: [BodyPart.of(data)], headers };
+        }
+      } finally {
+        reader.close();
+      }
+    }),
+});
+
+/** Reads one task's output for one request, and keeps its connections between polls. */
+class TaskLogReader {
+  #agent: AgentClient | undefined;
+
+  constructor(
+    private readonly request: ApiRequest,
+    private readonly masters: OperatorClient,
+    private readonly taskId: string,
+  ) {}
+
+  async read(stream: string, offset: number): Promise<LogPart & { readonly isEnd: boolean }> {
+    const signal = AbortSignal.timeout(READ_TIMEOUT_MS);
+    try {
+      // The task's end is established before the read, so no output follows an end mark.
+      const task = await this.#locate(signal);
+      const part = (await this.#readPart(task, { stream, offset, signal })) ?? {
+        offset,
+        data: new Uint8Array(),
+        sizeBytes: 0,
+      };
+      return { ...part, isEnd: task.hasEnded && part.offset + part.data.length >= part.sizeBytes };
+    } catch (error) {
+      throw this.#explain(signal.aborted ? new MesoError('TIMEOUT', 'the request timed out') : error);
+    }
+  }
+
+  close(): void {
+    this.#agent?.close();
+    this.masters.close();
+  }
+
+  /** Falls back on the masters, which remember more ended tasks than the scheduler does, until their leader changes. */
+  async #locate(signal: AbortSignal): Promise<TaskLocation> {
+    const { masters, request, taskId } = this;
+    const location = locateTask(request, taskId);
+    const frameworkId = request.services.view.framework.id;
+    if (location?.isKnown === true) return location;
+    if (location !== undefined && frameworkId !== undefined) {
+      const query = { kind: 'TASKS', reference: taskId, framework_id: { value: frameworkId } } as const;
+      const { matches = [] } = await masters.find(query, { signal });
+      const task = matches.find((match) => match.task?.task_id.value === taskId)?.task;
+      if (task !== undefined) return { ...location, agentId: task.agent_id?.value, hasEnded: isTerminal(task.state) };
+    }
+    throw new MesoError('NOT_FOUND', 'no app or run has this task');
+  }
+
+  /** Returns undefined if the task has no sandbox yet, or has never been placed. */
+  async #readPart(
+    { agentId, executorId, hasEnded, isInPod }: TaskLocation,
+    read: OutputRead,
+  ): Promise<LogPart | undefined> {
+    const { masters, request, taskId } = this;
+    if (agentId === undefined) return undefined;
+    if (this.#agent === undefined) {
+      const address = await findAgentAddress(masters, agentId, read.signal);
+      if (address === undefined)
+        throw new MesoError('AGENT_UNREACHABLE', `its agent ${agentId} is not registered with the masters`);
+      this.#agent = createAgentClient(masters, { ...address, agentId });
+    }
+    const sandbox = sandboxPath(request.services.view.framework.id ?? '', executorId, isInPod ? taskId : undefined);
+    try {
+      return await readOutput(this.#agent, sandbox, read);
+    } catch (error) {
+      if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
+      if (hasEnded) throw new MesoError('NOT_FOUND', 'the task never started, or its agent has deleted its sandbox');
+      return undefined;
+    }
+  }
+
+  /** Names the operation, and keeps a failure of the agent from looking like a fault of the request. */
+  #explain(error: unknown): unknown {
+    if (!(error instanceof MesoError)) return error;
+    const kept = ['NOT_FOUND', 'NOT_ALLOWED', 'REFUSED', 'NO_LEADER', 'NO_MASTER'].includes(error.code);
+    const message = `Cannot read the output of task '${this.taskId}': ${getErrorMessage(error)}`;
+    return new MesoError(kept ? error.code : 'AGENT_UNREACHABLE', message, { cause: error });
+  }
+}
+
+interface OutputRead {
+  readonly stream: string;
+  readonly offset: number;
+  readonly signal: AbortSignal;
+}
+
+/** Throws NOT_FOUND if the sandbox does not exist. */
+async function readOutput(
+  agent: AgentClient,
+  sandbox: string,
+  { offset, signal, stream }: OutputRead,
+): Promise<LogPart> {
+  const path = `${sandbox}/${stream}`;
+  try {
+    const read_output = { path, offset, peek: true };
+    const { output } = await agent.callExtension({ type: 'READ_OUTPUT', read_output }, signal);
+    if (output === undefined) throw new MesoError('PROTOCOL', 'the response to READ_OUTPUT has no output');
+    return { offset: Number(output.offset), data: output.data, sizeBytes: Number(output.size) };
+  } catch (error) {
+    if (!(error instanceof MesoError) || !UNAVAILABLE_STATUSES.includes(error.details.status)) throw error;
+  }
+  // Offsets in the live file are offsets in all output, until the first rotation.
+  const part = await agent.readFile(path, offset, undefined, signal);
+  const files = await agent.listFiles(sandbox, signal);
+  if (files.some((file) => file.path.endsWith(`/${stream}.1`) || file.path.endsWith(`/${stream}.truncated`)))
+    throw new MesoError(
+      'REFUSED',
+      'the log has been rotated, and its agent cannot read it by offset. Upgrade the agent to 0.3.0, or use mesoctl task logs',
+    );
+  return { ...part, offset };
+}

@@ -1,0 +1,78 @@
+/** Judges one app, job or run without a caller, for waits and events. */
+import { isRunFinished, type Run } from '../../api/records/jobs.js';
+import type { Verdict } from '../../api/verdict.js';
+import { ownerOf, type WorkloadOwner } from '../../auth/permissions.js';
+import { appFactsOf } from '../../core/read/app-facts.js';
+import { findDecidingRun, type RunFacts } from '../../plan/run-verdict.js';
+import { verdictOf } from '../../plan/verdict.js';
+import type { ActiveScheduler } from '../../shell/services.js';
+import { buildAppReport } from '../extension/apps.js';
+import { redactWaitReason } from '../extension/queue.js';
+
+/** `id` is the stored id. */
+export interface Subject {
+  readonly kind: 'app' | 'job' | 'run';
+  readonly id: string;
+}
+
+export interface Observation {
+  readonly version?: string | undefined;
+  /** Every caller who may see this owner may see the verdict. */
+  readonly owner: WorkloadOwner;
+  readonly verdict: Verdict;
+}
+
+/** Lists the objects whose verdicts can still change. */
+export function* listSubjects({ jobs, view }: ActiveScheduler): Iterable<Subject> {
+  for (const id of view.apps.keys()) yield { kind: 'app', id };
+  for (const id of jobs.jobs.keys()) {
+    yield { kind: 'job', id };
+    for (const run of jobs.runsOf(id)) if (!isRunFinished(run)) yield { kind: 'run', id: run.id };
+  }
+}
+
+/** Returns undefined if the object does not exist. `change` selects the verdict of one version of an app. */
+export function observe(services: ActiveScheduler, { id, kind }: Subject, change?: string): Observation | undefined {
+  if (kind === 'app') return observeApp(services, id, change);
+  if (kind === 'job') return observeJob(services, id);
+  const run = services.jobs.findRun(id);
+  return run && { owner: ownerOf(run.spec.run), verdict: verdictOf({ kind, run: withReason(services, run) }) };
+}
+
+function observeApp({ view }: ActiveScheduler, id: string, change: string | undefined): Observation | undefined {
+  const app = view.apps.get(id);
+  if (app === undefined) return undefined;
+  const [deployments, now] = [deploymentsOf(view, id), Date.now()];
+  const verdict = verdictOf(
+    change === undefined
+      ? { kind: 'app', app: appFactsOf(view, app, now, deployments), now }
+      : { kind: 'change', app: buildAppReport(view, app, deployments, now), version: change },
+  );
+  return { version: app.version, owner: ownerOf(app.spec), verdict };
+}
+
+/** Unlike `deploymentsByApp`, it does not visit the other deployments. */
+export function deploymentsOf(view: ActiveScheduler['view'], appId: string): readonly string[] {
+  const lock = view.lockOf(appId);
+  return lock === undefined ? [] : [lock];
+}
+
+function observeJob(services: ActiveScheduler, id: string): Observation | undefined {
+  const job = services.jobs.jobs.get(id);
+  if (job === undefined) return undefined;
+  const { spec, version } = job;
+  const { role, users } = ownerOf(spec.run);
+  // The job may have had another role or user when the run began.
+  const run = findDecidingRun(services.jobs.runsOf(id).filter((one) => one.spec.run.role === role));
+  return {
+    version,
+    owner: { role, users: [...users, ...(run ? ownerOf(run.spec.run).users : [])] },
+    verdict: verdictOf({ kind: 'job', job: { spec, run: run && withReason(services, run) } }),
+  };
+}
+
+/** Adds why the run waits, without naming other work, and without ordering the queue. */
+function withReason({ jobs }: ActiveScheduler, run: Run): RunFacts {
+  const queued = jobs.queue.findWithoutPosition(run.id);
+  return { ...run, queued: queued && { ...queued, reason: redactWaitReason(queued.reason, () => false) } };
+}

@@ -1,0 +1,34 @@
+/** Pages of a collection in the order of its keys. A cursor is a key, so it survives changes and takeovers. */
+import { forEachInTimeSlices, toJsonArrayInTimeSlices } from '../in-slices.js';
+import type { Reply } from '../reply.js';
+
+interface Collection<Item> {
+  readonly items: Iterable<Item>;
+  keyOf(item: Item): string;
+  isVisible(item: Item): boolean;
+  toResource(item: Item): object;
+}
+
+/** Compares the key of every item, but sorts and converts only about a page of them. */
+export async function pageReply<Item>(
+  { after = '', limit }: { readonly after?: string | undefined; readonly limit: number },
+  { isVisible, items, keyOf, toResource }: Collection<Item>,
+): Promise<Reply> {
+  let first: (readonly [key: string, item: Item])[] = [];
+  /** The first key that is known to lie beyond the page. */
+  let beyond: string | undefined;
+  const trim = () => {
+    first.sort(([a], [b]) => (a < b ? -1 : 1));
+    beyond = first[limit]?.[0] ?? beyond;
+    first = first.slice(0, limit);
+  };
+  await forEachInTimeSlices(items, (item) => {
+    const key = keyOf(item);
+    if (key <= after || (beyond !== undefined && key >= beyond) || !isVisible(item)) return;
+    if (first.push([key, item]) > 2 * limit) trim();
+  });
+  trim();
+  const next = beyond === undefined ? '' : `,"next":${JSON.stringify(first.at(-1)?.[0])}`;
+  const frame = { before: '{"items":[', after: `]${next}}` };
+  return { status: 200, body: await toJsonArrayInTimeSlices(first, ([, item]) => [toResource(item)], frame) };
+}

@@ -1,0 +1,220 @@
+/** The `GET` routes of `/mesoctl/v2` for apps, jobs, runs, volumes and events. They convert the reports of `/mesoctl/v1`. */
+import { MesoError } from '../../../base/error.js';
+import type { Run } from '../../api/records/jobs.js';
+import * as schemas from '../../api/resources.js';
+import type { Verdict } from '../../api/verdict.js';
+import {
+  MAX_RUNS_IN_JOB,
+  toAppResource,
+  toAppSummary,
+  toJobResource,
+  toJobSummary,
+  toRunResource,
+  toRunSummary,
+  toVolumeResource,
+} from '../../plan/to-resource.js';
+import { verdictOf } from '../../plan/verdict.js';
+import { absoluteId } from '../../spec/app-id.js';
+import { jobIdOfName } from '../../spec/native/expand-document.js';
+import type { ApiRequest } from '../api-request.js';
+import { buildAppReport, buildInstanceReports } from '../extension/apps.js';
+import { buildJobReport, buildRunReport, pageOfMembers } from '../extension/jobs.js';
+import { VisibleQueue } from '../extension/queue.js';
+import { collectVolumes } from '../extension/volumes.js';
+import { jsonReply, type Reply } from '../reply.js';
+import { deploymentsOf, type Subject } from './observe.js';
+import { pageReply } from './pages.js';
+import { defineRoute, type NativeRoute, type RouteInput } from './route.js';
+import { verdictFeedOf } from './verdict-feed.js';
+import { holdRequest } from './waits.js';
+
+export const READ_ROUTES: readonly NativeRoute[] = [
+  defineRoute({
+    method: 'get',
+    path: 'apps',
+    operationId: 'listApps',
+    summary: 'Returns a page of apps and pods.',
+    query: schemas.pageQuery,
+    response: schemas.appPage,
+    handle: ({ permissions, services: { view } }, { query }) =>
+      pageReply(query, {
+        items: view.apps.values(),
+        keyOf: ({ spec }) => spec.id.slice(1),
+        isVisible: ({ spec }) => permissions.maySee(spec),
+        toResource: (app) => toAppSummary(buildAppReport(view, app, deploymentsOf(view, app.spec.id))),
+      }),
+  }),
+  defineRoute({
+    method: 'get',
+    path: 'apps/{name}',
+    operationId: 'getApp',
+    summary: 'Returns an app or pod.',
+    query: schemas.appQuery,
+    response: schemas.appResource,
+    handle(request, input) {
+      const id = absoluteId(input.name);
+      return replyWhenSettled(request, input, { kind: 'app', id }, () => readApp(request, id, input.query.version));
+    },
+  }),
+  defineRoute({
+    method: 'get',
+    path: 'jobs',
+    operationId: 'listJobs',
+    summary: 'Returns a page of jobs.',
+    query: schemas.pageQuery,
+    response: schemas.jobPage,
+    handle(request, { query }) {
+      const queue = new VisibleQueue(request);
+      return pageReply(query, {
+        items: request.services.jobs.jobs.values(),
+        keyOf: ({ spec }) => spec.id,
+        isVisible: ({ spec }) => request.permissions.maySee(spec.run),
+        toResource: (job) => toJobSummary(buildJobReport(request, job, queue, 0)),
+      });
+    },
+  }),
+  defineRoute({
+    method: 'get',
+    path: 'jobs/{name}',
+    operationId: 'getJob',
+    summary: 'Returns a job.',
+    query: schemas.jobQuery,
+    response: schemas.jobResource,
+    handle(request, input) {
+      const id = jobIdOfName(input.name);
+      return replyWhenSettled(request, input, { kind: 'job', id }, () => readJob(request, id));
+    },
+  }),
+  defineRoute({
+    method: 'get',
+    path: 'runs',
+    operationId: 'listRuns',
+    summary: 'Returns a page of active and ended runs.',
+    query: schemas.runPageQuery,
+    response: schemas.runPage,
+    handle(request, { query }) {
+      const queue = new VisibleQueue(request);
+      return pageReply(query, {
+        items: listRuns(request, query.job),
+        keyOf: ({ id }) => id,
+        isVisible: ({ spec }) => request.permissions.maySee(spec.run),
+        toResource: (run) => toRunSummary(buildRunReport(run, queue)),
+      });
+    },
+  }),
+  defineRoute({
+    method: 'get',
+    path: 'runs/{id}',
+    operationId: 'getRun',
+    summary: 'Returns a run.',
+    query: schemas.runQuery,
+    response: schemas.runResource,
+    handle(request, input) {
+      const id = jobIdOfName(input.name);
+      return replyWhenSettled(request, input, { kind: 'run', id }, () => readRun(request, id, input.query));
+    },
+  }),
+  defineRoute({
+    method: 'get',
+    path: 'volumes',
+    operationId: 'listVolumes',
+    summary: 'Returns a page of the persistent volumes of apps and pods.',
+    query: schemas.pageQuery,
+    response: schemas.volumePage,
+    handle: async (request, { query }) =>
+      pageReply(query, {
+        items: await collectVolumes(request),
+        // A copied disk puts the same id on two agents.
+        keyOf: ({ agentId, id }) => `${id} ${agentId}`,
+        isVisible: () => true,
+        toResource: toVolumeResource,
+      }),
+  }),
+  defineRoute({
+    method: 'get',
+    path: 'volumes/{id}',
+    operationId: 'getVolume',
+    summary: 'Returns a persistent volume.',
+    response: schemas.volumeResource,
+    async handle(request, { name }) {
+      const volume = (await collectVolumes(request)).find(({ id }) => id === name);
+      if (volume === undefined) throw notFound('volume', name);
+      return jsonReply(toVolumeResource(volume));
+    },
+  }),
+  defineRoute({
+    method: 'get',
+    path: 'events',
+    operationId: 'listEvents',
+    summary: 'Returns the changes of apps, jobs and runs after a cursor.',
+    query: schemas.eventQuery,
+    response: schemas.eventPage,
+    async handle(request, { query, server }) {
+      const { limit, wait: waitMs = 0 } = query;
+      const feed = verdictFeedOf(request.services);
+      const page = await feed.readEvents(request.permissions, query);
+      if (page.events.length > 0 || page.reset || waitMs === 0) return jsonReply(page);
+      const wait = (signal: AbortSignal) => feed.readEvents(request.permissions, { after: page.cursor, limit }, signal);
+      return jsonReply(await holdRequest(request, { server, waitMs }, wait));
+    },
+  }),
+];
+
+/** `read` returns undefined if the caller may not see the object. It is called again after a wait. */
+async function replyWhenSettled(
+  request: ApiRequest,
+  { name, query, server }: RouteInput<{ readonly wait?: number | undefined; readonly version?: string | undefined }>,
+  subject: Subject,
+  read: () => { readonly verdict: Verdict } | undefined,
+): Promise<Reply> {
+  const { version, wait: waitMs = 0 } = query;
+  let resource = read();
+  if (resource?.verdict.state === 'pending' && waitMs > 0) {
+    const feed = verdictFeedOf(request.services);
+    await holdRequest(request, { server, waitMs }, (signal) => feed.untilSettled(subject, version, signal));
+    resource = read();
+  }
+  if (resource === undefined) throw notFound(subject.kind, name);
+  return jsonReply(resource);
+}
+
+function readApp({ permissions, services: { view } }: ApiRequest, id: string, version: string | undefined) {
+  const app = view.apps.get(id);
+  if (app === undefined || !permissions.maySee(app.spec)) return undefined;
+  const now = Date.now();
+  const report = buildAppReport(view, app, deploymentsOf(view, id), now);
+  const details = {
+    spec: app.spec,
+    instances: buildInstanceReports(view, app, now),
+    endedTasks: view.endedTasksOf(id),
+    verdict: version === undefined ? report.verdict : verdictOf({ kind: 'change', app: report, version }),
+  };
+  return toAppResource({ ...report, ...details }, app.lastConfigChangeAt);
+}
+
+function readJob(request: ApiRequest, id: string) {
+  const job = request.services.jobs.jobs.get(id);
+  if (job === undefined || !request.permissions.maySee(job.spec.run)) return undefined;
+  return toJobResource(buildJobReport(request, job, new VisibleQueue(request), MAX_RUNS_IN_JOB));
+}
+
+function readRun(
+  request: ApiRequest,
+  id: string,
+  page: { readonly after?: string | undefined; readonly limit: number },
+) {
+  const { jobs } = request.services;
+  const run = jobs.findRun(id);
+  if (run === undefined || !request.permissions.maySee(run.spec.run)) return undefined;
+  const members = pageOfMembers(jobs.membersOf(id, Number(page.after ?? 0)), page.limit);
+  return toRunResource(buildRunReport(run, new VisibleQueue(request)), members);
+}
+
+function* listRuns({ services: { jobs } }: ApiRequest, job: string | undefined): Iterable<Run> {
+  for (const id of job === undefined ? jobs.jobs.keys() : [jobIdOfName(job)]) yield* jobs.runsOf(id);
+}
+
+function notFound(kind: string, name: string): MesoError {
+  const suggestions = [`mesoctl ${kind === 'run' ? 'job' : kind} list`];
+  return new MesoError('NOT_FOUND', `The ${kind} '${name}' does not exist`, { suggestions });
+}

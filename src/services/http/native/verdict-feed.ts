@@ -1,0 +1,212 @@
+/**
+ * Notices when verdicts change, records events and wakes the reads that wait.
+ *
+ * A step of the core only marks its objects. They are judged later, in passes that leave most of the time to other work.
+ * Verdicts also change with time alone, so a sweep with a fixed budget judges the other objects in rotation.
+ */
+import { once } from 'node:events';
+import { pause } from '../../../base/system/pause.js';
+import { randomUuid } from '../../../base/system/random.js';
+import { isRunFinished, type RunState } from '../../api/records/jobs.js';
+import type { EventPage } from '../../api/resources.js';
+import type { Permissions } from '../../auth/permissions.js';
+import type { PublishedEvent } from '../../core/protocol/protocol.js';
+import type { ActiveScheduler } from '../../shell/services.js';
+import { forEachInTimeSlices } from '../in-slices.js';
+import { EventLog } from './event-log.js';
+import { listSubjects, type Observation, observe, type Subject } from './observe.js';
+
+/** The pause after a pass is this many times its duration, within the two limits. */
+const PAUSE_FACTOR = 4;
+const MIN_PAUSE_MS = 10;
+const MAX_PAUSE_MS = 1_000;
+/** The intervals of the sweep while requests wait, and while none does. */
+const SWEEP_MS = 200;
+const IDLE_SWEEP_MS = 1_000;
+/** The time of one sweep for the awaited objects, and again for all objects. */
+const SWEEP_BUDGET_MS = 2;
+
+/** What is remembered of an object, to recognize a change and to report its deletion. */
+interface Known extends Pick<Observation, 'owner' | 'version'> {
+  readonly subject: Subject;
+  readonly code: string;
+}
+
+/** `isLast` means that a run has ended, so it can be forgotten once it has been judged. */
+type Marked = Subject & { readonly isLast?: boolean };
+
+interface Waiter {
+  /** The app's version whose verdict is awaited. Undefined means the current verdict. */
+  readonly version: string | undefined;
+  wake(): void;
+}
+
+const feeds = new WeakMap<ActiveScheduler, VerdictFeed>();
+
+/** Returns the term's feed. The first call starts it, and it stops with the term. */
+export function verdictFeedOf(services: ActiveScheduler): VerdictFeed {
+  const feed = feeds.get(services) ?? new VerdictFeed(services);
+  feeds.set(services, feed);
+  return feed;
+}
+
+class VerdictFeed {
+  readonly #services: ActiveScheduler;
+  readonly #log = new EventLog(randomUuid());
+  /** The keys of these maps come from `keyOf`. */
+  readonly #known = new Map<string, Known>();
+  readonly #marked = new Map<string, Marked>();
+  readonly #awaited = new Map<string, { readonly subject: Subject; readonly waiters: Set<Waiter> }>();
+  readonly #eventReaders = new Set<() => void>();
+  /** Resolves once every object has been judged, which records no events. */
+  readonly #baseline: Promise<void>;
+  #hasNewEvents = false;
+  #idle = new AbortController();
+
+  constructor(services: ActiveScheduler) {
+    this.#services = services;
+    const apps = services.view.watchBackends();
+    apps.take();
+    services.onPublished((event) => this.#markSubjectsOf(event));
+    services.termEnded.addEventListener('abort', () => this.#idle.abort());
+    this.#baseline = forEachInTimeSlices(listSubjects(services), (subject) => this.#judge(subject, true));
+    void this.#baseline.then(() => this.#run(() => apps.take()));
+  }
+
+  /** Resolves when the verdict is no longer pending, the object is gone, or `signal` aborts. */
+  async untilSettled(subject: Subject, version: string | undefined, signal: AbortSignal): Promise<void> {
+    const key = keyOf(subject);
+    const entry = this.#awaited.get(key) ?? { subject, waiters: new Set() };
+    const woken = new AbortController();
+    const waiter = { version, wake: () => woken.abort() };
+    this.#awaited.set(key, entry);
+    entry.waiters.add(waiter);
+    await this.#sleep(woken, signal);
+    entry.waiters.delete(waiter);
+    if (entry.waiters.size === 0) this.#awaited.delete(key);
+  }
+
+  /** With a signal, waits until it aborts or the page is not empty. */
+  async readEvents(
+    reader: Permissions,
+    { after, limit }: { readonly after?: string | undefined; readonly limit: number },
+    signal?: AbortSignal,
+  ): Promise<EventPage> {
+    await this.#baseline;
+    let page = this.#log.read(reader, after, limit);
+    while (page.events.length === 0 && !page.reset && signal?.aborted === false) {
+      const woken = new AbortController();
+      const wake = () => woken.abort();
+      this.#eventReaders.add(wake);
+      await this.#sleep(woken, signal);
+      this.#eventReaders.delete(wake);
+      page = this.#log.read(reader, page.cursor, limit);
+    }
+    return page;
+  }
+
+  async #sleep(woken: AbortController, signal: AbortSignal): Promise<void> {
+    // The first waiter ends the long pause between idle sweeps.
+    if (this.#awaited.size + this.#eventReaders.size === 1) this.#idle.abort();
+    const wake = () => woken.abort();
+    signal.addEventListener('abort', wake);
+    if (!signal.aborted) await once(woken.signal, 'abort');
+    signal.removeEventListener('abort', wake);
+  }
+
+  #markSubjectsOf({ body: { appId, index, jobId, runId, state } }: PublishedEvent): void {
+    if (typeof appId === 'string') this.#mark({ kind: 'app', id: appId });
+    if (typeof runId === 'string')
+      this.#mark({
+        kind: 'run',
+        id: runId,
+        isLast: index === undefined && isRunFinished({ state: state as RunState }),
+      });
+    if (typeof jobId === 'string') this.#mark({ kind: 'job', id: jobId });
+    this.#idle.abort();
+  }
+
+  #mark(subject: Marked): void {
+    this.#marked.set(keyOf(subject), subject);
+  }
+
+  async #run(takeChangedApps: () => Iterable<string>): Promise<void> {
+    const { termEnded } = this.#services;
+    const rotations = [createRotation(this.#awaited), createRotation(this.#known)];
+    let sweptAtMs = Number.NEGATIVE_INFINITY;
+    while (!termEnded.aborted) {
+      const startedMs = performance.now();
+      this.#idle = new AbortController();
+      for (const id of takeChangedApps()) this.#mark({ kind: 'app', id });
+      const marked = [...this.#marked.values()];
+      this.#marked.clear();
+      await forEachInTimeSlices(marked, (subject) => {
+        this.#judge(subject);
+        if (subject.isLast === true) this.#known.delete(keyOf(subject));
+      });
+      if (startedMs - sweptAtMs >= SWEEP_MS) {
+        sweptAtMs = startedMs;
+        for (const rotate of rotations) rotate(({ subject }) => this.#judge(subject));
+      }
+      if (this.#hasNewEvents) for (const wake of this.#eventReaders) wake();
+      this.#hasNewEvents = false;
+      const pauseMs = PAUSE_FACTOR * (performance.now() - startedMs);
+      await pause(Math.min(Math.max(pauseMs, MIN_PAUSE_MS), MAX_PAUSE_MS), termEnded);
+      await pause(this.#awaited.size + this.#eventReaders.size > 0 ? SWEEP_MS : IDLE_SWEEP_MS, this.#idle.signal);
+    }
+  }
+
+  #judge(subject: Subject, isBaseline = false): void {
+    const waiters = this.#awaited.get(keyOf(subject))?.waiters ?? [];
+    try {
+      const current = observe(this.#services, subject);
+      this.#record(subject, current, isBaseline);
+      const byVersion = new Map([[undefined as string | undefined, current]]);
+      for (const { version, wake } of waiters) {
+        if (!byVersion.has(version)) byVersion.set(version, observe(this.#services, subject, version));
+        if (byVersion.get(version)?.verdict.state !== 'pending') wake();
+      }
+    } catch {
+      // A fault in one report must not stop the scheduler. A read of the object meets it again, and logs it.
+      for (const { wake } of waiters) wake();
+    }
+  }
+
+  #record(subject: Subject, current: Observation | undefined, isBaseline: boolean): void {
+    const key = keyOf(subject);
+    const before = this.#known.get(key);
+    if (current === undefined) this.#known.delete(key);
+    else if (before?.code === current.verdict.code && before.version === current.version) return;
+    else {
+      const { owner, verdict, version } = current;
+      this.#known.set(key, { subject, owner, version, code: verdict.code });
+    }
+    const about = current ?? before;
+    if (about === undefined || isBaseline) return;
+    const { owner, version } = about;
+    const name = subject.kind === 'app' ? subject.id.slice(1) : subject.id;
+    const event = { time: new Date().toISOString(), kind: subject.kind, name, version };
+    this.#log.append(owner, { ...event, deleted: current === undefined, verdict: current?.verdict });
+    this.#hasNewEvents = true;
+  }
+}
+
+function keyOf({ id, kind }: Subject): string {
+  return `${kind} ${id}`;
+}
+
+/** Returns a function that visits the map's values for `SWEEP_BUDGET_MS`, starting where its previous call stopped. */
+function createRotation<Value>(map: ReadonlyMap<string, Value>): (visit: (value: Value) => void) => void {
+  let values = map.values();
+  return (visit) => {
+    const untilMs = performance.now() + SWEEP_BUDGET_MS;
+    for (let left = map.size; left > 0 && performance.now() < untilMs; left--) {
+      let next = values.next();
+      if (next.done === true) {
+        values = map.values();
+        next = values.next();
+      }
+      if (next.done !== true) visit(next.value);
+    }
+  };
+}

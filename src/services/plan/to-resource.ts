@@ -1,0 +1,184 @@
+/** Converts the reports of `/mesoctl/v1` to the resources of `/mesoctl/v2`. Pure. */
+import { exitStatusOf } from '../../client/task-exit.js';
+import { formatFailedCheckCause } from '../api/messages/failed-check.js';
+import { formatContainerTaskId, parseTaskId } from '../api/records/instance-id.js';
+import { type EndedTask, findContainerStatus, type Instance, type InstancePhase } from '../api/records/instances.js';
+import { isRunFinished, type Run, type RunMember, type RunState } from '../api/records/jobs.js';
+import type { AppReport, JobReport, RunMembersPage, RunReport, VolumeReport } from '../api/reports.js';
+import type {
+  AppResource,
+  AppSummary,
+  JobResource,
+  JobSummary,
+  RunResource,
+  RunSummary,
+  TaskResource,
+  VolumeResource,
+} from '../api/resources.js';
+import { toNativeDocument } from '../spec/native/print-document.js';
+
+type TaskState = TaskResource['state'];
+
+export const MAX_RUNS_IN_JOB = 20;
+
+const STATE_OF_PHASE: Readonly<Record<InstancePhase, TaskState>> = {
+  waiting: 'waiting',
+  placed: 'starting',
+  starting: 'starting',
+  running: 'running',
+  unreachable: 'unreachable',
+  replaced: 'unreachable',
+  stopping: 'stopping',
+};
+
+const STATE_OF_RUN: Readonly<Record<RunState, TaskState>> = {
+  waiting: 'waiting',
+  starting: 'starting',
+  running: 'running',
+  succeeded: 'succeeded',
+  failed: 'failed',
+  'timed-out': 'failed',
+  stopped: 'stopped',
+  missed: 'stopped',
+  skipped: 'stopped',
+};
+
+export function toAppSummary(report: AppReport): AppSummary {
+  const { addresses, id, ready, spec, verdict, version, versions, wanted } = report;
+  const { labels, pod, role } = spec;
+  const number = versions[0]?.number ?? versions.length;
+  return {
+    name: id.slice(1),
+    kind: pod ? 'pod' : 'app',
+    role,
+    labels,
+    version,
+    number,
+    wanted,
+    ready,
+    addresses,
+    verdict,
+  };
+}
+
+/**
+ * `report` is that of a single app, which has its instances and the contents of its files. `current` is the app's
+ * `lastConfigChangeAt`, which a report shows only through its rollout.
+ */
+export function toAppResource(report: AppReport, current = report.rollout?.to): AppResource {
+  const { endedTasks = [], instances = [], spec } = report;
+  const isOutdated = ({ version }: Instance) => version !== (current ?? version);
+  return {
+    ...toAppSummary(report),
+    ready_outdated: instances.filter((one) => one.isReady && one.phase === 'running' && isOutdated(one)).length,
+    definition: toNativeDocument(spec),
+    tasks: instances.flatMap((instance) =>
+      toInstanceTasks(instance, spec).map((task) => ({
+        ...task,
+        ready: instance.isReady && task.state === 'running',
+        outdated: isOutdated(instance),
+        address: instance.address,
+      })),
+    ),
+    ended_tasks: endedTasks.map(toEndedTask),
+  };
+}
+
+/** Returns the task of an app's instance, or one task for each container of a pod. */
+export function toInstanceTasks(instance: Instance, { pod }: AppReport['spec']): readonly TaskResource[] {
+  const { ends, id: instanceId, incarnation, phase, place } = instance;
+  const containers = place?.containers ?? (place ? undefined : pod?.containers.map(({ name }) => name));
+  return (containers ?? [undefined]).map((container) => {
+    const id = formatContainerTaskId({ instanceId, incarnation }, container);
+    const status = container === undefined ? instance.task : findContainerStatus(instance, container);
+    const task = { id, container, agent_id: place?.agentId, host: place?.host, started_at: toTime(status?.startedAt) };
+    const end = ends?.find(({ name }) => name === container);
+    if (end !== undefined) return { ...task, ...describeEnd(end) };
+    return { ...task, state: STATE_OF_PHASE[phase], message: formatFailedCheckCause(instance) ?? status?.message };
+  });
+}
+
+export function toEndedTask(task: EndedTask): TaskResource {
+  const { agentId, taskId } = task;
+  return { id: taskId, container: parseTaskId(taskId)?.container, agent_id: agentId, ...describeEnd(task) };
+}
+
+function describeEnd({ at, message, state }: Pick<EndedTask, 'at' | 'message' | 'state'>) {
+  const failure = state === 'TASK_KILLED' ? 'stopped' : 'failed';
+  const outcome = state === 'TASK_FINISHED' ? 'succeeded' : failure;
+  const exit_status = outcome === 'succeeded' ? 0 : exitStatusOf({ message });
+  return { state: outcome, ended_at: toTime(at), exit_status, message } as const;
+}
+
+export function hasTaskEnded({ state }: TaskResource): boolean {
+  return state === 'succeeded' || state === 'failed' || state === 'stopped';
+}
+
+export function toJobSummary({ nextDueAt, spec, verdict, version }: JobReport): JobSummary {
+  return { name: spec.id, role: spec.run.role, labels: spec.labels, version, next_run_at: toTime(nextDueAt), verdict };
+}
+
+export function toJobResource(report: JobReport): JobResource {
+  return {
+    ...toJobSummary(report),
+    definition: toNativeDocument(report.spec),
+    runs: report.runs.slice(0, MAX_RUNS_IN_JOB).map(toRunSummary),
+  };
+}
+
+export function toRunSummary(run: RunReport): RunSummary {
+  const { attempt, id, members, state, verdict } = run;
+  return {
+    id,
+    job: run.jobId,
+    role: run.spec.run.role,
+    state,
+    attempt,
+    created_at: new Date(run.dueAt).toISOString(),
+    started_at: toTime(run.startedAt),
+    ended_at: toTime(run.endedAt),
+    // A run that waits for a retry still has the status of its previous attempt.
+    exit_status: isRunFinished(run) ? run.exitStatus : undefined,
+    counts: members,
+    failed_index: run.failedIndex,
+    verdict,
+  };
+}
+
+/** `page` has some members of an array or gang. It is ignored for other runs. */
+export function toRunResource(run: RunReport, { members, next }: RunMembersPage): RunResource {
+  return {
+    ...toRunSummary(run),
+    definition: toNativeDocument(run.spec),
+    tasks: run.members === undefined ? toRunTasks(run) : members.map(toMemberTask),
+    next: next?.toString(),
+  };
+}
+
+/** Returns the task of each attempt of a run without members, oldest first. */
+export function toRunTasks(run: Run): readonly TaskResource[] {
+  const { earlierTasks = [], ending, endedAt, place, startedAt } = run;
+  const earlier = earlierTasks.map(toEndedTask).reverse();
+  if (place === undefined && isRunFinished(run)) return earlier;
+  const task = toMemberTask({ ...run, index: undefined, agentId: place?.agentId, host: place?.host });
+  const state = ending !== undefined && task.state !== 'unreachable' ? 'stopping' : task.state;
+  // A run records only when its first attempt started.
+  const started_at = earlier.length === 0 ? toTime(startedAt) : undefined;
+  return [...earlier, { ...task, state, started_at, ended_at: toTime(endedAt) }];
+}
+
+export function toMemberTask(member: Omit<RunMember, 'index'> & Pick<Run, 'index'>): TaskResource {
+  const { agentId, exitStatus, host, index, isAgentLost, message, state, taskId } = member;
+  const task = { id: taskId, state: STATE_OF_RUN[state], index, agent_id: agentId, host };
+  if (hasTaskEnded(task)) return { ...task, exit_status: exitStatus, message };
+  return isAgentLost === true ? { ...task, state: 'unreachable' } : task;
+}
+
+export function toVolumeResource(report: VolumeReport): VolumeResource {
+  const { agentId, appId, host, id, instanceId, path, role, size, state } = report;
+  return { id, app: appId.slice(1), instance: instanceId, role, agent_id: agentId, host, path, size_mb: size, state };
+}
+
+function toTime(unixMs: number | undefined): string | undefined {
+  return unixMs === undefined ? undefined : new Date(unixMs).toISOString();
+}
