@@ -1,4 +1,5 @@
-# Descriptions of the keys of definition files. Types and most defaults come from src/services/spec.
+# Descriptions of the keys of documents without `kind`. Those of native documents are on their schemas.
+# Types and most defaults come from src/services/spec.
 # A key such as app.healthChecks.path takes the entry with the longest matching suffix, so `labels` describes all labels.
 # The reference page omits the members of a key whose description begins with "Deprecated" or "Not supported".
 
@@ -53,8 +54,10 @@ acceptedResourceRoles: Restricts tasks to unreserved resources (`*`), or to thos
 spread: Agent attributes over whose values the instances are [spread evenly](docs/services.md#placement-constraints).
 unique: Agent attributes, or `hostname`, whose value no two instances can share.
 where: Attribute values that an agent must have.
-app.constraints: Placement constraints as `[field, operator, value]`, with the operator `UNIQUE`, `CLUSTER`, `GROUP_BY`, `MAX_PER`, `LIKE`, `UNLIKE` or `IS`.
+app.constraints: &constraints Placement constraints as `[field, operator, value]`, with the operator `UNIQUE`, `CLUSTER`, `GROUP_BY`, `MAX_PER`, `LIKE`, `UNLIKE` or `IS`.
 placement: Restricts the agents on which tasks run.
+pod.constraints: *constraints
+run.constraints: *constraints
 placement.constraints: Placement constraints, which must all hold.
 fieldName: &field An agent attribute, or `hostname`.
 attribute: *field

@@ -4,6 +4,7 @@ import { parse } from 'yaml';
 import { z } from 'zod';
 import { completeApp } from '../../src/services/spec/apps/complete-app.ts';
 import { jobFileSchema } from '../../src/services/spec/jobs/job-schema.ts';
+import { documentSchemas } from '../../src/services/spec/native/document-schema.ts';
 import {
   appWithNamedPortsSchema,
   appWithPortListSchema,
@@ -18,7 +19,13 @@ const hasAnyKey = (...keys) => ({ type: 'object', anyOf: keys.map((key) => ({ re
 // biome-ignore lint/suspicious/noThenProperty: `then` is a keyword of JSON Schema.
 const branch = (condition, ifTrue, ifFalse) => ({ if: condition, then: ifTrue, else: ifFalse });
 
-export function buildJsonSchema() {
+/** Returns the JSON Schema of each kind of native document. */
+export function buildNativeSchemas() {
+  return Object.fromEntries(Object.entries(documentSchemas).map(([kind, schema]) => [kind, convert(schema)]));
+}
+
+/** Returns the JSON Schema of each kind of document without `kind`. */
+export function buildOlderSchemas() {
   const [app, pod, job, group] = [appWithNamedPortsSchema, podFileSchema, jobFileSchema, groupFileSchema].map(convert);
   app.properties.ports = { anyOf: [app.properties.ports, convert(appWithPortListSchema).properties.ports] };
   // A route that is only a URL becomes an object before parsing.
@@ -30,7 +37,15 @@ export function buildJsonSchema() {
   for (const kind of ['app', 'pod', 'group']) group.properties[`${kind}s`].items = ref(kind);
   const definitions = { app, pod, job, group };
   addDescriptions(definitions);
+  return definitions;
+}
 
+export function buildJsonSchema(native, older) {
+  const kinds = Object.keys(native);
+  const byKind = kinds.reduceRight(
+    (others, kind) => branch({ type: 'object', properties: { kind: { const: kind } } }, ref(`native-${kind}`), others),
+    { type: 'object', properties: { kind: { enum: kinds } } },
+  );
   // The keys select the kind, as in `readDocument`. An editor then reports errors for that kind only.
   const jobOrApp = branch(hasAnyKey('run', 'schedule', 'schedules'), ref('job'), ref('app'));
   const notPod = branch(hasAnyKey('apps', 'pods', 'groups'), ref('group'), jobOrApp);
@@ -40,9 +55,9 @@ export function buildJsonSchema() {
     ...branch(
       { type: 'array' },
       { type: 'array', items: { $ref: '#' } },
-      branch(hasAnyKey('containers'), ref('pod'), notPod),
+      branch(hasAnyKey('kind'), byKind, branch(hasAnyKey('containers'), ref('pod'), notPod)),
     ),
-    definitions,
+    definitions: { ...older, ...Object.fromEntries(kinds.map((kind) => [`native-${kind}`, native[kind]])) },
   };
 }
 
@@ -65,7 +80,8 @@ function override({ zodSchema, jsonSchema }) {
   // Strict validators reject a format for which they have no plugin, and the pattern checks the same.
   if (jsonSchema.pattern !== undefined) delete jsonSchema.format;
   // In a file, an unquoted value such as `PORT: 8080` or `user: 1000` is read as text.
-  if (jsonSchema.type === 'string' && !(jsonSchema.enum ?? jsonSchema.const))
+  // Sizes and durations have a title, and need a unit.
+  if (jsonSchema.type === 'string' && !(jsonSchema.enum ?? jsonSchema.const ?? jsonSchema.title))
     jsonSchema.type = ['string', 'number', 'boolean'];
   // Where a number is valid as such, as in a size, it must not bypass its range by passing as text.
   if (jsonSchema.anyOf?.some(({ type }) => type === 'number' || type === 'integer'))

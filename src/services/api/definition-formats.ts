@@ -16,6 +16,7 @@ export { withMetronomeDefaults } from '../spec/jobs/metronome-job.js';
 export { normalizeJobDefinition } from '../spec/jobs/normalize-job.js';
 export { readJob } from '../spec/jobs/read-job.js';
 export { preserveJobExtensions, writeJob } from '../spec/jobs/write-job.js';
+export { isNativeDocument } from '../spec/native/parse-document.js';
 export { appSchemas } from '../spec/schemas/app-schema.js';
 export { durationSecondsSchema } from '../spec/schemas/file-schemas.js';
 export { podSchemas } from '../spec/schemas/pod-schema.js';

@@ -3,7 +3,11 @@
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { isMap, isScalar, isSeq, type Node, type YAMLMap } from '../../base/text/yaml.js';
 import { type ParsedYamlDocument, parseYamlDocuments, yamlErrorAtOffset } from '../../base/text/yaml-text.js';
-import { type AppOrJobDefinition, parseDefinitionDocument } from '../../services/api/definition-formats.js';
+import {
+  type AppOrJobDefinition,
+  isNativeDocument,
+  parseDefinitionDocument,
+} from '../../services/api/definition-formats.js';
 import { type FieldError, type FieldPath, formatWarning } from '../../services/api/definitions.js';
 
 export type LocatedDefinition = AppOrJobDefinition & {
@@ -21,7 +25,7 @@ export interface DefinitionWithFile {
 export type Warn = (warning: string) => void;
 
 /** Maximum number of validation errors to print. */
-const MAX_REPORTED_ERRORS = 10;
+const MAX_REPORTED_ERRORS = 50;
 
 /** Replaces each `{from: PATH}` in the `files` of one document. Only commands have one that reads files. */
 interface Inliner {
@@ -48,9 +52,10 @@ export function parseDefinitions(
     const { lines } = written;
     const inliner = createInliner();
     const textAt = (location: FieldPath) => textOf(nodeAt(written, inliner.writtenPath(location)));
-    const read = parseDefinitionDocument(inliner.inline(plainValue(written, file)), textAt);
-    const locate = (at: FieldPath, why: string) =>
-      yamlErrorAtOffset({ file, lines }, nodeAt(written, inliner.writtenPath(at), true)?.range?.[0] ?? 0, why);
+    const value = plainValue(written, file);
+    const read = parseDefinitionDocument(inliner.inline(value), textAt);
+    const offsetOf = (at: FieldPath) => nodeAt(written, inliner.writtenPath(at), true)?.range?.[0] ?? 0;
+    const locate = (at: FieldPath, why: string) => yamlErrorAtOffset({ file, lines }, offsetOf(at), why);
     const exists = (at: FieldPath) => nodeAt(written, at) !== nodeAt(written, at.slice(0, -1));
     for (const definition of read.definitions) {
       const firstOf = (paths: readonly FieldPath[]) => paths.map((path) => [...definition.at, ...path]).find(exists);
@@ -60,10 +65,11 @@ export function parseDefinitions(
     const found = [
       ...inliner.errors,
       ...read.errors,
-      ...read.definitions.flatMap(({ at }) => validateArrayCommas(written, [...at, 'run'])),
-    ];
+      ...read.definitions.flatMap(({ at }) => [at, [...at, 'run']].flatMap((run) => validateArrayCommas(written, run))),
+    ].sort((left, right) => offsetOf(left.at) - offsetOf(right.at));
     errorCount += found.length;
-    for (const { at, why } of found.slice(0, MAX_REPORTED_ERRORS - errors.length)) errors.push(locate(at, why));
+    for (const { at, why } of found.slice(0, MAX_REPORTED_ERRORS - errors.length))
+      errors.push(locate(at, formatWarning({ at: nativePathOf(value, inliner.writtenPath(at)), why })));
   }
   const [first] = errors;
   if (first === undefined) return definitions;
@@ -71,6 +77,12 @@ export function parseDefinitions(
   const shown = [...new Set(errors.map(({ message }) => message))];
   if (errorCount > MAX_REPORTED_ERRORS) shown.push(`and ${errorCount - MAX_REPORTED_ERRORS} more`);
   throw new MesoError('BAD_INPUT', shown.join('\n'), { details: first.details });
+}
+
+/** Returns the path within a native document, which may be an item of a list. Errors of the older format show no path. */
+function nativePathOf(value: unknown, at: FieldPath): FieldPath {
+  if (Array.isArray(value)) return nativePathOf(value[Number(at[0])], at.slice(1));
+  return isNativeDocument(value) ? at : [];
 }
 
 /** YAML reads `{array: 1,5}` as the array `1` and an empty key `5`, which would silently drop indexes. */

@@ -102,20 +102,28 @@ function addImageOptions(options: ImageOptions, json: Record<string, unknown>): 
 
 /** Expands a pod's short forms, and moves its instance count to `instances`, as in apps. */
 export function expandPod(pod: PodInFile): ExpandedDefinition {
-  const { pull_secret: secret, rollout, spread, unique, where, ...long } = pod;
-  // The pod's pull secret is the default for each of its images.
-  const containers = long.containers.map((own) =>
-    secret === undefined || own.image === undefined ? own : { ...own, image: { pullConfig: { secret }, ...own.image } },
-  );
+  const { constraints: listed, grace: sharedGrace, pull_secret: secret, rollout, spread, unique, where, ...long } = pod;
+  // The pod's pull secret and grace period are the defaults of its containers.
+  const containers = long.containers.map(({ grace, ...own }) => {
+    const killGracePeriodSeconds = own.lifecycle?.killGracePeriodSeconds ?? grace ?? sharedGrace;
+    return {
+      ...own,
+      ...(secret !== undefined && own.image && { image: { pullConfig: { secret }, ...own.image } }),
+      ...(killGracePeriodSeconds !== undefined && { lifecycle: { killGracePeriodSeconds } }),
+    };
+  });
   const lacksImage = secret !== undefined && containers.every(({ image }) => image === undefined);
-  const errors = lacksImage ? [{ at: ['pull_secret'], why: NO_IMAGE_MESSAGE }] : [];
+  const errors: FieldError[] = lacksImage ? [{ at: ['pull_secret'], why: NO_IMAGE_MESSAGE }] : [];
+  for (const [i, { grace, lifecycle }] of long.containers.entries())
+    if (grace !== undefined && lifecycle?.killGracePeriodSeconds !== undefined)
+      errors.push({ at: ['containers', i, 'grace'], why: 'cannot be combined with its long form "lifecycle"' });
   const json: Record<string, unknown> = withDeclaredSecrets({
     ...long,
     containers,
     ...(rollout && { rollout: expandRollout(rollout) }),
   });
   if (long.instances === undefined) Object.assign(json, { instances: long.scaling?.instances, scaling: undefined });
-  const { constraints, short } = expandPlacement({ spread, unique, where });
+  const { constraints, short } = expandPlacement({ constraints: listed, spread, unique, where });
   if (constraints.length === 0) return { json, errors, origins: new Map() };
   const { placement } = long.scheduling ?? {};
   const named = constraints.map(([fieldName, operator, value]) => ({ fieldName, operator, value }));
@@ -128,14 +136,18 @@ export function expandPod(pod: PodInFile): ExpandedDefinition {
   };
 }
 
-/** Expands `spread`, `unique` and `where` to constraints. `short` is the first of these keys that is present. */
-function expandPlacement({ spread, unique, where }: Pick<AppInFile, 'spread' | 'unique' | 'where'>) {
+type PlacementKeys = Pick<AppInFile, 'constraints' | 'spread' | 'unique' | 'where'>;
+
+/** Expands the placement keys to constraints. `short` is the first of these keys that is present. */
+export function expandPlacement(keys: PlacementKeys) {
+  const { constraints: listed = [], spread = [], unique = [], where = {} } = keys;
   const constraints = [
-    ...(spread ?? []).map((field) => [field, 'GROUP_BY']),
-    ...(unique ?? []).map((field) => [field, 'UNIQUE']),
-    ...Object.entries(where ?? {}).map(([field, value]) => [field, 'IS', value]),
+    ...listed,
+    ...spread.map((field) => [field, 'GROUP_BY']),
+    ...unique.map((field) => [field, 'UNIQUE']),
+    ...Object.entries(where).map(([field, value]) => [field, 'IS', value]),
   ];
-  return { constraints, short: spread === undefined ? (unique === undefined ? 'where' : 'unique') : 'spread' };
+  return { constraints, short: (['constraints', 'spread', 'unique'] as const).find((key) => keys[key]) ?? 'where' };
 }
 
 /**

@@ -4,9 +4,16 @@
  */
 
 import type { z } from 'zod';
+import { isJsonObject } from '../../../base/json-object.js';
 import { absoluteId } from '../app-id.js';
 import { readAppOrPod } from '../apps/read-pod.js';
-import { type ExpandedDefinition, expandApp, expandPod, SHORT_PORTS_MARK } from '../apps/short-forms.js';
+import {
+  type ExpandedDefinition,
+  expandApp,
+  expandPlacement,
+  expandPod,
+  SHORT_PORTS_MARK,
+} from '../apps/short-forms.js';
 import { withoutStatusKeys } from '../apps/status-keys.js';
 import { convertChronosJob, isChronosJob } from '../jobs/chronos-job.js';
 import { jobFileSchema } from '../jobs/job-schema.js';
@@ -24,8 +31,9 @@ import {
 import { MISSING_KEY_MESSAGE, parseWithCoercion } from '../schemas/schema.js';
 import { withDeclaredSecrets } from '../secrets/declare-secrets.js';
 import { type FieldError, type FieldPath, isSpecErrors } from '../spec-errors.js';
-import { prefixWarningPaths, type SpecWarning, unknownKeyWarnings } from '../warnings.js';
+import { type SpecWarning, unknownKeyWarnings } from '../warnings.js';
 import { foreignFormatError } from './foreign-formats.js';
+import { misplacedKeyError, withKeysInPlace } from './misplaced-keys.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -57,9 +65,11 @@ class DocumentReader implements ParsedDefinitionFile {
   readonly errors: FieldError[] = [];
   readonly warnings: SpecWarning[] = [];
   readonly #textAt: (path: FieldPath) => string | undefined;
+  /** The paths in the document of the keys that were moved, by their new path as JSON. */
+  readonly #movedFrom = new Map<string, FieldPath>();
 
   constructor(textAt: (path: FieldPath) => string | undefined) {
-    this.#textAt = textAt;
+    this.#textAt = (path) => textAt(this.#writtenPath(path));
   }
 
   /** Parses a definition or a list. `dependencies` are inherited from the enclosing groups. */
@@ -67,16 +77,18 @@ class DocumentReader implements ParsedDefinitionFile {
     if (at.length > MAX_DEPTH) this.errors.push({ at, why: 'groups are nested too deeply' });
     else if (Array.isArray(value))
       for (const [i, item] of value.entries()) this.read(item, [...at, i], base, dependencies);
-    else if (typeof value !== 'object' || value === null)
+    else if (!isJsonObject(value))
       this.errors.push({ at, why: 'expected an object that defines an app, a group or a job' });
     else this.#readObject(value, at, base, dependencies);
   }
 
-  #readObject(value: object, at: FieldPath, base: string, dependencies: readonly string[]): void {
+  #readObject(value: Json, at: FieldPath, base: string, dependencies: readonly string[]): void {
     const foreign = foreignFormatError(value);
     if (foreign !== undefined) this.errors.push({ at, why: foreign });
     else if (isNativeDocument(value)) this.#readNative(value, at);
     else if (isChronosJob(value)) this.#readChronosJob(value, at);
+    else if ('name' in value && !('id' in value))
+      this.errors.push({ at, why: 'the key "kind" is missing: add "kind: app", "kind: pod" or "kind: job"' });
     // A response of /v2/groups lists the status of each pod, which contains its definition.
     else if ('spec' in value && 'status' in value) this.read(value.spec, [...at, 'spec'], base, dependencies);
     else if ('containers' in value) this.#readPod(value, at, base, dependencies);
@@ -91,12 +103,30 @@ class DocumentReader implements ParsedDefinitionFile {
       this.#fail(read, at);
       return undefined;
     }
-    this.#warn(unknownKeyWarnings(value, read), at);
+    for (const warning of unknownKeyWarnings(value, read)) {
+      const why = misplacedKeyError(value, warning.at);
+      if (why === undefined) this.#warn([warning], at);
+      else this.#fail([{ at: warning.at, why }], at);
+    }
     return read as Read;
   }
 
+  #withKeysInPlace(kind: 'app' | 'pod' | 'job', value: Json, at: FieldPath): Json {
+    return withKeysInPlace(kind, value, (to, from) =>
+      this.#movedFrom.set(JSON.stringify([...at, ...to]), [...at, ...from]),
+    );
+  }
+
+  #writtenPath(path: FieldPath): FieldPath {
+    for (let length = path.length; this.#movedFrom.size > 0 && length > 0; length--) {
+      const from = this.#movedFrom.get(JSON.stringify(path.slice(0, length)));
+      if (from !== undefined) return [...from, ...path.slice(length)];
+    }
+    return path;
+  }
+
   #warn(warnings: readonly SpecWarning[], at: FieldPath): void {
-    for (const warning of prefixWarningPaths(at, warnings)) this.warnings.push(warning);
+    for (const { at: below, why } of warnings) this.warnings.push({ at: this.#writtenPath([...at, ...below]), why });
   }
 
   #fail(errors: readonly FieldError[], at: FieldPath, origins?: ReadonlyMap<string, string>): void {
@@ -104,7 +134,7 @@ class DocumentReader implements ParsedDefinitionFile {
       const short = origins?.get(String(below[0]));
       // The position of an absent key is that of its parent, so the message has to name the key.
       const message = why === MISSING_KEY_MESSAGE ? `the key "${below.join('.')}" is missing` : why;
-      this.errors.push({ at: [...at, ...(short === undefined ? below : [short])], why: message });
+      this.errors.push({ at: this.#writtenPath([...at, ...(short === undefined ? below : [short])]), why: message });
     }
   }
 
@@ -140,7 +170,7 @@ class DocumentReader implements ParsedDefinitionFile {
 
   #readApp(value: Json, at: FieldPath, base: string, before: readonly string[]): void {
     const schema = Array.isArray(value.ports) ? appWithPortListSchema : appWithNamedPortsSchema;
-    const written = this.#parse<AppInFile>(schema as z.ZodType<AppInFile>, value, at);
+    const written = this.#parse<AppInFile>(schema as z.ZodType<AppInFile>, this.#withKeysInPlace('app', value, at), at);
     if (written === undefined) return;
     const { id, dependencies } = idsOf(written, base, before);
     const mark = value[SHORT_PORTS_MARK] === true && { [SHORT_PORTS_MARK]: true };
@@ -148,8 +178,8 @@ class DocumentReader implements ParsedDefinitionFile {
   }
 
   /** Parses a pod. `dependencies` is always set, because omitting it would keep the existing ones. */
-  #readPod(value: unknown, at: FieldPath, base: string, before: readonly string[]): void {
-    const written = this.#parse(podFileSchema, value, at);
+  #readPod(value: Json, at: FieldPath, base: string, before: readonly string[]): void {
+    const written = this.#parse(podFileSchema, this.#withKeysInPlace('pod', value, at), at);
     if (written !== undefined) this.#add(expandPod(written), idsOf(written, base, before), at);
   }
 
@@ -170,10 +200,16 @@ class DocumentReader implements ParsedDefinitionFile {
     }
   }
 
-  #readJob(value: unknown, at: FieldPath): void {
-    const written = this.#parse(jobFileSchema, value, at);
+  #readJob(value: Json, at: FieldPath): void {
+    const written = this.#parse(jobFileSchema, this.#withKeysInPlace('job', value, at), at);
     if (written === undefined) return;
-    const job = { ...written, run: withDeclaredSecrets(written.run) };
+    const { constraints, spread, unique, where, ...run } = written.run;
+    const { constraints: added, short } = expandPlacement({ constraints, spread, unique, where });
+    const named = added.map(([attribute = '', operator = '', value]) => ({ attribute, operator, value }));
+    const placement = { constraints: [...(run.placement?.constraints ?? []), ...named] };
+    if (run.placement === undefined)
+      this.#movedFrom.set(JSON.stringify([...at, 'run', 'placement']), this.#writtenPath([...at, 'run', short]));
+    const job = { ...written, run: withDeclaredSecrets(named.length === 0 ? run : { ...run, placement }) };
     const spec = completeJob(job);
     if (isSpecErrors(spec)) this.#fail(spec.errors, at);
     this.definitions.push({ kind: 'job', id: job.id, json: job, at });

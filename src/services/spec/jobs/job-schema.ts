@@ -3,7 +3,12 @@ import { z } from 'zod';
 import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE, MAX_APP_ID_LENGTH } from '../app-id.js';
 import { MAX_PARENTS } from '../job-spec.js';
 import { appSchemas } from '../schemas/app-schema.js';
-import { durationSecondsSchema, imageRunOptionSchemas, megabytesSchema } from '../schemas/file-schemas.js';
+import {
+  durationSecondsSchema,
+  imageRunOptionSchemas,
+  megabytesSchema,
+  placementSchemas,
+} from '../schemas/file-schemas.js';
 import {
   count,
   flag,
@@ -106,6 +111,11 @@ export function jobSchema(factory: SchemaFactory) {
 }
 
 export const jobRequestSchema = jobSchema(lenientSchemaFactory);
-export const jobFileSchema = jobSchema(typoCheckingSchemaFactory);
+
+const fileKeys = jobSchema(typoCheckingSchemaFactory).out.shape;
+export const jobFileSchema = typoCheckingSchemaFactory.fields({
+  ...fileKeys,
+  run: typoCheckingSchemaFactory.fields({ ...fileKeys.run.out.shape, ...placementSchemas }),
+});
 
 export type JobJson = z.output<typeof jobRequestSchema>;

@@ -47,7 +47,7 @@ function textIn({ parse }: Unit, title: string, alternative?: string) {
       const value = written === alternative ? 0 : parse(written);
       if (isRejection(value)) context.addIssue({ code: 'custom', message: value.message });
     })
-    .meta({ title: alternative === undefined ? title : `${title} or \`${alternative}\`` });
+    .meta({ title: alternative === undefined ? title : `${title} or ${alternative}` });
 }
 
 const size = textIn(SIZE, 'size');

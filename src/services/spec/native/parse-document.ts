@@ -20,8 +20,10 @@ const CONTEXT_KEYS = 'name containers image cmd args cpus mem ports network scop
   ' ',
 );
 
-export function isNativeDocument(value: unknown): value is Json {
-  return isJsonObject(value) && value.kind !== undefined;
+/** A document of the older format has `id`, and may have an unknown key named `kind`. */
+export function isNativeDocument(value: unknown): boolean {
+  if (!isJsonObject(value) || value.kind === undefined) return false;
+  return value.id === undefined || (typeof value.kind === 'string' && Object.hasOwn(documentSchemas, value.kind));
 }
 
 export function parseDocument(value: unknown, textAt?: TextAt): ParsedDocument {

@@ -7,7 +7,7 @@ import { isRejection, type Rejection } from '../../../base/rejection.js';
 import { parseDuration } from '../../../base/text/duration.js';
 import { parseMegabytes } from '../../../base/text/size.js';
 import { appFileSchemas } from './app-schema.js';
-import { podSchemas } from './pod-schema.js';
+import { podContainerList, podSchemas } from './pod-schema.js';
 import {
   count,
   flag,
@@ -90,11 +90,17 @@ const rollout = strictSchemaFactory.fields({
   onSecretChange: z.enum(['restart', 'none']).optional(),
 });
 
-/** Short forms that apps and pods share. */
-const ofAppsAndPods = {
+/** The placement keys of an app, which pods and jobs also accept. */
+export const placementSchemas = {
+  constraints: appFileSchemas.app.constraints,
   spread: names.optional(),
   unique: names.optional(),
   where: z.record(z.string(), text).optional(),
+};
+
+/** Short forms that apps and pods share. */
+const ofAppsAndPods = {
+  ...placementSchemas,
   rollout: rollout.optional(),
   pull_secret: nonEmptyText.optional(),
 };
@@ -118,9 +124,14 @@ function appKeys<Ports extends z.ZodType>(ports: Ports) {
 export const appWithPortListSchema = appKeys(z.array(port));
 export const appWithNamedPortsSchema = appKeys(z.record(portName, port));
 
+const pod = podSchemas(typoCheckingSchemaFactory, megabytesSchema);
+const { grace } = imageRunOptionSchemas;
+
 export const podFileSchema = typoCheckingSchemaFactory.fields({
-  ...podSchemas(typoCheckingSchemaFactory, megabytesSchema),
+  ...pod,
+  containers: podContainerList(typoCheckingSchemaFactory.fields({ ...pod.containers.element.out.shape, grace })),
   ...ofAppsAndPods,
+  grace,
 });
 
 /** Schema of a group in a file. The members of its lists are parsed separately. */

@@ -29,6 +29,10 @@ const name = podMemberName;
 const user = text.transform((given) => given || undefined).optional();
 const path = nonEmptyText.max(1024);
 
+export function podContainerList<Container extends z.ZodType>(container: Container) {
+  return z.array(container).min(1).max(MAX_CONTAINERS);
+}
+
 /** Returns the pod's field schemas. `size` is the schema for sizes in MB. */
 export function podSchemas(factory: SchemaFactory, size: z.ZodType<number> = nonNegativeNumber) {
   const { fields } = factory;
@@ -122,7 +126,7 @@ export function podSchemas(factory: SchemaFactory, size: z.ZodType<number> = non
     labels: app.labels,
     user,
     environment: app.env,
-    containers: z.array(container).min(1).max(MAX_CONTAINERS),
+    containers: podContainerList(container),
     secrets: app.secrets,
     volumes: z.array(volume).default([]),
     networks: app.networks,
