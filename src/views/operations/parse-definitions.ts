@@ -65,7 +65,7 @@ export function parseDefinitions(
     const found = [
       ...inliner.errors,
       ...read.errors,
-      ...read.definitions.flatMap(({ at }) => [at, [...at, 'run']].flatMap((run) => validateArrayCommas(written, run))),
+      ...read.definitions.flatMap(({ at, json }) => validateArrayCommas(written, 'run' in json ? [...at, 'run'] : at)),
     ].sort((left, right) => offsetOf(left.at) - offsetOf(right.at));
     errorCount += found.length;
     for (const { at, why } of found.slice(0, MAX_REPORTED_ERRORS - errors.length))

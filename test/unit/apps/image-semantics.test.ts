@@ -339,7 +339,7 @@ describe('ulimits and capabilities', () => {
     ['cap_drop: [ALL], imageSemantics: mesos', 'without Docker semantics'],
     ['ulimits: {files: 1}', 'unknown resource limit'],
     ['ulimits: {nofile: {soft: -1, hard: 1}}', 'must not exceed'],
-    ['ulimits: {nofile: {soft: 1}}', '"hard"'],
+    ['ulimits: {nofile: {soft: 1}}', '"ulimits.nofile.hard" is missing'],
   ])('refuses %s', (keys, why) => {
     expect(() => withImage(keys)).toThrow(why);
   });

@@ -1,9 +1,11 @@
 /** The published JSON Schema must agree with the parser of `app deploy`. */
+
 import { readFileSync } from 'node:fs';
 import { Ajv } from 'ajv';
 import { describe, expect, it } from 'vitest';
 import { type Document, isScalar, parseAllDocuments, parseDocument } from 'yaml';
 import { parseDefinitionDocument } from '../../../src/services/spec/files/read-files.js';
+import { documentSchemas } from '../../../src/services/spec/native/document-schema.js';
 
 const readDoc = (name: string) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), 'utf8');
 const matchesSchema = new Ajv({ strictTypes: false }).compile(JSON.parse(readDoc('definition.schema.json')));
@@ -27,7 +29,19 @@ describe('the JSON Schema of definition files', () => {
       expect(acceptance(document), String(document)).toEqual({ parser: true, schema: true });
   });
 
+  it('accepts the example of each kind in the reference, and the one on the migration page', () => {
+    const blocks = ['definition-files.md', 'marathon-files.md'].flatMap((name) => [
+      ...readDoc(name).matchAll(/```yaml\n(.*?)```/gs),
+    ]);
+    const documents = blocks.map(([, text = '']) => parseDocument(text));
+    expect(documents.map((document) => document.get('kind'))).toEqual(['app', 'pod', 'job', 'app']);
+    for (const document of documents)
+      expect(acceptance(document), String(document)).toEqual({ parser: true, schema: true });
+  });
+
   it.each([
+    '{kind: app, name: a, cmd: x, env: {PORT: 8080, DEBUG: true}, x-owner: me}',
+    '[{kind: job, name: j, cmd: x, schedule: "@daily"}, {id: a, cmd: x}]',
     '{id: a, cmd: x, env: {PORT: 8080, DEBUG: true}, user: 1000}',
     '{id: a, cmd: x, x-owner: me, ports: [0, 8080]}',
     '[{id: a, cmd: x}, {id: j, run: {cmd: x}}]',
@@ -38,6 +52,12 @@ describe('the JSON Schema of definition files', () => {
 
   it.each([
     '{cmd: x}',
+    '{kind: app, cmd: x}',
+    '{kind: service, name: a, cmd: x}',
+    '{kind: app, name: a, cmd: x, mem: 512}',
+    '{kind: app, name: a, cmd: x, marathon: {cpus: 1}}',
+    '{kind: job, name: j, cmd: x, ports: {http: 80}}',
+    '{kind: pod, name: p, containers: {a: {cmd: x, workdir: /x}}}',
     '{id: a, cmd: x, instanses: 2}',
     '{id: a, cmd: x, instances: -1}',
     '{id: a, cmd: x, mem: -1}',
@@ -49,4 +69,11 @@ describe('the JSON Schema of definition files', () => {
   ])('rejects %s, as the parser does', (text) => {
     expect(acceptance(parseDocument(text))).toEqual({ parser: false, schema: false });
   });
+});
+
+it('the reference of the native format has at most 120 rows, which cover every top-level key', () => {
+  const keys = [...readDoc('definition-files.md').matchAll(/^\| `(.*?)` \|/gm)].map(([, key]) => key);
+  expect(keys.length).toBeLessThanOrEqual(120);
+  for (const schema of Object.values(documentSchemas))
+    expect(keys).toEqual(expect.arrayContaining(Object.keys(schema.out.shape)));
 });

@@ -139,6 +139,10 @@ function variablesOf({ name, order, ports }: Group, own: PodContainer, taskId: s
   const { enforcesRole, spec, version } = order.demand;
   const { cpus, disk, gpus, mem } = own.resources;
   return {
+    // As in an app, `PORT_NAME` holds the port to listen on, unless the definition sets that variable.
+    ...Object.fromEntries(
+      ports.map(({ declared, ownPort }) => [`PORT_${declared.name?.toUpperCase()}`, String(ownPort)]),
+    ),
     ...spec.env,
     ...own.environment,
     HOST: order.place.host,

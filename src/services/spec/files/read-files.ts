@@ -149,7 +149,8 @@ class DocumentReader implements ParsedDefinitionFile {
     }
     const textAt = (path: FieldPath) => this.#textAt([...at, ...path]);
     const spec = readNativeDocument(value, { textAt, onWarnings: (warnings) => this.#warn(warnings, at) });
-    if (isSpecErrors(spec)) this.#fail(spec.errors, at);
+    for (const error of isSpecErrors(spec) ? spec.errors : [])
+      this.errors.push({ at: [...at, ...error.at], why: error.why });
     const { document } = parseDocument(value, textAt);
     if (document !== undefined) this.definitions.push({ ...targetOfDocument(document), json: document, at });
   }

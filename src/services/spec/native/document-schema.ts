@@ -158,7 +158,7 @@ const serverKeys = {
     z.union([mapSchema(portEntry, portName), z.array(portEntry)], {
       error: 'must be a map of names to ports, such as {http: 8000}',
     }),
-    'Ports by name. A value is an object, or only the `container` port. The port `http` is in `$PORT_HTTP`, and in a pod in `$ENDPOINT_HTTP`. An app may have a list of unnamed ports instead, whose host ports are in `$PORT0` and so on.',
+    'Ports by name. A value is an object, or only the `container` port. The port `http` is in `$PORT_HTTP`. An app may have a list of unnamed ports instead, whose host ports are in `$PORT0` and so on.',
   ),
   health: key(
     z.union([health, z.literal(false)], { error: 'must be an object such as {http: /health}, or false' }),
@@ -179,6 +179,10 @@ const imageKeys = {
   cap_drop: key(z.array(text), 'Capabilities to remove, or `ALL`.'),
 };
 
+const selector = fields({ not: names.optional(), matches: nonEmptyText.optional() }).refine(
+  ({ matches, not }) => (matches ?? not) !== undefined,
+  'needs "not" or "matches"',
+);
 const uniqueBy = fields({ by: nonEmptyText, max: count });
 
 const workloadKeys = {
@@ -190,10 +194,7 @@ const workloadKeys = {
     '`host`, `bridge`, or the name of a CNI network. The default is `bridge` for an image with `ports` and in a `scope`, and otherwise `host`.',
   ),
   where: key(
-    mapSchema(
-      z.union([...names.options, fields({ not: names.optional(), matches: nonEmptyText.optional() })]),
-      nonEmptyText,
-    ),
+    mapSchema(z.union([...names.options, selector]), nonEmptyText),
     'Selects agents by attribute or `hostname`. A value is text, a list of alternatives, `{not: VALUES}` or `{matches: REGEX}`.',
   ),
   spread: key(names, 'Spreads the tasks evenly over the values of these attributes, or of `hostname`.'),

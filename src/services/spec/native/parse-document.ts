@@ -16,9 +16,7 @@ export interface ParsedDocument {
 }
 
 /** The keys on which the rules of other keys depend. */
-const CONTEXT_KEYS = 'name containers image cmd args cpus mem ports network scope array after marathon metronome'.split(
-  ' ',
-);
+const CONTEXT_KEYS = 'name containers image cmd args ports network scope array after marathon metronome'.split(' ');
 
 /** A document of the older format has `id`, and may have an unknown key named `kind`. */
 export function isNativeDocument(value: unknown): boolean {
@@ -39,11 +37,12 @@ export function parseDocument(value: unknown, textAt?: TextAt): ParsedDocument {
   const read = parse(value);
   if ('kind' in read) return { document: read, errors: [] };
   const paths = read.map(({ at }) => at.slice(0, at[0] === 'containers' && at.length > 2 ? 3 : 1));
-  const known = Object.keys(documentSchemas[kind === 'job' ? kind : 'app'].out.shape);
-  const losesContext = paths.some((at) =>
-    CONTEXT_KEYS.includes(nativeKeyMeant(String(at.at(-1)), [...known, 'containers']) ?? ''),
-  );
-  const rest = losesContext ? [] : parse(withoutPaths(value as Json, new Set(paths.map((at) => JSON.stringify(at)))));
+  const known = [...Object.keys(documentSchemas[kind === 'job' ? kind : 'app'].out.shape), 'containers'];
+  const meant = paths.map((at) => nativeKeyMeant(String(at.at(-1)), known) ?? '');
+  if (meant.some((key) => CONTEXT_KEYS.includes(key))) return { document: undefined, errors: read };
+  // The limits are compared with `cpus` and `mem`.
+  const limits = paths.filter((_, i) => meant[i] === 'cpus' || meant[i] === 'mem').map((at) => at.with(-1, 'limits'));
+  const rest = parse(withoutPaths(value as Json, new Set([...paths, ...limits].map((at) => JSON.stringify(at)))));
   return { document: 'kind' in rest ? rest : undefined, errors: read };
 }
 

@@ -334,6 +334,8 @@ function printContainer(spec: Workload & Pick<AppSpec, 'tty'>, pullSecret?: stri
   return {
     process: {
       image: image && shorten(image, 'name'),
+      // The caller sets this key, which is printed before the command.
+      entrypoint: undefined,
       cmd: spec.cmd,
       args: spec.args?.slice(),
       user: spec.user,

@@ -1,6 +1,7 @@
 /** Reads a native document into the definition to store. The readers of apps, pods and jobs supply the defaults and rules. Pure. */
 
 import { isJsonObject } from '../../../base/json-object.js';
+import { validateRole } from '../../../wire/validation/roles.js';
 import type { CallerDefaults } from '../account-defaults.js';
 import { absoluteId } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
@@ -11,6 +12,7 @@ import { jobRequestSchema } from '../jobs/job-schema.js';
 import { jobWarnings } from '../jobs/job-warnings.js';
 import { readJob, scheduleOf } from '../jobs/read-job.js';
 import { keepServicePorts } from '../network/service-ports.js';
+import { validateEnvironment, validateFetch } from '../rules/app-rules.js';
 import { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../rules/instance-count.js';
 import { readSchedules } from '../schedule/read-schedules.js';
 import { type FieldError, isSpecErrors, SpecErrors } from '../spec-errors.js';
@@ -93,14 +95,20 @@ function readJobRequest(request: Json, { defaults, nowMs = 0, onWarnings, ...opt
   const spec = readJob(request, defaults, existing && withoutParameters(existing.run));
   const written = jobRequestSchema.out.shape.schedules.safeParse(request.schedules).data ?? [];
   const results = written.map((one, i) => readSchedules([scheduleOf(one, i)], nowMs, existing?.schedules));
-  const errors = results.flatMap((result, i) =>
+  const errors: FieldError[] = results.flatMap((result, i) =>
     isSpecErrors(result) ? result.errors.map((error) => ({ ...error, at: error.at.with(1, i) })) : [],
   );
-  if (isSpecErrors(spec) || errors.length > 0)
-    return new SpecErrors('rule', [...(isSpecErrors(spec) ? spec.errors : []), ...errors]);
+  errors.push(...(isSpecErrors(spec) ? spec.errors : validateLikeApp(spec.run)));
+  if (isSpecErrors(spec) || errors.length > 0) return new SpecErrors('rule', errors);
   const job = { ...spec, schedules: results.flatMap((result) => (isSpecErrors(result) ? [] : result)) };
   onWarnings?.(jobWarnings(request, job));
   return job;
+}
+
+/** Applies the rules of apps that Metronome lacks, so that a shared key accepts the same values in every kind. */
+function validateLikeApp(run: JobSpec['run']): readonly FieldError[] {
+  const why = validateRole(run.role)?.message;
+  return [...(why === undefined ? [] : [{ at: ['role'], why }]), ...validateEnvironment(run), ...validateFetch(run)];
 }
 
 /** A request with `ucr` would inherit the stored Docker parameters. */

@@ -23,6 +23,7 @@ const MAX_INSTANCES = 100_000;
 export function validateApp(app: AppSpec, roles: readonly string[]): readonly FieldError[] {
   return [
     ...validateBasics(app),
+    ...validateFetch(app),
     ...validateAllAgentsApp(app),
     ...validateCommand(app),
     ...validateResourceLimits(app),
@@ -39,7 +40,7 @@ export function validateApp(app: AppSpec, roles: readonly string[]): readonly Fi
   ];
 }
 
-function* validateBasics({ id, instances, constraints, dependencies, fetch }: AppSpec): Iterable<FieldError> {
+function* validateBasics({ id, instances, constraints, dependencies }: AppSpec): Iterable<FieldError> {
   const why = validateAppId(id);
   if (why !== undefined) yield { at: ['id'], why };
   if (instances > MAX_INSTANCES) yield { at: ['instances'], why: `must be ${MAX_INSTANCES} or less` };
@@ -51,6 +52,9 @@ function* validateBasics({ id, instances, constraints, dependencies, fetch }: Ap
     const wrong = dependency === id ? 'an app cannot depend on itself' : validateGroupId(dependency);
     if (wrong !== undefined) yield { at: ['dependencies', i], why: wrong };
   }
+}
+
+export function* validateFetch({ fetch }: Pick<AppSpec, 'fetch'>): Iterable<FieldError> {
   for (const [i, { uri }] of fetch.entries())
     if (/[\s<>"\\^`{|}]/.test(uri))
       yield { at: ['fetch', i, 'uri'], why: 'contains a character that is not valid in a URI' };
@@ -90,7 +94,7 @@ function* validateRoles(app: AppSpec, roles: readonly string[]): Iterable<FieldE
     yield { at, why: 'must be ["*"] with persistent volumes' };
 }
 
-function* validateEnvironment({ env }: AppSpec): Iterable<FieldError> {
+export function* validateEnvironment({ env }: Pick<AppSpec, 'env'>): Iterable<FieldError> {
   for (const [name, value] of Object.entries(env)) {
     if (name === '' || /^=|\0/.test(name)) yield { at: ['env', name], why: 'invalid environment variable name' };
     if (typeof value === 'string' && value.includes('\0'))

@@ -32,10 +32,11 @@ export function measureJson(json: unknown): JsonSize {
     const value = pending.pop();
     if (typeof value === 'string') chars += value.length;
     if (typeof value !== 'object' || value === null) continue;
-    const pattern = findConstraintPattern(value);
-    patternChars += pattern?.length ?? 0;
-    expansion += pattern === undefined ? 0 : countPatternExpansion(pattern);
-    if ('id' in value) definitions++;
+    for (const pattern of findConstraintPatterns(value)) {
+      patternChars += pattern.length;
+      expansion += countPatternExpansion(pattern);
+    }
+    if ('id' in value || ('kind' in value && 'name' in value)) definitions++;
     if (!Array.isArray(value)) for (const key of Object.keys(value)) chars += key.length;
     for (const item of Object.values(value)) if (item !== undefined) pending.push(item);
   }
@@ -45,11 +46,13 @@ export function measureJson(json: unknown): JsonSize {
   };
 }
 
-/** Apps write a constraint as a list, and pods and jobs as an object. */
-function findConstraintPattern(value: object): string | undefined {
+/** Apps write a constraint as a list, and pods and jobs as an object. The lists and objects in a native `where` become patterns too. */
+function findConstraintPatterns(value: object): readonly string[] {
+  const selectors = 'where' in value && isJsonObject(value.where) ? Object.values(value.where) : [];
+  const written = selectors.flatMap((one) => (isJsonObject(one) ? [one.matches, one.not].flat() : one));
   const [, operator, pattern]: unknown[] = isJsonObject(value)
     ? [0, value.operator, value.value]
     : (value as unknown[]);
-  const isPattern = typeof operator === 'string' && /^(un)?like$/i.test(operator) && typeof pattern === 'string';
-  return isPattern ? pattern : undefined;
+  if (typeof operator === 'string' && /^(un)?like$/i.test(operator)) written.push(pattern);
+  return written.filter((one) => typeof one === 'string');
 }

@@ -60,7 +60,10 @@ export function* validateAllAgentsApp(app: AppSpec): Iterable<FieldError> {
   if ((app.rollout?.canary ?? 0) > 0)
     yield conflict('a canary, which would be a second instance on its agent: remove "rollout.canary"');
   for (const [field, operator] of app.constraints.filter(limitsInstancesAcrossAgents))
-    yield conflict(`${operator} on ${field}, which counts instances: select agents with "where", LIKE or UNLIKE`);
+    yield {
+      ...conflict(`${operator} on ${field}, which counts instances: select agents with "where", LIKE or UNLIKE`),
+      native: conflict(`a rule that counts the instances for each ${field}: select agents with "where"`).why,
+    };
 }
 
 /** Limits per hostname are accepted, because Marathon definitions use them to mean one instance on each agent. */

@@ -82,9 +82,9 @@ function ofPersistent(errors: readonly FieldError[], { volumes }: PodJson): Fiel
  * pod.
  */
 function withPodPaths(errors: readonly FieldError[], targets: Readonly<Record<string, FieldPath>>): FieldError[] {
-  return errors.flatMap(({ at: [key = '', ...below], why }) => {
+  return errors.flatMap(({ at: [key = '', ...below], ...messages }) => {
     const target = targets[key];
-    return target === undefined ? [] : [{ at: [...target, ...below], why }];
+    return target === undefined ? [] : [{ at: [...target, ...below], ...messages }];
   });
 }
 

@@ -16,7 +16,7 @@ const isFree = (key: string): boolean => key.startsWith('x-');
 
 export const lenientSchemaFactory: SchemaFactory = {
   fields: <Shape extends z.ZodRawShape>(shape: Shape) =>
-    z.preprocess((value) => withoutNulls(value, () => false), z.object(shape) as z.ZodObject<Shape>),
+    z.preprocess((value) => withoutKeys(value, (_, item) => item === null), z.object(shape) as z.ZodObject<Shape>),
 };
 
 /** Schema factory that rejects all unknown keys. Used for mesoctl's short forms. */
@@ -31,7 +31,7 @@ export const typoCheckingSchemaFactory: SchemaFactory = strictExcept((key, known
   return meant === undefined || Object.hasOwn(object, meant);
 });
 
-/** Like `strictSchemaFactory`. `advise` returns the message for an unknown key, or undefined for the usual one. */
+/** Like `strictSchemaFactory`, but also refuses unknown keys without a value. `advise` returns the message for an unknown key, or undefined for the usual one. */
 export function advisingSchemaFactory(advise: KeyAdvisor): SchemaFactory {
   return strictExcept(() => false, advise);
 }
@@ -49,16 +49,19 @@ function strictExcept(
       // Unlike a strict object, this reports each unknown key at its own path.
       const refusal = z.unknown().refine(() => false, { error: ({ path }) => explain(String(path?.at(-1))) });
       const object = z.object(shape).catchall(refusal).meta({ additionalProperties: false });
-      const isLeftOut = (key: string, parent: object) =>
-        isFree(key) || (!Object.hasOwn(shape, key) && isTolerated(key, known, parent));
-      return z.preprocess((value) => withoutNulls(value, isLeftOut), object as z.ZodObject as z.ZodObject<Shape>);
+      const isLeftOut = (key: string, item: unknown, parent: object) => {
+        if (Object.hasOwn(shape, key)) return item === null;
+        // YAML reads `{cmd: echo a, b}` as a command and the empty key `b`, which must not be lost silently.
+        return isFree(key) || (item === null && advise === undefined) || isTolerated(key, known, parent);
+      };
+      return z.preprocess((value) => withoutKeys(value, isLeftOut), object as z.ZodObject as z.ZodObject<Shape>);
     },
   };
 }
 
-function withoutNulls(value: unknown, isLeftOut: (key: string, parent: object) => boolean): unknown {
+function withoutKeys(value: unknown, isLeftOut: (key: string, item: unknown, parent: object) => boolean): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-  return Object.fromEntries(Object.entries(value).filter(([key, item]) => item !== null && !isLeftOut(key, value)));
+  return Object.fromEntries(Object.entries(value).filter(([key, item]) => !isLeftOut(key, item, value)));
 }
 
 /** Maps field names from other tools to the ones to suggest. */

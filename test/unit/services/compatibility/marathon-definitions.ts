@@ -97,7 +97,7 @@ export const VARIABLES: readonly Row[] = [
   ),
   variables(
     'MARATHON_CONTAINER_ID, MARATHON_CONTAINER_RESOURCE_*, ENDPOINT_*, EP_HOST_*, EP_CONTAINER_*, MESOS_CONTAINER_IP',
-    'Pods.',
+    'Pods. They also get `PORT_NAME`, which equals `ENDPOINT_NAME`.',
   ),
   variables('MESOS_SANDBOX, MESOS_EXECUTOR_ID, MESOS_ALLOCATION_ROLE, LIBPROCESS_IP', 'Apps and pods.'),
   variables(

@@ -106,6 +106,8 @@ it('gives each container a task, and the executor the ports', () => {
     MARATHON_CONTAINER_RESOURCE_MEM: '64.0',
     MARATHON_CONTAINER_RESOURCE_DISK: '0.0',
     MARATHON_CONTAINER_RESOURCE_GPUS: '0',
+    PORT_HTTP: '31001',
+    'PORT_MY-ADMIN': '31000',
     ENDPOINT_HTTP: '31001',
     EP_HOST_HTTP: '31001',
     ENDPOINT_MY_ADMIN: '31000',

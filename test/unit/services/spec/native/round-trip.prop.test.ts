@@ -1,7 +1,9 @@
 // Every stored definition can be printed as a native document. Applying that document changes nothing.
+
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { isJsonObject } from '../../../../../src/base/json-object.js';
 import { readAppOrPod } from '../../../../../src/services/spec/apps/read-pod.js';
 import { normalizeJobDefinition } from '../../../../../src/services/spec/jobs/normalize-job.js';
 import { assignServicePorts } from '../../../../../src/services/spec/network/service-ports.js';
@@ -23,7 +25,8 @@ function store(json: Json) {
 /** Finds the stored definitions in the reports of a release. */
 function specsIn(value: unknown): Spec[] {
   if (typeof value !== 'object' || value === null) return [];
-  const isSpec = 'id' in value && ('fetch' in value || ('run' in value && 'schedules' in value));
+  const run = 'run' in value && isJsonObject(value.run) ? value.run : value;
+  const isSpec = 'id' in value && 'fetch' in run && 'secrets' in run;
   return isSpec ? [value as Spec] : Object.values(value).flatMap(specsIn);
 }
 
