@@ -16,6 +16,7 @@ export function getSupervisorPath(): string {
   } catch (cause) {
     if (!existsSync(path))
       throw new MesoError('SUPERVISOR_MISSING', `supervisor binary for ${process.arch} not found at ${path}`, {
+        details: { needsBuild: isCheckout() },
         suggestions: supervisorInstallHints(),
       });
     const remedy = isSea()
@@ -28,9 +29,13 @@ export function getSupervisorPath(): string {
   }
 }
 
+function isCheckout(): boolean {
+  return existsSync(join(ROOT, 'tools/build.mjs'));
+}
+
 /** Suggests how to obtain the supervisor: compile it in a checkout, or reinstall a release. */
 export function supervisorInstallHints(): readonly string[] {
-  return existsSync(join(ROOT, 'src/runtime/supervisor/supervisor.c'))
+  return isCheckout()
     ? ['apt-get install gcc libc6-dev', 'npm run build']
     : ['reinstall mesoctl: releases support agents on x64 and arm64; build from source on other architectures'];
 }

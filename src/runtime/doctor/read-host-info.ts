@@ -111,7 +111,7 @@ function findSupervisor(): Pick<DoctorHostInfo, 'supervisorFound' | 'supervisorP
     getSupervisorPath();
     return { supervisorFound: true };
   } catch (error) {
-    if (!(error instanceof MesoError) || error.suggestions.includes('npm run build')) return { supervisorFound: false };
+    if (!(error instanceof MesoError) || error.details.needsBuild === true) return { supervisorFound: false };
     return {
       supervisorFound: false,
       supervisorProblem: { found: error.message, remedy: error.suggestions.join('; ') },

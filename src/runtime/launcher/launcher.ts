@@ -247,7 +247,7 @@ export class Launcher {
     if (event.type === 'ready' && event.version === PROTOCOL_VERSION) return undefined;
     if (event.type !== 'failed')
       return new MesoError('SUPERVISOR_MISSING', 'the supervisor binary was built for a different version of mesoctl', {
-        suggestions: ['npm run build'],
+        suggestions: ['restart the agent, if mesoctl was upgraded while it ran', ...supervisorInstallHints()],
       });
     const { stage, errno, detail } = event.failure;
     if (stage === STAGE_LOCK && errno === EAGAIN)
