@@ -176,7 +176,7 @@ function evaluateField(name, change) {
       const { ignored, ...asked } = effectiveTask(task, executor);
       if (refuse(asked) !== undefined) return 'no';
       if (passedOn?.test(name) === true) return 'passed on';
-      if (ignored.some((field) => isAbout(name, field.split(' ')[0]))) return 'ignored';
+      if (ignored.some(({ field }) => isAbout(name, field))) return 'ignored';
       const needs = needsOf(launch(asked));
       return needs === undefined
         ? 'no'

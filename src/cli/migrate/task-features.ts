@@ -78,10 +78,8 @@ function ignoredUses(task: MesosStateTask): readonly FeatureUse[] {
   const container = read(mesos.ContainerInfo, task.container);
   const check = read(mesos.HealthCheck, task.health_check);
   if (container === undefined && check === undefined) return [];
-  return withoutIgnoredTaskFields({ container, health_check: check }, hasExecutor(task)).ignored.map((entry) => {
-    const [, what = entry, hint] = /^(\S+) \((.*)\)$/.exec(entry) ?? [];
-    return { what, verdict: 'ignored', hint, needs: [] };
-  });
+  const { ignored } = withoutIgnoredTaskFields({ container, health_check: check }, hasExecutor(task));
+  return ignored.map(({ field, reason }) => ({ what: field, verdict: 'ignored', hint: reason, needs: [] }));
 }
 
 /**

@@ -82,10 +82,11 @@ export function findTaskRefusal(requested: mesos.TaskInfo): string | undefined {
     offered,
     remaining: offered,
   };
+  const effective = effectiveTask(info, executor);
   return (
     (group ? validateCommonTaskRules(launchContext, prepared) : validateLaunch(launchContext, prepared)) ??
-    findTaskRejection({ executor, tasks: [info], group, launch_executor: true }, info) ??
-    findLaunchRefusal(effectiveTask(info, executor))
+    findTaskRejection({ tasks: [info], group, launch_executor: true }, effective) ??
+    findLaunchRefusal(effective)
   );
 }
 

@@ -5,6 +5,7 @@
  */
 
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { IgnoredField } from '../../wire/ignored-fields.js';
 import { namedNetworks } from '../../wire/named-networks.js';
 import { pullSecretOf } from '../../wire/system-container.js';
 import { type ContainerizerName, containerizerFor } from '../containerizer-names.js';
@@ -16,8 +17,7 @@ export const MAX_HOSTNAME_BYTES = 64;
 export interface EffectiveTask {
   readonly task: mesos.TaskInfo;
   readonly executor: mesos.ExecutorInfo | undefined;
-  /** The ignored fields as dotted paths into TaskInfo, each followed by the reason in parentheses. */
-  readonly ignored: readonly string[];
+  readonly ignored: readonly IgnoredField[];
 }
 
 interface FieldScope {
@@ -37,22 +37,27 @@ export function effectiveTask(
   executor: mesos.ExecutorInfo | undefined,
   isolation: readonly string[] = ISOLATORS,
 ): EffectiveTask {
-  const ignored = new Set<string>();
+  const ignored: IgnoredField[] = [];
   const scopeOf = (prefix: string, isNested: boolean): FieldScope => ({
     isolation,
     isNested,
-    ignore: (field, reason) => void ignored.add(`${prefix}${field} (${reason})`),
+    ignore: (field, reason) => addOnce(ignored, { field: `${prefix}${field}`, reason }),
   });
   const scope = scopeOf('', executor !== undefined);
   const isCustom = executor?.command !== undefined;
   noteResources(task.resources, scope);
   if (!isCustom) noteChecks(task, scope);
   const own = isCustom ? task : withEffectiveProgram(task, scope);
-  if (executor === undefined) return { task: own, executor, ignored: [...ignored] };
+  if (executor === undefined) return { task: own, executor, ignored };
   const outerScope = scopeOf('executor.', false);
   noteResources(executor.resources, outerScope);
   const outer = isCustom ? withEffectiveProgram(executor, outerScope) : effectiveDefault(executor, task, outerScope);
-  return { task: own, executor: outer, ignored: [...ignored] };
+  return { task: own, executor: outer, ignored };
+}
+
+/** Several volumes or networks can have the same ignored field. */
+function addOnce(ignored: IgnoredField[], added: IgnoredField): void {
+  if (!ignored.some(({ field, reason }) => field === added.field && reason === added.reason)) ignored.push(added);
 }
 
 function withEffectiveProgram<T extends Pick<mesos.TaskInfo, 'command' | 'container'>>(info: T, scope: FieldScope): T {
@@ -240,9 +245,9 @@ function whyLinuxFieldIsIgnored(
 export function effectiveAgentApiContainer(
   container: mesos.ContainerInfo,
   scope: Omit<FieldScope, 'ignore'>,
-): { readonly container: mesos.ContainerInfo; readonly ignored: readonly string[] } {
-  const ignored: string[] = [];
-  const ignore = (field: string, reason: string) => void ignored.push(`${field} (${reason})`);
+): { readonly container: mesos.ContainerInfo; readonly ignored: readonly IgnoredField[] } {
+  const ignored: IgnoredField[] = [];
+  const ignore = (field: string, reason: string) => addOnce(ignored, { field, reason });
   return { container: effectiveContainer(container, { ...scope, ignore }), ignored };
 }
 

@@ -5,23 +5,21 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { validateRunOptions } from '../docker-semantics/run-options.js';
 import { volumesToAttachForTask } from '../volumes/task-volume-uses.js';
 import { parseVolumeUses } from '../volumes/volume.js';
-import { effectiveTask } from './effective-task.js';
+import type { EffectiveTask } from './effective-task.js';
 import { findUnsupportedExecutorField, findUnsupportedTaskField, hasProgram } from './support.js';
 import { validateContainerConfig } from './validate-container.js';
 
-/** The tasks of one launch command from the master, and their executor. */
+/** The tasks of one launch command from the master. */
 export interface TaskLaunchCommand {
-  readonly executor?: mesos.ExecutorInfo | undefined;
   readonly tasks?: readonly mesos.TaskInfo[] | undefined;
   readonly group: boolean;
   readonly launch_executor: boolean;
 }
 
 /**
- * Validates `requested`, one of the tasks in `launch`. Returns why no agent can run it, or undefined if it is valid.
+ * Validates one of the tasks in `launch`. Returns why no agent can run it, or undefined if it is valid.
  */
-export function findTaskRejection(launch: TaskLaunchCommand, requested: mesos.TaskInfo): string | undefined {
-  const { executor, task } = effectiveTask(requested, launch.executor);
+export function findTaskRejection(launch: TaskLaunchCommand, { executor, task }: EffectiveTask): string | undefined {
   if (launch.group && executor === undefined) return 'a task group needs an executor';
   const field =
     executor === undefined
@@ -38,7 +36,7 @@ export function findTaskRejection(launch: TaskLaunchCommand, requested: mesos.Ta
     executor?.command === undefined
       ? (validateContainerConfig(task.container, task.resources ?? []) ?? validateRunOptions(task))
       : undefined;
-  const rejection = taskRejection ?? validateExecutorContainer({ ...launch, executor });
+  const rejection = taskRejection ?? validateExecutorContainer(launch, executor);
   if (rejection !== undefined) return rejection.message;
   if (command === undefined) return 'the task has no command';
   return hasProgram(command, container) ? undefined : 'command.value is missing';
@@ -47,11 +45,10 @@ export function findTaskRejection(launch: TaskLaunchCommand, requested: mesos.Ta
 /**
  * Validates a new executor's container. Its shared network is created with the first tasks, which may supply the ports.
  */
-function validateExecutorContainer({
-  executor,
-  launch_executor,
-  tasks = [],
-}: TaskLaunchCommand): Rejection | undefined {
+function validateExecutorContainer(
+  { launch_executor, tasks = [] }: TaskLaunchCommand,
+  executor: mesos.ExecutorInfo | undefined,
+): Rejection | undefined {
   if (executor === undefined || !launch_executor) return undefined;
   return validateContainerConfig(
     executor.container,

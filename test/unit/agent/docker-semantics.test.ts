@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { toCheckpointTaskImage } from '../../../src/daemon/agent/images/image-report.js';
 import { containerSpec } from '../../../src/daemon/agent/shell/container-spec.js';
 import { parseImageConfig, parseImageDockerSettings } from '../../../src/runtime/provision/image-config.js';
+import { effectiveTask } from '../../../src/runtime/validation/effective-task.js';
 import { findTaskRejection } from '../../../src/runtime/validation/task-rejection.js';
 import { dockerSemanticsLabels } from '../../../src/wire/docker-semantics.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -10,7 +11,8 @@ import { parseNoticeLabels } from '../../../src/wire/task-notices.js';
 import { CoreHarness, containerCheckpoint, frameworkInfo, runTasks, taskInfo } from './core-harness.js';
 
 const CONTAINER: mesos.ContainerInfo = { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name: 'web' } } } };
-const ORDER = { group: false, launch_executor: false };
+const rejectionOf = (task: mesos.TaskInfo) =>
+  findTaskRejection({ group: false, launch_executor: false }, effectiveTask(task, undefined));
 
 function taskOf(flags: Readonly<Record<string, string>> = {}, more: Partial<mesos.TaskInfo> = {}): mesos.TaskInfo {
   const parameters = Object.entries(flags).map(([key, value]) => ({ key, value }));
@@ -93,7 +95,7 @@ describe('Docker parameters', () => {
     ['shm-size', 'much', 'is not a size'],
     ['ulimit', 'files=1', 'unknown resource limit'],
   ])('%s=%s is refused before the pull', (key, value, reason) => {
-    expect(findTaskRejection(ORDER, taskOf({ [key]: value }))).toContain(reason);
+    expect(rejectionOf(taskOf({ [key]: value }))).toContain(reason);
   });
 
   it('pass dropped capabilities to the containerizer', () => {
@@ -101,15 +103,13 @@ describe('Docker parameters', () => {
   });
 
   it('are accepted without a Docker Engine if they are harmless', () => {
-    expect(
-      findTaskRejection(ORDER, taskOf({ label: 'team=shop', 'shm-size': '128m', 'log-opt': 'max-size=1m' })),
-    ).toBeUndefined();
+    expect(rejectionOf(taskOf({ label: 'team=shop', 'shm-size': '128m', 'log-opt': 'max-size=1m' }))).toBeUndefined();
   });
 
   it.each(['BRIDGE', 'HOST'] as const)('are accepted in the form of mesos-compose with the network %s', (network) => {
     const docker = { image: 'web', network, parameters: [{ key: 'cpu-shares', value: '0' }] };
     const task = taskInfo('t', { container: { type: 'DOCKER', docker, network_infos: [{ name: 'default' }] } });
-    expect(findTaskRejection(ORDER, task)).toBeUndefined();
+    expect(rejectionOf(task)).toBeUndefined();
   });
 });
 

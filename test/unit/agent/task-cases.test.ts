@@ -140,7 +140,7 @@ describe('a task that Mesos runs', () => {
     expect(warnings.map(({ fields: logged }) => logged.fields)).toEqual(expected);
     // The containerizer never sees an ignored field of the container.
     const launched = effectiveTask(agent.launches[0]?.task ?? taskInfo('none'), undefined, DEFAULT_ISOLATION);
-    expect(launched.ignored.filter((field) => /^container\.(?!network_infos\.)/.test(field))).toEqual([]);
+    expect(launched.ignored.filter(({ field }) => /^container\.(?!network_infos\.)/.test(field))).toEqual([]);
   });
 
   test('needs no rlimits isolator for an empty rlimit_info', () => {

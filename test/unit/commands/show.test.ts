@@ -73,7 +73,7 @@ describe('task show', () => {
   });
 
   it('lists the fields that have no effect on the agent, each once', () => {
-    const labels = withIgnoredFieldLabels(undefined, ['container.docker (unused)']);
+    const labels = withIgnoredFieldLabels(undefined, [{ field: 'container.docker', reason: 'unused' }]);
     const statuses = match.task_detail.statuses.map((one) => ({ ...one, labels }));
     const shown = describeTask({ ...match, task_detail: { ...match.task_detail, statuses } }, NOW);
     expect(shown.text()).toContain('IGNORED    container.docker (unused)\n');

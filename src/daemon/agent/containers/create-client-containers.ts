@@ -1,4 +1,5 @@
 /** Wires `ClientContainerManager` to the agent's sandboxes, fetcher, images, containerizer and checkpoint. */
+
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { Containerizer, ContainerSpec } from '../../../runtime/containerizer.js';
@@ -6,6 +7,7 @@ import type { Fetcher } from '../../../runtime/fetcher/fetcher.js';
 import type { SandboxCollector } from '../../../runtime/sandbox/collector.js';
 import type { SandboxFiles } from '../../../runtime/sandbox/files.js';
 import { Users } from '../../../runtime/users/users.js';
+import { formatIgnoredField } from '../../../wire/ignored-fields.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import type { CheckpointStore } from '../checkpoint/checkpoint-store.js';
 import type { ContainerImages } from '../images/container-images.js';
@@ -35,7 +37,7 @@ export function createClientContainerManager(deps: ClientContainerManagerDeps): 
     const { call, ignored } = stripIgnoredLaunchFields(requested, containerizer.featuresFor(undefined).isolation);
     if (ignored.length > 0)
       logger.warn(
-        { containerId, fields: ignored.join('; ') },
+        { containerId, fields: ignored.map(formatIgnoredField).join('; ') },
         'container has fields that have no effect on this agent',
       );
     // Only root can change a directory's owner.

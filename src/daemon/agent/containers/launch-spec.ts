@@ -10,6 +10,7 @@ import type { ProvisionedImage } from '../../../runtime/provision/images.js';
 import { effectiveAgentApiContainer } from '../../../runtime/validation/effective-task.js';
 import { findUnsupportedTaskField, hasGpus, hasProgram } from '../../../runtime/validation/support.js';
 import { validateContainerConfig } from '../../../runtime/validation/validate-container.js';
+import type { IgnoredField } from '../../../wire/ignored-fields.js';
 import { findUnresolvedReference } from '../../../wire/secret-references.js';
 import { containerSize } from '../core/model/container-size.js';
 import type { ContainerRequestsAndLimits } from '../core/protocol.js';
@@ -18,13 +19,12 @@ import { commandEnvironment, DEFAULT_PATH } from '../shell/task-environment.js';
 import type { ClientContainerRunInit, LaunchCall } from './client-container.js';
 
 /**
- * Strips the fields that have no effect with these isolators. Returns the resulting call and the names of the stripped
- * fields.
+ * Strips the fields that have no effect with these isolators. Returns the resulting call and the stripped fields.
  */
 export function stripIgnoredLaunchFields(
   call: LaunchCall,
   isolation: readonly string[],
-): { readonly call: LaunchCall; readonly ignored: readonly string[] } {
+): { readonly call: LaunchCall; readonly ignored: readonly IgnoredField[] } {
   if (call.container === undefined) return { call, ignored: [] };
   const isNested = call.container_id.parent !== undefined;
   const { container, ignored } = effectiveAgentApiContainer(call.container, { isolation, isNested });

@@ -3,6 +3,7 @@
  * update must be retried until acknowledged.
  */
 
+import type { EffectiveTask } from '../../../../runtime/validation/effective-task.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { secretConsumerOf } from '../../../../wire/secret-references.js';
@@ -44,6 +45,7 @@ export function findExecutorConflict(
 export interface AdmittedTask {
   readonly info: mesos.TaskInfo;
   readonly executor: mesos.ExecutorInfo | undefined;
+  readonly effective: EffectiveTask;
   /** The terminal outcome of a task that was rejected before launch. */
   readonly rejection: TaskOutcome | undefined;
   readonly group: string | undefined;
@@ -58,7 +60,7 @@ export interface AdmittedTask {
 export function admitTask(
   context: TaskContext,
   framework: FrameworkRecord,
-  { executor: executorInfo, group, info, rejection, secrets }: AdmittedTask,
+  { effective, executor: executorInfo, group, info, rejection, secrets }: AdmittedTask,
 ): void {
   const executorId = (executorInfo?.executor_id ?? info.task_id).value;
   const known = framework.executors.get(executorId);
@@ -67,6 +69,8 @@ export function admitTask(
   const taskContainer = containerForTask(context, executor, rejection !== undefined && isExecutorLive);
   const isCommand = executorInfo === undefined;
   const task = createTaskRun({ info, container: taskContainer, group, isCommand, launchedAtMs: context.now.unixMs });
+  // A running executor keeps the definition that it was launched with.
+  if (executor.info === executorInfo) task.effective = effective;
   addTask(framework, executor, task);
   const isNewContainer = !isExecutorLive || isBuiltInExecutor(executor);
   if (rejection === undefined && isNewContainer)

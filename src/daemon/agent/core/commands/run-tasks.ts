@@ -1,9 +1,10 @@
 /** Handles RunTasks: accepts each task or immediately reports why it is rejected. During a shutdown, it only logs the launch. */
 
-import { effectiveTask } from '../../../../runtime/validation/effective-task.js';
+import { type EffectiveTask, effectiveTask } from '../../../../runtime/validation/effective-task.js';
 import { findTaskRejection } from '../../../../runtime/validation/task-rejection.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { formatIgnoredField } from '../../../../wire/ignored-fields.js';
 import { findUnresolvedReference, secretConsumerOf } from '../../../../wire/secret-references.js';
 import { hasCapability } from '../../../../wire/validation/framework-info.js';
 import { launchGroupTasks } from '../executors/groups.js';
@@ -38,15 +39,18 @@ export function runTasks(context: TaskContext, message: link.RunTasks): void {
     reportUnlaunchedExecutor(context, message);
     return;
   }
-  const { tasks = [] } = message;
-  const rejections = tasks.map((info) => authorizeTaskLaunch(context, message, info) ?? rejectionOf(message, info));
+  const tasks = (message.tasks ?? []).map((info) => {
+    const effective = effectiveTask(info, message.executor, context.options.isolation);
+    const rejection = authorizeTaskLaunch(context, message, info) ?? rejectionOf(message, info, effective);
+    return { info, effective, rejection };
+  });
   // A group is accepted or rejected as a whole.
-  const ofGroup = message.group ? rejections.find((rejection) => rejection !== undefined) : undefined;
+  const ofGroup = message.group ? tasks.find(({ rejection }) => rejection !== undefined)?.rejection : undefined;
   // The group id is random, because task ids may be reused while a terminal update is unacknowledged.
   const group = message.group ? freshContainerId(context) : undefined;
-  const isTaken = (info: mesos.TaskInfo, i: number) =>
-    acceptTask(context, message, { frameworkId, info, group, rejection: ofGroup ?? rejections[i] });
-  const [isBegun] = tasks.map(isTaken);
+  const [isBegun] = tasks.map((task) =>
+    acceptTask(context, message, { ...task, frameworkId, group, rejection: ofGroup ?? task.rejection }),
+  );
   if (group !== undefined) launchAdmittedGroup(context, message, group);
   // A launched executor's exit is reported through the normal path, even if it was immediate.
   if (isBegun !== true) reportUnlaunchedExecutor(context, message);
@@ -102,6 +106,7 @@ function reportUnlaunchedExecutor(
 interface OfferedTask {
   readonly frameworkId: string;
   readonly info: mesos.TaskInfo;
+  readonly effective: EffectiveTask;
   readonly group: string | undefined;
   /** The terminal outcome of a task that was rejected before launch. */
   readonly rejection: TaskOutcome | undefined;
@@ -112,7 +117,7 @@ interface OfferedTask {
  * update.
  */
 function acceptTask(context: TaskContext, message: link.RunTasks, offered: OfferedTask): boolean {
-  const { frameworkId, group, info, rejection } = offered;
+  const { effective, frameworkId, group, info, rejection } = offered;
   const { out, state, streams } = context;
   const taskId = info.task_id.value;
   if (state.frameworks.get(frameworkId)?.tasks.has(taskId) === true) {
@@ -127,18 +132,18 @@ function acceptTask(context: TaskContext, message: link.RunTasks, offered: Offer
     reportUnknownTask(context, { frameworkId, taskId, partitionAware, ...conflict });
     return false;
   }
-  const { ignored } = effectiveTask(info, executor, context.options.isolation);
-  if (rejection === undefined && ignored.length > 0)
+  if (rejection === undefined && effective.ignored.length > 0)
     out.log('warn', 'task has fields that have no effect on this agent', {
       frameworkId,
       taskId,
-      fields: ignored.join('; '),
+      fields: effective.ignored.map(formatIgnoredField).join('; '),
     });
   // Discard any pending "unknown task" update for this id, which is now outdated.
   streams.close(frameworkId, taskId);
   admitTask(context, admitFramework(context, frameworkId, framework), {
     info,
     executor,
+    effective,
     rejection,
     group,
     secrets: message.secrets,
@@ -174,8 +179,8 @@ function admitFramework({ out, state }: TaskContext, id: string, info: mesos.Fra
   return framework;
 }
 
-function rejectionOf(message: link.RunTasks, info: mesos.TaskInfo): TaskOutcome | undefined {
-  const why = findTaskRejection(message, info) ?? findMissingSecret(message, info);
+function rejectionOf(message: link.RunTasks, info: mesos.TaskInfo, effective: EffectiveTask): TaskOutcome | undefined {
+  const why = findTaskRejection(message, effective) ?? findMissingSecret(message, info);
   return why === undefined ? undefined : failed(why);
 }
 

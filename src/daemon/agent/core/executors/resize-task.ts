@@ -138,6 +138,7 @@ const RESIZE_STATUS = { source: 'SOURCE_AGENT', reason: undefined, data: undefin
 
 function setResources(task: TaskRun, resources: readonly mesos.Resource[]): void {
   task.info = { ...task.info, resources: [...resources] };
+  task.effective = undefined;
 }
 
 /** Describes a resize, such as `Resized: cpus 1 to 2, mem 0.5G to 2G`. */

@@ -3,6 +3,7 @@
  * is in tasks/.
  */
 import type { TimerHandle } from '../../../../base/timers.js';
+import type { EffectiveTask } from '../../../../runtime/validation/effective-task.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
@@ -17,6 +18,8 @@ export interface TaskRun extends TaskView {
   readonly isCommand: boolean;
   /** The task's definition. Its resources change when the task is resized. */
   info: mesos.TaskInfo;
+  /** The cached result of `stripIgnoredTaskFields`. A change of `info` clears it. */
+  effective: EffectiveTask | undefined;
   /** The resize in progress. Meanwhile `info` has the union of both sizes. */
   resize: checkpoint.TaskResize | undefined;
   state: mesos.TaskState;
@@ -59,6 +62,7 @@ export function createTaskRun({ info, container, group, isCommand, launchedAtMs 
     container,
     isCommand,
     launchedAtMs,
+    effective: undefined,
     resize: undefined,
     state: 'TASK_STAGING',
     statuses: [],

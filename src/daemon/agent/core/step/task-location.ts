@@ -9,11 +9,10 @@ import type { TaskContainerContext } from '../protocol.js';
 import type { AgentStepContext } from './context.js';
 
 /** Returns the task and its executor without the fields that have no effect on this agent. */
-export function stripIgnoredTaskFields(
-  { options, state }: AgentStepContext,
-  { executorId, frameworkId, info }: TaskRun,
-): EffectiveTask {
-  return effectiveTask(info, state.frameworks.get(frameworkId)?.executors.get(executorId)?.info, options.isolation);
+export function stripIgnoredTaskFields({ options, state }: AgentStepContext, run: TaskRun): EffectiveTask {
+  const executor = state.frameworks.get(run.frameworkId)?.executors.get(run.executorId)?.info;
+  run.effective ??= effectiveTask(run.info, executor, options.isolation);
+  return run.effective;
 }
 
 export function buildTaskContainerContext(
