@@ -131,3 +131,7 @@ export function getErrorMessage(thrown: unknown): string {
 
 /** Error codes that mean the user must log in. */
 export const LOGIN_REQUIRED_CODES: ReadonlySet<string> = new Set(['NOT_AUTHENTICATED', 'AUTH_EXPIRED', 'TLS_REQUIRED']);
+
+export function isNotFound(error: unknown): boolean {
+  return error instanceof MesoError && error.code === 'NOT_FOUND';
+}

@@ -1,5 +1,7 @@
 /** Pure functions that select a task's resources from an offer, preserving the offer's resource format. */
+
 import type { Random } from '../base/random.js';
+import { fromMilli, toMilli } from '../offers/resources/resource-value.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import { RemainingOffer, scalarToMilli } from './remaining-offer.js';
 
@@ -12,7 +14,6 @@ export interface ScalarRequest {
 }
 
 /** Mesos scalars have a precision of one thousandth. */
-const MILLI = 1000;
 const LOWEST: Random = { next: () => 0 };
 
 /**
@@ -25,7 +26,7 @@ export function takeScalars(
   options: { readonly onLoan?: boolean | undefined } = {},
 ): mesos.Resource[] | undefined {
   const amounts = Object.entries(request) as [keyof ScalarRequest, number | undefined][];
-  const milli = amounts.map(([name, amount]) => [name, Math.round((amount ?? 0) * MILLI)]);
+  const milli = amounts.map(([name, amount]) => [name, toMilli(amount ?? 0)]);
   return new RemainingOffer(offered, options).takeScalars(Object.fromEntries(milli));
 }
 
@@ -59,5 +60,5 @@ export function availableScalar(offered: readonly mesos.Resource[], name: string
     ({ disk, name: other, revocable, shared, type }) =>
       other === name && type === 'SCALAR' && disk === undefined && revocable === undefined && shared === undefined,
   );
-  return plain.reduce((sum, resource) => sum + scalarToMilli(resource), 0) / MILLI;
+  return fromMilli(plain.reduce((sum, resource) => sum + scalarToMilli(resource), 0));
 }

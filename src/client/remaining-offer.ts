@@ -3,8 +3,10 @@
  * Mesos. Ports are stored as ranges, so the cost does not depend on their number. Shared resources and volumes are
  * ignored.
  */
+
 import { assertPresent } from '../base/assert.js';
 import type { Random } from '../base/random.js';
+import { fromMilli, MILLI } from '../offers/resources/resource-value.js';
 import type * as mesos from '../wire/gen/mesos.js';
 
 export type ScalarName = 'cpus' | 'mem' | 'disk' | 'gpus';
@@ -41,7 +43,6 @@ interface PortSource {
   count: number;
 }
 
-const MILLI = 1000;
 const NOTHING = { cpus: 0, mem: 0, disk: 0, gpus: 0, ports: 0 };
 /** Number of candidates to examine before accepting a port that `isLastChoice` would avoid. */
 const PORT_TRIES = 8;
@@ -113,7 +114,7 @@ export class RemainingOffer {
         if (missing <= 0) break;
         const part = isAccepted(source, accepted) ? Math.min(missing, source.milli) : 0;
         if (part <= 0) continue;
-        taken.push({ ...source.resource, scalar: { value: part / MILLI } });
+        taken.push({ ...source.resource, scalar: { value: fromMilli(part) } });
         source.milli -= part;
         missing -= part;
         this.#count(name, source.isReserved, -part);

@@ -2,6 +2,8 @@
  * Extracts how a task exited from its TaskStatus. The API has no exit status field, so agents write it into `message`
  * in a wording that Mesos has never changed (docs/protocol.md#how-tasks-end). Only this file parses that text. Pure.
  */
+
+import { SIGRTMIN } from '../base/signals.js';
 import type * as mesos from '../wire/gen/mesos.js';
 
 /** The exit status or terminating signal of a task's process. */
@@ -67,9 +69,6 @@ export function exitStatusOf(status: Pick<mesos.TaskStatus, 'message'>): number 
 export function findFailedGroupTask({ message = '' }: Pick<mesos.TaskStatus, 'message'>): string | undefined {
   return /: task '(.+)' of its group (?:has failed|was killed)$/.exec(message)?.[1];
 }
-
-/** The first real-time signal that programs can use. */
-const SIGRTMIN = 34;
 
 function numberedSignal(name: string): number | undefined {
   const match = /^(Real-time|Unknown) signal (\d+)$/.exec(name);

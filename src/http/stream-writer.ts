@@ -11,6 +11,7 @@
  */
 
 import type { ServerResponse } from 'node:http';
+import { BYTES_PER_MB } from '../base/byte-units.js';
 import { scheduleFlush } from '../base/system/flush-scheduler.js';
 
 export interface StreamLimits {
@@ -24,18 +25,16 @@ export interface StreamLimits {
   readonly endDeadlineMs: number;
 }
 
-const MIB = 1024 * 1024;
-
 /** Generous limits for schedulers and executors, for which losing the stream is costly. */
 export const SCHEDULER_STREAM_LIMITS: StreamLimits = {
-  backlogBytes: 4 * MIB,
-  maxQueuedBytes: 64 * MIB,
+  backlogBytes: 4 * BYTES_PER_MB,
+  maxQueuedBytes: 64 * BYTES_PER_MB,
   stallMs: 75_000,
   endDeadlineMs: 10_000,
 };
 
 /** Lower limits for operator streams, which recover from a fresh snapshot. */
-export const OPERATOR_STREAM_LIMITS: StreamLimits = { ...SCHEDULER_STREAM_LIMITS, maxQueuedBytes: 16 * MIB };
+export const OPERATOR_STREAM_LIMITS: StreamLimits = { ...SCHEDULER_STREAM_LIMITS, maxQueuedBytes: 16 * BYTES_PER_MB };
 
 export type StreamCloseReason =
   | 'ended' // by `end`, everything was written

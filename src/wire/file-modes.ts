@@ -2,6 +2,7 @@
  * The task label that sets the permissions of secret volumes, for which Mesos has no field. Its value is a JSON object
  * from `container_path` to an octal string. Pure. See docs/protocol.md#secrets.
  */
+import { isJsonObject } from '../base/json-object.js';
 import { type Rejection, reject } from '../base/rejection.js';
 import { quotedExcerpt } from './decode-error.js';
 import type * as mesos from './gen/mesos.js';
@@ -47,7 +48,7 @@ export function parseFileModes(labels: mesos.Labels | undefined): FileModes | Re
 function parseObject(text: string): object | undefined {
   try {
     const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null && !Array.isArray(value) ? value : undefined;
+    return isJsonObject(value) ? value : undefined;
   } catch {
     return undefined;
   }

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { readProductVersion } from '../../src/base/system/product-version.js';
 import { CommandHost } from '../e2e/cli-process.js';
-import { findLeader } from '../failover/api.js';
+import { waitForLeader } from '../failover/api.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
@@ -23,7 +23,7 @@ afterAll(() => cluster?.stop());
 
 const addresses = () => cluster.masters.map(({ address }) => address).join();
 const run = (...args: string[]) => commands.run(args, { MESOCTL_MASTER: addresses() });
-const leader = () => until('a master leads', () => findLeader(cluster.masters));
+const leader = () => waitForLeader(cluster.masters);
 
 async function check(...args: string[]) {
   const { status, stdout, stderr } = await run('upgrade', 'check', '--json', ...args);

@@ -4,10 +4,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, type TestContext, test } from 'vitest';
-import { findLeader } from '../failover/api.js';
+import { waitForLeader } from '../failover/api.js';
 import { get, type Json, TERMINAL_STATES } from '../harness/api.mjs';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
-import { findProcesses, until } from '../harness/process.mjs';
+import { findProcesses } from '../harness/process.mjs';
 import { frameworksDir } from '../harness/work-dir.js';
 import { BUILD_DEADLINE_MS } from '../interop/go-programs.mjs';
 import { Framework, goScheduler, LONG_REREGISTRATION_FLAGS } from './framework.js';
@@ -115,12 +115,8 @@ async function tearDown(cluster: Cluster, framework: Framework): Promise<void> {
 
 /** Returns the leader's frameworks, or undefined if the leader has just changed. */
 async function frameworksOf(cluster: Cluster): Promise<readonly Json[] | undefined> {
-  const { status, text } = await get(`${(await leaderOf(cluster)).url}/state`);
+  const { status, text } = await get(`${(await waitForLeader(cluster.masters, { explain: cluster.logs })).url}/state`);
   return status === 200 ? JSON.parse(text).frameworks : undefined;
-}
-
-function leaderOf(cluster: Cluster): Promise<Daemon> {
-  return until('a master leads', () => findLeader(cluster.masters), { pollMs: 100, explain: cluster.logs });
 }
 
 /** Waits until the framework's only executor has printed `word`. */
@@ -185,11 +181,11 @@ test.concurrent(
     const framework = frameworkOn(context, cluster, 'go', '--master', url, '--with-executor');
     const early = await HeldTask.launch(cluster, framework, 'early');
     const late = await HeldTask.launch(cluster, framework, 'late');
-    const old = await leaderOf(cluster);
+    const old = await waitForLeader(cluster.masters, { explain: cluster.logs });
     await old.kill();
     early.release();
     await framework.until('registers with the new leader', async () => {
-      const text = `master@${(await leaderOf(cluster)).address}`;
+      const text = `master@${(await waitForLeader(cluster.masters, { explain: cluster.logs })).address}`;
       return framework.entries({ kind: 'registered', text }).length > 0;
     });
     strictEqual(new Set(framework.entries({ kind: 'registered' }).map(({ id }) => id)).size, 1);

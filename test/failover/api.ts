@@ -1,4 +1,5 @@
 /** A minimal operator API client that does not use the SDK. Every request has a deadline. */
+import { until } from '../harness/process.mjs';
 
 export interface OperatorResponse {
   /** HTTP status, or 0 after a timeout or a connection error. */
@@ -71,6 +72,14 @@ export async function findLeader<Master extends MasterAt>(
     return isLeader ? master : undefined;
   });
   return (await Promise.all(asked)).find((master) => master !== undefined);
+}
+
+/** Waits until one of `masters` claims to be the leader. */
+export function waitForLeader<Master extends MasterAt>(
+  masters: readonly Master[],
+  options: Parameters<typeof until>[2] = {},
+): Promise<Master> {
+  return until('a master leads', () => findLeader(masters), { pollMs: 100, ...options });
 }
 
 export function updateWeight(role: string, weight: number): object {

@@ -5,8 +5,10 @@
  *
  *   unshare --net sh -c 'ip link set lo up; node --import tsx test/harness/demo-cluster.ts'
  */
+
 import { pathToFileURL } from 'node:url';
 import { Emulator, scalar } from '../bench/emulator.js';
+import { waitForLeader } from '../failover/api.js';
 import { type Json, offered, postJson, scalars, TestScheduler } from './api.mjs';
 import { type Daemon, startMasters } from './cluster.mjs';
 import { sweep, until } from './process.mjs';
@@ -23,7 +25,7 @@ export interface DemoCluster {
 export async function startDemoCluster(port?: number): Promise<DemoCluster> {
   const args = ['--cluster', 'prod', '--offer-timeout', '60secs'];
   const masters = await startMasters(3, { args, ...(port === undefined ? {} : { port }) });
-  const leader = await findLeader(masters);
+  const leader = await waitForLeader(masters);
   const emulator = new Emulator({
     master: leader.address,
     agents: AGENTS,
@@ -45,16 +47,6 @@ export async function startDemoCluster(port?: number): Promise<DemoCluster> {
       await sweep(leader.scratchDir);
     },
   };
-}
-
-async function findLeader(masters: readonly Daemon[]): Promise<Daemon> {
-  return await until('a leader is elected', async () => {
-    for (const master of masters) {
-      const { status } = await postJson(`${master.url}/api/mesoctl/v1`, { type: 'GET_INFO' });
-      if (status === 200) return master;
-    }
-    return undefined;
-  });
 }
 
 async function call(leader: Daemon, body: object): Promise<void> {

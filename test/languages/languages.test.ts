@@ -4,6 +4,7 @@
  *
  * @duration 90s
  */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
@@ -12,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test, vi } from 'vitest';
 import { OperatorClient } from '../../src/client/index.js';
+import { waitForLeader } from '../failover/api.js';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { sweep, until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
@@ -44,19 +46,6 @@ beforeAll(async () => {
 
 // This also kills the compilers and examples of an interrupted run, which name the directory.
 afterAll(() => sweep(scratch));
-
-async function findLeader(): Promise<Daemon> {
-  const { masters, logs } = cluster;
-  const leads = async ({ url }: Daemon) => {
-    const answer = await fetch(`${url}/leader`);
-    return answer.ok && ((await answer.json()) as { self: boolean }).self;
-  };
-  const probe = async () => {
-    for (const master of masters) if (master.running && (await leads(master))) return master;
-    return undefined;
-  };
-  return until('a master leads', probe, { explain: logs });
-}
 
 async function build(language: Language): Promise<Example> {
   const lines = readFileSync(language.source, 'utf8').trimEnd().split('\n');
@@ -97,7 +86,9 @@ function findRemovalReason(frameworkId: string): string | undefined {
 }
 
 async function listFrameworkIds(): Promise<string[]> {
-  const operator = new OperatorClient({ masters: (await findLeader()).address });
+  const operator = new OperatorClient({
+    masters: (await waitForLeader(cluster.masters, { explain: cluster.logs })).address,
+  });
   try {
     const { frameworks = [] } = await operator.getFrameworks();
     return frameworks.map(({ framework_info }) => framework_info.id?.value ?? '');
@@ -151,17 +142,17 @@ describe('with three masters', () => {
   afterAll(() => cluster?.stop());
 
   test('each example finishes more tasks than the cluster can run at once', async () => {
-    const { url } = await findLeader();
+    const { url } = await waitForLeader(cluster.masters, { explain: cluster.logs });
     await withEach(examples, async (example) => assertEnds(await run(example, [url, '21', 'true']), 21, 0));
   });
 
   test('each example exits with status 1 if its command fails', async () => {
-    const { url } = await findLeader();
+    const { url } = await waitForLeader(cluster.masters, { explain: cluster.logs });
     await withEach(examples, async (example) => assertEnds(await run(example, [`${url}/`, '2', 'exit 3']), 2, 3));
   });
 
   test('each example passes a non-ASCII command unchanged', async () => {
-    const { url } = await findLeader();
+    const { url } = await waitForLeader(cluster.masters, { explain: cluster.logs });
     await withEach(examples, async (example) => {
       const file = join(scratch, `text-${example.language.name}`);
       assertEnds(await run(example, [url, '1', `printf %s 'größe "€" \\ 😀' > ${file}`]), 1, 0);
@@ -170,7 +161,7 @@ describe('with three masters', () => {
   });
 
   test('each example follows the redirect of a follower', async () => {
-    const leader = await findLeader();
+    const leader = await waitForLeader(cluster.masters, { explain: cluster.logs });
     const follower = cluster.masters.find((master) => master !== leader) as Daemon;
     await withEach(examples, async (example) => assertEnds(await run(example, [follower.url, '2', 'true']), 2, 0));
   });
@@ -187,7 +178,7 @@ describe('with three masters', () => {
       try {
         await until('all tasks run', () => countStarts() === 2 * examples.length, { explain: logs });
         frameworkIds = await listFrameworkIds();
-        await (await findLeader()).kill();
+        await (await waitForLeader(cluster.masters, { explain: cluster.logs })).kill();
       } finally {
         writeFileSync(gate, '');
       }

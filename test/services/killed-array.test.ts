@@ -4,12 +4,12 @@
  *
  * @duration 40s
  */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { seededRandom } from '../../src/base/random.js';
-import { OperatorClient } from '../../src/client/operator-client.js';
 import type { Run } from '../../src/services/api/records/jobs.js';
 import {
   killServices,
@@ -18,6 +18,7 @@ import {
   startServicesCluster,
   waitForScheduler,
 } from '../e2e/services-fixture.js';
+import { waitForLeader } from '../failover/api.js';
 import type { Cluster, Daemon } from '../harness/cluster.mjs';
 import { commitSeed } from '../harness/commit-seed.js';
 import { until } from '../harness/process.mjs';
@@ -39,15 +40,6 @@ function findSchedulerHost({ logs, master, masters }: Cluster): Promise<Daemon> 
     return response && masters.find((one) => lastApiOf(one) === response.headers.get('x-marathon-leader'));
   };
   return until('a services process schedules', find, { ...WAITING, explain: logs });
-}
-
-function findLeader({ logs, masters }: Cluster): Promise<Daemon> {
-  const client = new OperatorClient({ masters: masters.map(({ address }) => address).join() });
-  const find = async () => {
-    const members = await client.members().catch(() => undefined);
-    return masters.find(({ port, running }) => running && port === members?.master.port);
-  };
-  return until('a running master leads', find, { ...WAITING, explain: logs }).finally(() => client.close());
 }
 
 test('runs every index once and at most 50 at a time', { tags: ['no-rerun'], timeout: 10 * 60_000 }, async () => {
@@ -72,9 +64,9 @@ test('runs every index once and at most 50 at a time', { tags: ['no-rerun'], tim
     await until(`${count} indexes have started`, () => starts().length >= Math.min(count, COUNT), waiting);
     if (kill % 2 === 0) await killServices(await findSchedulerHost(cluster));
     else {
-      const leader = await findLeader(cluster);
+      const leader = await waitForLeader(cluster.masters, waiting);
       await leader.kill();
-      await findLeader(cluster);
+      await waitForLeader(cluster.masters, waiting);
       await leader.restart();
     }
   }

@@ -3,7 +3,8 @@
  * parse the values that users can type back in. Times are Unix seconds, and a missing value is shown as `-`. Pure.
  */
 
-const MEGABYTE = 1024 ** 2;
+import { BYTES_PER_MB } from '../byte-units.js';
+
 const SIZE_UNITS = 'MGTP';
 const MINUTE = 60;
 const HOUR = 60 * MINUTE;
@@ -57,7 +58,7 @@ export function formatRate(perSecond: number): string {
 /** Formats a byte count: `812B`, `1.4K`, `64M`. */
 export function formatBytes(bytes: number): string {
   if (bytes < 1024) return `${bytes}B`;
-  return bytes < MEGABYTE ? `${digits(bytes / 1024, 0)}K` : formatMegabytes(bytes / MEGABYTE);
+  return bytes < BYTES_PER_MB ? `${digits(bytes / 1024, 0)}K` : formatMegabytes(bytes / BYTES_PER_MB);
 }
 
 /** Formats megabytes as `512M`, `2.9T` or `128G`. Values below 100 get one decimal unless it is zero. */

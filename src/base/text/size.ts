@@ -1,7 +1,8 @@
 /** Parses sizes such as `64MB`, `8GiB`, `8Gi` and `2G`. All units are powers of 1024, as in Mesos. Pure. */
+
+import { BYTES_PER_MB } from '../byte-units.js';
 import { type Rejection, reject } from '../rejection.js';
 
-const MEGABYTE = 1024 ** 2;
 /** Sanity limit, far above any real machine. */
 const MAX_MEGABYTES = 1e12;
 const UNITS = 'kmgtp';
@@ -20,8 +21,8 @@ export function parseSize(text: string, { bareBytes }: { readonly bareBytes?: nu
  * precision of 0.001.
  */
 export function parseMegabytes(text: string): number | Rejection {
-  const bytes = parseSize(text, { bareBytes: MEGABYTE });
-  const megabytes = typeof bytes === 'number' ? bytes / MEGABYTE : Number.NaN;
+  const bytes = parseSize(text, { bareBytes: BYTES_PER_MB });
+  const megabytes = typeof bytes === 'number' ? bytes / BYTES_PER_MB : Number.NaN;
   if (Number.isNaN(megabytes) || megabytes > MAX_MEGABYTES)
     return reject('invalid', `"${text}" is not a size: write 512, 512M or 2G`);
   if (megabytes > 0 && megabytes < 0.0005)

@@ -1,6 +1,7 @@
 /** Flags of the commands that create and update users. */
+
+import { ACCESS_LEVELS } from '../../security/caller.js';
 import { Args, Flags } from '../oclif.js';
-import { ACCESS_LEVEL_NAMES } from './account-records.js';
 
 export const userArgs = { user: Args.string({ description: 'user name', required: true }) };
 
@@ -12,7 +13,7 @@ export const userSettingsFlags = {
   'run-as': Flags.string({ summary: 'restrict tasks to these users on agents; "" allows any', helpValue: 'USER,...' }),
 };
 
-export const accessLevelFlagOptions = { summary: 'access level of the user', options: ACCESS_LEVEL_NAMES } as const;
+export const accessLevelFlagOptions = { summary: 'access level of the user', options: ACCESS_LEVELS } as const;
 
 export const driverTokenFlag = {
   driver: Flags.boolean({

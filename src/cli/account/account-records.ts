@@ -1,10 +1,10 @@
 /** Pure formatting of the users, tokens and nodes of a secured cluster as JSON records and as text. */
 import { formatAgeSince } from '../../base/text/format.js';
+import { ACCESS_LEVELS } from '../../security/caller.js';
 import { toJsonTimestamp } from '../../views/fields/json.js';
 import type { Level, Node, NodeRole, Token, User, WhoAmI } from '../../wire/gen/mesoctl-security.js';
 
-export const ACCESS_LEVEL_NAMES = ['view', 'operate', 'admin', 'framework'] as const;
-export type AccessLevelName = (typeof ACCESS_LEVEL_NAMES)[number];
+export type AccessLevelName = (typeof ACCESS_LEVELS)[number];
 
 const LEVELS: Readonly<Record<AccessLevelName, Level>> = {
   view: 'VIEW',
@@ -19,7 +19,7 @@ export function parseAccessLevel(word: AccessLevelName): Level {
 
 /** Returns the CLI name of an access level, or null for a level that only a newer release defines. */
 export function accessLevelName(level: Level | undefined): string | null {
-  return ACCESS_LEVEL_NAMES.find((word) => LEVELS[word] === level) ?? null;
+  return ACCESS_LEVELS.find((word) => LEVELS[word] === level) ?? null;
 }
 
 /** Formats the caller's name and access level, such as `ann (operate)`. */

@@ -4,7 +4,7 @@
  */
 
 import { BackOff } from '../../base/backoff.js';
-import { MesoError, type MesoErrorCode } from '../../base/error.js';
+import { isNotFound, MesoError, type MesoErrorCode } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
 import { systemRandom } from '../../base/system/random.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -121,7 +121,7 @@ async function showLog(
     const printMessage = (line: string) => console.printMessage(`mesoctl: ${line}`);
     if (tail === undefined || follow) await copyLog(follower, { daemon, follow, stopped, printMessage, write });
   } catch (error) {
-    if (!stopped.aborted) throw isMissing(error) ? noLogFile(daemon) : error;
+    if (!stopped.aborted) throw isNotFound(error) ? noLogFile(daemon) : error;
   } finally {
     interrupts.close();
   }
@@ -177,10 +177,6 @@ function sourceOf({ read }: Daemon, signal: AbortSignal): FileSource {
 
 function isUnavailableError(error: unknown): error is MesoError {
   return error instanceof MesoError && UNAVAILABLE_CODES.has(error.code);
-}
-
-function isMissing(error: unknown): boolean {
-  return error instanceof MesoError && error.code === 'NOT_FOUND';
 }
 
 function noLogFile({ hostname, kind, name }: Daemon): MesoError {

@@ -115,7 +115,7 @@ export function wantsDebug(argv: readonly string[]): boolean {
   return splitAtDoubleDash(argv).before.includes('--debug');
 }
 
-function splitAssignment(word: string): readonly [string, string | undefined] {
+export function splitAssignment(word: string): readonly [string, string | undefined] {
   const at = word.indexOf('=');
   return at < 0 ? [word, undefined] : [word.slice(0, at), word.slice(at + 1)];
 }

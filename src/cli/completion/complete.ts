@@ -5,7 +5,7 @@
  */
 
 import { expandCommandAlias } from '../args/aliases.js';
-import { LEADING_FLAGS } from '../args/arguments.js';
+import { LEADING_FLAGS, splitAssignment } from '../args/arguments.js';
 import { HELP_TOPICS } from '../help-topics.js';
 import { shortenSummary, shortenTopicDescription } from '../output/brief.js';
 
@@ -147,7 +147,7 @@ function readLine(tree: CommandTree, words: readonly string[]): Line {
       close(open, word);
       open = undefined;
     } else if (word.startsWith('-') && word.length > 1) {
-      const [name, value] = splitAtEquals(word);
+      const [name, value] = splitAssignment(word);
       const flag = findFlag(command, tree, name);
       if (flag === undefined) continue;
       given.add(flag.name);
@@ -168,7 +168,7 @@ function completeWord(tree: CommandTree, line: Line, current: string): Completio
   const { command, open } = line;
   if (open !== undefined) return completeFlagValue(open, command, { head: '', typed: current });
   if (current.startsWith('-')) {
-    const [name, value] = splitAtEquals(current);
+    const [name, value] = splitAssignment(current);
     if (value === undefined) return starting(current, flagCandidates(tree, line, current));
     const flag = findFlag(command, tree, name);
     if (flag === undefined || flag.type === 'boolean') return NOTHING;
@@ -306,7 +306,7 @@ function completeFlagValue(
     );
   }
   if (name.endsWith('=SECRET')) {
-    const [key, value] = splitAtEquals(typed);
+    const [key, value] = splitAssignment(typed);
     return value === undefined ? NOTHING : completeValue('SECRET', undefined, { head: `${head}${key}=`, typed: value });
   }
   if (name === 'FILTER')
@@ -336,11 +336,6 @@ function completeValue(name: string, options: readonly string[] | undefined, { h
 
 function valueNameOf(flag: FlagMetadata): string {
   return [flag.helpValue ?? flag.options?.join('|') ?? ''].flat()[0] ?? '';
-}
-
-function splitAtEquals(word: string): readonly [string, string | undefined] {
-  const at = word.indexOf('=');
-  return at < 0 ? [word, undefined] : [word.slice(0, at), word.slice(at + 1)];
 }
 
 function starting(typed: string, candidates: readonly CompletionCandidate[]): Completion {

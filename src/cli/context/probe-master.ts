@@ -1,6 +1,8 @@
 /** Probes a single mesoctl or Apache Mesos master for reachability, leadership and clock skew. */
+
 import type { Agent } from 'node:http';
 import { getErrorMessage } from '../../base/error.js';
+import { fieldsOf } from '../../base/json-object.js';
 import { isRejection } from '../../base/rejection.js';
 import { systemClock } from '../../base/system/clock.js';
 import { type Access, accessForRole, type NodeAccess } from '../../client/access.js';
@@ -85,8 +87,7 @@ async function httpGet(
 
 function readJson(text: string): Readonly<Record<string, unknown>> {
   try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? { ...value } : {};
+    return fieldsOf(JSON.parse(text));
   } catch {
     return {};
   }

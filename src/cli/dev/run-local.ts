@@ -1,5 +1,6 @@
 /** Runs the command of `dev --local` on this terminal, with the address of the cluster in its environment. */
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { SIGINT, SIGKILL } from '../../base/signals.js';
 import { withUmask } from '../../daemon/lifecycle/umask.js';
 import { formatAddress } from '../../net/address.js';
 import { runAttached } from '../../runtime/process/run-attached.js';
@@ -8,8 +9,6 @@ import type { InterruptSignalListener } from '../input/interrupts.js';
 import type { TaskRequestInput } from '../launch/request/task-request.js';
 import { DEFAULT_CPUS, DEFAULT_DISK, DEFAULT_MEM } from '../launch/task-resources.js';
 
-const SIGINT = 2;
-const SIGKILL = 9;
 /** Conventional shell exit statuses. */
 const NOT_EXECUTABLE = 126;
 const NOT_FOUND = 127;

@@ -1,7 +1,7 @@
 /** Translates the route table into Traefik's dynamic configuration. Pure. DESIGN.md explains the shape. */
 import { z } from 'zod';
 import { type Group, groupBy } from '../../base/group-by.js';
-import { hostAndPort } from '../../net/address.js';
+import { formatAddress } from '../../net/address.js';
 import { wildcardOf } from '../../services/api/definition-rules.js';
 import { isAcmeHost } from '../../services/api/records/routes.js';
 import type { IngressOptions } from './ingress-options.js';
@@ -186,7 +186,7 @@ function routesHiddenFromAnyHost(routes: readonly HttpRoute[]): readonly HttpRou
 }
 
 function targetOf({ app, backends, middlewares, path, stripPath }: HttpRoute): string {
-  return `${app} ${backends.map(addressOf)} ${middlewares} ${stripPath && path}`;
+  return `${app} ${backends.map(formatAddress)} ${middlewares} ${stripPath && path}`;
 }
 
 function ruleOf(routes: readonly HttpRoute[]): string {
@@ -207,11 +207,7 @@ function hostRuleOf(host: string): string {
 }
 
 function loadBalancerOf(backends: ValidRoute['backends']): object {
-  return { loadBalancer: { servers: backends.map((backend) => ({ url: `http://${addressOf(backend)}` })) } };
-}
-
-function addressOf({ host, port }: ValidRoute['backends'][number]): string {
-  return hostAndPort(host, port);
+  return { loadBalancer: { servers: backends.map((backend) => ({ url: `http://${formatAddress(backend)}` })) } };
 }
 
 function acmeHosts(routes: readonly HttpRoute[], certificates: readonly HostCertificate[]): readonly string[] {
@@ -226,7 +222,7 @@ function tcpSections(routes: readonly TcpRoute[]): Record<string, Section> {
   for (const { backends, listen } of routes) {
     const name = `mesoctl-tcp-${listen}`;
     routers.set(name, { rule: 'HostSNI(`*`)', entryPoints: [ENTRY_POINTS.tcp(listen)], service: name });
-    services.set(name, { loadBalancer: { servers: backends.map((backend) => ({ address: addressOf(backend) })) } });
+    services.set(name, { loadBalancer: { servers: backends.map((backend) => ({ address: formatAddress(backend) })) } });
   }
   return { routers, services };
 }

@@ -4,10 +4,9 @@ import { sh } from '../../base/text/shell-word.js';
 import { formatAddress } from '../../net/address.js';
 import { CommandFailure } from '../errors/command-failure.js';
 import { incompleteTaskOutputError } from '../errors/lost-output.js';
+import { COULD_NOT_RUN } from '../task/task-outcome.js';
 import { describePublishedPorts, type TaskPlacement } from './task-placement.js';
 import type { TaskRunResult } from './task-run.js';
-
-const COULD_NOT_RUN = 125;
 
 /**
  * Returns the command's exit status, or throws if the failure needs a message. With several tasks, the first that

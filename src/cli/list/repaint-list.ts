@@ -2,6 +2,8 @@
  * Implements `--watch` on a terminal with the renderer of `top`. Changes are redrawn at most four times a second, and
  * ages once a second. q and Ctrl-C quit, and Ctrl-Z suspends.
  */
+
+import { SIGINT } from '../../base/signals.js';
 import type { RowByTable, TableName } from '../../views/fields/rows.js';
 import { FramePainter } from '../../views/tui/painter.js';
 import { type Terminal, type TerminalHandlers, withTerminal } from '../../views/tui/terminal.js';
@@ -18,7 +20,6 @@ const CTRL_C = 0x03;
 const CTRL_L = 0x0c;
 const CTRL_Z = 0x1a;
 const LETTER_Q = 0x71;
-const SIGINT = 2;
 
 /** Shows a live list, repainting it in place on the terminal. Returns the exit status. */
 export async function watchListInPlace<N extends TableName>(

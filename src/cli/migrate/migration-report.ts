@@ -4,6 +4,7 @@
  */
 
 import { MesoError } from '../../base/error.js';
+import { isJsonObject } from '../../base/json-object.js';
 import { sh } from '../../base/text/shell-word.js';
 import { type Address, splitAddress } from '../../net/address.js';
 import { FrameworkFeatureCollector, type FrameworkReport, scalarToString } from './framework-features.js';
@@ -155,7 +156,7 @@ function distinct(flags: readonly TranslatedMesosFlag[]): readonly TranslatedMes
 
 function objectIn(document: Json | undefined, name: string): Json | undefined {
   const value = document?.[name];
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Json) : undefined;
+  return isJsonObject(value) ? value : undefined;
 }
 
 function listIn(document: Json | undefined, name: string): readonly Json[] {

@@ -1,7 +1,7 @@
 /** Implements `task get`: downloads files and directories from a sandbox, leaving no partial files. */
 import { mkdir, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { MesoError } from '../../base/error.js';
+import { isNotFound, MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { removeListenerLimit } from '../../base/system/shared-signal.js';
 import { formatBytes, formatCount, formatCountWithNoun } from '../../base/text/format.js';
@@ -57,7 +57,7 @@ export async function downloadSandboxFiles(options: SandboxDownloadOptions, sess
     return 0;
   } catch (error) {
     if (interrupts.first === undefined)
-      throw isMissing(error) ? error : translateSandboxReadError(error, sandbox, session);
+      throw isNotFound(error) ? error : translateSandboxReadError(error, sandbox, session);
     job.close();
     if (options.output !== '-') session.console.printMessage('mesoctl: stopped; incomplete files were removed');
     return 128 + interrupts.first.signal;
@@ -145,7 +145,7 @@ class GetJob {
     try {
       return await planCopies(this.sandbox, path, target, this.#signal);
     } catch (error) {
-      throw path !== '' && isMissing(error) ? sandboxFileNotFoundError(this.sandbox, path) : error;
+      throw path !== '' && isNotFound(error) ? sandboxFileNotFoundError(this.sandbox, path) : error;
     }
   }
 
@@ -165,7 +165,7 @@ class GetJob {
         } catch (error) {
           // Fail for a single requested file, but skip vanished files and bad links within a directory.
           const isOne = files.length === 1;
-          const isNoFile = isMissing(error) || (isLink && error instanceof MesoError && error.code === 'BAD_INPUT');
+          const isNoFile = isNotFound(error) || (isLink && error instanceof MesoError && error.code === 'BAD_INPUT');
           if (isOne || !isNoFile) throw this.#reasonOf(copy, error);
           skipped.push(`${path}: ${isLink ? 'the link does not point to a file in the sandbox' : 'no longer exists'}`);
         }
@@ -193,7 +193,7 @@ class GetJob {
           cause: error,
         },
       );
-    return isMissing(error) ? sandboxFileNotFoundError(this.sandbox, path) : error;
+    return isNotFound(error) ? sandboxFileNotFoundError(this.sandbox, path) : error;
   }
 
   #copy({ path }: PlannedFileCopy, write: ChunkWriter): Promise<number> {
@@ -223,10 +223,6 @@ class GetJob {
       this.#wantedFiles > 1 ? `${formatCount(this.#files)} of ${formatCountWithNoun(this.#wantedFiles, 'file')}, ` : '';
     return `Downloading from ${host}: ${files}${formatBytes(this.#bytes)} of ${formatBytes(this.#wantedBytes)}`;
   }
-}
-
-function isMissing(error: unknown): boolean {
-  return error instanceof MesoError && error.code === 'NOT_FOUND';
 }
 
 /** Refuses an existing directory, whose contents would be mixed with the download. */

@@ -1,18 +1,21 @@
 /** Implements `agent show`: prints an agent's state and its resources by category and by role. */
 
+import { BYTES_PER_MB } from '../../base/byte-units.js';
 import { sh } from '../../base/text/shell-word.js';
 import { AGENT_QUERY_TIMEOUT_MS, createAgentClient } from '../../client/agent-endpoint.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
 import { agentDetails } from '../../views/fields/details/agent.js';
-import type { StandaloneContainer } from '../../views/fields/entities/agent-detail.js';
-import { type AgentFindMatch, agentDetailRecord, agentRow } from '../../views/fields/entities/agent-detail.js';
+import {
+  type AgentFindMatch,
+  agentDetailRecord,
+  agentRow,
+  type StandaloneContainer,
+} from '../../views/fields/entities/agent-detail.js';
 import type * as agent from '../../wire/gen/agent.js';
 import { AGENT_REFERENCE_KIND } from '../cluster/resolve-reference.js';
 import type { ClusterSession } from '../cluster/session.js';
 import { formatDetails } from './format-details.js';
 import { type ShowFlags, type ShowOutput, showEntity } from './show-one.js';
-
-const BYTES_PER_MB = 1024 * 1024;
 
 export function showAgent(reference: string, flags: ShowFlags): Promise<void> {
   return showEntity(AGENT_REFERENCE_KIND, reference, flags, async (match, { now, session, signal }) => {

@@ -2,9 +2,11 @@
  * Implements `mesoctl simulate`: reads the scenario, runs it and prints the results. It runs in time slices, so that it
  * can show progress and be interrupted. Wall-clock time affects only the slicing, never the results.
  */
+
 import { writeFile } from 'node:fs/promises';
 import { setImmediate } from 'node:timers/promises';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { isJsonObject } from '../../base/json-object.js';
 import {
   compareWithPartitions,
   partitionScenarios,
@@ -79,8 +81,7 @@ async function readScenario(options: SimulateOptions, { session }: SimulateDeps)
     ...(options.seed === undefined ? {} : { seed: options.seed }),
     ...(options.duration === undefined ? {} : { duration: options.duration }),
   };
-  const isObject = typeof raw.document === 'object' && raw.document !== null && !Array.isArray(raw.document);
-  const withFlags = isObject ? { ...raw.document, ...top } : raw.document;
+  const withFlags = isJsonObject(raw.document) ? { ...raw.document, ...top } : raw.document;
   const changed = setFields(withFlags, options.set ?? []);
   const document = session === undefined ? changed : mergeLiveCluster(changed, await readLiveCluster(session));
   const flagOf = (issue: ScenarioIssue) => {

@@ -3,6 +3,7 @@
  * status.
  */
 import { MesoError } from '../../base/error.js';
+import { SIGINT } from '../../base/signals.js';
 import { pause } from '../../base/system/pause.js';
 import { randomUuid } from '../../base/system/random.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -34,7 +35,6 @@ export interface RunInContainerOptions extends Pick<ExecOptions, 'interactive' |
   readonly write?: TaskOutputWriter['write'] | undefined;
 }
 
-const SIGINT = 2;
 /** SIGKILL and SIGTERM, which all processes in a container receive when its task is killed. */
 const KILL_SIGNALS: readonly number[] = [9, 15];
 /** The first Ctrl-C goes to the program, and the second stops this command. */

@@ -4,7 +4,7 @@
  */
 
 import { BackOff } from '../../base/backoff.js';
-import { getErrorMessage, MesoError } from '../../base/error.js';
+import { getErrorMessage, isNotFound, MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import { pause } from '../../base/system/pause.js';
 import { systemRandom } from '../../base/system/random.js';
@@ -110,7 +110,7 @@ export class LogRelay {
         if (data.length > 0) lastDataMs = nowMs();
         else if (isAtEnd) await pause(this.#pollMs(nowMs() - lastDataMs), this.#ended.signal);
       } catch (error) {
-        if (isFinal && isMissing(error) && !hasSandbox) return;
+        if (isFinal && isNotFound(error) && !hasSandbox) return;
         if (error instanceof MesoError && error.code === 'NOT_ALLOWED' && ++denials === MAX_DENIALS)
           this.#options.onDenied?.(error);
         if (drainStartedMs !== undefined && nowMs() - drainStartedMs > DRAIN_DEADLINE_MS) {
@@ -144,9 +144,4 @@ export class LogRelay {
 
 function nowMs(): number {
   return systemClock.now().monotonicMs;
-}
-
-/** Returns whether `error` is NOT_FOUND, as when a task never started and so has no sandbox. */
-function isMissing(error: unknown): boolean {
-  return error instanceof MesoError && error.code === 'NOT_FOUND';
 }

@@ -12,7 +12,7 @@ export interface TaskOutcome {
   readonly isOutputLost?: boolean | undefined;
 }
 
-const COULD_NOT_RUN = 125;
+export const COULD_NOT_RUN = 125;
 const SIGKILL_STATUS = 137;
 /** Reasons that mean the agent killed the task for exceeding a limit. */
 const LIMITATIONS: ReadonlySet<mesos.TaskStatus_Reason> = new Set<mesos.TaskStatus_Reason>([

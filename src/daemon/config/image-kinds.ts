@@ -1,6 +1,7 @@
 /** Parsers for image-related flag values. Pure. See docs/protocol.md#flags. */
 
 import type { FlagKind } from '../../base/flags/flag.js';
+import { isJsonObject } from '../../base/json-object.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { parseSocketEndpointOrPath, type SocketEndpoint } from '../../net/socket-endpoint.js';
@@ -105,9 +106,7 @@ function readInterval(value: unknown): number | undefined {
 function readObject(text: string): Readonly<Record<string, unknown>> | Rejection {
   const parsed = tryParseHandwrittenJson(text);
   if (isRejection(parsed)) return parsed;
-  return typeof parsed === 'object' && parsed !== null && !Array.isArray(parsed)
-    ? (parsed as Record<string, unknown>)
-    : reject('invalid', 'must be a JSON object');
+  return isJsonObject(parsed) ? parsed : reject('invalid', 'must be a JSON object');
 }
 
 function isStringArray(value: unknown): value is readonly string[] {

@@ -9,16 +9,19 @@ export type RangeList = readonly number[];
 /** The items of a set value, sorted and unique. */
 export type SetItems = readonly string[];
 
+/** The number of thousandths in one unit of a scalar. */
+export const MILLI = 1000;
+
 /** Largest scalar that is exactly representable in thousandths. */
-export const MAX_SCALAR = Math.floor(Number.MAX_SAFE_INTEGER / 1000);
+export const MAX_SCALAR = Math.floor(Number.MAX_SAFE_INTEGER / MILLI);
 
 /** Converts a scalar to thousandths, rounding half away from zero. */
 export function toMilli(value: number): number {
-  return value < 0 ? -Math.round(-value * 1000) : Math.round(value * 1000);
+  return value < 0 ? -Math.round(-value * MILLI) : Math.round(value * MILLI);
 }
 
 export function fromMilli(milli: number): number {
-  return milli / 1000;
+  return milli / MILLI;
 }
 
 /** Sorts ranges and merges overlapping or adjacent ones. */

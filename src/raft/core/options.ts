@@ -1,4 +1,6 @@
 /** Timing and limits of the Raft core. All members of a cluster should use the same values. */
+
+import { BYTES_PER_MB } from '../../base/byte-units.js';
 import type { Random } from '../../base/random.js';
 import type { MemberId } from './configuration.js';
 import type { StoredState } from './protocol.js';
@@ -70,17 +72,15 @@ export const DEFAULT_TIMING: RaftTiming = {
   lostStaggerMs: 20,
 };
 
-const MIB = 1024 * 1024;
-
 export const DEFAULT_LIMITS: RaftLimits = {
-  maxEntryBytes: 4 * MIB,
-  maxUncommittedBytes: 64 * MIB,
+  maxEntryBytes: 4 * BYTES_PER_MB,
+  maxUncommittedBytes: 64 * BYTES_PER_MB,
   maxLogEntries: 1_000_000,
-  maxAppendBytes: MIB,
+  maxAppendBytes: BYTES_PER_MB,
   maxInflightMessages: 256,
-  maxInflightBytes: 16 * MIB,
-  maxRecentBytes: 32 * MIB,
-  snapshotChunkBytes: MIB,
+  maxInflightBytes: 16 * BYTES_PER_MB,
+  maxRecentBytes: 32 * BYTES_PER_MB,
+  snapshotChunkBytes: BYTES_PER_MB,
   maxWaitingReads: 10_000,
   maxPromotionLag: 1_000,
 };

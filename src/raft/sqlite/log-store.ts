@@ -10,6 +10,7 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { assert, assertPresent } from '../../base/assert.js';
+import { BYTES_PER_MB } from '../../base/byte-units.js';
 import { MesoError } from '../../base/error.js';
 import type { BootstrapState } from '../core/bootstrap/protocol.js';
 import { type Configuration, EMPTY_CONFIGURATION } from '../core/configuration.js';
@@ -33,7 +34,6 @@ import { replaceStateTables, SnapshotReceiver } from './snapshot-receiver.js';
 import { writeSnapshot } from './snapshot-writer.js';
 import { UnappliedTail } from './unapplied-tail.js';
 
-const MIB = 1024 * 1024;
 /**
  * Time budget of one apply slice; persists run between slices. `APPLY_READ_BYTES` is roughly what one slice can apply.
  */
@@ -63,11 +63,11 @@ export interface LogStoreLimits {
 
 const DEFAULT_LIMITS: LogStoreLimits = {
   keepEntries: 100_000,
-  keepBytes: 64 * MIB,
-  recentBytes: 8 * MIB,
+  keepBytes: 64 * BYTES_PER_MB,
+  recentBytes: 8 * BYTES_PER_MB,
   holdFactor: 4,
   holdMs: 60_000,
-  maxSnapshotWalBytes: 512 * MIB,
+  maxSnapshotWalBytes: 512 * BYTES_PER_MB,
 };
 
 export interface LogStoreOptions {

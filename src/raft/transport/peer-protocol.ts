@@ -2,6 +2,8 @@
  * Constants and types of the peer protocol. The messages are defined in src/wire/proto/mesoctl/peer.proto, and
  * src/raft/DESIGN.md explains the limits.
  */
+
+import { BYTES_PER_MB } from '../../base/byte-units.js';
 import type { BootstrapMessage, PeerAnnouncement } from '../core/bootstrap/protocol.js';
 import type { MemberId } from '../core/configuration.js';
 import type { Message } from '../core/protocol.js';
@@ -9,8 +11,6 @@ import type { TransportLimits } from './transport.js';
 
 /** Peer protocol versions that this build supports. Peers use the highest common version. */
 export const PEER_PROTOCOL_VERSION_RANGE = { min: 1, max: 1 } as const;
-
-const MIB = 1024 * 1024;
 
 export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
   connectTimeoutMs: 2_000,
@@ -20,8 +20,8 @@ export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
   loopbackReconnectMaxMs: 100,
   idleTimeoutMs: 6_000,
   maxHelloBytes: 16 * 1024,
-  maxFrameBytes: 16 * MIB,
-  maxQueuedBytes: 32 * MIB,
+  maxFrameBytes: 16 * BYTES_PER_MB,
+  maxQueuedBytes: 32 * BYTES_PER_MB,
   maxUnidentified: 32,
   maxAccepted: 256,
 };

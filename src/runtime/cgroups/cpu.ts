@@ -10,8 +10,8 @@ const WEIGHT_PER_CPU = 100;
 /** Weight of one revocable CPU. */
 const WEIGHT_PER_REVOCABLE_CPU = 1;
 const MAX_WEIGHT = 10_000;
-const PERIOD_US = 100_000;
-const MIN_QUOTA_US = 1000;
+export const PERIOD_US = 100_000;
+export const MIN_QUOTA_US = 1000;
 const USEC_PER_SEC = 1_000_000;
 
 /** Returns the cpu.weight for a request of `cpus` cores. Above 100 cores it is capped at the kernel's maximum. */

@@ -4,6 +4,7 @@
  */
 import { access, constants, readFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
+import { unescapeOctal } from '../sandbox/mount-points.js';
 
 /** The controllers that our isolators use. */
 export type Controller = 'cpu' | 'cpuset' | 'hugetlb' | 'io' | 'memory' | 'pids';
@@ -35,12 +36,8 @@ export function parseCgroupMountinfo(mountinfo: string): readonly CgroupMount[] 
     const [type, , options] = right?.split(' ') ?? [];
     if (root === undefined || path === undefined || (type !== 'cgroup' && type !== 'cgroup2')) return [];
     const version = type === 'cgroup' ? 1 : 2;
-    return [{ version, root: undoEscapes(root), path: undoEscapes(path), options: options?.split(',') ?? [] }];
+    return [{ version, root: unescapeOctal(root), path: unescapeOctal(path), options: options?.split(',') ?? [] }];
   });
-}
-
-function undoEscapes(path: string): string {
-  return path.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)));
 }
 
 /** Returns the cgroup2 mount points listed in `mountinfo`. */

@@ -2,12 +2,13 @@
  * The memory controller: settings and statistics. Pure. An update only raises the hard limit, because lowering it could
  * kill a running task; an explicit resize uses `lower-memory.ts`. See docs/protocol.md#cgroup-limits.
  */
+
+import { BYTES_PER_MB } from '../../base/byte-units.js';
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { CgroupWrite } from './cgroup.js';
 import { parseFlatKeyed } from './flat-keyed.js';
 
-const BYTES_PER_MB = 1024 * 1024;
 const MIN_MEM_BYTES = 32 * BYTES_PER_MB;
 const OOM_GROUP: CgroupWrite = { file: 'memory.oom.group', value: '1' };
 

@@ -1,12 +1,12 @@
 /** Measures the disk usage of containers sequentially and reports those over quota. */
+
+import { BYTES_PER_MB } from '../../base/byte-units.js';
 import { getErrorMessage } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { ContainerResources } from '../isolators/isolator.js';
 import { Poller } from '../monitoring/poller.js';
 import { WatchedContainers, type WatchedGroup } from '../monitoring/watched-containers.js';
 import type { DiskMeter } from './disk-meter.js';
-
-const BYTES_PER_MB = 1024 * 1024;
 
 export interface DiskUsageMonitorSettings {
   /** Interval between measurements. */

@@ -4,6 +4,7 @@
  */
 import { hostname as machineName } from 'node:os';
 import { MesoError } from '../../base/error.js';
+import { SIGTERM } from '../../base/signals.js';
 import type { ContainerSpec, DockerSemanticsSpec } from '../containerizer.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
 import { CLONE_NEWUSER } from '../isolators/namespaces/clone-flags.js';
@@ -16,8 +17,6 @@ import type { UserIds } from '../users/users.js';
 import { probeIdMappedMounts } from '../volumes/id-mapped-mounts.js';
 import { readImageFile } from './image-file.js';
 import { type ImageUser, type PasswdAndGroupContents, resolveImageUser } from './image-user.js';
-
-const SIGTERM = 15;
 
 /** The user and hostname of a process, which apply in addition to the image's environment variables. */
 export interface ImageUserAndHostname {

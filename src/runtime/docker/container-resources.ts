@@ -1,4 +1,6 @@
 /** Translates requests and limits into Docker's resource fields, with the same values as in cgroups/. Pure. */
+
+import { MIN_QUOTA_US, PERIOD_US } from '../cgroups/cpu.js';
 import { memoryLowBytes, memoryMaxBytes } from '../cgroups/memory.js';
 import type { ContainerSpec } from '../containerizer.js';
 import type { EngineResources } from './engine/engine.js';
@@ -8,8 +10,6 @@ const SHARES_PER_CPU = 1024;
 const SHARES_PER_REVOCABLE_CPU = 10;
 const MIN_SHARES = 2;
 const MAX_SHARES = 262_144;
-const PERIOD_US = 100_000;
-const MIN_QUOTA_US = 1000;
 /** Docker's update call cannot remove a memory limit, so this value exceeds the memory of any host. */
 const NO_MEMORY_LIMIT = 2 ** 60;
 const NO_CPU_LIMIT = -1;

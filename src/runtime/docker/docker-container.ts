@@ -10,6 +10,7 @@ import { uptime } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Clock } from '../../base/clock.js';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { SIGKILL, SIGTERM } from '../../base/signals.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { ContainerSpec, ContainerTermination } from '../containerizer.js';
 import { killedTermination } from '../linux/termination.js';
@@ -67,8 +68,6 @@ const POLL_INTERVAL_MS = 2_500;
  * Consecutive polls without the init process before Docker is considered hung. Docker needs a moment to report an exit.
  */
 const MAX_MISSED_POLLS = 2;
-const SIGTERM = 15;
-const SIGKILL = 9;
 
 export class DockerContainer {
   readonly containerId: string;

@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { SIGKILL } from '../../base/signals.js';
 import type { Address } from '../../net/address.js';
 import type { LabelledCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -70,7 +71,6 @@ const USAGE_TIMEOUT_MS = 3_000;
  * that.
  */
 const REMOVAL_DELAY_MS = 10_000;
-const SIGKILL = 9;
 
 export class DockerContainerizer implements NonMesosContainerizer {
   readonly #options: DockerContainerizerOptions;

@@ -1,7 +1,7 @@
 /** Converts Docker's signal names to Linux signal numbers. Pure. */
 import { constants } from 'node:os';
+import { SIGRTMIN } from '../../base/signals.js';
 
-const SIGRTMIN = 34;
 const SIGRTMAX = 64;
 
 /** Accepts forms such as `15`, `TERM`, `SIGTERM` and `SIGRTMIN+3`. Returns undefined for an unknown signal. */

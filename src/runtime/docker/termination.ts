@@ -1,10 +1,11 @@
 /** Converts Docker's state of an exited container to a `ContainerTermination`. Pure. */
+
+import { BYTES_PER_MB } from '../../base/byte-units.js';
+import { SIGKILL } from '../../base/signals.js';
 import type { ContainerTermination } from '../containerizer.js';
 import type { EngineContainer } from './engine/engine.js';
 import { exitCodeToWaitStatus } from './exit-status.js';
 
-const BYTES_PER_MB = 1024 * 1024;
-const SIGKILL = 9;
 const NEVER = '0001-01-01T00:00:00Z';
 
 /**

@@ -1,6 +1,5 @@
 /** Inspects the host for the doctor, without lasting changes. Unreadable values are omitted. */
 import { constants } from 'node:fs';
-import { access, readFile } from 'node:fs/promises';
 import { hostname, release } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
@@ -16,6 +15,7 @@ import { diagnoseBridge, findBridgeWarnings } from '../network/bridge/diagnose-b
 import { cniNetworks } from '../network/cni/cni-networks.js';
 import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../network/cni-defaults.js';
 import { getSupervisorPath } from '../supervisor-path.js';
+import { canAccess, readOrEmpty } from '../util/optional-files.js';
 import type { DoctorHostInfo, DoctorNetworkInfo } from './host-info.js';
 
 /** Short timeouts, because the command is interactive. */
@@ -135,15 +135,4 @@ async function readSysctls(): Promise<Readonly<Record<string, string>>> {
     Object.entries(SYSCTLS).map(async ([name, path]) => [name, (await readOrEmpty(path)).trim()] as const),
   );
   return Object.fromEntries(entries.filter(([, text]) => text !== ''));
-}
-
-async function canAccess(path: string, mode: number): Promise<boolean> {
-  return access(path, mode).then(
-    () => true,
-    () => false,
-  );
-}
-
-async function readOrEmpty(path: string): Promise<string> {
-  return readFile(path, 'utf8').catch(() => '');
 }

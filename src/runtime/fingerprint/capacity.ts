@@ -5,9 +5,9 @@
  * of stopping the agent.
  */
 
+import { BYTES_PER_MB } from '../../base/byte-units.js';
 import type { TaskLimits } from './task-limits.js';
 
-const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;
 const DEFAULT_CPUS = 1;
 const DEFAULT_MEM_MB = 1024;
@@ -95,19 +95,19 @@ function ofAll(total: number | undefined): string {
 }
 
 function toMb(bytes: number): number {
-  return Math.floor(bytes / MIB);
+  return Math.floor(bytes / BYTES_PER_MB);
 }
 
 /** Returns the memory to offer: the total minus 1 GB, or half if the host has less than 2 GB. */
 export function offeredMemMb(totalBytes: number | undefined): number {
   if (totalBytes === undefined) return DEFAULT_MEM_MB;
-  return Math.floor((totalBytes >= 2 * GIB ? totalBytes - GIB : totalBytes / 2) / MIB);
+  return Math.floor((totalBytes >= 2 * GIB ? totalBytes - GIB : totalBytes / 2) / BYTES_PER_MB);
 }
 
 /** Returns the disk space to offer: the total minus 5 GB, or half if the disk has less than 10 GB. */
 export function offeredDiskMb(totalBytes: number | undefined): number {
   if (totalBytes === undefined) return DEFAULT_DISK_MB;
-  return Math.floor((totalBytes >= 10 * GIB ? totalBytes - 5 * GIB : totalBytes / 2) / MIB);
+  return Math.floor((totalBytes >= 10 * GIB ? totalBytes - 5 * GIB : totalBytes / 2) / BYTES_PER_MB);
 }
 
 /** Formats the detected resources that the operator did not list in --resources. Returns '' if all are listed. */

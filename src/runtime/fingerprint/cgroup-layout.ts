@@ -2,8 +2,8 @@
  * Detects the host's cgroup hierarchies for display and advice (cgroups(7)). Isolators do not depend on it; they run
  * their own probes.
  */
-import { readFile } from 'node:fs/promises';
 import { type CgroupHierarchy, findCgroupHierarchy } from '../cgroups/hierarchy.js';
+import { readOrEmpty } from '../util/optional-files.js';
 
 export interface CgroupLayout {
   /**
@@ -76,8 +76,4 @@ function heldByV1(cgroups: string): readonly string[] {
     .map((line) => line.split(/\s+/))
     .filter(([, hierarchy, , enabled]) => hierarchy !== '0' && enabled === '1')
     .map(([name]) => name ?? '');
-}
-
-async function readOrEmpty(path: string): Promise<string> {
-  return readFile(path, 'utf8').catch(() => '');
 }

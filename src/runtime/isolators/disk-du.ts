@@ -3,14 +3,13 @@
  * --enforce-container-disk-quota. See docs/protocol.md#isolators.
  */
 
+import { BYTES_PER_MB } from '../../base/byte-units.js';
 import { type DiskMeter, SandboxMeter } from '../disk/disk-meter.js';
 import { type DiskQuotaViolation, DiskUsageMonitor, diskQuotaBytes } from '../disk/usage-monitor.js';
 import { writableLayersDir } from '../sandbox/paths.js';
 import type { IsolatorContext } from './definition.js';
 import type { ContainerLimitation, Isolator } from './isolator.js';
 import { pollingIsolator } from './polling-isolator.js';
-
-const BYTES_PER_MB = 1024 * 1024;
 
 export interface DiskSettings extends IsolatorContext {
   readonly containerDiskWatchIntervalMs: number;

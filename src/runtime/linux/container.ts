@@ -4,6 +4,7 @@
  */
 
 import type { Duplex } from 'node:stream';
+import { SIGKILL, SIGTERM } from '../../base/signals.js';
 import { deferred } from '../../base/system/deferred.js';
 import { Semaphore } from '../../base/system/semaphore.js';
 import type { Address } from '../../net/address.js';
@@ -26,8 +27,6 @@ import {
 } from '../process/process-tree.js';
 import { sendSignal, sendSignalToAll } from '../process/send-signal.js';
 
-const SIGKILL = 9;
-const SIGTERM = 15;
 const SIGCONT = 18;
 const SIGSTOP = 19;
 /** Signal that makes init kill its descendants. See supervisor/descendants.h. */

@@ -16,6 +16,7 @@ import type { CgroupPaths, LaunchContribution } from '../isolators/isolator.js';
 import type { LaunchPlan } from '../launcher/launch-plan.js';
 import { prepareLxcContainer } from '../lxc/prepare-system.js';
 import { isDirectoryImageName } from '../provision/system-image.js';
+import { SANDBOX_MODE } from '../sandbox/create.js';
 import type { ContainerStateSection } from '../state/container-state-store.js';
 import { readEncodedPrivileges } from '../state/records.js';
 import { getSupervisorPath } from '../supervisor-path.js';
@@ -32,8 +33,6 @@ import { buildLaunchPlan, mergeIsolatorEnvironment, resolveUserToSwitchTo } from
 import type { Container } from './container.js';
 import type { HostRuntime } from './host-runtime.js';
 import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
-
-const SANDBOX_MODE = 0o750;
 
 /** The running container that a new one joins or is nested in. Its limits and its termination apply to both. */
 interface RunningParent {

@@ -1,10 +1,11 @@
 /** Converts a supervisor's status record to a `ContainerTermination`. Pure. */
+
+import { SIGKILL } from '../../base/signals.js';
 import type { ContainerTermination } from '../containerizer.js';
 import { describeExternalOomKill, memoryLimitation } from '../isolators/cgroups/cgroups-mem.js';
 import type { ContainerLimitation } from '../isolators/isolator.js';
 import type { ContainerStatusRecord, FinalMemoryCounters } from '../state/records.js';
 
-const SIGKILL = 9;
 const PIDS_LIMIT = {
   cause: "the container reached its limit of processes and threads (the agent's --pids-limit)",
   failureCause: 'pids-limit',

@@ -3,12 +3,11 @@
  * the inner container, and SIGTERM becomes the system's shutdown signal.
  */
 import { readFile } from 'node:fs/promises';
+import { SIGKILL, SIGTERM } from '../../base/signals.js';
 import { Container, type InitProcessId } from '../linux/container.js';
 import { findDescendants, findNamespacePids } from '../process/process-tree.js';
 import { sendSignal, sendSignalToAll } from '../process/send-signal.js';
 
-const SIGKILL = 9;
-const SIGTERM = 15;
 const SIGPWR = 30;
 /** The C library's SIGRTMIN+3, which halts systemd. */
 const HALT = 37;

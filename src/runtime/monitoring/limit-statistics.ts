@@ -2,10 +2,10 @@
  * Converts requests and limits to statistics. The request is the soft limit, a hard limit appears only if there is one,
  * and "unlimited" is reported as the host's capacity. Pure. Source: `usage` of the apache/mesos containerizer.
  */
+
+import { BYTES_PER_MB } from '../../base/byte-units.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ContainerResources } from '../isolators/isolator.js';
-
-const BYTES_PER_MB = 1024 * 1024;
 
 export interface LimitContext {
   /** Whether a CPU request without a limit is enforced as a hard limit. */

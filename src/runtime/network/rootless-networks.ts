@@ -3,6 +3,7 @@
  * before the task starts. That process is persisted, so that a later agent can kill it.
  */
 import { MesoError } from '../../base/error.js';
+import { SIGKILL } from '../../base/signals.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
 import type { ContainerSpec } from '../containerizer.js';
@@ -13,7 +14,6 @@ import type { ContainerInterface } from './container-networks.js';
 import { portMappingsOf } from './interfaces.js';
 import { canOpenTun, findUserModeProgram, startUserModeNetwork, USER_MODE_ADDRESSES } from './user-mode.js';
 
-const SIGKILL = 9;
 const BRIDGE = 'bridge';
 
 /** A container's network state, persisted as JSON while the container exists. */

@@ -1,6 +1,6 @@
 /** Starts slirp4netns or pasta, which connect a network namespace to the host without privileges and forward its published ports. */
 import { constants } from 'node:fs';
-import { access, mkdtemp, open, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, open, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { addAbortSignal } from 'node:stream';
@@ -10,6 +10,7 @@ import { getErrorMessage, MesoError } from '../../base/error.js';
 import { dialUnixSocket } from '../../net/dial.js';
 import { SEARCH_PATH } from '../process/search-path.js';
 import { type ChildProcess, killGroup, startProcess } from '../process/start-process.js';
+import { canAccess } from '../util/optional-files.js';
 import type { PortMapping } from './network.js';
 
 /** Default addresses of slirp4netns. All containers use the same ones, because each has a private network. */
@@ -34,19 +35,12 @@ export interface UserModeRequest {
 export async function findUserModeProgram(): Promise<string | undefined> {
   const directories = `${process.env.PATH}:${SEARCH_PATH}`.split(':').filter((path) => path.startsWith('/'));
   for (const path of PROGRAMS.flatMap((name) => directories.map((directory) => join(directory, name))))
-    if (await isAccessible(path, constants.X_OK)) return path;
+    if (await canAccess(path, constants.X_OK)) return path;
   return undefined;
 }
 
 export function canOpenTun(): Promise<boolean> {
-  return isAccessible('/dev/net/tun', constants.R_OK | constants.W_OK);
-}
-
-function isAccessible(path: string, mode: number): Promise<boolean> {
-  return access(path, mode).then(
-    () => true,
-    () => false,
-  );
+  return canAccess('/dev/net/tun', constants.R_OK | constants.W_OK);
 }
 
 /** Starts the network process and waits until the interface is up and all ports are forwarded. Throws LAUNCH_FAILED. */

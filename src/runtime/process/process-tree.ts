@@ -8,7 +8,7 @@ import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { pageBytes } from '../../base/system/page-size.js';
 
 /** USER_HZ, which is 100 on every Linux architecture that Node supports. */
-const TICKS_PER_SEC = 100;
+export const TICKS_PER_SEC = 100;
 /** Processes to read per event-loop tick, which takes about 1 ms. */
 const READ_BATCH_SIZE = 64;
 /** Process name of a container's init, set by supervisor/init.c. */

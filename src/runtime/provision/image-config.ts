@@ -1,4 +1,6 @@
 /** Extracts runtime settings from an untrusted image configuration. Malformed fields are ignored. Pure. */
+
+import { fieldsOf } from '../../base/json-object.js';
 import { ImageFailure } from './image-source.js';
 import type { ExposedPort, ImageDockerSettings, ImageHealthCheck, ImageRuntimeConfig } from './images.js';
 
@@ -72,10 +74,6 @@ function readHealthCheck({ Interval, Retries, StartInterval, StartPeriod, Test, 
 
 function textOf(value: unknown): string | undefined {
   return typeof value === 'string' && value !== '' ? value : undefined;
-}
-
-function fieldsOf(value: unknown): Fields {
-  return typeof value === 'object' && value !== null ? (value as Fields) : {};
 }
 
 /** Returns the value if it is a non-empty list of strings. */

@@ -2,6 +2,8 @@
  * Parses and validates untrusted Docker (schema 2) and OCI manifests, indexes and layer lists. Pure except for reading
  * the host's platform.
  */
+
+import { fieldsOf } from '../../base/json-object.js';
 import { type AlternativeBlobSources, ImageFailure, type LayerDescriptor } from './image-source.js';
 import { describePlatform, ownPlatform, type Platform, rankPlatform } from './platform.js';
 import { isDigest } from './reference.js';
@@ -169,10 +171,6 @@ function parseJson(bytes: Buffer, what: string): unknown {
   } catch {
     throw malformed(what);
   }
-}
-
-function fieldsOf(value: unknown): Fields {
-  return typeof value === 'object' && value !== null ? (value as Fields) : {};
 }
 
 function listOf(value: unknown): readonly unknown[] {

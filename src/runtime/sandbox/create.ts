@@ -33,7 +33,7 @@ import {
   taskLink,
 } from './paths.js';
 
-const SANDBOX_MODE = 0o750;
+export const SANDBOX_MODE = 0o750;
 const PARENT_MODE = 0o755;
 
 export interface CreateSandboxOptions {

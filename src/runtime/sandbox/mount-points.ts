@@ -12,6 +12,6 @@ export function mountPointsBelow(mountinfo: string, path: string): readonly stri
 }
 
 /** Decodes the three-digit octal escapes used for spaces, tabs, newlines and backslashes. */
-function unescapeOctal(text: string): string {
+export function unescapeOctal(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)));
 }

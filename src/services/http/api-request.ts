@@ -1,5 +1,6 @@
 /** Request context for routes: the caller, the query and body, and the active scheduler. */
 
+import { isJsonObject } from '../../base/json-object.js';
 import { HTTP_STATUS_OF_REJECTION, isRejection } from '../../base/rejection.js';
 import { decodeText } from '../../base/text/decode-text.js';
 import { formatCount } from '../../base/text/format.js';
@@ -150,7 +151,7 @@ export class ApiRequest {
   async readFields(): Promise<JsonFields | ErrorReply> {
     const read = await this.readJson();
     if (isErrorReply(read)) return read;
-    return isJsonFields(read.value) ? read.value : wrongJsonTypeReply('an object');
+    return isJsonObject(read.value) ? read.value : wrongJsonTypeReply('an object');
   }
 
   async readJson(): Promise<{ readonly value: unknown } | ErrorReply> {
@@ -182,8 +183,4 @@ export class ApiRequest {
       `The request is too large to process at once: the limit is about ${formatCount(MAX_WORK)} JSON values. Change fewer apps at a time, or shorten their lists and constraint patterns`,
     );
   }
-}
-
-export function isJsonFields(value: unknown): value is JsonFields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,4 +1,6 @@
 /** Warnings about the parts of a definition that are accepted but have no effect. Pure. */
+
+import { isJsonContainer } from '../../base/json-object.js';
 import type { FieldPath } from './spec-errors.js';
 
 export interface SpecWarning {
@@ -20,7 +22,7 @@ export function prefixWarningPaths(prefix: FieldPath, warnings: readonly SpecWar
 
 /** Reports the keys of `given`, at any depth, that a schema dropped when it produced `parsed`. Empty values and `x-*` keys are not reported. */
 export function unknownKeyWarnings(given: unknown, parsed: unknown): SpecWarning[] {
-  if (given === parsed || !isContainer(given) || !isContainer(parsed)) return [];
+  if (given === parsed || !isJsonContainer(given) || !isJsonContainer(parsed)) return [];
   return Object.entries(given).flatMap(([key, value]) => {
     const at = [Array.isArray(given) ? Number(key) : key];
     if (Object.hasOwn(parsed, key)) return prefixWarningPaths(at, unknownKeyWarnings(value, parsed[key]));
@@ -30,13 +32,9 @@ export function unknownKeyWarnings(given: unknown, parsed: unknown): SpecWarning
 
 /** Whether a value is null, undefined, or an empty string, array or object. Clients send such values for unset keys. */
 export function isEmpty(value: unknown): boolean {
-  return isContainer(value) ? Object.keys(value).length === 0 : (value ?? '') === '';
+  return isJsonContainer(value) ? Object.keys(value).length === 0 : (value ?? '') === '';
 }
 
 export function withoutEmpty(object: object): Record<string, unknown> {
   return Object.fromEntries(Object.entries(object).filter(([, value]) => !isEmpty(value)));
-}
-
-function isContainer(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null;
 }

@@ -1,4 +1,6 @@
 /** Polls an agent for the resource usage of a task's container. */
+
+import { BYTES_PER_MB } from '../../base/byte-units.js';
 import type { AgentClient } from '../../client/agent-client.js';
 import type { AgentEndpoint } from '../../client/agent-endpoint.js';
 import type { UsagePoint } from '../../wire/gen/mesoctl-agent.js';
@@ -98,8 +100,6 @@ async function sample(
   )?.resource_statistics;
 }
 
-const MB = 1024 * 1024;
-
 /** Converts a statistics sample to usage. CPU usage needs two samples, so it is undefined without `earlier`. */
 function computeContainerUsage(
   sample: mesos.ResourceStatistics,
@@ -127,5 +127,5 @@ function cpuSeconds({ cpus_user_time_secs, cpus_system_time_secs }: mesos.Resour
 }
 
 function megabytes(bytes: number | bigint | undefined): number | undefined {
-  return bytes === undefined ? undefined : Number(bytes) / MB;
+  return bytes === undefined ? undefined : Number(bytes) / BYTES_PER_MB;
 }

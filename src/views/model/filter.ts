@@ -5,6 +5,8 @@
  * The filter is reparsed on every keystroke, so parsing never throws: an invalid term is ignored and reported in
  * `error`. Time-based terms report when their result will change, so views need not poll them. Pure.
  */
+
+import { BYTES_PER_MB } from '../../base/byte-units.js';
 import { isRejection, type Rejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { parseSize } from '../../base/text/size.js';
@@ -235,13 +237,11 @@ const EXPECTED_OPERAND: Readonly<Record<FieldKind, string>> = {
 /** Parses an operand into the field's unit: seconds for times, megabytes for sizes. Undefined if it is invalid. */
 function parseQuantity(kind: FieldKind, text: string): number | undefined {
   if (kind === 'age' || kind === 'left') return unlessRejected(parseDuration(text, { bareMs: 1000 }), 1000);
-  if (kind === 'size') return unlessRejected(parseSize(text, { bareBytes: MEGABYTE }), MEGABYTE);
+  if (kind === 'size') return unlessRejected(parseSize(text, { bareBytes: BYTES_PER_MB }), BYTES_PER_MB);
   const [, digits, unit] = /^(\d+(?:\.\d+)?)(%?)$/.exec(text) ?? [];
   if (digits === undefined || (unit === '%' && kind !== 'share')) return undefined;
   return kind === 'share' ? Number(digits) / 100 : Number(digits);
 }
-
-const MEGABYTE = 1024 ** 2;
 
 function unlessRejected(parsed: number | Rejection, perUnit: number): number | undefined {
   return isRejection(parsed) ? undefined : parsed / perUnit;

@@ -5,6 +5,8 @@
  * Invariants: Ctrl-C and terminal disconnects are handled regardless of the screens; all changes since the last frame
  * are coalesced into one redraw; nothing is drawn while a shell has the terminal.
  */
+
+import { SIGINT } from '../../base/signals.js';
 import type { IoCommand } from '../control/ui-commands.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 import { KeyInput, type KeyPress } from './key-input.js';
@@ -23,7 +25,6 @@ export interface TopScreenOptions {
   readonly onCommand: (command: IoCommand) => void;
 }
 
-const SIGINT = 2;
 /** Maximum number of keys buffered before the screens are attached. */
 const MAX_EARLY_KEYS = 64;
 /** Maximum length of the base64 payload that terminals accept in an OSC 52 clipboard sequence. */

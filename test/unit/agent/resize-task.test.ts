@@ -37,6 +37,7 @@ describe('a task that is resized', () => {
     const agent = running();
     agent.frame(order('t1', sized(2, 256)));
     expect(amountsOf(taskOf(agent)?.info.resources)).toEqual([2, 512]);
+    expect(taskOf(agent)).toMatchObject({ effective: undefined });
     const [effect] = agent.take('resize-task');
     expect(effect).toMatchObject({ type: 'afterPersist', uuid: UUID, size: { requests: { cpus: 2, memMb: 256 } } });
     expect(agent.store.read().tasks[0]).toMatchObject({ resize: { uuid: UUID, before: sized(1, 512) } });

@@ -148,7 +148,7 @@ function allocationRoleOf(resources: readonly mesos.Resource[] | undefined): str
   return resources?.[0]?.allocation_info?.role;
 }
 
-function* allFrameworks(view: AgentView): Iterable<FrameworkView> {
+export function* allFrameworks(view: AgentView): Iterable<FrameworkView> {
   yield* view.frameworks.values();
   yield* view.completedFrameworks.values();
 }

@@ -8,6 +8,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
+import { SIGKILL } from '../../../base/signals.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { randomUuid } from '../../../base/system/random.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
@@ -36,7 +37,6 @@ import { buildClientContainerSpec, validateLaunchCall } from './launch-spec.js';
 const MAX_LIVE = 1_000;
 const MAX_REMEMBERED = 1_000;
 const MAX_CONCURRENT_LAUNCHES = 8;
-const SIGKILL = 9;
 const SHUTDOWN_TIMEOUT_MS = 5_000;
 
 export interface ClientContainerManagerOptions {

@@ -4,6 +4,7 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import { redactExecutorSecrets } from '../../../wire/hide-secrets.js';
 import { canonicalInt64 } from '../../../wire/int64.js';
 import { isTerminal } from '../../../wire/task-state.js';
+import { allFrameworks } from '../auth/objects.js';
 import { toMesosOperation } from '../core/model/operation.js';
 import type { AgentView, ExecutorView, FrameworkView, TaskView } from '../core/model/view.js';
 import { toMesosTask } from '../core/registration/describe-agent.js';
@@ -104,9 +105,4 @@ export function runningExecutors(view: AgentView): readonly ExecutorView[] {
   return [...view.frameworks.values()].flatMap((framework) =>
     [...framework.executors.values()].filter(({ container }) => container.phase === 'running'),
   );
-}
-
-function* allFrameworks(view: AgentView): Iterable<FrameworkView> {
-  yield* view.frameworks.values();
-  yield* view.completedFrameworks.values();
 }

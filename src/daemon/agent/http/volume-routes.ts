@@ -1,4 +1,6 @@
 /** Serves `/volumes`: the agent's persistent volumes, their usage, and their contents as tar streams. See docs/extension-api.md#volumes. */
+
+import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { type Deferred, deferred } from '../../../base/system/deferred.js';
 import { authorizedPerObject, FILTERED_ACCESS } from '../../../http/auth/access.js';
@@ -28,7 +30,6 @@ interface KnownVolume extends Volume {
   readonly usedBy: string | undefined;
 }
 
-const MIB = 1024 ** 2;
 const MAX_AUDITED_CHARS = 600;
 const EXPORT_LIMITS = {
   ...OPERATOR_STREAM_LIMITS,
@@ -173,7 +174,7 @@ function knownVolumes({ transfers }: AgentHandlerContext, view: AgentView): read
       if (volume === undefined || isRejection(volume)) return [];
       const activity = transfers.activityOf(volume);
       const usedBy = activity === undefined ? users.get(volumeKey(volume)) : `a running ${activity}`;
-      const sizeBytes = Math.round((resource.scalar?.value ?? 0) * MIB);
+      const sizeBytes = Math.round((resource.scalar?.value ?? 0) * BYTES_PER_MB);
       return [{ ...volume, sizeBytes, creator: resource.disk?.persistence?.principal, usedBy }];
     });
 }

@@ -5,13 +5,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { parseFlatKeyed } from '../../../runtime/cgroups/flat-keyed.js';
+import { TICKS_PER_SEC } from '../../../runtime/process/process-tree.js';
 
-/** The unit of /proc/stat (USER_HZ). */
-const TICKS_PER_SEC = 100;
 const USEC_PER_SEC = 1_000_000;
 const KB_PER_MB = 1024;
-const BYTES_PER_MB = 1024 * 1024;
 
 export interface MachineReading {
   /** Cumulative busy time of all cores. */

@@ -11,6 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { unreachable } from '../../../base/assert.js';
 import { getErrorMessage } from '../../../base/error.js';
 import { formatUuid } from '../../../base/random.js';
+import { SIGTERM } from '../../../base/signals.js';
 import { systemRandom } from '../../../base/system/random.js';
 import type { TlsTrustConfig } from '../../../net/trust.js';
 import type { ContainerTermination } from '../../../runtime/containerizer.js';
@@ -45,7 +46,6 @@ import { TaskVolumes } from './task-volumes.js';
 
 /** The agent's link channel. It is the only channel on the connection. */
 const CHANNEL = 1;
-const SIGTERM = 15;
 /** A launch can wait in its slot for a whole batch window (core-driver.ts), so too few slots limit the launch rate. */
 const MAX_CONCURRENT_LAUNCHES = 64;
 /** Interval of host resource checks. A disk can fill in seconds, and a check takes microseconds. */

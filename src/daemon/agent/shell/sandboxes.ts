@@ -3,7 +3,7 @@
  * directory, so a single attachment exposes each as soon as it exists. See docs/protocol.md#sandboxes.
  */
 import { statfsSync, utimesSync } from 'node:fs';
-import { mkdir, readdir } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
@@ -18,6 +18,7 @@ import {
   frameworkDir,
   runDir,
 } from '../../../runtime/sandbox/paths.js';
+import { entriesOf } from '../../../runtime/util/optional-files.js';
 import type { ActionObject } from '../../../security/rules/approver.js';
 import { recordSandboxOwner } from '../auth/sandbox-owner.js';
 
@@ -121,10 +122,10 @@ export class Sandboxes {
   async retireLeftovers(agentId: string | undefined, isLive: (containerId: string) => boolean): Promise<void> {
     const { workDir } = this.#options;
     this.#used = new Set();
-    for (const id of await namesIn(agentsDir(workDir)))
+    for (const id of await entriesOf(agentsDir(workDir)))
       if (id !== 'latest' && id !== agentId) this.#scheduleUnused(agentDir(workDir, id));
     if (agentId !== undefined)
-      for (const frameworkId of await namesIn(`${agentDir(workDir, agentId)}/frameworks`))
+      for (const frameworkId of await entriesOf(`${agentDir(workDir, agentId)}/frameworks`))
         await this.#retireRuns({ agentId, frameworkId }, isLive);
     this.#used = undefined;
   }
@@ -135,9 +136,9 @@ export class Sandboxes {
   ): Promise<void> {
     const { workDir } = this.#options;
     let frameworkIsLive = false;
-    for (const executorId of await namesIn(`${frameworkDir(workDir, ids)}/executors`)) {
+    for (const executorId of await entriesOf(`${frameworkDir(workDir, ids)}/executors`)) {
       const executor = executorDir(workDir, { ...ids, executorId });
-      const executorIsLive = (await namesIn(`${executor}/runs`)).some(isLive);
+      const executorIsLive = (await entriesOf(`${executor}/runs`)).some(isLive);
       frameworkIsLive ||= executorIsLive;
       if (executorIsLive || this.#used?.has(executor) === true) await this.#scheduleRuns(executor, isLive);
       else this.#schedule(executor);
@@ -149,7 +150,7 @@ export class Sandboxes {
    * Schedules the finished runs of an executor that is still in use. Runs that are already scheduled keep their age.
    */
   async #scheduleRuns(executor: string, isLive: (containerId: string) => boolean): Promise<void> {
-    for (const run of await namesIn(`${executor}/runs`)) {
+    for (const run of await entriesOf(`${executor}/runs`)) {
       const path = `${executor}/runs/${run}`;
       if (run !== 'latest' && !isLive(run) && !this.#options.collector.isScheduled(path)) this.#scheduleUnused(path);
     }
@@ -186,10 +187,6 @@ function lacksInodes(path: string): boolean {
     // Creating the sandbox will report the error.
     return false;
   }
-}
-
-async function namesIn(path: string): Promise<readonly string[]> {
-  return readdir(path).catch(() => []);
 }
 
 /** Sets the modification time to now. A missing directory is ignored. */

@@ -5,6 +5,8 @@
  * Invariants: revisions and lease tokens come from one monotonic counter. A namespace's `keys`, `bytes` and `leases`
  * match its contents. Each operation carries the leader's limits, so that all members reach the same result.
  */
+
+import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
 import type { RegistryResult } from '../core/protocol.js';
@@ -38,7 +40,6 @@ export interface StoreTables {
 }
 
 const NEW: Omit<NamespaceUsage, 'owner'> = { keys: 0, bytes: 0, leases: 0 };
-const MIB = 1024 * 1024;
 
 export function writeStore(tables: StoreTables, operation: registry.WriteStore): RegistryResult {
   const { namespace: name, changes = [], lease, limits, writer } = operation;
@@ -145,12 +146,12 @@ function checkLimits(
   if (after.keys > before.keys && after.keys > limits.namespace_keys)
     return `The namespace ${name} is full: the limit is ${limits.namespace_keys} keys`;
   if (after.bytes > before.bytes && after.bytes > namespaceBytes)
-    return `The namespace ${name} is full: the limit is ${namespaceBytes / MIB} MiB`;
+    return `The namespace ${name} is full: the limit is ${namespaceBytes / BYTES_PER_MB} MiB`;
   const isNew = before.keys + before.leases === 0;
   if (after.bytes <= before.bytes && after.leases <= before.leases && !isNew) return undefined;
   const totals = tables.totals();
   if (totals.bytes + after.bytes - before.bytes > totalBytes && after.bytes > before.bytes)
-    return `The store is full: the limit is ${totalBytes / MIB} MiB (--store-limit of the masters)`;
+    return `The store is full: the limit is ${totalBytes / BYTES_PER_MB} MiB (--store-limit of the masters)`;
   if (after.leases > before.leases && totals.leases >= limits.leases)
     return `The store has reached its limit of ${limits.leases} leases`;
   if (isNew && after.keys + after.leases > 0 && totals.namespaces >= limits.namespaces)

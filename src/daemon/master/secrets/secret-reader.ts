@@ -1,5 +1,7 @@
 /** Synchronous reads of the secret store, from the records in memory. Values are decrypted on each use, never cached. */
+
 import { isDeepStrictEqual } from 'node:util';
+import { isJsonObject } from '../../../base/json-object.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { parseSecretReference, secretAllowsRole } from '../../../security/secrets/secret-rules.js';
 import { quotedExcerpt } from '../../../wire/decode-error.js';
@@ -104,8 +106,7 @@ function selectMember(secret: ResolvedSecret, key: string): ResolvedSecret | Rej
 function parseJsonObject(value: Uint8Array): Readonly<Record<string, unknown>> | undefined {
   try {
     const parsed: unknown = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(value));
-    const isObject = typeof parsed === 'object' && parsed !== null && !Array.isArray(parsed);
-    return isObject ? (parsed as Record<string, unknown>) : undefined;
+    return isJsonObject(parsed) ? parsed : undefined;
   } catch {
     // The parser's error quotes its input, so it must not be passed on.
     return undefined;

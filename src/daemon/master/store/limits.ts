@@ -1,13 +1,13 @@
 /** Limits of the store (docs/extension-api.md#the-store). Per-call limits are in wire/validation/store-call.ts. */
+
+import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
-
-const MIB = 1024 * 1024;
 
 /** Returns the store's limits. `totalBytes` is `--store-limit`, which covers all namespaces. */
 export function storeLimits(totalBytes: number): registry.StoreLimits {
   return {
-    namespace_bytes: Math.min(totalBytes, 128 * MIB),
+    namespace_bytes: Math.min(totalBytes, 128 * BYTES_PER_MB),
     namespace_keys: 100_000,
     namespaces: 64,
     total_bytes: totalBytes,
@@ -41,7 +41,7 @@ export function computeNamespaceCapacity(
 }
 
 /** Write rate limit per namespace. The log retains 64 MiB, so a master that was offline for 15 s needs no snapshot. */
-export const NAMESPACE_WRITE_RATE_LIMIT = { writesPerSecond: 1_000, bytesPerSecond: 4 * MIB, burstSeconds: 4 };
+export const NAMESPACE_WRITE_RATE_LIMIT = { writesPerSecond: 1_000, bytesPerSecond: 4 * BYTES_PER_MB, burstSeconds: 4 };
 /** Overhead charged per change for its row and index entry. */
 export const CHANGE_OVERHEAD_BYTES = 256;
 /** Maximum number of concurrent reads. Further reads get a retryable error. */

@@ -2,14 +2,13 @@
  * Tracks the exec processes of interactive sessions and checks in Docker containers. They are killed on agent shutdown.
  */
 import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { SIGKILL } from '../../../base/signals.js';
 import type { ContainerCheckpoint, ContainerizerEvents, ContainerProcess, ContainerSpec } from '../../containerizer.js';
 import type { ContainerStreams } from '../../streams/container-streams.js';
 import type { ContainerIdAndInitPid } from '../container-init.js';
 import { buildDockerContainerCheckpoint } from '../engine-checkpoint.js';
 import { DockerExec, type ExecOptions } from './exec.js';
 import { execMarkerEnvEntry, signalMarkedProcesses } from './marked-processes.js';
-
-const SIGKILL = 9;
 
 export interface DockerExecManagerOptions extends ExecOptions {
   readonly events: ContainerizerEvents;

@@ -9,8 +9,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { nextBackoffMs } from '../../../base/backoff.js';
 import type { Clock } from '../../../base/clock.js';
 import { MesoError } from '../../../base/error.js';
+import { SIGKILL } from '../../../base/signals.js';
 import { deferred } from '../../../base/system/deferred.js';
 import type { ContainerSpec, ContainerTermination } from '../../containerizer.js';
+import { SANDBOX_MODE } from '../../sandbox/create.js';
 import type { ContainerStreams } from '../../streams/container-streams.js';
 import type { ContainerIdAndInitPid } from '../container-init.js';
 import type { DockerEngine } from '../engine/engine.js';
@@ -28,8 +30,6 @@ export interface ExecOptions extends Omit<LogFileOptions, 'owner'> {
   readonly clock: Clock;
 }
 
-const SIGKILL = 9;
-const SANDBOX_MODE = 0o750;
 /** Initial interval for polling the exit status. */
 const FIRST_POLL_MS = 10;
 const MAX_POLL_MS = 2_000;

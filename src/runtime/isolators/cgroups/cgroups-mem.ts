@@ -4,6 +4,7 @@
  * docs/protocol.md#cgroup-limits.
  */
 
+import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { lowerMemoryLimit } from '../../cgroups/lower-memory.js';
 import {
   memoryLowBytes,
@@ -21,8 +22,6 @@ import type { FinalMemoryCounters } from '../../state/records.js';
 import { hasOwnLimits } from '../../validation/support.js';
 import type { HostIsolatorFactory, IsolatorHostDeps } from '../definition.js';
 import { type ContainerLimitation, type ContainerResources, createIsolator, type Isolator } from '../isolator.js';
-
-const BYTES_PER_MB = 1024 * 1024;
 
 export function cgroupsMemIsolator(): HostIsolatorFactory {
   return createOnHost;

@@ -3,6 +3,7 @@
  * Unlike in Mesos, all three are private by default.
  */
 import { existsSync } from 'node:fs';
+import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import type { ContainerSpec } from '../../containerizer.js';
 import type { MountStep } from '../../launcher/launch-plan.js';
 import { isAtOrBelow } from '../../util/path-below.js';
@@ -19,8 +20,7 @@ interface IpcSettings {
 const SHM = '/dev/shm';
 const FLAGS = MS_NOSUID | MS_NODEV | MS_NOEXEC;
 const QUEUES: MountStep = { source: 'mqueue', target: '/dev/mqueue', type: 'mqueue', flags: FLAGS, data: '' };
-const MIB = 1024 ** 2;
-const DOCKER_SHM_BYTES = 64 * MIB;
+const DOCKER_SHM_BYTES = 64 * BYTES_PER_MB;
 
 export function namespacesIpcIsolator(settings: IpcSettings): Isolator {
   const queues = existsSync(QUEUES.target) ? [QUEUES] : [];
@@ -49,7 +49,7 @@ export function privateShmMount(
   // tmpfs treats size 0 as unlimited.
   if (requested === 0) throw launchFailedError('linux_info.shm_size must be above 0');
   const defaultBytes = docker?.shmSizeBytes ?? defaultShmSizeBytes ?? (docker && DOCKER_SHM_BYTES);
-  const bytes = requested === undefined ? defaultBytes : requested * MIB;
+  const bytes = requested === undefined ? defaultBytes : requested * BYTES_PER_MB;
   const data = bytes === undefined ? 'mode=1777' : `mode=1777,size=${bytes}`;
   return { source: 'shm', target: SHM, type: 'tmpfs', flags: FLAGS, data };
 }

@@ -1,9 +1,9 @@
 /** Determines the bridge's subnet: the configured one, or an unused private one that is then persisted. */
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MesoError } from '../../../base/error.js';
 import { formatSubnet, parseSubnet, type Subnet, subnetContains, subnetsOverlap } from '../../../base/subnet.js';
 import { writeDurably } from '../../../base/system/durable-file.js';
+import { readOrEmpty } from '../../util/optional-files.js';
 import { chooseSubnet } from './choose-subnet.js';
 
 /** Routes with a shorter prefix are treated as default routes, which the bridge may overlap. */
@@ -44,7 +44,7 @@ export async function findSubnet({ subnet, stateDir, bridge, routes }: SubnetReq
     .flatMap(({ range }) => range ?? [])
     .filter((range) => range.prefixLength >= WIDE_PREFIX_LENGTH);
   const file = join(stateDir, 'subnet');
-  const remembered = parseSubnet((await readText(file)).trim());
+  const remembered = parseSubnet((await readOrEmpty(file)).trim());
   const isInUse = routes.some(({ dev }) => dev === bridge.name);
   if (remembered !== undefined && (isInUse || !routed.some((range) => subnetsOverlap(remembered, range))))
     return remembered;
@@ -70,7 +70,7 @@ function includes(outer: Subnet, inner: Subnet): boolean {
  * masters.
  */
 async function readPeers(): Promise<readonly Subnet[]> {
-  const [connections = '', ...resolvers] = await Promise.all(['/proc/net/tcp', ...RESOLVER_FILES].map(readText));
+  const [connections = '', ...resolvers] = await Promise.all(['/proc/net/tcp', ...RESOLVER_FILES].map(readOrEmpty));
   return [...parseTcpPeers(connections), ...resolvers.flatMap(nameserversOf)];
 }
 
@@ -89,8 +89,4 @@ export function parseTcpPeers(connections: string): readonly Subnet[] {
 
 function nameserversOf(resolver: string): readonly Subnet[] {
   return [...resolver.matchAll(/^\s*nameserver\s+(\S+)/gm)].flatMap(([, address = '']) => parseSubnet(address) ?? []);
-}
-
-function readText(path: string): Promise<string> {
-  return readFile(path, 'utf8').catch(() => '');
 }

@@ -6,9 +6,7 @@ import { constants } from 'node:fs';
 import { open, opendir } from 'node:fs/promises';
 import type { Owner } from '../../sandbox/mkdir-beneath.js';
 import { procFdPath } from '../../sandbox/opened-node.js';
-
-/** Directory created by mkfs. */
-const LOST_AND_FOUND = 'lost+found';
+import { LOST_AND_FOUND } from '../directory-io.js';
 
 /**
  * Changes the owner of the top directory only. Errors are ignored, because network shares may forbid it and manage

@@ -2,10 +2,11 @@
  * Finds a volume driver's endpoint in Docker's plugin directories, as NAME.sock or as an address in NAME.spec or
  * NAME.json. Results are not cached, because drivers can be added and removed at any time.
  */
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseSocketEndpoint, type SocketEndpoint } from '../../../net/socket-endpoint.js';
 import { isPathComponent } from '../../sandbox/paths.js';
+import { entriesOf } from '../../util/optional-files.js';
 import { DriverFailure } from './driver-failure.js';
 
 const FILE_PATTERN = /^(.+)\.(sock|spec|json)$/;
@@ -43,10 +44,6 @@ export async function driverNames(directories: readonly string[]): Promise<reado
       }
     }
   return [...names].sort();
-}
-
-async function entriesOf(directory: string): Promise<readonly string[]> {
-  return readdir(directory).catch(() => []);
 }
 
 async function kindOf(path: string): Promise<'file' | 'socket' | undefined> {

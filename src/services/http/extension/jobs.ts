@@ -3,6 +3,7 @@
  * lacks.
  */
 
+import { isJsonObject } from '../../../base/json-object.js';
 import { isRunFinished, type Job, type Run, type RunMember } from '../../api/records/jobs.js';
 import type { JobReport, RunMembersPage, RunReport } from '../../api/reports.js';
 import { forbiddenIdMessage } from '../../auth/permissions.js';
@@ -16,7 +17,7 @@ import { readRunRequest } from '../../spec/jobs/batch-settings.js';
 import { jobWarnings } from '../../spec/jobs/job-warnings.js';
 import { mapJobFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
-import { type ApiRequest, isJsonFields, type JsonFields } from '../api-request.js';
+import type { ApiRequest, JsonFields } from '../api-request.js';
 import { toJsonArrayInTimeSlices } from '../in-slices.js';
 import { jobSpecFromRequest, submitJobChange, visibleRuns } from '../metronome/metronome-api.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
@@ -193,5 +194,5 @@ function writeNewRun(answer: JobChangeResult): Reply {
 }
 
 function isTexts(value: unknown): value is Readonly<Record<string, string>> {
-  return isJsonFields(value) && Object.values(value).every((text) => typeof text === 'string');
+  return isJsonObject(value) && Object.values(value).every((text) => typeof text === 'string');
 }

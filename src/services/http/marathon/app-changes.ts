@@ -3,6 +3,7 @@
  * the core with the version that it is based on.
  */
 
+import { isJsonObject } from '../../../base/json-object.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { App } from '../../api/records/apps.js';
 import { forbiddenIdMessage } from '../../auth/permissions.js';
@@ -15,7 +16,7 @@ import { readAppOrPod } from '../../spec/apps/read-pod.js';
 import { withInstanceCount } from '../../spec/apps/scaled-app.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import { prefixWarningPaths } from '../../spec/warnings.js';
-import { type ApiRequest, isJsonFields, type JsonFields } from '../api-request.js';
+import type { ApiRequest, JsonFields } from '../api-request.js';
 import { change, deploymentHeader, replyToChangeResult } from '../change.js';
 import {
   appNotFoundReply,
@@ -101,7 +102,7 @@ export async function updateApps(request: ApiRequest, { isDryRun = false } = {})
   return change(request, (view) => {
     const changes = new Map<string, AppChange>();
     for (const [at, fields] of items.entries()) {
-      if (!isJsonFields(fields)) return wrongJsonTypeReply('an array of apps');
+      if (!isJsonObject(fields)) return wrongJsonTypeReply('an array of apps');
       if (typeof fields.id !== 'string') return invalidFieldReply('Invalid JSON', `/(${at})/id`, 'is required');
       const id = absoluteId(fields.id);
       const earlier = changes.get(id)?.spec;

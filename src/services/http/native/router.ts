@@ -1,11 +1,13 @@
 /** Dispatches a request below `/mesoctl/v2`: finds its route, validates its query and body, and calls the handler. */
+
 import type { z } from 'zod';
 import { MesoError } from '../../../base/error.js';
+import { isJsonObject } from '../../../base/json-object.js';
 import { invalidFieldsError } from '../../api/invalid-fields.js';
 import { NATIVE_API_PATH } from '../../api/native-client.js';
 import { parseWithSchema } from '../../spec/schemas/schema.js';
 import type { FieldError } from '../../spec/spec-errors.js';
-import { type ApiRequest, isJsonFields, type JsonFields } from '../api-request.js';
+import type { ApiRequest, JsonFields } from '../api-request.js';
 import { matchRoute, type RouteTable } from '../match-route.js';
 import { isErrorReply, type Reply } from '../reply.js';
 import { errorReplyOf } from './errors.js';
@@ -36,7 +38,7 @@ export async function handleNativeRequest(request: ApiRequest, path: string, ser
     const query = route.query && parse(route.query, Object.fromEntries(request.query));
     const body = route.body && parse(route.body, json?.value);
     const reply = await route.handle(request, { name, query, body, server });
-    if (isJsonFields(body)) auditBodyFlags(request, body);
+    if (isJsonObject(body)) auditBodyFlags(request, body);
     return reply;
   } catch (error) {
     if (error instanceof MesoError) return errorReplyOf(error);

@@ -1,9 +1,10 @@
 /**
  * Extracts the app, pod, group or job ids from a request, for auditing requests that are denied before routing. Pure.
  */
+
+import { isJsonObject } from '../../../base/json-object.js';
 import { NATIVE_API_PATH } from '../../api/native-client.js';
 import { absoluteId } from '../../spec/app-id.js';
-import { isJsonFields } from '../api-request.js';
 import { EXTENSION_ROUTES } from '../extension/extension-api.js';
 import { MARATHON_ROUTES } from '../marathon/marathon-api.js';
 import { matchRoute, type RouteTable } from '../match-route.js';
@@ -23,8 +24,8 @@ export interface RequestRouteAndBody {
 const JOB_PATH = /^(?:dry-run\/|scheduled-)?jobs(?:\/|$)/;
 
 function namesInNativeRequest(path: string, body: unknown): readonly string[] {
-  if (!isJsonFields(body)) return path.includes('/') ? [path.slice(path.indexOf('/') + 1)] : [];
-  const objects = [body, body.document, body.documents].flat().filter(isJsonFields);
+  if (!isJsonObject(body)) return path.includes('/') ? [path.slice(path.indexOf('/') + 1)] : [];
+  const objects = [body, body.document, body.documents].flat().filter(isJsonObject);
   return objects.map(({ id, job, name }) => name ?? id ?? job).filter((name) => typeof name === 'string');
 }
 
@@ -38,7 +39,7 @@ export function extractRequestTargetIds({ base, body, method, path }: RequestRou
       : EXTENSION_ROUTES;
   const found = matchRoute(paths, { base, method, path: isMetronome ? `${base.slice(1)}/${path}` : path });
   if (isErrorReply(found)) return [];
-  const inBody = [body].flat().flatMap((one) => (isJsonFields(one) && typeof one.id === 'string' ? [one.id] : []));
+  const inBody = [body].flat().flatMap((one) => (isJsonObject(one) && typeof one.id === 'string' ? [one.id] : []));
   const ids = found.first === '' ? inBody : [found.first];
   return JOB_PATH.test(path) ? ids : ids.map((id) => absoluteId(id));
 }

@@ -2,9 +2,9 @@
  * Preserves the stored form of keys for which absence equals the default value. The API does not return such keys as
  * they were sent, so resubmitting a response would otherwise create a version or restart tasks. Pure.
  */
-import type { AppSpec } from '../app-spec.js';
 
-type Fields = Readonly<Record<string, unknown>>;
+import { isJsonContainer } from '../../../base/json-object.js';
+import type { AppSpec } from '../app-spec.js';
 
 /** JSON-encoded default values, keyed by property name at any depth. */
 const DEFAULTS: ReadonlyMap<string, string> = new Map([
@@ -33,7 +33,7 @@ export function keepStoredForm(spec: AppSpec, existing: AppSpec | undefined): Ap
 
 function merge(key: string, value: unknown, stored: unknown): unknown {
   if (isDefault(key, value) && isDefault(key, stored)) return stored;
-  if (value === stored || FREE_FORM.has(key) || !isObject(value) || !isObject(stored)) return value;
+  if (value === stored || FREE_FORM.has(key) || !isJsonContainer(value) || !isJsonContainer(stored)) return value;
   if (Array.isArray(value)) return value.map((item, i) => merge('', item, stored[i]));
   const entries = Object.keys({ ...value, ...stored }).map(
     (name) => [name, merge(name, value[name], stored[name])] as const,
@@ -43,8 +43,4 @@ function merge(key: string, value: unknown, stored: unknown): unknown {
 
 function isDefault(key: string, value: unknown): boolean {
   return DEFAULTS.has(key) && (value === undefined || JSON.stringify(value) === DEFAULTS.get(key));
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null;
 }

@@ -4,7 +4,11 @@ import { formatExactSizes } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import { dockerSemanticsLabels, parseDockerSemantics } from '../../../wire/docker-semantics.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { isSystemContainer, SYSTEM_CONTAINER_RUNTIME } from '../../../wire/system-container.js';
+import {
+  isDockerEngineContainer,
+  isSystemContainer,
+  SYSTEM_CONTAINER_RUNTIME,
+} from '../../../wire/system-container.js';
 
 export interface RelaunchCommandLine {
   readonly text: string;
@@ -34,7 +38,7 @@ export function buildRelaunchCommandLine(
     ...healthFlags(task.health_check),
     ...flag('grace', grace === undefined ? undefined : formatDuration(Number(grace) / NS_PER_MS)),
   ];
-  const program = programOf(command, usesDockerEngine(task.container));
+  const program = programOf(command, isDockerEngineContainer(task.container));
   return {
     text: shellCommand([...argv, ...(program.length === 0 ? [] : ['--', ...program])]),
     program: command.shell === false ? shellCommand(program) : (command.value ?? ''),
@@ -59,10 +63,6 @@ function resourceFlags({ resources = [] }: mesos.Task): readonly string[] {
   ];
 }
 
-function usesDockerEngine(container: mesos.ContainerInfo | undefined): boolean {
-  return container?.type === 'DOCKER' && !isSystemContainer(container);
-}
-
 /** The parameters of `docker run` that have a flag of the same name. */
 const IMAGE_FLAGS: ReadonlySet<string> = new Set([
   'entrypoint',
@@ -74,7 +74,7 @@ const IMAGE_FLAGS: ReadonlySet<string> = new Set([
 ]);
 
 function processFlags(task: mesos.Task, { arguments: args = [], value }: mesos.CommandInfo): readonly string[] {
-  if (usesDockerEngine(task.container)) return [];
+  if (isDockerEngineContainer(task.container)) return [];
   const semantics = parseDockerSemantics(task);
   if (semantics === undefined)
     return [...flag('user', task.user), ...flag('image-semantics', task.container?.mesos?.image && 'mesos')];

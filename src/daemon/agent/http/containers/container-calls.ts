@@ -3,6 +3,7 @@
  */
 import { getErrorMessage } from '../../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
+import { SIGKILL } from '../../../../base/signals.js';
 import type { Exchange } from '../../../../http/exchange.js';
 import type * as agent from '../../../../wire/gen/agent.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -17,8 +18,6 @@ import type { AgentHandlerContext } from '../handler-context.js';
 import { ContainerCallFailure, SWITCHBOARD_DISABLED_FAILURE, sendContainerCallError } from './failure.js';
 import { type ContainerControlHandle, findContainer, listClientUsers } from './find-container.js';
 import { ProcessIoStream } from './process-io-stream.js';
-
-const SIGKILL = 9;
 
 type ContainerResponse = Promise<CallApiResult<agent.Response>>;
 

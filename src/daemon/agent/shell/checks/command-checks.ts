@@ -9,6 +9,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage, MesoError } from '../../../../base/error.js';
+import { SIGKILL } from '../../../../base/signals.js';
 import { randomUuid } from '../../../../base/system/random.js';
 import { clampTimerDelay } from '../../../../base/timer-delay.js';
 import type { Containerizer, ContainerSpec, ContainerTermination } from '../../../../runtime/containerizer.js';
@@ -39,7 +40,6 @@ interface Run {
   hasBegun: boolean;
 }
 
-const SIGKILL = 9;
 /**
  * A timer more than `LATE_MS` late means that the event loop stalled, so the command's exit gets `STALL_GRACE_MS` more to
  * arrive.

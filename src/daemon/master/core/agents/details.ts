@@ -2,6 +2,7 @@
 
 import { shallowMerge } from '../../../../base/merged.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
+import { DEFAULT_AGENT_PORT } from '../../../../net/address.js';
 import { applyCheckpointed } from '../../../../offers/resources/checkpointed.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import { validateResources } from '../../../../offers/resources/validation.js';
@@ -12,8 +13,6 @@ import { parseMachineName } from '../../../../wire/machine-name.js';
 import type { AgentCapabilities, AgentDetails } from '../model/agent.js';
 import type { ParsedResources } from '../model/message-memo.js';
 import type { Context } from '../step/context.js';
-
-const DEFAULT_AGENT_PORT = 5051;
 
 /** The identity of a frame's sender, as established by its connection. */
 export interface FrameSender {

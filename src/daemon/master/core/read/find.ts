@@ -269,7 +269,7 @@ function searchOffers(view: MasterView, search: Search, frameworkId: string | un
   }
 }
 
-function* allFrameworks(view: MasterView): Generator<FrameworkView, void> {
+export function* allFrameworks(view: MasterView): Generator<FrameworkView, void> {
   yield* view.frameworks.values();
   yield* view.completedFrameworks.values();
 }

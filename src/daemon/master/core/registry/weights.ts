@@ -4,6 +4,7 @@
  * resources are offered under the new weights at the next allocation interval.
  */
 import { reject } from '../../../../base/rejection.js';
+import { DEFAULT_WEIGHT } from '../../../../offers/allocator/allocator-state.js';
 import { parentRole } from '../../../../offers/resources/roles.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { publishChange } from '../events/publish.js';
@@ -11,8 +12,6 @@ import { rescindOffer } from '../offers/outstanding-offers.js';
 import type { RegistryState, RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import { validateRolesListed } from '../validation/listed-roles.js';
-
-const DEFAULT_WEIGHT = 1;
 
 type Weights = ReadonlyMap<string, number>;
 

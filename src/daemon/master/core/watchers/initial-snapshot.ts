@@ -10,8 +10,9 @@ import { addToBatch, type EventBatchTopic, publishEvent } from '../events/broadc
 import { groupSeesSecret } from '../events/secrets.js';
 import { buildCountsForGroup, publishChangedRoles } from '../events/usage.js';
 import { MAX_ITEMS_PER_EVENT } from '../limits.js';
-import type { FrameworkView, MasterView } from '../model/view.js';
+import type { MasterView } from '../model/view.js';
 import { isNewestCompleted, toApiAgent, toApiFramework, toApiOffer, toApiTask } from '../read/extension.js';
+import { allFrameworks } from '../read/find.js';
 import type { Context } from '../step/context.js';
 import type { Watcher } from '../step/watchers.js';
 
@@ -92,11 +93,6 @@ function* secrets(context: Context, { group }: Watcher, add: (secret: SecretInfo
     if (groupSeesSecret(group, secret.roles)) add(secret);
     yield;
   }
-}
-
-function* allFrameworks(cluster: MasterView): Generator<FrameworkView, void> {
-  yield* cluster.frameworks.values();
-  yield* cluster.completedFrameworks.values();
 }
 
 function* tasks(cluster: MasterView, add: (task: api.Task) => void): Generator<void, void> {
