@@ -135,3 +135,10 @@ export const LOGIN_REQUIRED_CODES: ReadonlySet<string> = new Set(['NOT_AUTHENTIC
 export function isNotFound(error: unknown): boolean {
   return error instanceof MesoError && error.code === 'NOT_FOUND';
 }
+
+/** Returns the code of the system error that caused `error`, such as EACCES. */
+export function findErrno(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return undefined;
+  const { code } = error as NodeJS.ErrnoException;
+  return error instanceof MesoError || code === undefined ? findErrno(error.cause) : code;
+}

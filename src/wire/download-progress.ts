@@ -1,4 +1,7 @@
-/** The progress of a download that a task waits for, and the message of the TASK_STARTING updates that report it. */
+/**
+ * The progress of a download that a task waits for, and the message of the TASK_STARTING updates that report it. Agents of
+ * every release use this wording, and only this file recognizes it.
+ */
 import { formatBytes, formatPercent } from '../base/text/format.js';
 
 export interface DownloadProgress {
@@ -14,12 +17,13 @@ export interface DownloadProgress {
 
 export const IMAGE_SCHEME = 'docker://';
 const MESSAGE_PREFIX = 'Downloading ';
+const IMAGE_PREFIX = 'image ';
 
 /** Formats progress, such as `https://host/model.tgz, 12M of 300M (4%), file 1 of 2` or `image alpine:3.20, 12M`. */
 export function formatDownloadProgress({ bytes, files, files_done, total_bytes, uri }: DownloadProgress): string {
   const total =
     total_bytes === undefined ? '' : ` of ${formatBytes(total_bytes)} (${formatPercent(bytes, total_bytes)})`;
-  const what = uri.startsWith(IMAGE_SCHEME) ? `image ${uri.slice(IMAGE_SCHEME.length)}` : uri;
+  const what = uri.startsWith(IMAGE_SCHEME) ? `${IMAGE_PREFIX}${uri.slice(IMAGE_SCHEME.length)}` : uri;
   return `${what}, ${formatBytes(bytes)}${total}${files === 1 ? '' : `, file ${files_done + 1} of ${files}`}`;
 }
 
@@ -30,4 +34,8 @@ export function formatDownloadMessage(progress: DownloadProgress | undefined): s
 
 export function isDownloadMessage(message: string | undefined): message is string {
   return message?.startsWith(MESSAGE_PREFIX) === true;
+}
+
+export function isImageDownloadMessage(message: string | undefined): boolean {
+  return message?.startsWith(`${MESSAGE_PREFIX}${IMAGE_PREFIX}`) === true;
 }

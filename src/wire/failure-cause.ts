@@ -3,12 +3,13 @@ import type * as mesos from './gen/mesos.js';
 
 /** Failure causes that agents report in a status label, because Mesos has no status reason for them. */
 const LABELLED_CAUSES = ['pids-limit', 'docker-engine'] as const;
-/** Marks a launch failure as caused by the image. Its `FailureCause` remains `launch`. */
-const IMAGE_CAUSE = 'image';
+/** What a failed launch could not obtain. Its `FailureCause` remains `launch`. */
+const LAUNCH_INPUTS = ['image', 'files'] as const;
 const CAUSE_LABEL = 'mesoctl.failure-cause';
 
 export type LabelledCause = (typeof LABELLED_CAUSES)[number];
-export type ReportedCause = LabelledCause | typeof IMAGE_CAUSE;
+export type LaunchInput = (typeof LAUNCH_INPUTS)[number];
+export type ReportedCause = LabelledCause | LaunchInput;
 export type FailureCause = LabelledCause | 'memory-limit' | 'disk-limit' | 'launch';
 
 const CAUSES_BY_REASON: Readonly<Partial<Record<mesos.TaskStatus_Reason, FailureCause>>> = {
@@ -26,15 +27,23 @@ export function parseLabelledCause(text: string | undefined): LabelledCause | un
   return LABELLED_CAUSES.find((cause) => cause === text);
 }
 
-/** Whether the task failed because its image could not be provided. Agents before 0.3.0 do not report that. */
-export function isImageFailure({ labels }: Pick<mesos.TaskStatus, 'labels'>): boolean {
-  return labels?.labels?.some(({ key, value }) => key === CAUSE_LABEL && value === IMAGE_CAUSE) === true;
+/** Returns the input that the task's launch could not obtain. Agents before 0.3.0 do not report that. */
+export function findMissingLaunchInput({ labels }: Pick<mesos.TaskStatus, 'labels'>): LaunchInput | undefined {
+  const value = causeLabelIn(labels);
+  return LAUNCH_INPUTS.find((input) => input === value);
+}
+
+export function isImageFailure(status: Pick<mesos.TaskStatus, 'labels'>): boolean {
+  return findMissingLaunchInput(status) === 'image';
 }
 
 export function parseFailureCause({
   labels,
   reason,
 }: Pick<mesos.TaskStatus, 'labels' | 'reason'>): FailureCause | undefined {
-  const value = labels?.labels?.find(({ key }) => key === CAUSE_LABEL)?.value;
-  return parseLabelledCause(value) ?? (reason && CAUSES_BY_REASON[reason]);
+  return parseLabelledCause(causeLabelIn(labels)) ?? (reason && CAUSES_BY_REASON[reason]);
+}
+
+function causeLabelIn(labels: mesos.Labels | undefined): string | undefined {
+  return labels?.labels?.find(({ key }) => key === CAUSE_LABEL)?.value;
 }

@@ -99,6 +99,9 @@ describe('task URIs', () => {
     const { end, task } = await framework.run({ value: 'true', uris: [{ value: `${url}/${name}` }] });
     expect(end).toMatchObject({ state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED' });
     expect(end.message).toMatch(message);
+    expect(end.labels?.labels).toEqual([{ key: 'mesoctl.failure-cause', value: 'files' }]);
+    const list = ['task', 'list', '--columns', 'task,why', '--master', cluster.master.address];
+    expect((await mesoctl(list)).stdout).toMatch(new RegExp(`^${task.id} +files$`, 'm'));
     const left = readdirSync(agentOf(cluster).workDir, { recursive: true }).map(String);
     expect(left.filter((path) => path.includes('escaped'))).toEqual([]);
     // A slow launch reports its progress in a TASK_STARTING that has a message.

@@ -1,6 +1,8 @@
 /** Sends API calls about users, tokens and nodes, and turns their rejections into errors that the user can act on. */
+
 import { LOGIN_REQUIRED_CODES, MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import { isUnknownCall } from '../../client/response-error.js';
 import { formatAddress } from '../../net/address.js';
 import type { Call, Response } from '../../wire/gen/mesoctl-api.js';
 import type { CreatedToken, CreateToken } from '../../wire/gen/mesoctl-security.js';
@@ -8,9 +10,6 @@ import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 
 export type AccountClient = Pick<OperatorClient, 'callExtension' | 'master'>;
 export type AccountSession = ClusterSession<AccountClient>;
-
-/** HTTP statuses with which a master rejects a call type that it does not support. */
-const UNKNOWN_CALL: readonly unknown[] = [400, 404, 501];
 
 /**
  * Sends `call` and returns `field` of the response. Rejects with REFUSED if the cluster is unsecured or its release has
@@ -41,10 +40,7 @@ function explain(error: unknown): unknown {
     return new MesoError(error.code, error.message, { cause: error, details, suggestions });
   }
   const reason = typeof details.reason === 'string' ? details.reason : undefined;
-  // A master of an older release reports the call type as unknown.
-  const isOlder =
-    UNKNOWN_CALL.includes(details.status) && /unknown|not (known|supported)|no such (call|path)/i.test(reason ?? '');
-  if (isOlder)
+  if (isUnknownCall(error))
     return new MesoError('REFUSED', `the masters are too old to support accounts: ${reason}`, {
       cause: error,
       details,

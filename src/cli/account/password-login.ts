@@ -33,7 +33,7 @@ export async function requestTokenWithPassword(
       responseTimeoutMs: timeoutMs,
       isRepeatable: false,
     });
-    if (response.status !== 200) throw await loginError(response, what);
+    if (response.status !== 200) throw await responseErrorOf(response, path, what);
     const text = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs });
     return {
       headers: response.headers,
@@ -57,9 +57,9 @@ export async function requestTokenWithPassword(
   return secret;
 }
 
-async function loginError(response: HttpResponse, what: string): Promise<MesoError> {
+async function responseErrorOf(response: HttpResponse, path: string, what: string): Promise<MesoError> {
   const error = await readResponseError(response, what);
-  return error.code === 'NOT_AUTHENTICATED' && what === 'the login'
+  return error.code === 'NOT_AUTHENTICATED' && path === '/login'
     ? new MesoError('NOT_AUTHENTICATED', 'incorrect user name or password', {
         cause: error,
         details: error.details,

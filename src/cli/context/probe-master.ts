@@ -1,7 +1,7 @@
 /** Probes a single mesoctl or Apache Mesos master for reachability, leadership and clock skew. */
 
 import type { Agent } from 'node:http';
-import { getErrorMessage } from '../../base/error.js';
+import { findErrno, getErrorMessage } from '../../base/error.js';
 import { fieldsOf } from '../../base/json-object.js';
 import { isRejection } from '../../base/rejection.js';
 import { systemClock } from '../../base/system/clock.js';
@@ -21,6 +21,8 @@ export interface MasterProbe {
   readonly roundTripMs?: number | undefined;
   /** Why the probe failed. */
   readonly reason?: string | undefined;
+  /** The system's error code for a failed connection, such as ECONNREFUSED. */
+  readonly errno?: string | undefined;
 }
 
 const TIMEOUT_MS = 3_000;
@@ -49,7 +51,7 @@ export async function probeMaster(address: Address, known?: Access): Promise<Mas
     return { ...known, roundTripMs, state: 'FOLLOWER', leader: isRejection(leader) ? undefined : leader };
   } catch (error) {
     const reason = error instanceof ConnectionFailure ? error.reason : getErrorMessage(error);
-    return { address, state: 'NO_ANSWER', reason };
+    return { address, state: 'NO_ANSWER', reason, errno: findErrno(error) };
   } finally {
     agent.destroy();
   }

@@ -50,20 +50,20 @@ function cellsOf({ address, clockSkewS, roundTripMs, state, version = '' }: Mast
   return [formatAddress(address), state, replaceControlChars(version), clock, roundTrip];
 }
 
-function adviceFor({ address, clockSkewS = 0, reason = '', state }: MasterProbe): readonly string[] {
+function adviceFor({ address, clockSkewS = 0, errno, reason = '', state }: MasterProbe): readonly string[] {
   const who = formatAddress(address);
   const clock =
     clockSkewS === 0 ? [] : [`${who}: clock skew detected; displayed ages and times are off by that amount.`];
   if (state === 'REFUSES') return [...clock, `${who}: ${replaceControlChars(reason)}`];
   return state === 'NO_ANSWER'
-    ? [...clock, `${who}: ${replaceControlChars(reason)}. ${remedyFor(reason, address)}`]
+    ? [...clock, `${who}: ${replaceControlChars(reason)}. ${remedyFor(errno, address)}`]
     : clock;
 }
 
-function remedyFor(reason: string, { host }: Address): string {
-  if (reason === 'refused')
+function remedyFor(errno: string | undefined, { host }: Address): string {
+  if (errno === 'ECONNREFUSED')
     return `Nothing is listening on that port. Check that the master on ${host} is running and was started with --ip, and see its log.`;
-  if (reason.startsWith('no such host')) return 'The hostname cannot be resolved: use the IP address.';
+  if (errno === 'ENOTFOUND') return 'The hostname cannot be resolved: use the IP address.';
   return 'The host is down, unreachable or behind a firewall.';
 }
 

@@ -208,12 +208,13 @@ class Report {
   }
 
   /** Returns the display name and id of the queried framework or role. */
-  #subjectName(client?: FrameworkRoleClient): Pick<ReasonMessageContext, 'subjectName' | 'frameworkId'> {
+  #subjectName(client?: FrameworkRoleClient): Pick<ReasonMessageContext, 'subjectName' | 'frameworkId' | 'isRole'> {
     const { query, masterState } = this.#context;
     const frameworkId = client?.frameworkId ?? query.frameworkId;
     if (frameworkId !== undefined && frameworkId !== '')
       return { subjectName: masterState.findFrameworkName(frameworkId) ?? frameworkId, frameworkId };
-    return { subjectName: query.role === undefined ? 'the framework' : `role ${query.role}`, frameworkId: undefined };
+    const isRole = query.role !== undefined;
+    return { subjectName: isRole ? `role ${query.role}` : 'the framework', frameworkId: undefined, isRole };
   }
 
   #entryOf(evaluation: AgentEvaluation): ExplainEntry {

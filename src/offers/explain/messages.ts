@@ -27,6 +27,8 @@ export interface ReasonMessageContext {
   readonly nowUnixMs: number;
   /** Display name of the queried framework or role. */
   readonly subjectName: string;
+  /** True if the subject is a role. */
+  readonly isRole?: boolean | undefined;
   readonly frameworkId: string | undefined;
 }
 
@@ -162,15 +164,12 @@ export function recommendedStepFor(
       );
     case 'OFFER_LIMIT':
       return step(
-        `${subjectOf(subjectName)} must accept or decline an offer it holds; the masters' --max-offers-per-framework sets the limit.`,
+        `${subjectOf(context)} must accept or decline an offer it holds; the masters' --max-offers-per-framework sets the limit.`,
         'mesoctl offer list',
         showFramework(context.frameworkId),
       );
     case 'SUPPRESSED':
-      return step(
-        `${subjectOf(subjectName)} must send REVIVE to get offers again.`,
-        showFramework(context.frameworkId),
-      );
+      return step(`${subjectOf(context)} must send REVIVE to get offers again.`, showFramework(context.frameworkId));
     case 'UNREACHABLE':
       return step(
         `Start the agent on ${best} if it is not running (mesoctl agent join); otherwise check its connection to the masters.`,
@@ -199,9 +198,9 @@ export function recommendedStepFor(
     case 'CAPABILITY':
       return detail.lackedBy === 'agent'
         ? step(`Upgrade ${best}: it must support ${detail.capability}.`, ...onAgent)
-        : step(`${subjectOf(subjectName)} must subscribe with the capability ${detail.capability}.`);
+        : step(`${subjectOf(context)} must subscribe with the capability ${detail.capability}.`);
     case 'REGION':
-      return step(`${subjectOf(subjectName)} must subscribe with the capability REGION_AWARE.`);
+      return step(`${subjectOf(context)} must subscribe with the capability REGION_AWARE.`);
     case 'CONSTRAINT':
       return step('Loosen the offer constraints, or give an agent the required attributes.', ...onAgent);
     case 'TOO_SMALL':
@@ -312,13 +311,9 @@ function unsubscribedSentence(context: ReasonMessageContext): string {
   const { detail, subjectName, frameworks } = context;
   const role = detail.role === undefined ? 'any role' : `role ${detail.role}`;
   if (frameworks !== undefined) return `${untakenText(context)}no framework is subscribed to ${role}`;
-  return isFramework(subjectName)
+  return context.frameworkId !== undefined
     ? `${subjectName} is not subscribed to ${role}`
     : `no framework is subscribed to ${role}`;
-}
-
-function isFramework(subjectName: string): boolean {
-  return subjectName !== 'the framework' && !subjectName.startsWith('role ');
 }
 
 function capabilitySentence(context: ReasonMessageContext, agents: string): string {
@@ -347,8 +342,7 @@ function offeredStep(context: ReasonMessageContext): { readonly text: string; re
   const { detail, best } = context;
   const [holder] = detail.holders ?? [];
   const command = sh`mesoctl offer list --filter host==${best}`;
-  if (detail.isOwn === true)
-    return step(`${subjectOf(context.subjectName)} must accept or decline the offer it holds.`, command);
+  if (detail.isOwn === true) return step(`${subjectOf(context)} must accept or decline the offer it holds.`, command);
   const name = holder === undefined ? 'the other framework' : holderName(holder);
   if (holder?.untilUnixMs !== undefined)
     return step(`Wait until ${name} accepts or declines, or --offer-timeout rescinds the offer.`, command);
@@ -500,13 +494,13 @@ export function formatResourceAmounts(resources: Resources): string {
 }
 
 /** Capitalizes a sentence unless it starts with an agent or framework name. */
-export function capitalizeSentence(text: string, { subjectName, best }: ReasonMessageContext): string {
-  return text.startsWith(best) || (isFramework(subjectName) && text.startsWith(subjectName)) ? text : capital(text);
+export function capitalizeSentence(text: string, { best, frameworkId, subjectName }: ReasonMessageContext): string {
+  return text.startsWith(best) || (frameworkId !== undefined && text.startsWith(subjectName)) ? text : capital(text);
 }
 
-function subjectOf(subjectName: string): string {
-  if (subjectName === 'the framework') return 'The framework';
-  return isFramework(subjectName) ? `Framework ${subjectName}` : `A framework of ${subjectName}`;
+function subjectOf({ frameworkId, isRole, subjectName }: ReasonMessageContext): string {
+  if (frameworkId !== undefined) return `Framework ${subjectName}`;
+  return isRole === true ? `A framework of ${subjectName}` : 'The framework';
 }
 
 function capital(text: string): string {

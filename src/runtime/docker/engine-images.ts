@@ -1,4 +1,5 @@
 /** Pulls images through the Docker daemon, which stores them. Registry credentials are passed with each pull. */
+
 import { MesoError } from '../../base/error.js';
 import { parseImageReference } from '../provision/reference.js';
 import {
@@ -14,6 +15,7 @@ import {
   splitUsernameAndPassword,
 } from '../provision/registry/docker-config.js';
 import { credentialsAdvice } from '../provision/registry/registry-error.js';
+import { isPullDenied } from './engine/docker-messages.js';
 import type { DockerEngine, EnginePullRequest, EngineRegistryCredentials } from './engine/engine.js';
 
 export interface DockerImageRequest extends Pick<EnginePullRequest, 'image' | 'onProgress'> {
@@ -21,7 +23,6 @@ export interface DockerImageRequest extends Pick<EnginePullRequest, 'image' | 'o
 }
 
 const HUB = 'docker.io';
-const REFUSED = /\b(access denied|unauthorized|authentication required|no basic auth credentials)\b/;
 
 /** Makes Docker pull the image. Throws IMAGE_FAILED if Docker refuses, with advice if credentials are the cause. */
 export async function pullDockerImage(
@@ -41,7 +42,7 @@ export async function pullDockerImage(
     const advice = found === undefined ? missing : credentialsAdvice({ credentials: found, name });
     throw new MesoError('IMAGE_FAILED', error.message, {
       cause: error,
-      suggestions: REFUSED.test(error.message) ? [advice] : [],
+      suggestions: isPullDenied(error.message) ? [advice] : [],
     });
   }
 }

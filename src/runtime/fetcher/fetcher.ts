@@ -96,7 +96,9 @@ export class Fetcher {
     } catch (error) {
       this.#failed += 1;
       await removeTree(request.sandboxDir);
-      throw error;
+      if (!(error instanceof MesoError)) throw error;
+      const { cause, code, details, message, suggestions } = error;
+      throw new MesoError(code, message, { cause, details: { ...details, isFetchFailure: true }, suggestions });
     }
   }
 

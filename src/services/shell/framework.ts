@@ -12,6 +12,7 @@ import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
 import { randomUuid } from '../../base/system/random.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import { isFrameworkRemoved } from '../../client/response-error.js';
 import { SchedulerClient, type SchedulerClientOptions } from '../../client/scheduler-client.js';
 import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import { sameList } from '../../offers/resources/resource-value.js';
@@ -117,7 +118,7 @@ export class FrameworkConnection {
         if (signal.aborted) return;
         const known = this.#id;
         // Keep the id after any other rejection: it may be transient, and the framework's tasks are still running.
-        if (known === undefined || !isRemoved(error)) throw error;
+        if (known === undefined || !isFrameworkRemoved(error)) throw error;
         logger.warn(
           { frameworkId: known, reason: getErrorMessage(error) },
           'services framework was torn down; registering a new framework',
@@ -399,9 +400,4 @@ function call(
 
 function idsOf(ids: readonly string[]): mesos.OfferID[] {
   return ids.map((value) => ({ value }));
-}
-
-/** Whether the framework was torn down. The ERROR event has no code, so this matches the Mesos message. */
-function isRemoved(error: unknown): boolean {
-  return error instanceof MesoError && error.code === 'REFUSED' && error.message.includes('Framework has been removed');
 }

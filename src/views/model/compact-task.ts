@@ -38,6 +38,7 @@ export class TaskCompactor {
       reason: task.reason,
       source: task.source,
       message: task.message && this.#text(task.message),
+      missing_input: task.missing_input,
       healthy: task.healthy,
       ip: task.ip === old?.ip ? old?.ip : task.ip && this.#text(task.ip),
       ports: task.ports?.slice(),

@@ -1025,6 +1025,8 @@ export interface Task {
   published?: mesos.NetworkInfo_PortMapping[] | undefined;
   /** the revocable part of `resources` */
   revocable?: Amounts | undefined;
+  /** what a failed launch could not obtain: "image" or "files" */
+  missing_input?: string | undefined;
 }
 export const Task: MessageType<Task> = messageType('mesoctl.api.v1.Task', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
@@ -1049,6 +1051,7 @@ export const Task: MessageType<Task> = messageType('mesoctl.api.v1.Task', () => 
   { no: 20, name: "networks", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 21, name: "published", label: 'repeated', kind: 'message', message: mesos.NetworkInfo_PortMapping },
   { no: 22, name: "revocable", label: 'optional', kind: 'message', message: Amounts },
+  { no: 23, name: "missing_input", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
 export type Task_Place = 'LIVE' | 'UNREACHABLE' | 'COMPLETED';

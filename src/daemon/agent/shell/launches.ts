@@ -5,10 +5,12 @@
  * Invariants: each launch produces exactly one `container-launched` or `container-launch-failed`; a launch aborted
  * before its release never runs the command.
  */
+
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import type { ContainerCheckpoint, Containerizer, ContainerSpec } from '../../../runtime/containerizer.js';
 import { isCausedByDockerOutage } from '../../../runtime/docker/reconnect.js';
 import { isUnknownUserError } from '../../../runtime/users/users.js';
+import type { LaunchInput } from '../../../wire/failure-cause.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
 import { DOWNLOAD_PROGRESS_INTERVAL_MS } from '../core/limits.js';
 import type { AgentEvent, LaunchRequest } from '../core/protocol.js';
@@ -193,7 +195,7 @@ export class ContainerLaunchQueue {
     clearTimeout(slowTimer);
     this.#byContainer.delete(request.containerId);
     const failure = { message: getErrorMessage(error), ...(isUnknownUserError(error) ? { isUserUnknown: true } : {}) };
-    const failureCause = isCausedByDockerOutage(error) ? 'docker-engine' : imageCauseOf(error);
+    const failureCause = isCausedByDockerOutage(error) ? 'docker-engine' : missingInputOf(error);
     this.#post({ kind: 'container-launch-failed', containerId: request.containerId, ...failure, failureCause });
   }
 
@@ -206,7 +208,8 @@ function abortError(containerId: string): MesoError {
   return new MesoError('LAUNCH_FAILED', 'the container launch was aborted', { details: { containerId } });
 }
 
-function imageCauseOf(error: unknown): 'image' | undefined {
+function missingInputOf(error: unknown): LaunchInput | undefined {
+  if (error instanceof MesoError && error.details.isFetchFailure === true) return 'files';
   if (error instanceof MesoError && error.code === 'IMAGE_FAILED') return 'image';
-  return error instanceof Error ? imageCauseOf(error.cause) : undefined;
+  return error instanceof Error ? missingInputOf(error.cause) : undefined;
 }

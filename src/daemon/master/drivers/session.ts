@@ -8,9 +8,11 @@
  * - The registration is confirmed only after the attempt to persist the driver's address.
  * - A session with no current or pending stream is closed.
  */
+
 import type { Clock } from '../../../base/clock.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import { randomUuid } from '../../../base/system/random.js';
+import { FRAMEWORK_REMOVED_MESSAGE } from '../../../wire/framework-removed.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
 import { hasCapability } from '../../../wire/validation/framework-info.js';
@@ -31,7 +33,6 @@ import {
   toDriverMessage,
 } from './to-driver.js';
 
-const REMOVED = 'Framework has been removed';
 const REMEDY =
   "allow the master to connect to the driver's port, or set LIBPROCESS_IP and LIBPROCESS_PORT for the scheduler";
 
@@ -130,7 +131,7 @@ export class DriverSession {
       return;
     const framework = this.#deps.findFramework(this.#expected.frameworkId);
     if (framework === undefined) {
-      this.#link.send(encodeFrameworkErrorMessage(REMOVED));
+      this.#link.send(encodeFrameworkErrorMessage(FRAMEWORK_REMOVED_MESSAGE));
       this.#end();
       return;
     }
@@ -215,7 +216,7 @@ export class DriverSession {
       // The pending subscription either replaces this stream or is about to get its own error.
       if (this.#subscription !== undefined) return;
       // Drivers ignore a closed link, so send an explicit error.
-      if (!stream.isEnding) this.#link.send(encodeFrameworkErrorMessage(REMOVED));
+      if (!stream.isEnding) this.#link.send(encodeFrameworkErrorMessage(FRAMEWORK_REMOVED_MESSAGE));
       this.#deps.driverRecords.forget(stream.frameworkId.value, this.pid);
     }
     if (this.#stream === undefined && this.#subscription === undefined) this.#end();

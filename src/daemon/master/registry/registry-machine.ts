@@ -8,7 +8,9 @@
  *
  * A rejected operation changes nothing. An unknown operation must never be skipped, so `applyOperation` throws.
  */
+
 import { AssertionError } from '../../../base/assert.js';
+import { FRAMEWORK_REMOVED_MESSAGE } from '../../../wire/framework-removed.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as quota from '../../../wire/gen/quota.js';
 import type { AgentDeactivation, RegistryResult } from '../core/protocol.js';
@@ -197,7 +199,7 @@ function isPresent(tables: RegistryTables, agentId: string): boolean {
 function admitFramework(tables: RegistryTables, { framework_info: info }: registry.AdmitFramework): RegistryResult {
   const id = info.id?.value ?? '';
   if (id === '') return failedRegistryResult('A framework without an id cannot be registered');
-  if (tables.has('tombstones', id)) return failedRegistryResult('Framework has been removed');
+  if (tables.has('tombstones', id)) return failedRegistryResult(FRAMEWORK_REMOVED_MESSAGE);
   tables.putFramework(id, info);
   return OK;
 }

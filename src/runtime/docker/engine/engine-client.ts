@@ -2,12 +2,14 @@
  * The HTTP client for the Docker Engine API. Each call has its own connection, because many last as long as a
  * container.
  */
+
 import { posix } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { MesoError } from '../../../base/error.js';
 import type { SocketEndpoint } from '../../../net/socket-endpoint.js';
 import { TarReader } from '../../archive/tar-reader.js';
 import { chooseApiVersion, type SupportedApiVersions } from './api-version.js';
+import { isWrongApiVersion } from './docker-messages.js';
 import { DockerRequest, type DockerRequestOptions } from './docker-request.js';
 import type {
   DockerEngine,
@@ -40,7 +42,6 @@ const MAX_MESSAGE_CHARS = 2000;
 const MAX_SYMLINKS = 8;
 const [TAR_FILE, TAR_SYMLINK] = ['0', '2'];
 const ERROR_PREFIX = 'Docker daemon error: ';
-const WRONG_VERSION = /client version \S+ is too (old|new)/;
 const UPGRADE = { connection: 'Upgrade', upgrade: 'tcp' };
 const [SWITCHING, UNCHANGED, NOT_FOUND, CONFLICT] = [101, 304, 404, 409];
 
@@ -249,7 +250,7 @@ export class DockerEngineClient implements DockerEngine {
     if (status === SWITCHING || (status >= 200 && status < 300) || expected.includes(status)) return call;
     const summary = errorMessageOf(await call.readWhole(MAX_RESPONSE_BYTES));
     // Docker rejects a version before it acts, so a retry is safe.
-    if (WRONG_VERSION.test(summary) && (await this.#hasOtherVersion(version)))
+    if (isWrongApiVersion(summary) && (await this.#hasOtherVersion(version)))
       return this.#begin(options, idleTimeoutMs, ...expected);
     throw new MesoError('ENGINE_REFUSED', `${ERROR_PREFIX}${summary}`, { details: { status } });
   }

@@ -1,9 +1,7 @@
-/** Creates and deletes the veth pair between a container and the bridge. */
-import { getErrorMessage } from '../../../base/error.js';
 import { gatewayOf, ipv4ToNumber, numberToIpv4, parseSubnet } from '../../../base/subnet.js';
 import type { AttachRequest } from '../network.js';
 import type { BridgeAttachmentPlan } from './bridge-plan.js';
-import { runNetworkTool } from './network-tool.js';
+import { isToolError, runNetworkTool } from './network-tool.js';
 import type { Bridge } from './open-bridge.js';
 
 /**
@@ -43,6 +41,6 @@ export async function deleteVethPair(link: string): Promise<void> {
   try {
     await runNetworkTool('ip', ['link', 'delete', link]);
   } catch (error) {
-    if (!getErrorMessage(error).includes('Cannot find device')) throw error;
+    if (!isToolError(error, 'ENODEV')) throw error;
   }
 }

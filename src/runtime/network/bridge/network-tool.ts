@@ -11,6 +11,14 @@ const PACKAGES: Readonly<Record<string, string>> = {
   nsenter: 'util-linux',
 };
 
+/** The tools report the kernel's errors only as text, in the C locale. */
+const ERRNO_TEXTS = { ENODEV: 'Cannot find device', EEXIST: 'File exists', ENOENT: 'No such file or directory' };
+
+/** Whether `runNetworkTool` threw `error` because the kernel returned `errno`. */
+export function isToolError(error: unknown, errno: keyof typeof ERRNO_TEXTS): boolean {
+  return error instanceof MesoError && String(error.details.output).includes(ERRNO_TEXTS[errno]);
+}
+
 /** Runs a tool and returns its stdout. Throws LAUNCH_FAILED. */
 export async function runNetworkTool(program: string, args: readonly string[], input?: string): Promise<string> {
   const options = { timeoutMs: TIMEOUT_MS, environment: ENVIRONMENT, input };

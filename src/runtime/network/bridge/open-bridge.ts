@@ -4,13 +4,12 @@
  */
 import { createHash } from 'node:crypto';
 import { mkdir, realpath } from 'node:fs/promises';
-import { getErrorMessage } from '../../../base/error.js';
 import { formatSubnet, gatewayOf, numberToIpv4, parseSubnet, type Subnet } from '../../../base/subnet.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { BridgeAttachmentPlan } from './bridge-plan.js';
 import { findSubnet, type Route } from './find-subnet.js';
 import { enableIpForwarding } from './forwarding.js';
-import { runIpJson, runNetworkTool } from './network-tool.js';
+import { isToolError, runIpJson, runNetworkTool } from './network-tool.js';
 
 const DEFAULT_MTU = 1500;
 const BRIDGE_NAME = /^mesoctl(\d+)$/;
@@ -93,7 +92,7 @@ async function addBridge(address: string, links: readonly Partial<Link>[]): Prom
       return name;
     } catch (error) {
       // Another agent took this name first.
-      if (!getErrorMessage(error).includes('File exists')) throw error;
+      if (!isToolError(error, 'EEXIST')) throw error;
     }
   }
 }

@@ -3,11 +3,11 @@
  * no traffic.
  */
 import { readFile } from 'node:fs/promises';
-import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { MesoError } from '../../../base/error.js';
 import { isPortInUse } from '../../../net/port-use.js';
 import type { PortMapping } from '../network.js';
 import { portKey } from './nat-rules.js';
-import { runNetworkTool } from './network-tool.js';
+import { isToolError, runNetworkTool } from './network-tool.js';
 
 /**
  * Throws LAUNCH_FAILED on a port conflict. Call it after publishing, so that at least one of two racing agents sees the
@@ -37,7 +37,7 @@ async function findPublisher(bridges: readonly string[], port: PortMapping): Pro
       await runNetworkTool('nft', ['get', 'element', 'ip', bridge, 'ports', `{ ${portKey(port)} }`]);
       return `a container of another agent (bridge ${bridge})`;
     } catch (error) {
-      if (!getErrorMessage(error).includes('No such file or directory')) throw error;
+      if (!isToolError(error, 'ENOENT')) throw error;
     }
   }
   return undefined;

@@ -165,7 +165,11 @@ function send(
   body: Buffer,
 ): Promise<'answered' | 'retry'> {
   let isConnected = false;
-  const timeOut = () => call.destroy(new Error('timeout'));
+  let hasTimedOut = false;
+  const timeOut = () => {
+    hasTimedOut = true;
+    call.destroy(new Error('timeout'));
+  };
   let timer = setTimeout(timeOut, CONNECT_MS);
   const onConnected = () => {
     isConnected = true;
@@ -191,10 +195,10 @@ function send(
       exchange.relay(answer.statusCode ?? 502, answerHeaders(answer.headers, self()), answer);
       resolve('answered');
     });
-    call.on('error', ({ message }) => {
+    call.on('error', () => {
       stopTimers();
       if (exchange.hasResponded) resolve('answered');
-      else if (!isConnected || (isRead(exchange) && message !== 'timeout')) resolve('retry');
+      else if (!isConnected || (isRead(exchange) && !hasTimedOut)) resolve('retry');
       else {
         exchange.sendMessage(504, isRead(exchange) ? 'Connection to leader timed out.' : OUTCOME_UNKNOWN);
         resolve('answered');

@@ -2,7 +2,9 @@
  * Assigns each entity a severity and a one- or two-word reason, by the rules in src/views/model/DESIGN.md#severity.
  * Pure. Time-dependent rules return `dueAt`, so the caller does not need to re-evaluate them earlier.
  */
+
 import { findProcessEnd } from '../../../client/task-exit.js';
+import { isImageDownloadMessage } from '../../../wire/download-progress.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isDroppedAtLaunch } from '../../../wire/task-state.js';
@@ -123,7 +125,11 @@ function assessStartingTask(task: api.Task, now: number): TimedHealthAssessment 
   if (begun === undefined) return NORMAL;
   const dueAt = begun + OVERDUE_THRESHOLD_SECONDS;
   if (now < dueAt) return { ...NORMAL, dueAt };
-  return { severity: 'waiting', note: mentionsImage(task.message) ? 'image' : 'not started', dueAt: undefined };
+  return {
+    severity: 'waiting',
+    note: isImageDownloadMessage(task.message) ? 'image' : 'not started',
+    dueAt: undefined,
+  };
 }
 
 /** Labels for the status reasons that take precedence over the process's exit status. */
@@ -172,7 +178,7 @@ const CAUSE_OF_STATE: Readonly<Partial<Record<mesos.TaskState, string>>> = {
 export function taskCauseLabel(task: api.Task): string {
   const { reason, state } = task;
   if (state === 'TASK_KILLED' && isTaskFailure(task)) return 'unhealthy';
-  if (reason === 'REASON_CONTAINER_LAUNCH_FAILED' || isDroppedAtLaunch(task)) return launchCause(task.message);
+  if (reason === 'REASON_CONTAINER_LAUNCH_FAILED' || isDroppedAtLaunch(task)) return task.missing_input ?? 'launch';
   const cause = reason === undefined ? undefined : CAUSES[reason];
   return cause ?? processCause(task) ?? executorCause(reason) ?? CAUSE_OF_STATE[task.state] ?? '';
 }
@@ -186,16 +192,6 @@ function processCause(task: api.Task): string | undefined {
 
 function executorCause(reason: mesos.TaskStatus_Reason | undefined): string | undefined {
   return reason === 'REASON_EXECUTOR_TERMINATED' || reason === 'REASON_EXECUTOR_UNREGISTERED' ? 'executor' : undefined;
-}
-
-/** Classifies a launch failure by its message, because the API has one reason code for all. For display only. */
-function launchCause(message: string | undefined): string {
-  if (message !== undefined && /\bfailed to fetch\b/i.test(message)) return 'files';
-  return mentionsImage(message) ? 'image' : 'launch';
-}
-
-function mentionsImage(message: string | undefined): boolean {
-  return message !== undefined && /\b(image|registry|manifest|pull)/i.test(message);
 }
 
 /** Returns the Unix time, in seconds, from which an offer is considered held for too long. */

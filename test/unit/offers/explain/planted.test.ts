@@ -1175,6 +1175,12 @@ const ALL_CODES: readonly ExplainReasonCode[] = [
   'AVAILABLE',
 ];
 
+it('does not mistake a framework for a role because of its name', () => {
+  const cluster = new ExplainCluster().agent('a', 'cpus:4;mem:4096');
+  cluster.framework('role manager', ['eng'], { suppressed: ['eng'] });
+  expect(cluster.ask({ frameworkId: 'role manager' }).firstStep).toMatch(/^Framework role manager must send REVIVE/);
+});
+
 /** Asserts the invariants of every explain result. */
 function expectWellFormed(answer: ExplainResult): void {
   expect(answer.reasons.length).toBeGreaterThan(0);

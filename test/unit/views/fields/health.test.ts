@@ -8,6 +8,7 @@ import {
   isBelowGuarantee,
   taskCauseLabel,
 } from '../../../../src/views/fields/health/health.js';
+import { formatDownloadMessage } from '../../../../src/wire/download-progress.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 
@@ -40,7 +41,10 @@ describe('assessTaskHealth', () => {
     const starting = task('TASK_STARTING', { launched_at: NOW - 59, since: NOW - 1 });
     expect(assessTaskHealth(starting, NOW)).toEqual({ severity: 'normal', note: '', dueAt: NOW + 1 });
     expect(assessTaskHealth(starting, NOW + 1)).toEqual({ severity: 'waiting', note: 'not started', dueAt: undefined });
-    const pulling = task('TASK_STAGING', { since: NOW - 71, message: 'Pulling image registry.lan/web' });
+    const pulling = task('TASK_STAGING', {
+      since: NOW - 71,
+      message: formatDownloadMessage({ uri: 'docker://registry.lan/web', files_done: 0, files: 1, bytes: 0 }),
+    });
     expect(assessTaskHealth(pulling, NOW).note).toBe('image');
   });
 
@@ -65,14 +69,18 @@ describe('taskCauseLabel', () => {
   const failed = (reason: mesos.TaskStatus_Reason | undefined, message?: string) =>
     taskCauseLabel(task('TASK_FAILED', { reason, message }));
 
+  it.each(['image', 'files'])('names the input that a launch could not obtain: %s', (missing_input) => {
+    const reason = 'REASON_CONTAINER_LAUNCH_FAILED';
+    expect(taskCauseLabel(task('TASK_FAILED', { reason, message: '404', missing_input }))).toBe(missing_input);
+  });
+
   it.each([
     ['REASON_CONTAINER_LIMITATION_MEMORY', 'Command terminated with signal Killed', 'OOM'],
     ['REASON_CONTAINER_LIMITATION_DISK', undefined, 'disk limit'],
     ['REASON_COMMAND_EXECUTOR_FAILED', 'Command exited with status 137', 'exit 137'],
     ['REASON_COMMAND_EXECUTOR_FAILED', 'Command terminated with signal Killed', 'killed'],
     ['REASON_COMMAND_EXECUTOR_FAILED', 'Command terminated with signal Segmentation fault (core dumped)', 'signal 11'],
-    ['REASON_CONTAINER_LAUNCH_FAILED', 'Failed to pull registry.lan/web: 404', 'image'],
-    ['REASON_CONTAINER_LAUNCH_FAILED', 'Failed to launch container: Failed to fetch http://h/image.tgz: 404', 'files'],
+    ['REASON_CONTAINER_LAUNCH_FAILED', 'cannot execute /opt/registry/bin/pull: No such file or directory', 'launch'],
     ['REASON_CONTAINER_LAUNCH_FAILED', 'No such file or directory', 'launch'],
     ['REASON_EXECUTOR_TERMINATED', undefined, 'executor'],
     ['REASON_AGENT_REMOVED', undefined, 'agent'],

@@ -6,6 +6,7 @@
 import { FIRST_RELEASE } from '../../../../base/release.js';
 import type { RoleUsage } from '../../../../offers/allocator/allocator.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
+import { findMissingLaunchInput } from '../../../../wire/failure-cause.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
@@ -248,6 +249,7 @@ export function toApiTask(task: TaskView): api.Task {
     reason: lastStatus?.reason,
     source: lastStatus?.source,
     message: truncate(lastStatus?.message),
+    missing_input: lastStatus && findMissingLaunchInput(lastStatus),
     healthy: lastStatus?.healthy,
     ip: networks[0]?.ip_addresses?.[0]?.ip_address,
     ports: portsOf(task.resources),

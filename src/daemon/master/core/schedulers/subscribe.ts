@@ -2,7 +2,9 @@
  * Handles SUBSCRIBE: registration, re-registration and failover. Errors are reported after the 200, as one ERROR event
  * before the stream closes. The framework is persisted before SUBSCRIBED is sent. See docs/protocol.md#subscribing.
  */
+
 import { isRejection, reject } from '../../../../base/rejection.js';
+import { FRAMEWORK_REMOVED_MESSAGE } from '../../../../wire/framework-removed.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { publishChange } from '../events/publish.js';
 import { addFramework, disconnectFramework, FAILED_OVER_MESSAGE, reconnectFramework } from '../frameworks/lifecycle.js';
@@ -83,7 +85,7 @@ function processSubscription(context: Context, subscription: Subscription, done:
   const { state } = context;
   const { frameworkId } = subscription;
   const errorMessage = state.tombstones.has(frameworkId)
-    ? 'Framework has been removed'
+    ? FRAMEWORK_REMOVED_MESSAGE
     : validateResubscription(state.frameworks.get(frameworkId), subscription);
   if (errorMessage !== undefined) {
     failQueued(context, subscription, errorMessage);
