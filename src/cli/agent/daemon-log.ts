@@ -17,8 +17,8 @@ import { replaceControlChars } from '../../views/text/width.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../cluster/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
+import { createTaskOutputWriter } from '../sandbox/task-output.js';
 import { tailLogFile } from '../task/last-lines.js';
-import { createTaskOutputWriter } from '../task/output.js';
 
 export interface DaemonLogOptions {
   readonly follow: boolean;

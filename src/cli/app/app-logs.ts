@@ -23,8 +23,8 @@ import { replaceControlChars } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { PrefixedLineWriter } from '../launch/labelled-lines.js';
+import { createTaskOutputWriter } from '../sandbox/task-output.js';
 import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
-import { createTaskOutputWriter } from '../task/output.js';
 import { type LogStreamName, selectLogStreams, streamTaskLogs, type TaskLogSink } from '../task/task-logs.js';
 import { AppWatch } from './app-watch.js';
 

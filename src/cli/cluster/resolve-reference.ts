@@ -12,7 +12,7 @@ import { replaceControlChars } from '../../views/text/width.js';
 import type { Kind, Response_Match } from '../../wire/gen/mesoctl-api.js';
 import { qualifiedMachineName } from '../../wire/machine-name.js';
 import { isTerminalOrCompleted } from '../../wire/task-state.js';
-import type { ClusterClient } from './session.js';
+import type { ClusterClient, ClusterSession } from './session.js';
 
 type Liveness = 'alive' | 'unreachable' | 'terminated';
 
@@ -238,4 +238,15 @@ export function closestName(reference: string, names: readonly (string | undefin
     if (steps <= allowed && (best === undefined || steps < best.steps)) best = { name, steps };
   }
   return best?.name;
+}
+
+/** Resolves the `--framework` value to a full framework ID. */
+export async function resolveFrameworkId(
+  { client }: Pick<ClusterSession, 'client'>,
+  reference: string | undefined,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (reference === undefined) return undefined;
+  return (await resolveReference(client, FRAMEWORK_REFERENCE_KIND, reference, { signal })).framework?.framework_id
+    .value;
 }

@@ -17,7 +17,7 @@ import { parseTaskRequest, type TaskRequest, type TaskRequestInput } from '../la
 import { buildLaunchSpec } from '../launch/requested-launch.js';
 import { TaskRun } from '../launch/task-run.js';
 import { requireLinux } from '../machine-needs.js';
-import { createTaskOutputWriter, type TaskOutputWriter } from '../task/output.js';
+import { createTaskOutputWriter, type TaskOutputWriter } from '../sandbox/task-output.js';
 import { parseFaults } from './fault-plan.js';
 import { startFaultInjection } from './run-faults.js';
 import { type LocalCommand, runLocalCommand, validateLocalCommand } from './run-local.js';

@@ -18,9 +18,9 @@ import { incompleteTaskOutputError } from '../errors/lost-output.js';
 import type { InterruptSignalListener } from '../input/interrupts.js';
 import { PrefixedLineWriter } from '../launch/labelled-lines.js';
 import { Progress } from '../output/progress.js';
+import { createTaskOutputWriter } from '../sandbox/task-output.js';
 import type { ServicesSession } from '../services/services-session.js';
 import type { ServicesWatch } from '../services/services-watch.js';
-import { createTaskOutputWriter } from '../task/output.js';
 import { streamTaskLogs, type TaskLogSink } from '../task/task-logs.js';
 
 export interface RunOutputOptions {

@@ -1,6 +1,6 @@
 /** Interleaves the output of several tasks as whole lines, each prefixed with its task's name. */
 import { padEndTo } from '../../views/text/width.js';
-import type { TaskOutputWriter } from '../task/output.js';
+import type { TaskOutputWriter } from '../sandbox/task-output.js';
 
 type Stream = 'stdout' | 'stderr';
 

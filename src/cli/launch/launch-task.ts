@@ -6,7 +6,7 @@ import { addContextToError, type ClusterFlags } from '../context/choose-cluster.
 import { refreshContext, resolveClusterAccess } from '../context/resolve-cluster.js';
 import { readFlagInput, STDIN } from '../input/flag-file.js';
 import { InterruptSignalListener, SIGPIPE_NUMBER } from '../input/interrupts.js';
-import { createTaskOutputWriter } from '../task/output.js';
+import { createTaskOutputWriter } from '../sandbox/task-output.js';
 import type { LaunchSpec } from './launch-part.js';
 import { combineTaskExitStatuses, describePlacements } from './report-result.js';
 import { withTaskSecrets } from './request/secret-request.js';

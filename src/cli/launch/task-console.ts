@@ -3,8 +3,8 @@ import { MesoError } from '../../base/error.js';
 import type { SessionEndpoint } from '../../client/container-session.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { ATTACHED_INPUT_LABEL } from '../../wire/launch-label.js';
+import type { TaskOutputWriter } from '../sandbox/task-output.js';
 import { getTerminalSize } from '../task/local-terminal.js';
-import type { TaskOutputWriter } from '../task/output.js';
 import { forwardStdin } from '../task/relay-session.js';
 import { relayTerminal } from '../task/relay-terminal.js';
 

@@ -21,7 +21,7 @@ import { Resources } from '../../offers/resources/resources.js';
 import { displayWidth } from '../../views/text/width.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { CLI_LAUNCH_LABEL_KEY } from '../../wire/launch-label.js';
-import type { TaskOutputWriter } from '../task/output.js';
+import type { TaskOutputWriter } from '../sandbox/task-output.js';
 import { type TaskOutcome, taskOutcomeFromStatus } from '../task/task-outcome.js';
 import {
   cachedCapabilityCheck,

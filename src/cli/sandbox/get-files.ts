@@ -9,12 +9,12 @@ import { replaceControlChars } from '../../views/text/width.js';
 import type { ClusterSession } from '../cluster/session.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { Progress } from '../output/progress.js';
-import { createTaskOutputWriter, type TaskOutputWriter } from '../task/output.js';
 import { downloadFileWithRetry } from './copy-file.js';
 import { openSandbox, type Sandbox, translateSandboxReadError } from './open-sandbox.js';
 import { type CopyPlan, type PlannedFileCopy, planCopies, safeLocalName } from './plan-copies.js';
 import { agentFilePath, parseSandboxPath, sandboxFileNotFoundError } from './sandbox-entry.js';
 import { type ChunkWriter, fileExistsError, saveFile, toFileWriteError } from './save-file.js';
+import { createTaskOutputWriter, type TaskOutputWriter } from './task-output.js';
 
 export interface SandboxDownloadOptions {
   readonly reference: string;

@@ -14,10 +14,10 @@ import { taskCauseLabel } from '../../views/fields/health/health.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
+import { findTask, type TaskLookupClients } from '../cluster/find-task.js';
+import { resolveFrameworkId } from '../cluster/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
-import { resolveFrameworkId } from '../show/show-one.js';
-import { findTask, type TaskLookupClients } from '../task/find-task.js';
-import { findTaskAgent } from '../task/task-agent.js';
+import { findTaskAgent } from '../cluster/task-agent.js';
 
 /** A task's sandbox and a client for its agent. */
 export interface Sandbox {

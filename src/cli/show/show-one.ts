@@ -1,9 +1,9 @@
 /** Shared implementation of `NOUN show ID`: resolves one object and prints it in the requested format. */
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
-import { FRAMEWORK_REFERENCE_KIND, type ReferenceKind, resolveReference } from '../cluster/resolve-reference.js';
+import { findTask } from '../cluster/find-task.js';
+import { type ReferenceKind, resolveFrameworkId, resolveReference } from '../cluster/resolve-reference.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
-import { findTask } from '../task/find-task.js';
 
 export interface ShowFlags extends SessionFlags {
   readonly output?: OutputFormat | undefined;
@@ -46,17 +46,6 @@ export function showEntity(
     });
     await printShowOutput(shown, format, session);
   });
-}
-
-/** Resolves the `--framework` value to a full framework ID. */
-export async function resolveFrameworkId(
-  { client }: Pick<ClusterSession, 'client'>,
-  reference: string | undefined,
-  signal: AbortSignal,
-): Promise<string | undefined> {
-  if (reference === undefined) return undefined;
-  return (await resolveReference(client, FRAMEWORK_REFERENCE_KIND, reference, { signal })).framework?.framework_id
-    .value;
 }
 
 export async function printShowOutput(

@@ -4,7 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ClusterSession } from '../cluster/session.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
-import { createTaskOutputWriter } from './output.js';
+import { createTaskOutputWriter } from '../sandbox/task-output.js';
 import type { RelaySessionOptions } from './relay-session.js';
 import { relayTerminal } from './relay-terminal.js';
 import { agentTooOldError, findContainer, type TaskContainer, type TaskReference } from './task-container.js';

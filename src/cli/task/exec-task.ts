@@ -13,9 +13,9 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
 import type { ClusterSession } from '../cluster/session.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
+import { createTaskOutputWriter, type TaskOutputWriter } from '../sandbox/task-output.js';
 import { commandFromArgs } from './command-args.js';
 import { getTerminalEnvVars, getTerminalSize } from './local-terminal.js';
-import { createTaskOutputWriter, type TaskOutputWriter } from './output.js';
 import { type RelaySessionOptions, relaySession } from './relay-session.js';
 import { agentTooOldError, findContainer, type TaskContainer, type TaskReference } from './task-container.js';
 

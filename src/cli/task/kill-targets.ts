@@ -6,11 +6,15 @@ import type * as api from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
 import { TASK_ENTITY_TYPE } from '../cluster/entity-types.js';
 import { loadModel } from '../cluster/load-model.js';
-import { type ResolveReferenceOptions, resolveReference, TASK_REFERENCE_KIND } from '../cluster/resolve-reference.js';
+import {
+  type ResolveReferenceOptions,
+  resolveFrameworkId,
+  resolveReference,
+  TASK_REFERENCE_KIND,
+} from '../cluster/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import type { EntityReferenceArg } from '../input/references.js';
 import { openListView } from '../list/rows.js';
-import { resolveFrameworkId } from '../show/show-one.js';
 import { formatTaskKey } from './termination-tracker.js';
 
 export interface KillTarget {

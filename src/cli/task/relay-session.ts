@@ -7,9 +7,9 @@ import {
   type SessionOutput,
 } from '../../client/container-session.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { TaskOutputWriter } from '../sandbox/task-output.js';
 import { DetachKeyDetector } from './detach-keys.js';
 import { startTerminalPassthrough } from './local-terminal.js';
-import type { TaskOutputWriter } from './output.js';
 import { TerminalModeTracker } from './terminal-modes.js';
 
 export interface RelaySessionOptions {

@@ -10,9 +10,8 @@ import { formatExactAmounts, parseAmount } from '../../offers/resources/amount-t
 import { replaceControlChars } from '../../views/text/width.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
-import { resolveReference, TASK_REFERENCE_KIND } from '../cluster/resolve-reference.js';
+import { resolveFrameworkId, resolveReference, TASK_REFERENCE_KIND } from '../cluster/resolve-reference.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
-import { resolveFrameworkId } from '../show/show-one.js';
 
 export interface ResizeFlags extends SessionFlags {
   readonly cpus?: string | undefined;

@@ -9,10 +9,9 @@ import { replaceControlChars } from '../../views/text/width.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminalOrCompleted } from '../../wire/task-state.js';
-import { resolveReference, TASK_REFERENCE_KIND } from '../cluster/resolve-reference.js';
+import { resolveFrameworkId, resolveReference, TASK_REFERENCE_KIND } from '../cluster/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
-import { resolveFrameworkId } from '../show/show-one.js';
-import { findTaskAgent } from './task-agent.js';
+import { findTaskAgent } from '../cluster/task-agent.js';
 
 export interface TaskContainer {
   readonly taskId: string;

@@ -9,13 +9,13 @@ import { isTaskFailure, taskCauseLabel } from '../../views/fields/health/health.
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
+import type { TaskLookupClients } from '../cluster/find-task.js';
 import type { ClusterSession } from '../cluster/session.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { openSandbox, type Sandbox, translateSandboxReadError } from '../sandbox/open-sandbox.js';
-import type { TaskLookupClients } from './find-task.js';
+import { createTaskOutputWriter } from '../sandbox/task-output.js';
 import { tailLogFile } from './last-lines.js';
 import { LogRelay } from './log-relay.js';
-import { createTaskOutputWriter } from './output.js';
 import { waitForTermination } from './wait-for-termination.js';
 
 export type LogStreamName = 'stdout' | 'stderr';

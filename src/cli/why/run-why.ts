@@ -5,6 +5,7 @@ import type { WhyExplanation } from '../../views/fields/health/problems.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { validateRole } from '../../wire/validation/roles.js';
+import { findTask } from '../cluster/find-task.js';
 import {
   AGENT_REFERENCE_KIND,
   FRAMEWORK_REFERENCE_KIND,
@@ -15,7 +16,6 @@ import {
 } from '../cluster/resolve-reference.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
-import { findTask } from '../task/find-task.js';
 import { formatWhyExplanation, type WhySubject, whyExplanationToJson } from './why-output.js';
 import {
   buildWhyCall,

@@ -16,7 +16,7 @@ export default class OfferClaims extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(OfferClaims);
-    const { listClaims } = await import('../../cli/list/list-claims.js');
+    const { listClaims } = await import('../../cli/offer/list-claims.js');
     await listClaims(flags);
   }
 }

@@ -9,9 +9,9 @@ import { findServicesClient } from '../../services/api/find-client.js';
 import { fetchEvictedTask, type ServicesRecords } from '../../views/control/evicted-task.js';
 import { isServicesTaskId } from '../../views/fields/entities/task-owner.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
-import { type ResolveReferenceOptions, resolveReference, TASK_REFERENCE_KIND } from '../cluster/resolve-reference.js';
-import type { ClusterSession } from '../cluster/session.js';
+import { type ResolveReferenceOptions, resolveReference, TASK_REFERENCE_KIND } from './resolve-reference.js';
 import { searchAgentsForTask } from './search-agents.js';
+import type { ClusterSession } from './session.js';
 
 export interface TaskLookupClients extends Pick<ClusterSession, 'access'> {
   readonly client: Pick<OperatorClient, 'find'> & Partial<Pick<OperatorClient, 'accessToAgent' | 'callExtension'>>;

@@ -1,6 +1,6 @@
 /** Looks up a task's agent on the master. */
 import type { Agent, Response_Match } from '../../wire/gen/mesoctl-api.js';
-import { type ClusterSession, withinTimeout } from '../cluster/session.js';
+import { type ClusterSession, withinTimeout } from './session.js';
 
 /** Returns the agent even if it is unreachable. Undefined if it was removed or the task never had one. */
 export async function findTaskAgent(
