@@ -13,6 +13,7 @@ import { locateTask, type TaskLocation } from './locate-task.js';
 import { defineRoute } from './route.js';
 import { countWaits, holdRequest } from './waits.js';
 
+const BYTES = 'application/octet-stream';
 /** The time for the calls to the masters and the agent, in addition to the wait. It is below a standby's timeout. */
 const READ_TIMEOUT_MS = 15_000;
 const MIN_POLL_MS = 200;
@@ -37,29 +38,36 @@ export const LOG_ROUTE = defineRoute({
   query: logQuery,
   response: 'bytes',
   responseHeaders: logHeaders,
-  handle: (request, { name, query: { offset, stream, wait: waitMs = 0 }, server }) =>
+  async handle(request, { name, query: { offset, stream, wait: waitMs = 0 }, server }) {
+    const authorization = request.exchange.header('authorization');
+    const access = { authorities: server.authorities?.(), authorization: () => authorization };
     // A read without `wait` takes a slot too, because it holds connections and a buffer.
-    holdRequest(request, { server, waitMs }, async (over) => {
-      const authorization = request.exchange.header('authorization');
-      const access = { authorities: server.authorities?.(), authorization: () => authorization };
+    const part = await holdRequest(request, { server, waitMs }, async (over) => {
       const reader = new TaskLogReader(request, new OperatorClient({ masters: server.masters, access }), name);
       try {
         for (;;) {
-          const { data, isEnd, offset: start } = await reader.read(stream, offset);
-          if (data.length === 0 && !isEnd && waitMs > 0)
-            await pause(Math.max(MIN_POLL_MS, POLL_MS_PER_WAIT * countWaits(request.services)), over);
-          if (data.length === 0 && !isEnd && waitMs > 0 && !over.aborted) continue;
-          const headers = {
-            'Mesoctl-Offset': String(start),
-            'Mesoctl-Next-Offset': String(start + data.length),
-            'Mesoctl-End': String(isEnd),
-          } satisfies Record<keyof typeof logHeaders.shape, string>;
-          return { status: 200, contentType: 'application/octet-stream', body: [BodyPart.of(data)], headers };
+          const read = await reader.read(stream, offset);
+          if (read.data.length > 0 || read.isEnd) return read;
+          await pause(Math.max(MIN_POLL_MS, POLL_MS_PER_WAIT * countWaits(request.services)), over);
+          if (over.aborted) return read;
         }
       } finally {
         reader.close();
       }
-    }),
+    });
+    const headers = {
+      'Mesoctl-Offset': String(part.offset),
+      'Mesoctl-Next-Offset': String(part.offset + part.data.length),
+      'Mesoctl-End': String(part.isEnd),
+    } satisfies Record<keyof typeof logHeaders.shape, string>;
+    // As a header, the content type is also sent with an empty body, which generated clients expect.
+    return {
+      status: 200,
+      contentType: BYTES,
+      body: [BodyPart.of(part.data)],
+      headers: { ...headers, 'Content-Type': BYTES },
+    };
+  },
 });
 
 /** Reads one task's output for one request, and keeps its connections between polls. */
@@ -157,7 +165,10 @@ async function readOutput(
     const read_output = { path, offset, peek: true };
     const { output } = await agent.callExtension({ type: 'READ_OUTPUT', read_output }, signal);
     if (output === undefined) throw new MesoError('PROTOCOL', 'the response to READ_OUTPUT has no output');
-    return { offset: Number(output.offset), data: output.data, sizeBytes: Number(output.size) };
+    const part = { offset: Number(output.offset), data: output.data, sizeBytes: Number(output.size) };
+    // If rotation has deleted the whole range, the response only says where the retained output starts.
+    if (part.data.length > 0 || part.offset <= offset) return part;
+    return await readOutput(agent, sandbox, { offset: part.offset, signal, stream });
   } catch (error) {
     if (!(error instanceof MesoError) || !UNAVAILABLE_STATUSES.includes(error.details.status)) throw error;
   }
