@@ -223,6 +223,14 @@ export const SYSTEM_TIERS = [
     hasLongForm: true,
   },
   {
+    name: 'api',
+    summary: "the native API is used with Python's urllib, and fuzzed with Schemathesis",
+    needs: ['python3-venv'],
+    sources: ['src/services/http/', 'src/services/api/', 'src/services/plan/', 'src/services/spec/native/'],
+    seconds: 70,
+    hasLongForm: true,
+  },
+  {
     name: 'upgrade',
     summary: 'rolling upgrades from each release, and clusters of two releases',
     needs: ['git-history'],

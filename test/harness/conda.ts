@@ -4,6 +4,8 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 
+export const TEST_CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'mesoctl-test');
+
 /** $1 is the prefix and $2 the package. The marker is written last, so an interrupted installation is repeated. */
 const INSTALL = `[ ! -e "$1/.installed" ] || exit 0
 rm -rf "$1"
@@ -12,10 +14,9 @@ touch "$1/.installed"`;
 
 /** Installs a major version of a package unless it is cached, and resolves with the directory of its programs. */
 export async function installFromConda(name: string, major: number): Promise<string> {
-  const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'mesoctl-test');
-  const prefix = join(cache, `${name}-${major}`);
-  mkdirSync(cache, { recursive: true });
+  const prefix = join(TEST_CACHE, `${name}-${major}`);
+  mkdirSync(TEST_CACHE, { recursive: true });
   // One lock covers all packages, because they share micromamba's package cache. The kernel releases it after a crash.
-  await execa('flock', [join(cache, 'conda.lock'), 'sh', '-ec', INSTALL, 'sh', prefix, `${name}=${major}`]);
+  await execa('flock', [join(TEST_CACHE, 'conda.lock'), 'sh', '-ec', INSTALL, 'sh', prefix, `${name}=${major}`]);
   return join(prefix, 'bin');
 }

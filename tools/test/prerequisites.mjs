@@ -50,6 +50,7 @@ const PACKAGES = {
   prometheus: 'promtool',
   'python3-gunicorn': '/usr/lib/python3/dist-packages/gunicorn',
   'python3-marathon': '/usr/lib/python3/dist-packages/marathon',
+  'python3-venv': '/usr/share/doc/python3-venv',
   'qemu-system-x86': 'qemu-system-x86_64',
   'qemu-user-static': 'qemu-aarch64-static',
   rsyslog: '/usr/sbin/rsyslogd',
