@@ -105,7 +105,7 @@ describe('basic app commands', () => {
     const { status, stderr } = await mesoctl(['app', 'run', 'bad', '--', './nope'], env);
     expect(stderr).toBe(
       [
-        'Error: bad failed to start 3 times: ./nope: no such file or directory.',
+        'Error: bad failed to start 3 times: ./nope: no such file or directory. The scheduler will keep restarting the app.',
         'Try: mesoctl why app bad   or   mesoctl app set bad --force -- COMMAND    TASK_FAILED 1\n',
       ].join('\n'),
     );
@@ -161,13 +161,9 @@ describe.concurrent('an app that cannot be placed', () => {
       ['app', 'run', 'big', '--cpus', '64', '--timeout', '10s', '--', './sim'],
       env,
     );
-    expect(stderr).toBe(
-      [
-        'big is waiting for a suitable agent: 3 agents have insufficient cpus (at most 32).',
-        'Error: big was not placed within 10s. It stays queued.',
-        'Try: mesoctl why app big   or   mesoctl app show big    NO_FIT 7\n',
-      ].join('\n'),
-    );
+    expect(stderr).toMatch(/^.*big.* too small.*\n/);
+    expect(stderr).toContain('\nError: big was not placed within 10s. It stays queued.\n');
+    expect(stderr).toMatch(/\nTry: mesoctl why app big .* NO_FIT 7\n$/);
     expect(status).toBe(7);
     const why = await mesoctl(['why', 'app', 'big'], env);
     expect(why.stdout).toMatch(/^1 instance of big is waiting for an agent\. .*too small/);
@@ -181,7 +177,7 @@ describe.concurrent('an app that cannot be placed', () => {
     const flags = ['--role', 'prod', '-n', '3', '--cpus', '0.5', '--timeout', '10s'];
     const { status, stderr } = await mesoctl(['app', 'run', 'prod/web', ...flags, '--', 'sleep 1000'], env);
     expect(stderr).toContain('the quota limit of role prod');
-    expect(stderr).toContain('prod/web was not ready within 10s: 2 of 3 instances');
+    expect(stderr).toMatch(/prod\/web was not ready within 10s.*\n.*2 of 3 instances/);
     expect(status).toBe(7);
     expect((await mesoctl(['app', 'delete', 'prod/web'], env)).status).toBe(0);
     expect((await mesoctl(['quota', 'remove', 'prod'], env)).status).toBe(0);
@@ -190,7 +186,7 @@ describe.concurrent('an app that cannot be placed', () => {
   test('Ctrl-C stops only the command, and the deployment continues', async () => {
     const path = fileOf('huge.yaml', 'id: huge\ncmd: sleep 1000\ncpus: 64\n');
     const run = new CliRun(['app', 'deploy', path], env);
-    await run.shows('stderr', 'huge is waiting for a suitable agent');
+    await run.shows('stderr', 'too small');
     run.child.kill('SIGINT');
     const { status, stderr } = await run.done;
     expect(stderr).toMatch(
@@ -198,7 +194,8 @@ describe.concurrent('an app that cannot be placed', () => {
     );
     expect(status).toBe(130);
     const again = new CliRun(['app', 'deploy', path], env);
-    await again.shows('stderr', 'huge: no changes.\nhuge is waiting for a suitable agent');
+    await again.shows('stderr', 'huge: no changes.\n');
+    await again.shows('stderr', 'too small');
     again.child.kill('SIGINT');
     expect((await again.done).status).toBe(130);
     const { stdout } = await mesoctl(['app', 'list', '--json'], env);

@@ -25,8 +25,8 @@ import { InterruptSignalListener } from '../input/interrupts.js';
 import { PrefixedLineWriter } from '../launch/labelled-lines.js';
 import { createTaskOutputWriter } from '../sandbox/task-output.js';
 import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
+import { ServicesWatch } from '../services/services-watch.js';
 import { type LogStreamName, selectLogStreams, streamTaskLogs, type TaskLogSink } from '../task/task-logs.js';
-import { AppWatch } from './app-watch.js';
 
 export interface AppLogFlags extends ServicesSessionFlags {
   readonly follow: boolean;
@@ -141,13 +141,19 @@ class AppLogs {
 
   /** Follows the logs until a signal arrives or the app is deleted. */
   async follow(report: AppReport): Promise<void> {
-    const watch = await AppWatch.open(this.#session.services, this.#out.interrupt);
+    const { services } = this.#session;
+    const watch = await ServicesWatch.open({
+      services,
+      signal: this.#out.interrupt,
+      subjectOf: ({ body: { appId, runSpecId } }) => [appId, runSpecId].find((id) => typeof id === 'string'),
+    });
     const known = new Set<string>();
     const readers = new Set<Promise<void>>();
     const isAlone =
       this.#instance !== undefined && (report.spec.pod === undefined || this.#flags.container !== undefined);
     try {
-      await watch.until(report.id, ({ report: now }) => {
+      const fetchApp = (signal: AbortSignal) => services.app(report.id, signal);
+      await watch.until(report.id, fetchApp, (now) => {
         if (now === undefined) return true;
         const tasks = [...findNewlyFailedTask(report, now, this.#instance), ...listTasksWithLogs(now, this.#instance)];
         for (const task of this.#chosen(tasks)) {

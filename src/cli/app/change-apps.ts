@@ -18,8 +18,7 @@ import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import type { ServicesSession, ServicesSessionFlags } from '../services/services-session.js';
 import { appToJson } from './app-json.js';
 import { type ChangeSession, withChangeSession } from './change-session.js';
-import { pausedRolloutMessage } from './rollout/paused-rollout.js';
-import { RolloutWait } from './rollout/rollout-wait.js';
+import { waitForChanges, waitForDeletions } from './rollout/wait-for-changes.js';
 
 export interface RolloutControlFlags extends ServicesSessionFlags {
   readonly detach: boolean;
@@ -79,7 +78,7 @@ export function controlRollout(name: string, step: RolloutControlAction, flags: 
     const { deploymentId } = await services.controlRollout(id, step, signal);
     return { deploymentId: deploymentId ?? rollout?.deploymentId ?? '' };
   };
-  return changeAppAndWait(name, flags, send, { isRollingBack: step === 'abort' });
+  return changeAppAndWait(name, flags, send);
 }
 
 function previousVersionOf({ id, rollout }: AppReport, { versions }: AppHistory): string {
@@ -117,37 +116,28 @@ function versionFrom({ id, version: now, versions }: AppReport, wanted: string):
 }
 
 /** Resolves an app, submits a change and waits for its deployment unless detached. Returns the exit status. */
-export async function changeAppAndWait(
-  name: string,
-  flags: RolloutControlFlags,
-  send: Send,
-  { isRollingBack = false } = {},
-): Promise<number> {
+export async function changeAppAndWait(name: string, flags: RolloutControlFlags, send: Send): Promise<number> {
   return withChangeSession(flags, async (change) => {
-    const { interrupts, session, timeoutMs } = change;
+    const { session, timeoutMs } = change;
     const { console } = session;
     const report = findApp(await appsOf(change), name);
-    const wait = flags.detach ? undefined : await RolloutWait.open(change);
-    try {
-      const shown = appDisplayName(report.id);
-      const sent = await withinTimeout(timeoutMs, 'the response', (signal) => send(report, session, signal)).catch(
-        (error) => rethrowWithLockedApp(error, shown),
-      );
-      if (sent !== undefined && wait === undefined)
-        console.printMessage(`${shown}: change accepted. See: ${sh`mesoctl app show ${shown}`}`);
-      const after = sent && (await wait?.ready(report.id, sent.deploymentId, { isRollingBack }));
-      if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
-      for (const warning of unmountedVolumeWarnings(report.spec, (after ?? report).spec))
-        console.printMessage(`${shown}: warning: ${warning}`);
-      if (after !== undefined)
-        console.printMessage(
-          pausedRolloutMessage(after) ?? `${shown}: ${after.ready} of ${after.wanted} ready (${wait?.span})`,
-        );
-      if (flags.json) await console.print(`${JSON.stringify(appToJson(after ?? report))}\n`);
-      return 0;
-    } finally {
-      wait?.close();
-    }
+    const shown = appDisplayName(report.id);
+    const sent = await withinTimeout(timeoutMs, 'the response', (signal) => send(report, session, signal)).catch(
+      (error) => rethrowWithLockedApp(error, shown),
+    );
+    if (sent !== undefined && flags.detach)
+      console.printMessage(`${shown}: change accepted. See: ${sh`mesoctl app show ${shown}`}`);
+    let after = report;
+    const status = await waitForChanges(change, sent === undefined || flags.detach ? [] : [{ name: shown }], {
+      onSettled({ isPaused, report: settled, span }) {
+        after = settled;
+        for (const warning of unmountedVolumeWarnings(report.spec, after.spec))
+          console.printMessage(`${shown}: warning: ${warning}`);
+        if (!isPaused) console.printMessage(`${shown}: ${after.ready} of ${after.wanted} ready (${span})`);
+      },
+    });
+    if (status === 0 && flags.json) await console.print(`${JSON.stringify(appToJson(after))}\n`);
+    return status;
   });
 }
 
@@ -159,22 +149,22 @@ export interface AppDeleteFlags extends RolloutControlFlags {
 
 export function deleteApps(names: readonly string[], flags: AppDeleteFlags): Promise<number> {
   return withChangeSession(flags, async (change) => {
-    const { interrupts, session, timeoutMs } = change;
+    const { session, timeoutMs } = change;
     const { cluster, console, services } = session;
     const all = await appsOf(change);
     const reports = [...new Set(names.flatMap((name) => findApps(all, name)))];
     if (!(await confirmDelete(reports, names, flags, { console, context: cluster.context }))) return 1;
-    const wait = flags.detach ? undefined : await RolloutWait.open(change);
-    try {
-      for (const { id } of reports)
-        await withinTimeout(timeoutMs, 'the response', (signal) => services.deleteApp(id, signal));
-      await Promise.all(reports.map((report) => waitForDeletion(report, wait, session)));
-      if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
-      if (flags.json) await console.print(`${JSON.stringify(reports.map(({ id }) => ({ id })))}\n`);
-      return 0;
-    } finally {
-      wait?.close();
-    }
+    for (const { id } of reports)
+      await withinTimeout(timeoutMs, 'the response', (signal) => services.deleteApp(id, signal));
+    const deleted = reports.map(({ id, ready }) => ({ name: appDisplayName(id), ready }));
+    if (flags.detach) for (const { name } of deleted) console.printMessage(`${name} is being deleted.`);
+    const status = await waitForDeletions(change, flags.detach ? [] : deleted, ({ name, ready }) =>
+      console.printMessage(
+        `${name} is deleted${ready === 0 ? '' : `, ${formatCountWithNoun(ready, 'instance')} stopped`}.`,
+      ),
+    );
+    if (status === 0 && flags.json) await console.print(`${JSON.stringify(reports.map(({ id }) => ({ id })))}\n`);
+    return status;
   });
 }
 
@@ -204,19 +194,6 @@ function confirmDelete(
 export function describeDeletion({ id, spec, wanted }: AppReport): string {
   const data = hasPersistentVolumes(spec) ? ', and all data in its persistent volumes' : '';
   return `${appDisplayName(id)}, ${formatCountWithNoun(wanted, 'instance')}${data}`;
-}
-
-async function waitForDeletion(
-  { id, ready }: AppReport,
-  wait: RolloutWait | undefined,
-  { console }: ServicesSession,
-): Promise<void> {
-  const name = appDisplayName(id);
-  if (wait === undefined) return console.printMessage(`${name} is being deleted.`);
-  if ((await wait.gone(id)) !== true) return;
-  console.printMessage(
-    `${name} is deleted${ready === 0 ? '' : `, ${formatCountWithNoun(ready, 'instance')} stopped`}.`,
-  );
 }
 
 async function appsOf({ session, timeoutMs }: ChangeSession): Promise<readonly AppReport[]> {

@@ -2,7 +2,6 @@
 
 import { sh } from '../../base/text/shell-word.js';
 import { fileEncodingWarnings, formatFileDiff } from '../../services/api/messages/describe-files.js';
-import type { AppReport } from '../../services/api/reports.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
 import type { AppDeployPlan } from '../../views/operations/plan-app.js';
 import { planDeployment } from '../../views/operations/plan-deployment.js';
@@ -13,8 +12,7 @@ import { formatAppUrls } from '../route/route-messages.js';
 import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { appToJson } from './app-json.js';
 import { type DefinitionSource, definitionsOf } from './definition-files.js';
-import { pausedRolloutMessage } from './rollout/paused-rollout.js';
-import { RolloutWait } from './rollout/rollout-wait.js';
+import { waitForChanges } from './rollout/wait-for-changes.js';
 
 export interface AppDeployFlags extends ServicesSessionFlags {
   readonly detach: boolean;
@@ -57,11 +55,8 @@ export async function applyPlans(
   session: ServicesSession,
   flags: AppDeployFlags,
 ): Promise<number> {
-  // Also wait for unchanged apps that are still deploying, so that rerunning an interrupted command does not report
-  // success early.
-  const due = plans.filter(
-    ({ before, hasChanges }) => hasChanges || (!flags.detach && activeDeploymentOf(before) !== undefined),
-  );
+  // Unchanged apps are awaited too, so that repeating an interrupted or failed command does not report success.
+  const due = plans.filter(({ hasChanges }) => hasChanges || !flags.detach);
   if (due.length === 0) return printReports(session, plans, flags);
   const interrupts = new InterruptSignalListener(1);
   try {
@@ -78,10 +73,6 @@ export function printPlans(plans: readonly AppDeployPlan[], { console }: Service
       console.printMessage(`${appDisplayName(id)}: warning: ${warning}`);
     if (flags['dry-run']) for (const line of formatFileDiff(before?.spec, spec)) console.printMessage(line);
   }
-}
-
-function activeDeploymentOf(report: AppReport | undefined): string | undefined {
-  return report?.deployments.at(-1);
 }
 
 interface DeployOptions extends AppDeployFlags {
@@ -103,38 +94,24 @@ async function deploy(
     console.printMessage(`Accepted as deployment ${deploymentId}. See: mesoctl app list`);
     return printReports(session, plans, options);
   }
-  const wait = await RolloutWait.open({ session, interrupts, timeoutMs });
-  try {
-    const sent = apps.length === 0 ? undefined : (await send()).deploymentId;
-    const ends = await Promise.allSettled(
-      plans.map((plan) =>
-        follow(plan, (plan.hasChanges ? sent : activeDeploymentOf(plan.before)) ?? '', wait, session),
-      ),
-    );
-    const failed = ends.find((end) => end.status === 'rejected');
-    if (failed !== undefined) throw failed.reason;
-    if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
-    return printReports(session, plans, options);
-  } finally {
-    wait.close();
-  }
-}
-
-async function follow(
-  { before, id }: AppDeployPlan,
-  deploymentId: string,
-  wait: RolloutWait,
-  { console }: ServicesSession,
-): Promise<void> {
-  const report = await wait.ready(id, deploymentId, { isNew: before === undefined });
-  if (report === undefined) return;
-  const name = appDisplayName(id);
-  const pausedMessage = pausedRolloutMessage(report);
-  if (pausedMessage !== undefined) return console.printMessage(pausedMessage);
-  const isFirst = before === undefined || report.versions.length === 1;
-  const next = isFirst ? `Logs: ${sh`mesoctl app logs -f ${name}`}` : `Roll back: ${sh`mesoctl app rollback ${name}`}`;
-  console.printMessage(`${name}: done, ${report.ready} of ${report.wanted} ready (${wait.span}). ${next}`);
-  for (const line of formatAppUrls(report)) console.printMessage(line);
+  if (apps.length > 0) await send();
+  const changes = plans.map(({ before, hasChanges, id }) => ({
+    name: appDisplayName(id),
+    change: hasChanges ? undefined : 'none',
+    before,
+  }));
+  const status = await waitForChanges({ session, interrupts, timeoutMs }, changes, {
+    onSettled({ change: { before, name }, isPaused, report, span }) {
+      if (isPaused) return;
+      const isFirst = before === undefined || report.versions.length === 1;
+      const next = isFirst
+        ? `Logs: ${sh`mesoctl app logs -f ${name}`}`
+        : `Roll back: ${sh`mesoctl app rollback ${name}`}`;
+      console.printMessage(`${name}: done, ${report.ready} of ${report.wanted} ready (${span}). ${next}`);
+      for (const line of formatAppUrls(report)) console.printMessage(line);
+    },
+  });
+  return status === 0 ? printReports(session, plans, options) : status;
 }
 
 export async function printReports(

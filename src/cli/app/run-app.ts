@@ -21,7 +21,7 @@ import type { ServicesSessionFlags } from '../services/services-session.js';
 import { appToJson } from './app-json.js';
 import { type AppDefinitionInput, buildAppDefinition } from './app-request.js';
 import { type ChangeSession, withChangeSession } from './change-session.js';
-import { RolloutWait } from './rollout/rollout-wait.js';
+import { waitForChanges } from './rollout/wait-for-changes.js';
 
 export interface AppRunFlags extends ServicesSessionFlags {
   readonly detach: boolean;
@@ -59,34 +59,29 @@ function validateApp(app: object, options: Pick<ReadAppOptions, 'defaults' | 'en
 }
 
 async function run(id: string, app: object, change: ChangeSession, flags: AppRunFlags): Promise<number> {
-  const { interrupts, session, timeoutMs } = change;
+  const { session, timeoutMs } = change;
   const { console, services } = session;
   const name = appDisplayName(id);
-  const create = () => withinTimeout(timeoutMs, 'the response', (signal) => services.createApp(app, signal));
+  await withinTimeout(timeoutMs, 'the response', (signal) => services.createApp(app, signal)).catch((error) =>
+    rejectExisting(error, name),
+  );
   if (flags.detach) {
-    await create().catch((error) => rejectExisting(error, name));
     console.printMessage(`${name}: accepted. See: ${sh`mesoctl app show ${name}`}`);
     return 0;
   }
-  const wait = await RolloutWait.open(change);
-  try {
-    const deploymentId = await create().catch((error) => rejectExisting(error, name));
-    const report = await wait.ready(id, deploymentId, { isNew: true });
-    if (report === undefined) return 128 + (interrupts.first?.signal ?? 0);
-    const { instances = [] } = report;
-    const hosts = [...new Set(instances.flatMap(({ place }) => place?.host ?? []))];
-    const where = hosts.length === 1 ? hosts[0] : `${hosts.length} agents`;
-    if (hosts.length === 0 && report.spec.allAgents === true) console.printMessage(`${name} has no instances yet.`);
-    else if (hosts.length === 0)
-      console.printMessage(sh`${name} has no instances. Start one: mesoctl app scale ${name} 1`);
-    else
-      console.printMessage(`${name} is running on ${where} (${wait.span}). Logs: ${sh`mesoctl app logs -f ${name}`}`);
-    for (const warning of formatRouteWarnings(report.routes ?? [])) console.printMessage(`${name}: ${warning}`);
-    await console.print(flags.json ? `${JSON.stringify(appToJson(report))}\n` : addressLines(report));
-    return 0;
-  } finally {
-    wait.close();
-  }
+  return waitForChanges(change, [{ name }], {
+    onSettled({ report, span }) {
+      const { instances = [] } = report;
+      const hosts = [...new Set(instances.flatMap(({ place }) => place?.host ?? []))];
+      const where = hosts.length === 1 ? hosts[0] : `${hosts.length} agents`;
+      if (hosts.length === 0 && report.spec.allAgents === true) console.printMessage(`${name} has no instances yet.`);
+      else if (hosts.length === 0)
+        console.printMessage(sh`${name} has no instances. Start one: mesoctl app scale ${name} 1`);
+      else console.printMessage(`${name} is running on ${where} (${span}). Logs: ${sh`mesoctl app logs -f ${name}`}`);
+      for (const warning of formatRouteWarnings(report.routes ?? [])) console.printMessage(`${name}: ${warning}`);
+      return console.print(flags.json ? `${JSON.stringify(appToJson(report))}\n` : addressLines(report));
+    },
+  });
 }
 
 function rejectExisting(error: unknown, name: string): never {

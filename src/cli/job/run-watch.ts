@@ -5,13 +5,12 @@ import { pause } from '../../base/system/pause.js';
 import { formatElapsedMs } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../base/timer-delay.js';
-import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.js';
 import { describeWaitReason } from '../../services/api/messages/queue-messages.js';
 import { describeUnavailableSecret } from '../../services/api/messages/secret-messages.js';
 import { isRunBlocked, isRunFinished, type Run, type RunMember } from '../../services/api/records/jobs.js';
 import type { UnavailableSecret } from '../../services/api/records/secrets.js';
 import type { RunReport } from '../../services/api/reports.js';
-import { memberCountsText, memberNoun, RUN_OUTCOME_PHRASES, runProgressText } from '../../views/fields/services/job.js';
+import { memberCountsText, memberNoun, runProgressText } from '../../views/fields/services/job.js';
 import { remedyForRun } from '../../views/fields/services/run-remedy.js';
 import { replaceControlChars, truncateEnd } from '../../views/text/width.js';
 import { incompleteTaskOutputError } from '../errors/lost-output.js';
@@ -134,7 +133,7 @@ export class RunWatch {
   }
 
   /** Returns the run once it has finished. */
-  #onSnapshot({ awaitedSecret, ranks, run }: RunSnapshot): Run | undefined {
+  #onSnapshot({ awaitedSecret, ranks, run }: RunSnapshot): RunReport | undefined {
     const { isSeen, members, place, state, taskId } = run;
     this.#showProgress(run);
     if (members === undefined && (isSeen === true || (isRunFinished(run) && place !== undefined)))
@@ -146,7 +145,7 @@ export class RunWatch {
     if (!this.#waitsWithoutLimit && !isRunBlocked(run))
       this.#placementTimer ??= setTimeout(() => this.#onTimeout(), clampTimerDelay(this.#session.cluster.timeoutMs));
     if (this.#isLate && !this.#hasStarted && state === 'waiting') throw this.#notPlacedError(run, awaitedSecret);
-    return isRunFinished(run) ? run : undefined;
+    return run.verdict.state === 'pending' ? undefined : run;
   }
 
   /** Shows the counts of an array, and the reason for a wait. Other runs need the terminal for their output. */
@@ -198,17 +197,18 @@ export class RunWatch {
     this.#logs.set(taskId, logs);
   }
 
-  #statusOf(run: Run): number {
-    const { exitStatus, failedIndex, jobId, message, spec, state } = run;
+  /** Returns the exit status of the run's command, if it has one, so that a script can tell its failures apart. */
+  #statusOf(run: RunReport): number {
+    const { exitStatus, failedIndex, jobId, spec, state, verdict } = run;
     if (spec.run.array !== undefined) this.#session.console.printMessage(`${jobId}: ${memberCountsText(run)}.`);
-    if (failedIndex !== undefined && state !== 'succeeded') {
+    if (failedIndex !== undefined && verdict.state !== 'ok') {
       const member = `${memberNoun(run)} ${failedIndex}`;
       const logs = `See: ${sh`mesoctl job logs ${jobId}`} --${member}`;
       const next = run.isAgentLost === true ? 'Its agent was lost, and its logs with it.' : logs;
       this.#target.printMessage(`${member} failed. ${next}`);
     }
-    if (state === 'succeeded' && this.#hasLostOutput) throw incompleteTaskOutputError();
-    if (state === 'succeeded') return 0;
+    if (verdict.state === 'ok' && this.#hasLostOutput) throw incompleteTaskOutputError();
+    if (verdict.state === 'ok') return 0;
     const remedy = run.cause === 'launch' ? undefined : remedyForRun(run);
     if (exitStatus !== undefined && exitStatus !== 0) {
       // The exit status identifies only the signal, not its sender.
@@ -216,9 +216,8 @@ export class RunWatch {
       if (remedy !== undefined) this.#target.printMessage(remedy);
       return exitStatus;
     }
-    const why = message === undefined ? '.' : `: ${simplifyFailureMessage(message)}`;
-    const outcome = `${jobId} ${RUN_OUTCOME_PHRASES[state] ?? state}${why}`;
-    throw new MesoError('TASK_FAILED', remedy === undefined ? outcome : `${outcome.replace(/\.$/, '')}. ${remedy}`, {
+    throw new MesoError('TASK_FAILED', remedy === undefined ? verdict.message : `${verdict.message} ${remedy}`, {
+      details: { verdict },
       suggestions: [sh`mesoctl job show ${jobId}`],
     });
   }
@@ -232,12 +231,12 @@ export class RunWatch {
     this.#watch.invalidate(this.#run.id);
   }
 
-  #notPlacedError({ id, jobId, queued }: RunReport, secret: UnavailableSecret | undefined): MesoError {
+  #notPlacedError({ id, jobId, queued, verdict }: RunReport, secret: UnavailableSecret | undefined): MesoError {
     const span = formatElapsedMs(this.#session.cluster.timeoutMs);
     const reason = queued === undefined ? '' : `: it ${describeWaitReason(queued)}`;
     const cause = secret === undefined ? reason : `: ${describeUnavailableSecret(secret)}`;
     return new MesoError('NO_FIT', `${jobId} was not placed within ${span}${cause}. Its run stays queued.`, {
-      details: { job: jobId, run: id },
+      details: { job: jobId, run: id, verdict },
       suggestions: [sh`mesoctl why job ${jobId}`, sh`mesoctl job show ${jobId}`],
     });
   }

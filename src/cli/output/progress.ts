@@ -39,8 +39,13 @@ export class Progress {
 
   /** Prints a message on its own line. The indicator continues below it. */
   printAbove(message: string): void {
-    if (this.#isPainted) this.#console.writeStderr(ERASE_LINE);
+    this.erase();
     this.#console.printMessage(message);
+  }
+
+  /** Erases the line until the next redraw, so that the caller can print. */
+  erase(): void {
+    if (this.#isPainted) this.#console.writeStderr(ERASE_LINE);
   }
 
   /** Stops the indicator and erases its line. */

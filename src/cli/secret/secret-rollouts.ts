@@ -1,13 +1,12 @@
 /** Waits for the deployments that the scheduler starts for a new version of a secret, one for each app. */
-import { getErrorMessage, MesoError } from '../../base/error.js';
+import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.js';
 import type { SecretUpdate } from '../../services/api/records/secrets.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
-import { pausedRolloutMessage } from '../app/rollout/paused-rollout.js';
-import { RolloutWait } from '../app/rollout/rollout-wait.js';
+import { waitForChanges } from '../app/rollout/wait-for-changes.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import type { Console } from '../output/console.js';
 import type { ServicesSession } from '../services/services-session.js';
@@ -23,39 +22,38 @@ export async function waitForSecretRollouts(
 ): Promise<number> {
   if (ids.length === 0) return 0;
   const interrupts = new InterruptSignalListener(1);
-  let wait: RolloutWait | undefined;
+  const { console } = session;
+  const changes = ids.map(appDisplayName).map((name) => ({
+    name,
+    hasBegun: (report: AppReport | undefined) => hasBegun(name, progressOf(report, secret), console),
+  }));
   try {
-    const opened = await RolloutWait.open({ session, interrupts, timeoutMs: session.cluster.timeoutMs });
-    wait = opened;
-    const outcomes = await Promise.allSettled(ids.map((id) => follow(id, secret, opened, session.console)));
-    const errors = outcomes.flatMap((outcome): unknown[] => (outcome.status === 'rejected' ? [outcome.reason] : []));
-    if (errors.length > 0) throw combineErrors(errors, secret);
-    return interrupts.first === undefined ? 0 : 128 + interrupts.first.signal;
+    return await waitForChanges({ session, interrupts, timeoutMs: session.cluster.timeoutMs }, changes, {
+      areIndependent: true,
+      onSettled({ change, isPaused, report, span }) {
+        if (!isPaused)
+          console.printMessage(`${change.name}: done, ${report.ready} of ${report.wanted} ready (${span}).`);
+      },
+    });
+  } catch (error) {
+    throw withSecretAdvice(error, secret);
   } finally {
-    wait?.close();
     interrupts.close();
   }
 }
 
-async function follow(id: string, secret: SecretInfo, wait: RolloutWait, console: Console): Promise<void> {
-  const name = appDisplayName(id);
-  const progress = await wait.until(id, (report) => progressOf(report, secret));
-  if (progress === undefined || progress.state === 'unused') return;
-  if (progress.state === 'failed')
+function hasBegun(name: string, progress: UpdateProgress | undefined, console: Console): boolean | undefined {
+  if (progress?.state === 'failed')
     throw new MesoError('TASK_FAILED', `${name}: the deployment failed: ${simplifyFailureMessage(progress.reason)}`, {
       suggestions: [sh`mesoctl app restart ${name}`],
     });
-  if (progress.state === 'held') {
+  if (progress?.state === 'held') {
     const cause =
       progress.by === 'rollout' ? 'its current rollout is continued or aborted' : 'all its secrets are available';
-    return console.printMessage(`${name}: the restart waits until ${cause}. See: ${sh`mesoctl why app ${name}`}`);
+    console.printMessage(`${name}: the restart waits until ${cause}. See: ${sh`mesoctl why app ${name}`}`);
   }
-  // A deployment that has already ended is checked too, because a task without health checks may exit a moment later.
-  const report = await wait.ready(id, progress.state === 'deploying' ? progress.deploymentId : '', {});
-  if (report !== undefined)
-    console.printMessage(
-      pausedRolloutMessage(report) ?? `${name}: done, ${report.ready} of ${report.wanted} ready (${wait.span}).`,
-    );
+  // A deployment that has already ended is followed too, because its stability period has not.
+  return progress && (progress.state === 'deploying' || progress.state === 'done');
 }
 
 /** Returns undefined while the scheduler has not seen the version, or the update is queued behind another deployment. */
@@ -69,20 +67,16 @@ function progressOf(report: AppReport | undefined, { name, version }: SecretInfo
   return update?.state === 'queued' ? undefined : (update ?? { state: 'done' });
 }
 
-function combineErrors(errors: readonly unknown[], { name, version, versions = [] }: SecretInfo): unknown {
-  const [first] = errors;
-  if (!(first instanceof MesoError)) return first;
-  const lines = [
-    ...errors.map(getErrorMessage),
-    `Version ${version} of secret ${name} is stored, and remains the newest.`,
-  ];
+function withSecretAdvice(error: unknown, { name, version, versions = [] }: SecretInfo): unknown {
+  if (!(error instanceof MesoError)) return error;
+  const message = `${error.message}\nVersion ${version} of secret ${name} is stored, and remains the newest.`;
   // `app rollback`, which a failed deployment usually suggests, would take the newest version again.
-  const canRollBack = first.code === 'TASK_FAILED' && versions.length > 1;
-  return new MesoError(first.code, lines.join('\n'), {
-    cause: first,
-    details: { ...first.details, secret: name, version },
+  const canRollBack = error.code === 'TASK_FAILED' && versions.length > 1;
+  return new MesoError(error.code, message, {
+    cause: error,
+    details: { ...error.details, secret: name, version },
     suggestions: canRollBack
-      ? [sh`mesoctl secret rollback ${name}`, ...first.suggestions.slice(0, 1)]
-      : first.suggestions,
+      ? [sh`mesoctl secret rollback ${name}`, ...error.suggestions.slice(0, 1)]
+      : error.suggestions,
   });
 }

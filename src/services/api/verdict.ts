@@ -54,14 +54,6 @@ export interface Verdict {
   readonly try: readonly string[];
 }
 
-/** The exit status of a command whose wait ends in each state. A wait ends as `pending` only at its timeout. */
-export const EXIT_STATUS_OF_VERDICT: Readonly<Record<VerdictState, number>> = {
-  ok: 0,
-  paused: 0,
-  pending: 7,
-  failed: 1,
-};
-
 /** The codes of a verdict that the failure of a single task can cause. */
 export type TaskFailureCode = 'image-unavailable' | 'launch-failed' | 'crash-loop' | 'unhealthy';
 

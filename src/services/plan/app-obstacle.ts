@@ -136,8 +136,10 @@ function findCheckObstacle({ instances, isUnproven, rollout }: AppFacts): Obstac
   return undefined;
 }
 
-/** Ignores the failures of versions that are no longer in use, such as one that was rolled back. */
-function findRecentFailure({ instances, lastFailure, rollout }: AppFacts, now: number): Obstacle | undefined {
+/** Ignores the failures of versions that are being replaced or are no longer in use, such as one that was rolled back. */
+function findRecentFailure(app: AppFacts, now: number): Obstacle | undefined {
+  const { lastFailure, rollout } = app;
+  const instances = app.instances.filter(({ version }) => rollout?.state !== 'rolling' || version === rollout.to);
   for (const instance of instances) {
     const streak = currentStreakOf(instance, now);
     if (streak !== undefined) return { code: 'starting', cause: streak.message, taskId: streak.taskId };

@@ -21,6 +21,7 @@
  *   error i1 [times]                    fails the HTTP check with status 500, whereas "bad" gets no response
  *   ready i1 | unready i1               passes the readiness check, or fails it with status 404
  *   problem /w                          prints the app's entry in the problem list
+ *   verdict /w [2]                      prints the app's verdict and state, or the verdict of the change to version number 2
  *   agent-kills i1                      makes the agent kill the task as unhealthy
  *   slow-stops                          from now on, a killed task runs until "status i1 KILLED"
  *   disconnect   connect   clock 400s   loses or regains the master; steps the wall clock forward
@@ -33,6 +34,7 @@ import { parseDuration } from '../../../src/base/text/duration.js';
 import { previousReleaseOf } from '../../../src/services/api/records/app-versions.js';
 import { parseTaskId } from '../../../src/services/api/records/instance-id.js';
 import { type Instance, liveTaskIds } from '../../../src/services/api/records/instances.js';
+import { labelOfApp } from '../../../src/services/api/records/problems.js';
 import { marathonConditionOf } from '../../../src/services/core/events/condition.js';
 import type {
   AppChange,
@@ -43,6 +45,9 @@ import type {
   ServicesEffect,
 } from '../../../src/services/core/protocol/protocol.js';
 import { appStatusOf } from '../../../src/services/core/read/problems.js';
+import { buildAppReport } from '../../../src/services/http/extension/apps.js';
+import { deploymentsByApp } from '../../../src/services/http/marathon/app-list.js';
+import { verdictOf } from '../../../src/services/plan/verdict.js';
 import type { AppSpec, RolloutSpec } from '../../../src/services/spec/app-spec.js';
 import { withInstanceCount } from '../../../src/services/spec/apps/scaled-app.js';
 import type { Constraint } from '../../../src/services/spec/common-spec.js';
@@ -178,12 +183,25 @@ export class ServicesScript implements GoldenScript {
         world.unixMs,
       );
       this.#trace.push(problem === undefined ? 'no problem' : `${problem.summary} (${problem.cause})`);
-    } else if (verb === 'agent-kills') {
+    } else if (verb === 'verdict') this.#verdict(first, second);
+    else if (verb === 'agent-kills') {
       const [taskId = ''] = this.#tasks([first]);
       const message = 'Health check failed (3 of 3): its command exited with status 1: no such file';
       cluster.update(taskId, 'TASK_RUNNING', { healthy: false, message });
       cluster.update(taskId, 'TASK_KILLED', { healthy: false });
     } else this.#changeAgent(verb, first, second);
+  }
+
+  #verdict(id: string, number: string | undefined): void {
+    const world = this.#world;
+    world.settle();
+    const { view } = world.core;
+    const deployments = deploymentsByApp(view).get(id);
+    const app = buildAppReport(view, assertPresent(view.apps.get(id), id), deployments, world.unixMs);
+    const version = app.versions.find((one) => String(one.number) === number)?.version;
+    const { code, message } = version === undefined ? app.verdict : verdictOf({ kind: 'change', app, version });
+    const label = version === undefined ? `${labelOfApp(app)}, ${app.ready} ready` : `v${number}`;
+    this.#trace.push(`${code} (${label}): ${message}`);
   }
 
   #rollBack(id: string, force: boolean): number | undefined {

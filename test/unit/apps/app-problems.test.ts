@@ -1,7 +1,6 @@
-/** Tests how the commands report an app with problems, and when they consider a deployment successful. */
+/** Tests how the commands report an app with problems. */
 import { describe, expect, test } from 'vitest';
 import { appToJson } from '../../../src/cli/app/app-json.js';
-import { RolloutEvaluator, rolloutTimeoutError } from '../../../src/cli/app/rollout/rollout-evaluator.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import { describeChange } from '../../../src/services/api/messages/describe-change.js';
 import { dueTimeText } from '../../../src/services/api/messages/due-time.js';
@@ -20,67 +19,6 @@ function instanceOf(incarnation: number, more: object = {}): NonNullable<AppRepo
   const names = { id: ID, appId: '/web', taskId: `${ID}._app.${incarnation}`, incarnation, version: VERSION };
   return { ...names, phase: 'running', phaseSince: AT, place, health: [], isReady: true, ...more };
 }
-
-describe('the wait for a deployment', () => {
-  const verdictOf = (isNew: boolean) =>
-    new RolloutEvaluator('/web', { deploymentId: 'd1', isNew, isRollingBack: false });
-  const exits = new Map([[ID, { count: 3, incarnation: 3, taskId: `${ID}._app.3`, message: 'exit 1' }]]);
-  const starts = { failed: 3, hasRun: true, message: 'exit 1', exits };
-
-  test('accepts a new task only when it sees the same task a second time', () => {
-    const verdict = verdictOf(true);
-    const confirmations = [1, 2, 2].map((incarnation) => {
-      const report = reportOf({}, { instances: [instanceOf(incarnation)] });
-      expect(verdict.evaluate({ report, starts: { failed: 0, hasRun: true, message: '' } })).toBe(report);
-      return verdict.isConfirmed(report);
-    });
-    expect(confirmations).toEqual([false, false, true]);
-  });
-
-  test('confirms a new task twice even if the version is ahead of the clock', () => {
-    const verdict = verdictOf(true);
-    const events = [{ type: 'changed', message: 'created', at: AT } as const];
-    const report = reportOf({}, { instances: [instanceOf(1)], events, version: '2100-01-01T00:00:00.000Z' });
-    verdict.evaluate({ report, starts: { failed: 0, hasRun: true, message: '' } });
-    expect([verdict.isConfirmed(report), verdict.isConfirmed(report)]).toEqual([false, true]);
-  });
-
-  test('fails when an instance has exited three times, even if it is ready at that moment', () => {
-    const verdict = verdictOf(false);
-    const report = reportOf({}, { instances: [instanceOf(4)] });
-    expect(() => verdict.evaluate({ report, starts })).toThrow(
-      'web is in a crash loop: its task exited 3 times: exit 1.',
-    );
-    expect(verdict.failedTask?.taskId).toBe(`${ID}._app.3`);
-  });
-
-  test('keeps waiting if the old version crashes, or if the scheduler is going to roll back', () => {
-    const deploying = { ready: 0, deployments: ['d1'], rollout: { ...ROLLOUT, state: 'rolling' } } as const;
-    const old = reportOf({}, { ...deploying, instances: [instanceOf(4, { version: 'old' })] });
-    expect(verdictOf(false).evaluate({ report: old, starts })).toBeUndefined();
-    const guarded = reportOf({ rollout: { onFailure: 'rollback' } }, { ...deploying, instances: [instanceOf(4)] });
-    expect(verdictOf(false).evaluate({ report: guarded, starts })).toBeUndefined();
-  });
-
-  test('fails when a health check has killed three new tasks and none is ready', () => {
-    const verdict = verdictOf(false);
-    const deploying = { deployments: ['d1'], rollout: { ...ROLLOUT, state: 'rolling' } } as const;
-    const evaluate = (taskId: string) => {
-      const failure = { appId: '/web', taskId, host: 'node-1', message: 'status 404', version: VERSION, at: AT + 1 };
-      const lastFailure = { ...failure, state: 'TASK_KILLED' } as const;
-      const report = reportOf({}, { ...deploying, lastFailure, instances: [instanceOf(1, { version: 'old' })] });
-      return verdict.evaluate({ report, starts: { failed: 0, hasRun: true, message: '' } });
-    };
-    expect(['a', 'a', 'b'].map(evaluate)).toEqual([undefined, undefined, undefined]);
-    expect(() => evaluate('c')).toThrow('web does not become ready: 3 new tasks were killed.');
-  });
-
-  test('never suggests deleting an app that was not placed', () => {
-    const wait = { count: 1, since: AT, delayLeftMs: 0, offers: { processed: 0, unused: 0, rejects: [] } };
-    const error = rolloutTimeoutError('db', reportOf({}, { ready: 0, wait }), 5_000);
-    expect([error.code, ...error.suggestions]).toEqual(['NO_FIT', 'mesoctl why app db', 'mesoctl app show db']);
-  });
-});
 
 test('an outdated app is shown with the command that finishes its deployment', () => {
   const problem = {

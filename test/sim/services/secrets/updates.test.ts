@@ -1,7 +1,8 @@
 /** What a new version of a secret does to the apps that use it. */
 import { describe, expect, it } from 'vitest';
-import { RolloutEvaluator } from '../../../../src/cli/app/rollout/rollout-evaluator.js';
 import { describeApp } from '../../../../src/cli/app/show-app.js';
+import { withAppVerdict } from '../../../../src/services/compat/add-verdicts.js';
+import { verdictOf } from '../../../../src/services/plan/verdict.js';
 import { podKeys } from '../specs.js';
 import { DB, rollout, SecretSimulation, using, webSpec } from './secret-simulation.js';
 
@@ -149,12 +150,20 @@ describe('a new version during another deployment', () => {
 
   it('does not hide the failure of that deployment from the command that waits for it', () => {
     const sim = running(webSpec(ROLLS_BACK)).change({ cmd: 'bad' });
-    const deploymentId = sim.report.deployments[0] ?? '';
+    const { version } = sim.report;
     const { report, taskVersions } = sim.set('good').run();
     expect([report.spec.cmd, taskVersions]).toEqual(['sleep 1000', '2 2']);
-    const evaluator = new RolloutEvaluator('/web', { deploymentId, isNew: false, isRollingBack: false });
-    const starts = { failed: 0, hasRun: true, message: '' };
-    expect(() => evaluator.evaluate({ report, starts })).toThrow('the deployment failed and was rolled back');
+    // A scheduler before 0.3.0 reports that failure only as `precedingRollout`.
+    const earlier = { ...report, versions: report.versions.map((one) => ({ version: one.version })) };
+    const messages = [
+      verdictOf({ kind: 'change', app: report, version }),
+      verdictOf({
+        kind: 'change',
+        app: withAppVerdict(earlier, sim.world.unixMs),
+        version: report.versions[2]?.version ?? '',
+      }),
+    ].map(({ message }) => message);
+    for (const message of messages) expect(message).toContain('the deployment failed and was rolled back');
   });
 
   it('waits for the promotion of a canary, and then has a canary of its own', () => {

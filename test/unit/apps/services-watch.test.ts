@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { type AppObservation, AppWatch, type AppWatchClient } from '../../../src/cli/app/app-watch.js';
+import { ServicesWatch } from '../../../src/cli/services/services-watch.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import type { ServicesStreamEvent } from '../../../src/services/api/services-client.js';
 import { until } from '../http/fixture.js';
 import { reportOf } from './fixtures.js';
 
 /** Fake services API whose event stream the test feeds and closes. */
-class FakeServices implements AppWatchClient {
+class FakeServices {
   report: AppReport | undefined = reportOf({ instances: 3 }, { ready: 0 });
   fetches = 0;
   streams = 0;
@@ -45,16 +45,27 @@ class FakeServices implements AppWatchClient {
 }
 
 const changed: ServicesStreamEvent = { type: 'instance_changed_event', body: { runSpecId: '/web' } };
-const status = (taskStatus: string, message = ''): ServicesStreamEvent => ({
-  type: 'status_update_event',
-  body: { appId: '/web', taskStatus, message },
-});
-const whenReady = ({ report }: AppObservation): true | undefined => (report?.ready === 3 ? true : undefined);
+
+/** Opens a watch whose `untilReady` resolves when the app has three ready instances. */
+async function watchApps(services: Pick<FakeServices, 'app' | 'events'>, signal: AbortSignal) {
+  const watch = await ServicesWatch.open({
+    services,
+    signal,
+    subjectOf: ({ body }) => body.runSpecId as string | undefined,
+  });
+  const untilReady = (id: string) =>
+    watch.until(
+      id,
+      () => services.app(),
+      (report) => report?.ready === 3 || undefined,
+    );
+  return { untilReady, close: () => watch.close() };
+}
 
 test('fetches the app again only after an event about that app', async () => {
   const services = new FakeServices();
-  const watch = await AppWatch.open(services, new AbortController().signal);
-  const ready = watch.until('/web', whenReady);
+  const watch = await watchApps(services, new AbortController().signal);
+  const ready = watch.untilReady('/web');
   await until('the first fetch', () => services.fetches === 1);
   services.publish({ type: 'instance_changed_event', body: { runSpecId: '/other' } });
   services.report = reportOf({ instances: 3 });
@@ -66,8 +77,8 @@ test('fetches the app again only after an event about that app', async () => {
 
 test('reopens a closed event stream and picks up the changes that it missed', async () => {
   const services = new FakeServices();
-  const watch = await AppWatch.open(services, new AbortController().signal);
-  const ready = watch.until('/web', whenReady);
+  const watch = await watchApps(services, new AbortController().signal);
+  const ready = watch.untilReady('/web');
   await until('the first fetch', () => services.fetches === 1);
   services.report = reportOf({ instances: 3 });
   services.failure = new MesoError('NO_LEADER', 'another one takes over');
@@ -79,8 +90,8 @@ test('reopens a closed event stream and picks up the changes that it missed', as
 
 test('supports several concurrent waiters', async () => {
   const services = new FakeServices();
-  const watch = await AppWatch.open(services, new AbortController().signal);
-  const all = [1, 2, 3].map(() => watch.until('/web', whenReady));
+  const watch = await watchApps(services, new AbortController().signal);
+  const all = [1, 2, 3].map(() => watch.untilReady('/web'));
   await until('the first fetches', () => services.fetches === 3);
   services.report = reportOf({ instances: 3 });
   services.publish({ type: 'deployment_success', body: { id: 'x' } });
@@ -88,34 +99,10 @@ test('supports several concurrent waiters', async () => {
   watch.close();
 });
 
-test('counts failed starts and records that a task reached TASK_RUNNING', async () => {
-  const services = new FakeServices();
-  const watch = await AppWatch.open(services, new AbortController().signal);
-  const failed = watch.until('/web', ({ starts }) => (starts.failed === 2 ? starts : undefined));
-  services.publish(status('TASK_FAILED', 'first'), status('TASK_STAGING'), status('TASK_FAILED', 'no such file'));
-  expect(await failed).toEqual({ failed: 2, hasRun: false, message: 'no such file' });
-  const ran = watch.until('/web', ({ starts }) => starts.hasRun || undefined);
-  services.publish(status('TASK_RUNNING'));
-  expect(await ran).toBe(true);
-  watch.close();
-});
-
-test('counts containers of a pod that fail together as one start', async () => {
-  const services = new FakeServices();
-  const watch = await AppWatch.open(services, new AbortController().signal);
-  const last = watch.until('/web', ({ starts }) => (starts.message === 'a.2' ? starts.failed : undefined));
-  for (const end of ['a.1', 'b.1', 'a.2']) {
-    const { body, type } = status('TASK_FAILED', end);
-    services.publish({ type, body: { ...body, taskId: `web.instance-1.${end}` } });
-  }
-  expect(await last).toBe(2);
-  watch.close();
-});
-
 test('rejects a pending wait when its signal is aborted', async () => {
   const leaving = new AbortController();
-  const watch = await AppWatch.open(new FakeServices(), leaving.signal);
-  const ready = watch.until('/web', whenReady);
+  const watch = await watchApps(new FakeServices(), leaving.signal);
+  const ready = watch.untilReady('/web');
   leaving.abort(new Error('enough'));
   await expect(ready).rejects.toThrow('enough');
 });
@@ -132,8 +119,8 @@ test('limits concurrent requests to 32 when waiting for 1,000 apps', async () =>
     return services.report;
   };
   const events = services.events.bind(services);
-  const watch = await AppWatch.open({ app, events }, new AbortController().signal);
-  const ready = await Promise.all(Array.from({ length: 1_000 }, (_, i) => watch.until(`/app${i}`, whenReady)));
+  const watch = await watchApps({ app, events }, new AbortController().signal);
+  const ready = await Promise.all(Array.from({ length: 1_000 }, (_, i) => watch.untilReady(`/app${i}`)));
   expect([ready.length, most]).toEqual([1_000, 32]);
   watch.close();
 });

@@ -1,0 +1,298 @@
+/**
+ * Follows the verdicts of changed apps. The scheduler judges them; this module decides only when to stop waiting. A
+ * signal or the timeout ends the wait, and the deployment continues.
+ */
+
+import { MesoError } from '../../../base/error.js';
+import { pause } from '../../../base/system/pause.js';
+import { Semaphore } from '../../../base/system/semaphore.js';
+import { removeListenerLimit } from '../../../base/system/shared-signal.js';
+import { formatElapsedMs } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import { clampTimerDelay } from '../../../base/timer-delay.js';
+import type { AppReport } from '../../../services/api/reports.js';
+import type { AppResource } from '../../../services/api/resources.js';
+import type { Verdict, VerdictCode } from '../../../services/api/verdict.js';
+import { Progress } from '../../output/progress.js';
+import type { ChangeSession } from '../change-session.js';
+import { combineErrors, explainWait, printTaskWarnings, toVerdictError } from './wait-reports.js';
+
+export interface AwaitedChange {
+  /** The app's name, without a leading slash. */
+  readonly name: string;
+  /** The version that the change created. The default is the app's version when the wait begins. */
+  readonly version?: string | undefined;
+  /** `none` means that the command found the app as defined. It is awaited only if its last change has not succeeded. */
+  readonly change?: string | undefined;
+  /** Delays the wait until the scheduler has begun the change by itself. False means that there is nothing to wait for. */
+  readonly hasBegun?: (report: AppReport | undefined) => boolean | undefined;
+}
+
+export interface WaitOptions<Change> {
+  /** Called for each change that succeeds, or that pauses after saying how to continue. `span` is the elapsed time, such as `0.6s`. */
+  readonly onSettled: (outcome: {
+    report: AppReport;
+    change: Change;
+    isPaused: boolean;
+    span: string;
+  }) => Promise<void> | void;
+  /** Keeps waiting for the other changes after one has failed. */
+  readonly areIndependent?: boolean;
+}
+
+/** How long the scheduler holds one read. It is the interval of progress reports. */
+const HOLD_MS = 1_000;
+const RETRY_MS = 250;
+/** How long the reads after the end of the wait may take. */
+const LAST_READ_MS = 5_000;
+/** One command may wait for thousands of apps. */
+const MAX_CONCURRENT_READS = 32;
+const MAX_NAMED_APPS = 3;
+/** The longest launch backoff after which the next attempt of an app that was already failing is still awaited. */
+const NEXT_ATTEMPT_MS = 30_000;
+const OBSTACLES: readonly VerdictCode[] = [
+  'unplaced',
+  'over-quota',
+  'secret-unavailable',
+  'volume-unavailable',
+  'agent-unreachable',
+];
+
+/**
+ * Waits until every change has succeeded or paused, or one has failed. Returns 0, or the exit status after a signal.
+ * Throws TASK_FAILED for a failure, NO_FIT or TIMEOUT at the timeout, and REFUSED if an app is deleted meanwhile.
+ */
+export function waitForChanges<Change extends AwaitedChange>(
+  session: ChangeSession,
+  changes: readonly Change[],
+  { areIndependent = false, onSettled }: WaitOptions<Change>,
+): Promise<number> {
+  const wait = new ChangeWait(session, areIndependent);
+  return wait.all(changes, async (change) => {
+    const outcome = await wait.follow(change);
+    if (outcome !== undefined) await onSettled({ ...outcome, change, span: wait.span });
+  });
+}
+
+/** Waits until the apps and their tasks are gone, and calls `onDeleted` for each. Otherwise like `waitForChanges`. */
+export function waitForDeletions<Change extends AwaitedChange>(
+  session: ChangeSession,
+  changes: readonly Change[],
+  onDeleted: (change: Change) => void,
+): Promise<number> {
+  const wait = new ChangeWait(session, true);
+  return wait.all(changes, async (change) => {
+    if (await wait.followDeletion(change)) onDeleted(change);
+  });
+}
+
+class ChangeWait {
+  readonly #startedMs = performance.now();
+  readonly #reads = new Semaphore(MAX_CONCURRENT_READS);
+  readonly #failure = new AbortController();
+  readonly #deadline: AbortSignal;
+  /** Aborts at the timeout, at a signal, or when a failure makes the other waits pointless. */
+  readonly #signal: AbortSignal;
+  readonly #progress: Progress;
+  /** The progress of each unfinished change, by name. */
+  readonly #pending = new Map<string, string>();
+  readonly #explanations = new Set<string>();
+
+  constructor(
+    private readonly change: ChangeSession,
+    private readonly areIndependent: boolean,
+  ) {
+    this.#deadline = AbortSignal.timeout(Math.ceil(clampTimerDelay(change.timeoutMs)));
+    this.#signal = removeListenerLimit(
+      AbortSignal.any([this.#deadline, this.#failure.signal, change.interrupts.stage(0)]),
+    );
+    this.#progress = new Progress(change.session.console, 'waiting', () => performance.now());
+  }
+
+  get span(): string {
+    return formatElapsedMs(performance.now() - this.#startedMs);
+  }
+
+  async all<Change extends AwaitedChange>(
+    changes: readonly Change[],
+    follow: (change: Change) => Promise<void>,
+  ): Promise<number> {
+    const errors: unknown[] = [];
+    const onError = (error: unknown) => {
+      errors.push(error);
+      if (!this.areIndependent) this.#failure.abort();
+    };
+    await Promise.all(changes.map((change) => follow(change).catch(onError)));
+    this.#progress.end();
+    if (errors.length > 0) throw combineErrors(errors);
+    const { first } = this.change.interrupts;
+    return first === undefined ? 0 : 128 + first.signal;
+  }
+
+  /** Returns undefined if there is no outcome to report. */
+  async follow(change: AwaitedChange): Promise<{ report: AppReport; isPaused: boolean } | undefined> {
+    const { name } = change;
+    let { version } = change;
+    let verdict: Verdict | undefined;
+    try {
+      if (!(await this.#untilBegun(change))) return undefined;
+      const first = await this.#read(name, version, 0);
+      version ??= first?.version;
+      verdict = first?.verdict;
+      if (change.change === 'none' && (await this.#isAtRest(name, verdict))) return undefined;
+      // A crash loop from before this command counts once it repeats, because its cause may have been removed.
+      const staleTask = await this.#findStaleFailure(name, first);
+      const explained = new Set<VerdictCode>();
+      for (let app = first; verdict !== undefined; verdict = app?.verdict) {
+        const isStale = verdict.state === 'failed' && staleTask !== undefined && verdict.subject.task === staleTask;
+        if (verdict.code === 'stopping' || (verdict.state !== 'pending' && !isStale)) break;
+        this.#show(name, app);
+        if (OBSTACLES.includes(verdict.code) && !explained.has(verdict.code)) void this.#explain(name);
+        explained.add(verdict.code);
+        if (isStale) await pause(RETRY_MS, this.#signal);
+        app = await this.#read(name, version, HOLD_MS);
+      }
+    } catch (error) {
+      if (!this.#signal.aborted) throw error;
+      if (!this.#deadline.aborted && (verdict?.state !== 'failed' || this.change.interrupts.first !== undefined))
+        return this.#leave(name, verdict);
+    } finally {
+      this.#show(name, undefined);
+    }
+    return this.#conclude(name, version, verdict);
+  }
+
+  async followDeletion({ name }: AwaitedChange): Promise<boolean> {
+    let app: AppResource | undefined;
+    try {
+      do {
+        app = await this.#read(name, undefined, app === undefined ? 0 : HOLD_MS);
+        this.#show(name, app);
+      } while (app?.verdict.code === 'stopping');
+      return true;
+    } catch (error) {
+      if (!this.#signal.aborted) throw error;
+      if (!this.#deadline.aborted) return this.#leave(name, undefined) ?? false;
+      const message = `${name} did not stop within ${formatElapsedMs(this.change.timeoutMs)}. The deletion continues.`;
+      throw new MesoError('TIMEOUT', message, {
+        details: { app: `/${name}` },
+        suggestions: [sh`mesoctl app show ${name}`],
+      });
+    }
+  }
+
+  /** Reports the last verdict. It is undefined if the app is gone, or if the scheduler did not respond in time. */
+  async #conclude(name: string, version: string | undefined, verdict: Verdict | undefined) {
+    const { session, timeoutMs } = this.change;
+    // The wait may have ended, but this outcome still needs its report.
+    const report = await this.#report(name)
+      .catch(() => this.#report(name, AbortSignal.timeout(LAST_READ_MS)))
+      .catch((cause) => {
+        if (cause instanceof MesoError) throw cause;
+        throw new MesoError(
+          'TIMEOUT',
+          `${name}: the scheduler does not respond, so the outcome of the deployment is not known`,
+          { cause, suggestions: [sh`mesoctl app show ${name}`] },
+        );
+      });
+    this.#progress.erase();
+    if (report === undefined || verdict?.code === 'stopping' || (verdict === undefined && !this.#deadline.aborted))
+      throw new MesoError('REFUSED', `${name} was deleted during the deployment`, {
+        suggestions: ['mesoctl app list'],
+      });
+    await printTaskWarnings(report, version, this.change);
+    // A timeout that is shorter than the stability period does not fail a change whose tasks have had no failure.
+    const isServing = verdict?.code === 'stabilizing' && verdict.subject.task === undefined;
+    if (verdict === undefined || verdict.state === 'failed' || (verdict.state === 'pending' && !isServing))
+      throw await toVerdictError(
+        verdict ?? report.verdict,
+        report,
+        session,
+        verdict?.state === 'failed' ? undefined : timeoutMs,
+      );
+    if (isServing) this.#progress.printAbove(`${name}: --timeout expired before the end of the stability period.`);
+    const isPaused = verdict.state === 'paused';
+    if (isPaused)
+      this.#progress.printAbove(`${verdict.message} Continue: ${verdict.try[0]}. Roll back: ${verdict.try[1]}`);
+    return { report, isPaused };
+  }
+
+  async #untilBegun({ hasBegun, name }: AwaitedChange): Promise<boolean> {
+    for (; hasBegun !== undefined; await pause(RETRY_MS, this.#signal)) {
+      const result = hasBegun(await this.#report(name));
+      if (result !== undefined) return result;
+      this.#pending.set(name, `${name}: waiting`);
+    }
+    return true;
+  }
+
+  /** An app that has proved itself and still serves is no concern of a command that did not change it. */
+  async #isAtRest(name: string, verdict: Verdict | undefined): Promise<boolean> {
+    if (verdict?.state !== 'pending') return verdict?.state === 'ok';
+    const report = await this.#report(name);
+    if (report === undefined || verdict.code === 'stabilizing' || verdict.code === 'rolling-back') return false;
+    return report.ready > 0 && report.deployments.length === 0 && report.versions[0]?.isUnproven !== true;
+  }
+
+  /** Returns the task of a failure that the scheduler is about to retry. */
+  async #findStaleFailure(name: string, app: AppResource | undefined): Promise<string | undefined> {
+    if (app?.verdict.state !== 'failed') return undefined;
+    const { task } = app.verdict.subject;
+    const report = await this.#report(name);
+    const isRetried = report?.verdict.message === app.verdict.message && report.rollout?.reason === undefined;
+    return isRetried && (report.wait?.delayLeftMs ?? 0) <= NEXT_ATTEMPT_MS ? task : undefined;
+  }
+
+  #read(name: string, version: string | undefined, waitMs: number): Promise<AppResource | undefined> {
+    const { services } = this.change.session;
+    const read = async (signal: AbortSignal) => (await services.native(signal)).app({ name, version, waitMs }, signal);
+    return this.#withRetries(read, this.#signal);
+  }
+
+  #report(name: string, signal = this.#signal): Promise<AppReport | undefined> {
+    return this.#withRetries(() => this.change.session.services.app(`/${name}`, signal), signal);
+  }
+
+  /** Repeats a read while no scheduler responds, because a takeover can last longer than the client's own retries. */
+  async #withRetries<Result>(read: (signal: AbortSignal) => Promise<Result>, signal: AbortSignal): Promise<Result> {
+    for (; ; await pause(RETRY_MS, signal)) {
+      signal.throwIfAborted();
+      try {
+        return await this.#reads.run(() => read(signal));
+      } catch (error) {
+        const code = error instanceof MesoError ? error.code : undefined;
+        if (code !== 'NO_LEADER' && code !== 'CONNECTION_LOST' && code !== 'OVERLOADED') throw error;
+      }
+    }
+  }
+
+  #show(name: string, app: AppResource | undefined): void {
+    if (app === undefined) this.#pending.delete(name);
+    else this.#pending.set(name, `${name}: ${progressOf(app)}`);
+    const [texts, more] = [this.#pending.values(), this.#pending.size - MAX_NAMED_APPS];
+    const named = Array.from({ length: Math.min(this.#pending.size, MAX_NAMED_APPS) }, () => texts.next().value);
+    if (named.length > 0) this.#progress.update(`${named.join('; ')}${more > 0 ? `; ${more} more` : ''}`);
+  }
+
+  async #explain(name: string): Promise<void> {
+    const text = await this.#report(name)
+      .then((report) => report && explainWait(report, this.change.session, this.#signal))
+      .catch(() => undefined);
+    if (text === undefined || this.#signal.aborted || !this.#pending.has(name) || this.#explanations.has(text)) return;
+    this.#explanations.add(text);
+    this.#progress.printAbove(text);
+  }
+
+  #leave(name: string, verdict: Verdict | undefined): undefined {
+    const state = verdict === undefined || this.change.interrupts.first !== undefined ? '' : ` (${verdict.code})`;
+    this.#progress.printAbove(
+      `${name}: the deployment continues in the background${state}. See: ${sh`mesoctl app show ${name}`}`,
+    );
+    return undefined;
+  }
+}
+
+function progressOf({ ready, ready_outdated: old, verdict: { code }, wanted }: AppResource): string {
+  if (code === 'stopping') return code;
+  return `${ready} of ${wanted} ready${old === 0 ? '' : ` (${old} old)`}${code === 'starting' ? '' : `, ${code}`}`;
+}

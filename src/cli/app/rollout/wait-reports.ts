@@ -1,0 +1,98 @@
+/** What a command says about a change that it waits for: obstacles, warnings, and errors with the end of the failed task's log. */
+
+import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { formatElapsedMs } from '../../../base/text/format.js';
+import type { AppReport } from '../../../services/api/reports.js';
+import type { Verdict } from '../../../services/api/verdict.js';
+import { explainBlockedBridge } from '../../../views/explain/blocked-bridge.js';
+import { collectTaskWarnings, formatTaskWarning } from '../../../views/fields/services/task-warnings.js';
+import type { ClusterSession } from '../../cluster/session.js';
+import type { ServicesSession } from '../../services/services-session.js';
+import type { LogStreamName } from '../../task/task-logs.js';
+import type { ChangeSession } from '../change-session.js';
+
+const LINES_PER_STREAM = 10;
+const MAX_LINE_LENGTH = 500;
+const LOG_TIMEOUT_MS = 5_000;
+const DIAGNOSIS_TIMEOUT_MS = 5_000;
+
+/** Returns the summary that `why app` would print. */
+export async function explainWait(
+  report: AppReport,
+  { cluster }: ServicesSession,
+  signal: AbortSignal,
+): Promise<string> {
+  const { explainApp } = await import('../../../views/explain/explain-app.js');
+  return (await explainApp(report, cluster.client, signal)).summary;
+}
+
+/** Warns about the tasks that have stopped or started since the change that created `version`. */
+export async function printTaskWarnings(
+  report: AppReport,
+  version: string | undefined,
+  { interrupts, session }: ChangeSession,
+): Promise<void> {
+  const warn = (text: string) => session.console.printMessage(`${report.verdict.subject.name}: warning: ${text}`);
+  // Versions never decrease, so they stay ahead of a clock that was set back. The event has the real time.
+  const acceptedAt = report.events?.find(({ type }) => type === 'changed')?.at ?? Number.POSITIVE_INFINITY;
+  const changedAt = Math.min(Date.parse(version ?? report.version), acceptedAt);
+  for (const warning of collectTaskWarnings(report, changedAt)) warn(formatTaskWarning(warning));
+  const signal = AbortSignal.any([interrupts.stage(0), AbortSignal.timeout(DIAGNOSIS_TIMEOUT_MS)]);
+  const blocked = await explainBlockedBridge(session.cluster.client, report, signal);
+  if (blocked !== undefined) warn(`${blocked.summary} ${blocked.first_step}`);
+}
+
+/** Builds the error for a failed verdict or, with `timeoutMs`, for a wait that has reached `--timeout`. Never rejects. */
+export async function toVerdictError(
+  verdict: Verdict,
+  report: AppReport,
+  { cluster }: ServicesSession,
+  timeoutMs: number | undefined,
+): Promise<MesoError> {
+  const { id: app, lastFailure: failure, ready, rollout, wait, wanted } = report;
+  const { name, task } = verdict.subject;
+  const isUnplaced = wait?.delayLeftMs === 0 && ready === 0 && verdict.code !== 'secret-unavailable';
+  const timeout = `${name} was not ${isUnplaced ? 'placed' : 'ready'} within ${formatElapsedMs(timeoutMs ?? 0)}. ${isUnplaced ? 'It stays queued' : 'The deployment continues'}.`;
+  const { describeCheckOutput } = await import('../../task/check-output.js');
+  const [log = [], checkOutput] =
+    task === undefined ? [] : await Promise.all([readLastLines(task, cluster), describeCheckOutput(task, cluster)]);
+  const lines = [
+    ...(timeoutMs === undefined ? [] : [timeout]),
+    verdict.message,
+    ...(checkOutput === undefined ? [] : [checkOutput]),
+    ...(log.length === 0 ? [] : [`Last log lines of task ${task}:`, ...log.map((line) => `  ${line}`)]),
+  ];
+  const code = timeoutMs === undefined ? 'TASK_FAILED' : isUnplaced ? 'NO_FIT' : 'TIMEOUT';
+  const details = { app, ready, wanted, verdict, failure, rollout, ...(task !== undefined && { task, log }) };
+  return new MesoError(code, lines.join('\n'), { details, suggestions: verdict.try });
+}
+
+/** Returns one error that describes all of them. A failure takes precedence over a timeout. */
+export function combineErrors(errors: readonly unknown[]): unknown {
+  const first = errors.find((error) => !(error instanceof MesoError) || error.code === 'TASK_FAILED') ?? errors[0];
+  if (!(first instanceof MesoError) || errors.length === 1) return first;
+  return new MesoError(first.code, errors.map(getErrorMessage).join('\n'), first);
+}
+
+async function readLastLines(taskId: string, session: ClusterSession): Promise<readonly string[]> {
+  const names = ['stdout', 'stderr'] as const;
+  const chunks: Record<LogStreamName, Uint8Array[]> = { stdout: [], stderr: [] };
+  try {
+    const { streamTaskLogs } = await import('../../task/task-logs.js');
+    await streamTaskLogs(
+      { reference: taskId, framework: undefined, names, follow: false, tail: LINES_PER_STREAM },
+      { ...session, timeoutMs: LOG_TIMEOUT_MS },
+      {
+        write: async (name, data) => void chunks[name].push(data),
+        printMessage: () => undefined,
+        interrupt: AbortSignal.timeout(LOG_TIMEOUT_MS),
+      },
+    );
+  } catch {
+    // The task may never have reached an agent, or the user may not be allowed to read its sandbox.
+  }
+  return names
+    .flatMap((name) => Buffer.concat(chunks[name]).toString('utf8').split(/\r?\n/))
+    .filter((line) => line.trim() !== '')
+    .map((line) => line.slice(0, MAX_LINE_LENGTH));
+}
