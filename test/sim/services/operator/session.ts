@@ -386,8 +386,9 @@ export class Session {
     // A task that has only just begun to flap is still reported ready, but is about to be killed.
     const isUp = ({ build, flapsUntilMs = 0, isStopping, runningSinceMs }: Task) =>
       build === release.build && runningSinceMs !== undefined && !isStopping && flapsUntilMs <= this.#cluster.nowMs;
-    const { ready } = this.#api.reports(id).app;
-    const isDone = rollout === undefined || rollout.state === 'returned';
+    const { ready, verdict } = this.#api.reports(id).app;
+    // A queued secret update starts only after the stability period.
+    const isDone = (rollout === undefined || rollout.state === 'returned') && verdict.code !== 'stabilizing';
     if (!isDone || ready !== instances || tasks.length !== instances || !tasks.every(isUp)) {
       const found = tasks.map(({ agent, build }) => `v${build} on ${agent}`).join(', ');
       return `${app} wants ${instances} of ${nameOfRelease(release)}, but has ${ready} ready of [${found}]; its rollout is ${rollout?.state}`;
