@@ -1,7 +1,7 @@
 /** Response types of the `/mesoctl/v1` API, used by `mesoctl app`, `mesoctl job`, `top` and the web UI. */
 
 import type { AppSpec } from '../spec/app-spec.js';
-import type { App, AppEvent, ChangeAuthorAndMessage, Rollout, VersionTarget } from './records/apps.js';
+import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, Rollout, VersionTarget } from './records/apps.js';
 import type { EndedTask, Instance, TaskFailure } from './records/instances.js';
 import type { Job, Run, RunMember } from './records/jobs.js';
 import type { AppState, ServiceProblem } from './records/problems.js';
@@ -16,7 +16,9 @@ interface VersionReport extends Pick<App, 'by' | 'failure' | 'isUnproven' | 'num
   readonly isContinuation?: true | undefined;
 }
 
-interface InstanceReport extends Instance {
+export interface InstanceReport extends Omit<Instance, 'configId'> {
+  /** The instance's `configId`. */
+  readonly version: ConfigId;
   readonly taskId: string;
   /** Externally reachable HOST:PORT of the instance's first port. Not reported by earlier releases. */
   readonly address?: string | undefined;

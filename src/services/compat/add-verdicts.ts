@@ -5,8 +5,8 @@
 
 import type { Rollout } from '../api/records/apps.js';
 import { parseTaskId } from '../api/records/instance-id.js';
-import type { EndedTask, Instance } from '../api/records/instances.js';
-import type { AppReport, JobReport, RunReport } from '../api/reports.js';
+import type { EndedTask } from '../api/records/instances.js';
+import type { AppReport, InstanceReport, JobReport, RunReport } from '../api/reports.js';
 import type { FailureStreak } from '../api/verdict.js';
 import { isLiveInstance } from '../plan/app-obstacle.js';
 import { rolloutFailureOf } from '../plan/app-verdict.js';
@@ -37,7 +37,7 @@ export function withAppVerdict(report: EarlierAppReport, now: number): AppReport
   };
   const configuration = rollout?.to ?? live.at(-1)?.version;
   const periodMs = DEFAULT_STABILITY_PERIOD_MS - effectiveRolloutPolicy(spec).minHealthySeconds * 1000;
-  const isYoung = ({ phaseSince }: Instance) => now - phaseSince < DEFAULT_STABILITY_PERIOD_MS;
+  const isYoung = ({ phaseSince }: InstanceReport) => now - phaseSince < DEFAULT_STABILITY_PERIOD_MS;
   const isNew = configuration === report.version && now - Date.parse(configuration) < NEW_CONFIGURATION_MS;
   const isUnproven = isNew && periodMs > 0 && live.some(isYoung);
   const versions = versionsOf(report, rollout, configuration);
@@ -48,8 +48,9 @@ export function withAppVerdict(report: EarlierAppReport, now: number): AppReport
     isUnproven,
     isDeleting: state === 'deleting',
     isFirstVersion: versions.length === 1,
+    instances: live.map((instance) => ({ ...instance, configId: instance.version })),
   };
-  const verdict = verdictOf({ kind: 'app', app: { ...report, ...derived, instances: live }, now });
+  const verdict = verdictOf({ kind: 'app', app: { ...report, ...derived }, now });
   return { ...report, instances, ready, versions, verdict };
 }
 
@@ -61,7 +62,7 @@ export function withJobVerdict(report: EarlierJobReport): JobReport {
 /** Counts the exits of the instance's tasks. Each is assumed to have run since the previous one. */
 function streakOf(
   { endedTasks = [], events = [], lastFailure }: EarlierAppReport,
-  instance: Instance,
+  instance: InstanceReport,
 ): FailureStreak | undefined {
   let streak: FailureStreak | undefined;
   let previous: { readonly at: number; readonly incarnation: number } | undefined;

@@ -14,8 +14,8 @@ export interface PlacementDemand {
   /** The app id or run id. */
   readonly id: string;
   readonly spec: AppSpec;
-  /** The app's `lastConfigChangeAt`. Exposed in the task's environment. */
-  readonly version: string;
+  /** The id of the app's configuration, or the version of the run's job. Exposed in the task's environment. */
+  readonly configId: string;
   /** True if the app's group enforces its role. Exposed in the task's environment. */
   readonly enforcesRole?: boolean | undefined;
   /** The secret versions that the configuration runs with, by normalized name. Other secrets resolve to their newest version. */
@@ -118,10 +118,10 @@ export interface PlacedTask {
   /** RESERVE and CREATE operations that must precede the launch. */
   readonly operations?: readonly mesos.Offer_Operation[] | undefined;
   /**
-   * Configuration version, set for a task that reuses volumes. An instance of another configuration may have taken its
+   * The demand's configuration, set for a task that reuses volumes. An instance of another configuration may have taken its
    * id during the pass.
    */
-  readonly version?: string | undefined;
+  readonly configId?: string | undefined;
   /** Pods only: the task group, whose first task is `task`. */
   readonly group?: mesos.Offer_Operation_LaunchGroup | undefined;
 }

@@ -55,7 +55,7 @@ const UNPLACED_AFTER_MS = 3_000;
 export const RECENT_FAILURE_MS = 60_000;
 
 /** Whether the instance is not being stopped. An `instances: all` app also needs none on an unreachable agent. */
-export function isLiveInstance({ allAgents }: AppFacts['spec'], { phase }: Instance): boolean {
+export function isLiveInstance({ allAgents }: AppFacts['spec'], { phase }: Pick<Instance, 'phase'>): boolean {
   return phase !== 'stopping' && !(phase === 'unreachable' && allAgents === true);
 }
 
@@ -145,7 +145,7 @@ function findRecentFailure(app: AppFacts, now: number): Obstacle | undefined {
     if (streak !== undefined) return { code: 'starting', cause: streak.message, taskId: streak.taskId };
   }
   if (lastFailure === undefined || now - lastFailure.at >= RECENT_FAILURE_MS) return undefined;
-  const isInUse = [rollout?.to, ...instances.map(({ version }) => version)].includes(lastFailure.version);
+  const isInUse = [rollout?.to, ...instances.map(({ configId }) => configId)].includes(lastFailure.version);
   return isInUse ? toFailureObstacle(lastFailure) : undefined;
 }
 

@@ -133,7 +133,8 @@ function judgeHaltedRollout(app: AppFacts): Finding | undefined {
 function findLongestStreak({ instances, rollout }: AppFacts, now: number): FailureStreak | undefined {
   let longest: FailureStreak | undefined;
   for (const instance of instances) {
-    const streak = instance.version === (rollout?.to ?? instance.version) ? currentStreakOf(instance, now) : undefined;
+    const streak =
+      instance.configId === (rollout?.to ?? instance.configId) ? currentStreakOf(instance, now) : undefined;
     if (streak !== undefined && streak.count > (longest?.count ?? 0)) longest = streak;
   }
   return longest;

@@ -18,6 +18,6 @@ const OBSTACLES: ReadonlySet<VerdictCode> = new Set<VerdictCode>([
 export function isFailing(app: AppFacts, now: number): boolean {
   const { code, state } = verdictOf({ kind: 'app', app, now });
   if (state === 'failed' || OBSTACLES.has(code)) return true;
-  const deployed = app.instances.filter(({ version }) => version === app.rollout?.to);
+  const deployed = app.instances.filter(({ configId }) => configId === app.rollout?.to);
   return deployed.some((instance) => instance.isHealthy === false || currentStreakOf(instance, now) !== undefined);
 }

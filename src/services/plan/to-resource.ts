@@ -1,10 +1,11 @@
 /** Converts the reports of `/mesoctl/v1` to the resources of `/mesoctl/v2`. Pure. */
+
 import { exitStatusOf } from '../../client/task-exit.js';
 import { formatFailedCheckCause } from '../api/messages/failed-check.js';
 import { formatContainerTaskId, parseTaskId } from '../api/records/instance-id.js';
 import { type EndedTask, findContainerStatus, type Instance, type InstancePhase } from '../api/records/instances.js';
 import { isRunFinished, type Run, type RunMember, type RunState } from '../api/records/jobs.js';
-import type { AppReport, JobReport, RunMembersPage, RunReport, VolumeReport } from '../api/reports.js';
+import type { AppReport, InstanceReport, JobReport, RunMembersPage, RunReport, VolumeReport } from '../api/reports.js';
 import type {
   AppResource,
   AppSummary,
@@ -67,7 +68,7 @@ export function toAppSummary(report: AppReport): AppSummary {
  */
 export function toAppResource(report: AppReport, current = report.rollout?.to): AppResource {
   const { endedTasks = [], instances = [], spec } = report;
-  const isOutdated = ({ version }: Instance) => version !== (current ?? version);
+  const isOutdated = ({ version }: InstanceReport) => version !== (current ?? version);
   return {
     ...toAppSummary(report),
     ready_outdated: instances.filter((one) => one.isReady && one.phase === 'running' && isOutdated(one)).length,
@@ -85,7 +86,10 @@ export function toAppResource(report: AppReport, current = report.rollout?.to): 
 }
 
 /** Returns the task of an app's instance, or one task for each container of a pod. */
-export function toInstanceTasks(instance: Instance, { pod }: AppReport['spec']): readonly TaskResource[] {
+export function toInstanceTasks(
+  instance: Omit<Instance, 'configId'>,
+  { pod }: AppReport['spec'],
+): readonly TaskResource[] {
   const { ends, id: instanceId, incarnation, phase, place } = instance;
   const containers = place?.containers ?? (place ? undefined : pod?.containers.map(({ name }) => name));
   return (containers ?? [undefined]).map((container) => {

@@ -4,6 +4,7 @@
  *
  * Invariants: an instance never moves to another page. An empty page is dropped once its deletion has been encoded.
  */
+import type { ConfigId } from '../api/records/apps.js';
 import type { Instance } from '../api/records/instances.js';
 
 const PER_PAGE = 200;
@@ -13,8 +14,10 @@ const PORTS_PER_PAGE = 10_000;
 /** The stored part of an instance. Status updates and checks restore the rest after a takeover. */
 export type StoredInstance = Omit<
   Instance,
-  'health' | 'isHealthy' | 'isReady' | 'readiness' | 'task' | 'containers'
+  'configId' | 'health' | 'isHealthy' | 'isReady' | 'readiness' | 'task' | 'containers'
 > & {
+  /** The instance's `configId`. */
+  readonly version: ConfigId;
   /** Omitted if the instance is not ready. */
   readonly isReady?: true | undefined;
 };
@@ -87,6 +90,6 @@ export class InstancePages {
 
 function toStored(instance: Instance): StoredInstance {
   const { health: _health, isHealthy: _isHealthy, isReady, readiness: _readiness, ...others } = instance;
-  const { task: _task, containers: _containers, ...stored } = others;
-  return isReady ? { ...stored, isReady } : stored;
+  const { task: _task, containers: _containers, configId: version, ...stored } = others;
+  return isReady ? { ...stored, version, isReady } : { ...stored, version };
 }

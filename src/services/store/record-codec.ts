@@ -237,8 +237,8 @@ export function fitsInOneStoreValue(definition: unknown): boolean {
   return encodeValue(definition).length <= MAX_VALUE_BYTES - METADATA_BYTES;
 }
 
-function instanceOf(instance: StoredInstance): Instance {
-  return { ...instance, health: [], isReady: instance.isReady === true };
+function instanceOf({ version, ...instance }: StoredInstance): Instance {
+  return { ...instance, configId: version, health: [], isReady: instance.isReady === true };
 }
 
 /**

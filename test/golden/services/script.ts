@@ -342,11 +342,11 @@ export class ServicesScript implements GoldenScript {
   }
 
   #describe(instance: Instance): string {
-    const { id, appId, incarnation, version, place, isReady } = instance;
+    const { id, appId, incarnation, configId, place, isReady } = instance;
     const where = place === undefined ? '' : ` on ${place.agentId}`;
     const task = incarnation === 1 ? '' : `, task ${incarnation}`;
     const ready = isReady ? ', ready' : '';
-    return `${this.#nameOf(id)} ${this.#versionOf(appId, version)} ${marathonConditionOf(instance)}${where}${task}${ready}`;
+    return `${this.#nameOf(id)} ${this.#versionOf(appId, configId)} ${marathonConditionOf(instance)}${where}${task}${ready}`;
   }
 
   /* -------------------------------------------------------------- the trace */
@@ -366,7 +366,7 @@ export class ServicesScript implements GoldenScript {
     const name = container === undefined ? this.#nameOf(id) : `${this.#nameOf(id)}.${container}`;
     const appId = `/${id.slice(0, id.indexOf('.instance')).replaceAll('_', '/')}`;
     const instance = this.#world.core.view.instancesOf(appId).get(id);
-    const version = instance === undefined ? appId : this.#versionOf(appId, instance.version);
+    const version = instance === undefined ? appId : this.#versionOf(appId, instance.configId);
     return `${verb} ${version}: ${name}${incarnation === 1 ? '' : ` (task ${incarnation})`}`;
   }
 

@@ -111,6 +111,6 @@ it.each([
   settle({ instances: 2 });
   sim.tellOf(held, { isDraining: true });
   const updating = settle({ instances: 2, env: { VERSION: '2' } });
-  expect(new Set(updating.map(({ version }) => version)).size).toBe(2);
+  expect(new Set(updating.map(({ configId }) => configId)).size).toBe(2);
   expect(settle({ instances: 1, env: { VERSION: '2' } })).toMatchObject([{ place: { agentId: kept } }]);
 });

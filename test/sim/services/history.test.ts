@@ -33,7 +33,10 @@ describe('an app that is scaled repeatedly while its canary awaits promotion', (
     expect(old?.phase).toBe('running');
     if (old !== undefined) world.cluster.update(taskIdOf(old), 'TASK_FAILED');
     world.advance(60_000);
-    expect(instances().map(({ phase, version }) => [phase, version === old?.version])).toContainEqual(['placed', true]);
+    expect(instances().map(({ phase, configId }) => [phase, configId === old?.configId])).toContainEqual([
+      'placed',
+      true,
+    ]);
     world.ask({ type: 'rollout', appId: '/w', action: 'abort' });
     world.settle();
     expect([...world.answers.values()].at(-1)).toEqual({ type: 'done' });

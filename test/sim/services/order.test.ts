@@ -53,8 +53,8 @@ function happen({ cluster }: ServicesSimulation, instance: Instance, dice: numbe
   else if (dice < 0.8) cluster.update(taskId, 'TASK_FAILED');
 }
 
-function describe({ id, incarnation, version, phase, isReady }: Instance): string {
-  return [id, incarnation, version, phase, isReady].join(' ');
+function describe({ id, incarnation, configId, phase, isReady }: Instance): string {
+  return [id, incarnation, configId, phase, isReady].join(' ');
 }
 
 /** Shuffles events. Requests keep their order, because they are handled in arrival order. */

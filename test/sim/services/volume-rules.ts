@@ -114,7 +114,7 @@ export class VolumeRules {
       if (this.world.cluster.launches.has(taskId)) throw new Violation(`${taskId} is launched twice`);
       const id = parseTaskId(taskId)?.instanceId ?? '';
       if (this.#imports.get(id) === false) throw new Violation(`${taskId} starts on half-imported data`);
-      const spec = this.#specOf(id, this.world.core.view.instancesOf(appIdFromInstanceId(id)).get(id)?.version);
+      const spec = this.#specOf(id, this.world.core.view.instancesOf(appIdFromInstanceId(id)).get(id)?.configId);
       if (
         spec === undefined ||
         missingVolumeMb(spec, resources) > 0 ||
@@ -127,12 +127,12 @@ export class VolumeRules {
   }
 
   /** An update may stop a task only if the agent has confirmed everything that its replacement needs. */
-  #checkStop({ appId, id, isRetired, phase, version }: Instance): void {
+  #checkStop({ appId, id, isRetired, phase, configId }: Instance): void {
     const { view } = this.world.core;
     const [app, stored] = [view.apps.get(appId), this.world.stored.get(`instance ${id}`)];
     if (phase !== 'stopping' || !isRetired || stored?.kind !== 'instance' || stored.instance.phase !== 'running')
       return;
-    if (app === undefined || app.isDeleting || version === app.lastConfigChangeAt) return;
+    if (app === undefined || app.isDeleting || configId === app.lastConfigChangeAt) return;
     const inUse = view.reservationsOf(appId).filter(({ instanceId }) => this.#recordOf(instanceId)?.isSpare !== true);
     const isSpare = view.reservationsOf(appId).some((one) => one.instanceId === id && one.isSpare);
     if (isSpare || Math.max(inUse.length, view.instancesOf(appId).size) > app.spec.instances) return;

@@ -33,7 +33,7 @@ describe('persistent volumes', () => {
     };
     want(1, '1');
     want(3, '2');
-    expect(new Set([...world.core.view.instancesOf(DB).values()].map(({ version }) => version)).size).toBe(2);
+    expect(new Set([...world.core.view.instancesOf(DB).values()].map(({ configId }) => configId)).size).toBe(2);
     world.addAgent('a1');
     world.advance(60_000);
     expect(world.core.view.reservationsOf(DB)).toHaveLength(1);

@@ -81,7 +81,7 @@ function launch(spec: AppSpec | JobSpec, agent: AgentDockerSupport = {}) {
   const demand =
     'run' in spec
       ? buildRunPlacementDemand(newRun({ id: 'db.1', spec, dueAt: 0, startBy: 0 }), VERSION, [])
-      : { spec, version: VERSION, waiting: [] };
+      : { spec, configId: VERSION, waiting: [] };
   const task = buildTaskInfo({ ...ORDER, ...agent, demand, waiting: demand.waiting[0] ?? { taskId: 'db.1' } });
   const semantics = parseDockerSemantics(task);
   return {

@@ -4,7 +4,7 @@ import { describeApp } from '../../../src/cli/app/show-app.js';
 import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
 import { planImport } from '../../../src/cli/import/import-plan.js';
 import { describeChange } from '../../../src/services/api/messages/describe-change.js';
-import type { Instance } from '../../../src/services/api/records/instances.js';
+import type { InstanceReport } from '../../../src/services/api/reports.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readPod } from '../../../src/services/spec/apps/read-pod.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
@@ -20,7 +20,7 @@ function podOf(...containers: object[]): AppSpec {
   return spec;
 }
 
-const instanceOf = (uuid: string, isHealthy: boolean): Instance & { readonly taskId: string } => ({
+const instanceOf = (uuid: string, isHealthy: boolean): InstanceReport => ({
   id: `web.instance-${uuid}`,
   taskId: `web.instance-${uuid}.init.1`,
   appId: '/web',

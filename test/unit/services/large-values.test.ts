@@ -21,7 +21,7 @@ function instanceWith(number: number, ports: number): StoredRecord {
     id: `web.instance-${number}`,
     appId: '/web',
     incarnation: 1,
-    version: 'v',
+    configId: 'v',
     phase: 'placed',
     phaseSince: 1,
     place,

@@ -40,7 +40,7 @@ function viewOf({
   const spec = specOf({ instances: wanted });
   const app: App = { spec, version: VERSION, lastScalingAt: VERSION, lastConfigChangeAt: VERSION, isDeleting: false };
   const ready = {
-    version: VERSION,
+    configId: VERSION,
     phase: 'running',
     phaseSince: NOW - 5_000,
     isReady: true,
@@ -117,31 +117,31 @@ describe('an app', () => {
     ['it is up between two crashes', { instances: [{}], failedAgoMs: 2_000 }, 'running', 'restarted'],
     [
       'a cancelled deployment left an old instance',
-      { instances: [{ version: OLD }], rollout: { ...UPDATE, state: 'cancelled' } },
+      { instances: [{ configId: OLD }], rollout: { ...UPDATE, state: 'cancelled' } },
       'outdated',
       'outdated',
     ],
     [
       'its dependency failed to deploy',
-      { instances: [{ version: OLD }], rollout: { ...UPDATE, state: 'blocked', reason: 'x' } },
+      { instances: [{ configId: OLD }], rollout: { ...UPDATE, state: 'blocked', reason: 'x' } },
       'outdated',
       'outdated',
     ],
     [
       'it waits for its dependency',
-      { instances: [{ version: OLD }], rollout: { ...UPDATE, state: 'blocked' } },
+      { instances: [{ configId: OLD }], rollout: { ...UPDATE, state: 'blocked' } },
       'deploying',
       undefined,
     ],
     [
       'its deployment is paused by a failure',
-      { instances: [{ version: OLD }], rollout: { ...UPDATE, state: 'paused', reason: 'x' } },
+      { instances: [{ configId: OLD }], rollout: { ...UPDATE, state: 'paused', reason: 'x' } },
       'deploying',
       'deployment-failed',
     ],
     [
       'its deployment makes no progress',
-      { instances: [{ version: OLD }], rollout: { ...UPDATE, state: 'rolling', progressAt: 0 } },
+      { instances: [{ configId: OLD }], rollout: { ...UPDATE, state: 'rolling', progressAt: 0 } },
       'deploying',
       'stalled',
     ],

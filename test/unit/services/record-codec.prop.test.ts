@@ -6,7 +6,7 @@ import type { Job, Run } from '../../../src/services/api/records/jobs.js';
 import type { Deployment, Group } from '../../../src/services/core/model/records.js';
 import type { StoredRecord, StoredRecordId } from '../../../src/services/core/protocol/protocol.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
+import { decodeValue, MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
 import { type DecodedRecords, type RecordChange, RecordCodec } from '../../../src/services/store/record-codec.js';
 
 /** A small set, so that changes collide. Two ids exceed the maximum key length. */
@@ -52,7 +52,7 @@ const instances = fc
       ...rest,
       id: `i${number}`,
       appId,
-      version: '2026-01-02T10:00:00.000Z',
+      configId: '2026-01-02T10:00:00.000Z',
       phase: 'running',
       place: { agentId: 'a', host, values: { rack: host }, ports: [31_000, null], launchedAt: 1 },
       task: { state: 'TASK_RUNNING', addresses: [] },
@@ -187,6 +187,20 @@ describe('records in the store', () => {
         }
       }),
       { numRuns: 300 },
+    );
+  });
+
+  it('keep the configuration of an instance under the key that every release reads', () => {
+    fc.assert(
+      fc.property(instances, (instance) => {
+        const change = { type: 'persist', kind: 'put', record: { kind: 'instance', instance } } as const;
+        const pages = Array.from(
+          new RecordCodec().encode([change]),
+          ([key, value]) => value && decodeValue(key, value),
+        );
+        expect(pages).toMatchObject([{ instances: [{ version: instance.configId }] }]);
+        expect(pages).not.toHaveProperty('0.instances.0.configId');
+      }),
     );
   });
 

@@ -4,6 +4,12 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
 import type { ChangeFailure } from '../verdict.js';
 
+/**
+ * Identifies a configuration, which is the part of a definition that determines an app's tasks. It equals the `version`
+ * of the change that created the configuration. Later versions, such as those of a scaling or a rollback, can share it.
+ */
+export type ConfigId = string;
+
 export interface App {
   readonly spec: AppSpec;
   /** Timestamp of the latest accepted change. It strictly increases, even if the clock goes backwards. */
@@ -14,7 +20,7 @@ export interface App {
   readonly createdAt?: string | undefined;
   readonly lastScalingAt: string;
   /** Identifies the task configuration. Tasks started with another value are outdated. */
-  readonly lastConfigChangeAt: string;
+  readonly lastConfigChangeAt: ConfigId;
   /** True if the app has been deleted and its remaining instances are stopping. */
   readonly isDeleting: boolean;
   /** True until this configuration has passed its stability period. Undefined in versions that an earlier release stored. */
@@ -55,8 +61,8 @@ export interface Rollout {
   readonly appId: string;
   readonly deploymentId: string;
   /** The configuration to return to, and to keep running while the rollout is held. Undefined for a new app. */
-  readonly from?: string | undefined;
-  readonly to: string;
+  readonly from?: ConfigId | undefined;
+  readonly to: ConfigId;
   /** How many old instances run while the rollout is blocked or in its canary phase. */
   readonly instancesBefore: number;
   readonly state: RolloutState;

@@ -5,6 +5,7 @@ import type { TaskState, TaskStatus_Reason } from '../../../wire/gen/mesos.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
 import type { FailureStreak } from '../verdict.js';
+import type { ConfigId } from './apps.js';
 import { formatContainerTaskId } from './instance-id.js';
 
 export type InstancePhase =
@@ -25,8 +26,8 @@ export interface Instance {
   readonly appId: string;
   /** Launch counter. It starts at 1 and increases with each new task of the instance. */
   readonly incarnation: number;
-  /** The configuration (`lastConfigChangeAt`) that the task runs, or will run if the instance is waiting. */
-  readonly version: string;
+  /** The configuration that the task runs, or will run if the instance is waiting. The store and the reports name it `version`. */
+  readonly configId: ConfigId;
   readonly phase: InstancePhase;
   readonly phaseSince: number;
   /** Earliest relaunch time after an unexpected exit, in Unix ms. */
@@ -147,7 +148,8 @@ export interface TaskFailure {
   readonly state: TaskState;
   readonly message: string;
   readonly cause?: FailureCause | undefined;
-  readonly version: string;
+  /** The configuration that the task ran. Marathon's API, the reports and the store use this name. */
+  readonly version: ConfigId;
   readonly at: number;
 }
 
@@ -185,7 +187,10 @@ export interface EndedTask {
   readonly at: number;
 }
 
-export function findContainerStatus({ containers }: Instance, name: string): ContainerStatusDetails | undefined {
+export function findContainerStatus(
+  { containers }: Pick<Instance, 'containers'>,
+  name: string,
+): ContainerStatusDetails | undefined {
   return containers?.find((details) => details.name === name);
 }
 

@@ -134,7 +134,7 @@ export function markForMaintenance(context: ServicesContext, appEntry: AppEntry,
   if (leavingAt === undefined || leavingAt <= now.unixMs) return;
   appEntry.losses++;
   const graceSeconds =
-    effectiveKillGraceSeconds((appEntry.appOf(instance.version) ?? appEntry.app).spec) ?? DEFAULT_GRACE_SECONDS;
+    effectiveKillGraceSeconds((appEntry.appOf(instance.configId) ?? appEntry.app).spec) ?? DEFAULT_GRACE_SECONDS;
   const drainMs = routeDrainMsOf(appEntry);
   context.after(leavingAt - drainMs - graceSeconds * 1000 - SPARE_MS - now.unixMs, () => {
     const current = appEntry.instances.get(instance.id);

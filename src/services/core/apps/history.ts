@@ -41,7 +41,7 @@ function failureOfReplacedVersion({ app, instances, rollout }: AppEntry, now: nu
   const failure = rollout?.reason === undefined ? undefined : rollout.failure;
   if (failure !== undefined && failure.isRolledBack !== true) return failure;
   for (const instance of app.isUnproven === true ? instances.values() : []) {
-    if (instance.failures === undefined || instance.version !== app.lastConfigChangeAt) continue;
+    if (instance.failures === undefined || instance.configId !== app.lastConfigChangeAt) continue;
     const { code, message, taskId } = instance.failures;
     if (isInCrashLoop(instance, now)) return { code, message, taskId };
   }
@@ -67,7 +67,7 @@ export function storeApp(context: ServicesContext, appEntry: AppEntry): void {
 /** Trims the history, but keeps the last version of each configuration that has tasks or is a rollback target. */
 function withoutOldest(versions: readonly App[], { instanceIndex, rollout }: AppEntry): readonly App[] {
   const needed = new Set([
-    ...instanceIndex.versions(),
+    ...instanceIndex.configIds(),
     rollout?.from,
     findLastHealthyVersion(versions)?.lastConfigChangeAt,
   ]);

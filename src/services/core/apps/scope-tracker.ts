@@ -52,6 +52,6 @@ export class ScopeTracker {
 
 /** A name or port of an earlier configuration stays while it has instances, because the rollout may still fail. */
 function liveClaimsOf(appEntry: AppEntry): readonly ScopeClaim[] {
-  const running = [...appEntry.instanceIndex.versions()].flatMap((version) => appEntry.appOf(version) ?? []);
+  const running = [...appEntry.instanceIndex.configIds()].flatMap((configId) => appEntry.appOf(configId) ?? []);
   return [...new Set([appEntry.app, ...running])].flatMap(({ spec }) => scopeClaimsOf(spec));
 }

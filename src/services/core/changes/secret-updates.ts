@@ -57,7 +57,7 @@ export function reconcileSecrets(context: ServicesContext, appEntry: AppEntry): 
 function secretNamesOf(appEntry: AppEntry): readonly string[] {
   const { app, instanceIndex, rollout } = appEntry;
   const names: string[] = [];
-  for (const version of new Set([app.lastConfigChangeAt, rollout?.from, ...instanceIndex.versions()])) {
+  for (const version of new Set([app.lastConfigChangeAt, rollout?.from, ...instanceIndex.configIds()])) {
     const spec = version === undefined ? undefined : appEntry.appOf(version)?.spec;
     if (spec !== undefined) for (const { name } of secretsNamedBy(spec)) names.push(name);
   }
@@ -71,7 +71,7 @@ function pinVersions(context: ServicesContext, appEntry: AppEntry): boolean {
   if (newest === undefined) return false;
   // A configuration that was superseded before it was pinned, and is current again, may have launched tasks meanwhile.
   const outdated = [...instances.values()]
-    .map(({ place, version }) => (version === app.lastConfigChangeAt ? place?.secretVersions : undefined))
+    .map(({ place, configId }) => (configId === app.lastConfigChangeAt ? place?.secretVersions : undefined))
     .find((versions) => versions !== undefined && !isDeepEqual(versions, newest));
   storeApp(context, context.state.setApp({ ...app, secretVersions: outdated ?? newest }));
   context.changed.add(app.spec.id);
@@ -90,7 +90,7 @@ function deployDueVersions(context: ServicesContext, appEntry: AppEntry): boolea
   if (by === undefined || isSecretUpdateHeld(state.versionsOf(id), rollout)) return false;
   if (rollout !== undefined && !hasRolloutEnded(rollout)) return updateStuckRollout(context, appEntry, rollout);
   // If the update failed before the definition has proved itself, its rollback would undo that definition too.
-  if (appEntry.stability?.version === app.lastConfigChangeAt) return false;
+  if (appEntry.stability?.configId === app.lastConfigChangeAt) return false;
   const deployment = state.deployments.get(state.lockOf(id) ?? '');
   if (deployment !== undefined)
     return isStalledByOtherApps(context, id, deployment) && addDueSecretUpdate(context, appEntry, deployment.id);

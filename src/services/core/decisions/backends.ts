@@ -25,10 +25,10 @@ export function isServing(view: ServicesView, { appId, hasBeenReady, isReady }: 
 
 /** Returns undefined unless the instance is running, whatever its checks say. A draining instance is in phase "stopping". */
 export function toBackend(view: ServicesView, instance: Instance): Backend | undefined {
-  const { appId, lastAddresses, phase, place, task, version } = instance;
+  const { appId, lastAddresses, phase, place, task, configId } = instance;
   if (phase !== 'running' || place === undefined) return undefined;
   if (task !== undefined && task.state !== 'TASK_RUNNING') return undefined;
-  const spec = view.versionsOf(appId).find(({ lastConfigChangeAt }) => lastConfigChangeAt === version)?.spec;
+  const spec = view.versionsOf(appId).find(({ lastConfigChangeAt }) => lastConfigChangeAt === configId)?.spec;
   return spec && { instance, place, spec, agentIp: view.agents.get(place.agentId)?.ip ?? lastAddresses?.agent };
 }
 

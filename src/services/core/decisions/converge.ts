@@ -29,7 +29,7 @@ export function converge(
   limits: ConvergeLimits,
   index: InstanceIndex,
 ): ReconcileDecision {
-  const all = Array.from(index.versions(), (id) => index.of(id));
+  const all = Array.from(index.configIds(), (id) => index.of(id));
   let spareReady = sum(all.map(({ ready }) => ready.size)) - limits.minReady;
   const end: ReconcileDecision['end'][number][] = [];
   for (const [id, target] of targets)
@@ -42,11 +42,11 @@ export function converge(
   const tasks = sum(all.map((instances) => countLive(instances) + instances.stopping.size)) - removed;
   let headroom = Math.min(limits.maxActions, limits.maxRunning - tasks);
   const launch: ReconcileDecision['launch'][number][] = [];
-  for (const [version, { launchUpTo }] of targets) {
-    const instances = index.of(version);
+  for (const [configId, { launchUpTo }] of targets) {
+    const instances = index.of(configId);
     const count = Math.min(headroom, launchUpTo - countLive(instances) - countRestarting(instances));
     if (count <= 0) continue;
-    launch.push({ version, count });
+    launch.push({ configId, count });
     headroom -= count;
   }
   return { launch, end };

@@ -43,7 +43,7 @@ export function findStayReason(
   // A move that has begun continues, because the other agents may be missing only briefly.
   if (!view.hasAgentList || instances.some(({ isEvacuating }) => isEvacuating)) return undefined;
   // During a rollout, the replacement may have either configuration.
-  const configurations = new Set([app.lastConfigChangeAt, ...instances.map(({ version }) => version)]);
+  const configurations = new Set([app.lastConfigChangeAt, ...instances.map(({ configId }) => configId)]);
   const versions = view
     .versionsOf(spec.id)
     .filter(({ lastConfigChangeAt }) => configurations.delete(lastConfigChangeAt));
@@ -63,8 +63,8 @@ export function hasOtherAgent(
   agentId: string,
   now: number,
 ): boolean {
-  const placed = [...view.instancesOf(spec.id).values()].flatMap(({ phase, place, version }) =>
-    version === lastConfigChangeAt && phase !== 'stopping' && phase !== 'replaced' ? (place ?? []) : [],
+  const placed = [...view.instancesOf(spec.id).values()].flatMap(({ phase, place, configId }) =>
+    configId === lastConfigChangeAt && phase !== 'stopping' && phase !== 'replaced' ? (place ?? []) : [],
   );
   const counted = new CountedConstraints(spec.constraints, {
     placed: placed.filter((place) => place.agentId !== agentId),

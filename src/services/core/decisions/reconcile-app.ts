@@ -30,7 +30,7 @@ export interface ReconcileInput {
 /** Returns at most `limit` launches and `limit` stops. The next call returns the remainder. */
 export function reconcileApp(input: ReconcileInput, limit = Number.POSITIVE_INFINITY): ReconcileDecision {
   const { app, heldIds, instanceIndex, phase } = input;
-  const all = Array.from(instanceIndex.versions(), (id) => instanceIndex.of(id));
+  const all = Array.from(instanceIndex.configIds(), (id) => instanceIndex.of(id));
   if (app.isDeleting) return stopAll(all, 'deleted', limit);
   const restrict = (decision: ReconcileDecision) =>
     isSingleInstance(app.spec) ? limitToOneTask(phase, all, decision) : decision;
@@ -53,7 +53,7 @@ export function reconcileApp(input: ReconcileInput, limit = Number.POSITIVE_INFI
  * needs in every case, and stops only what it can spare in every case.
  */
 export function targetsOf(phase: Phase, index: InstanceIndex): ByConfiguration<Target> {
-  const ids = [...index.versions()];
+  const ids = [...index.configIds()];
   const counted = ids.map((id) => [id, countsOf(index.of(id), id !== phase.current)] as const);
   const targetsIf = (assume: (id: string) => keyof PossibleCounts) =>
     targets(phase, new Map(counted.map(([id, counts]) => [id, counts[assume(id)]])));
@@ -160,9 +160,9 @@ function limitToOneTask(
   // Keep unreachable instances: removing one only deletes its record, and its task may still be running.
   const end = decision.end.filter(({ instance }) => instance.phase !== 'unreachable');
   // Other apps stop a draining task when its replacement is ready. Here the update would wait until the maintenance begins.
-  if (!lacksSecret && decision.launch.some(({ version }) => version === current))
+  if (!lacksSecret && decision.launch.some(({ configId }) => configId === current))
     for (const instance of all.flatMap(({ leaving }) => [...leaving.values()]))
-      if (instance.version !== current) end.push({ instance, why: 'maintenance' });
+      if (instance.configId !== current) end.push({ instance, why: 'maintenance' });
   const hasTask = all.some((instances) => countTasks(instances) > 0);
-  return { launch: hasTask ? [] : decision.launch.slice(0, 1).map(({ version }) => ({ version, count: 1 })), end };
+  return { launch: hasTask ? [] : decision.launch.slice(0, 1).map(({ configId }) => ({ configId, count: 1 })), end };
 }

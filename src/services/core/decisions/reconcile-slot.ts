@@ -34,7 +34,7 @@ export interface Slot {
   /** Whether the agent meets the constraints of the current configuration. */
   readonly isEligible: boolean;
   /** The configuration for a new instance. Undefined if the agent gets none. */
-  readonly launchVersion: string | undefined;
+  readonly launchConfigId: string | undefined;
   /** True for the one agent that is being updated. */
   readonly isUpdating: boolean;
   /** True if an offer for the waiting instance should have arrived by now. */
@@ -50,8 +50,8 @@ export interface SlotDecision {
 export function reconcileSlot(slot: Slot, plan: SlotPlan): SlotDecision {
   const end = slot.availability === 'disconnected' ? [] : instancesToEnd(slot, plan);
   if (end.length > 0) return { state: 'pending', end };
-  if (slot.instances.length === 0 && slot.launchVersion !== undefined)
-    return { state: 'pending', launch: slot.launchVersion };
+  if (slot.instances.length === 0 && slot.launchConfigId !== undefined)
+    return { state: 'pending', launch: slot.launchConfigId };
   if (isFallbackUnplaceable(slot, plan)) return { state: 'pending', end: slot.instances, launch: plan.target };
   return { state: stateOf(slot, plan) };
 }
@@ -61,25 +61,25 @@ function isFallbackUnplaceable(
   { availability, instances, isEligible, isOverdue }: Slot,
   { isHeld, target }: SlotPlan,
 ): boolean {
-  const isOldWaiting = instances.every(({ phase, version }) => phase === 'waiting' && version !== target);
+  const isOldWaiting = instances.every(({ phase, configId }) => phase === 'waiting' && configId !== target);
   return isOverdue && isOldWaiting && isEligible && availability === 'active' && !isHeld;
 }
 
 function instancesToEnd(slot: Slot, { fallback, isHeld, target }: SlotPlan): readonly Instance[] {
-  const { availability, instances, isEligible, isUpdating, launchVersion } = slot;
-  const mayLaunch = ({ version }: Instance) =>
+  const { availability, instances, isEligible, isUpdating, launchConfigId } = slot;
+  const mayLaunch = ({ configId }: Instance) =>
     instances.length === 1 &&
-    launchVersion !== undefined &&
-    (version === launchVersion || (version === target && isEligible));
+    launchConfigId !== undefined &&
+    (configId === launchConfigId || (configId === target && isEligible));
   const withdrawn = instances.filter((instance) => instance.phase === 'waiting' && !mayLaunch(instance));
   if (withdrawn.length > 0 || isHeld || !isConnected(availability)) return withdrawn;
   const tasks = instances.filter(hasConfirmedTask);
   if (!isUpdating || (isEligible && availability !== 'active'))
     return tasks.filter(
-      ({ hasBeenReady, version }) => hasBeenReady !== true && version !== target && version !== fallback,
+      ({ hasBeenReady, configId }) => hasBeenReady !== true && configId !== target && configId !== fallback,
     );
   const current = tasks
-    .filter(({ version }) => isEligible && version === target)
+    .filter(({ configId }) => isEligible && configId === target)
     .sort(createAgeComparator('OLDEST_FIRST'));
   const survivor = current.find(({ isReady }) => isReady) ?? current[0];
   return tasks.filter((instance) => instance !== survivor);
@@ -95,14 +95,14 @@ function stateOf(slot: Slot, { target }: SlotPlan): SlotState | undefined {
   if (first.phase === 'waiting') return waitingStateOf(first, isOverdue, target);
   const isConfirmed = instances.every(hasConfirmedTask);
   if (isConnected(availability) && isConfirmed && !isEligible) return 'excluded';
-  if (instances.length === 1 && first.version === target) return first.isReady && isConfirmed ? 'ready' : 'pending';
+  if (instances.length === 1 && first.configId === target) return first.isReady && isConfirmed ? 'ready' : 'pending';
   return isConfirmed ? outdatedStateOf(slot) : 'unconfirmed';
 }
 
-function waitingStateOf({ notBefore, version }: Instance, isOverdue: boolean, target: string): SlotState {
+function waitingStateOf({ notBefore, configId }: Instance, isOverdue: boolean, target: string): SlotState {
   if (isOverdue) return 'full';
   // An old instance in a crash loop must not delay the update that may fix it.
-  return version !== target && notBefore !== undefined ? 'broken' : 'pending';
+  return configId !== target && notBefore !== undefined ? 'broken' : 'pending';
 }
 
 function outdatedStateOf({ availability, instances }: Slot): SlotState {

@@ -37,7 +37,7 @@ export function findHeldInstance(view: ServicesView, app: App, now: number): Res
   const state = view.rolloutOf(app.spec.id)?.state;
   const isUpdating = (state === 'rolling' || state === 'returning') && app.spec.allAgents !== true;
   for (const instance of view.instancesOf(app.spec.id).values()) {
-    const isDue = instance.isHealthy === false || (isUpdating && instance.version !== app.lastConfigChangeAt);
+    const isDue = instance.isHealthy === false || (isUpdating && instance.configId !== app.lastConfigChangeAt);
     const blocker = isDue ? findRestartBlocker(view, app, instance, now) : undefined;
     if (blocker !== undefined) return blocker;
   }

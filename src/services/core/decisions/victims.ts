@@ -84,7 +84,7 @@ function violatorsOf({ constraints }: AppSpec, candidates: readonly Instance[]):
     for (const instance of candidates.toReversed()) {
       const value = instance.place?.values[field];
       if (value === undefined || violators.has(instance)) continue;
-      const key = `${instance.version} ${value}`;
+      const key = `${instance.configId} ${value}`;
       const count = (counts.get(key) ?? 0) + 1;
       counts.set(key, count);
       if (count > (operator === 'UNIQUE' ? 1 : Number(limit))) violators.add(instance);

@@ -26,19 +26,19 @@ export function publishInstanceChange(
   instance: Instance,
   condition: string = marathonConditionOf(instance),
 ): void {
-  const { id, appId, version, place } = instance;
+  const { id, appId, configId, place } = instance;
   publishEvent(context, 'instance_changed_event', {
     instanceId: id,
     condition,
     runSpecId: appId,
     agentId: place?.agentId ?? null,
     host: place?.host ?? null,
-    runSpecVersion: version,
+    runSpecVersion: configId,
   });
 }
 
 export function publishStatusUpdate(context: ServicesContext, instance: Instance, status: mesos.TaskStatus): void {
-  const { appId, version, place } = instance;
+  const { appId, configId, place } = instance;
   publishEvent(context, 'status_update_event', {
     slaveId: status.agent_id?.value ?? place?.agentId ?? '',
     taskId: status.task_id.value,
@@ -48,7 +48,7 @@ export function publishStatusUpdate(context: ServicesContext, instance: Instance
     host: place?.host ?? '',
     ipAddresses: instance.task?.addresses ?? [],
     ports: (place?.ports ?? []).filter((port) => port !== null),
-    version,
+    version: configId,
   });
 }
 

@@ -12,12 +12,12 @@ export function withTaskFailure(
   instance: Instance,
   task: FailedTask,
 ): Instance {
-  const { hasBeenReady, phaseSince, version } = instance;
+  const { hasBeenReady, phaseSince, configId } = instance;
   const uptimeMs = hasBeenReady === true ? Math.max(0, context.now.unixMs - phaseSince) : 0;
   const failures = extendStreak(instance.failures, task, uptimeMs, context.stabilityPeriodMs);
-  if (version === appEntry.app.lastConfigChangeAt) appEntry.lastStreak = { version, failures };
+  if (configId === appEntry.app.lastConfigChangeAt) appEntry.lastStreak = { configId, failures };
   const { stability } = appEntry;
-  if (stability?.version === version)
+  if (stability?.configId === configId)
     appEntry.stability = failures.count > 1 ? undefined : { ...stability, failures: stability.failures + 1 };
   return { ...instance, failures };
 }
@@ -35,7 +35,7 @@ export function withKillForFailure(
 }
 
 /** Returns the streak that a new instance of the configuration inherits, if any. */
-export function takeInheritedStreak({ killedForFailure }: AppEntry, version: string): Instance['failures'] {
-  const at = killedForFailure.findIndex((killed) => killed.version === version);
+export function takeInheritedStreak({ killedForFailure }: AppEntry, configId: string): Instance['failures'] {
+  const at = killedForFailure.findIndex((killed) => killed.configId === configId);
   return at === -1 ? undefined : killedForFailure.splice(at, 1)[0]?.failures;
 }

@@ -29,7 +29,7 @@ import { unusedTaskNumber } from './restore.js';
 /** Replaces an instance record, publishes the resulting events, and marks the app for reconciliation if needed. */
 export function put(context: ServicesContext, appEntry: AppEntry, given: Instance): Instance {
   const isBackend = given.isReady && publishesBackends(appEntry.app.spec);
-  const instance = isBackend ? withLastAddresses(context.state, appEntry.appOf(given.version)?.spec, given) : given;
+  const instance = isBackend ? withLastAddresses(context.state, appEntry.appOf(given.configId)?.spec, given) : given;
   if (instance !== given) context.outbox.put({ kind: 'instance', instance });
   const before = appEntry.instances.get(instance.id);
   context.state.launching += launchingCount(instance) - launchingCount(before);
@@ -37,7 +37,7 @@ export function put(context: ServicesContext, appEntry: AppEntry, given: Instanc
   context.state.backendChanges.instanceChanged(before, instance);
   if (
     before === undefined ||
-    before.version !== instance.version ||
+    before.configId !== instance.configId ||
     instanceStatusOf(before) !== instanceStatusOf(instance) ||
     // The status 'leaving' covers ready, unready and unconfirmed instances.
     (instanceStatusOf(instance) === 'leaving' &&
@@ -71,7 +71,7 @@ function launchingCount(instance: Instance | undefined): number {
 export function queueInstance(
   context: ServicesContext,
   appEntry: AppEntry,
-  version: string,
+  configId: string,
   reservation?: Reservation,
   pinnedAgentId?: string,
 ): void {
@@ -84,12 +84,12 @@ export function queueInstance(
     appId,
     incarnation:
       reservation === undefined ? 1 : unusedTaskNumber(reservation.incarnation + 1, context.origin.restoredAt),
-    version,
+    configId,
     phase: 'waiting',
     phaseSince: context.now.unixMs,
     isReplacement,
     pinnedAgentId,
-    failures: takeInheritedStreak(appEntry, version),
+    failures: takeInheritedStreak(appEntry, configId),
     health: [],
     isReady: false,
   });
@@ -102,17 +102,17 @@ export function markInstancePlaced(
   waiting: Instance,
   place: InstancePlacement,
 ): void {
-  const { id, appId, failures, incarnation, version } = waiting;
+  const { id, appId, failures, incarnation, configId } = waiting;
   appEntry.quotaLimit = undefined;
   const phaseSince = context.now.unixMs;
-  const app = appEntry.appOf(version);
+  const app = appEntry.appOf(configId);
   const secretVersions = app && launchedSecretVersions(context.state.secrets, app);
   const hasDelegatedCheck = app !== undefined && findCheckDelegatedToAgent(app.spec, place.ports) !== undefined;
   const placed = put(context, appEntry, {
     id,
     appId,
     incarnation,
-    version,
+    configId,
     phase: 'placed',
     phaseSince,
     place: { ...place, ...(hasDelegatedCheck && { hasDelegatedCheck }), ...(secretVersions && { secretVersions }) },
@@ -141,10 +141,10 @@ export function startLaunchTimeout(
 }
 
 function abandonLaunch(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
-  const { appId, place, task, version } = instance;
+  const { appId, place, task, configId } = instance;
   const taskId = taskIdOf(instance);
   context.outbox.log('warn', 'task launch timed out', { task_id: taskId });
-  appEntry.launchBackoff.killedAsUnready(version);
+  appEntry.launchBackoff.killedAsUnready(configId);
   appEntry.lastFailure = {
     appId,
     taskId,
@@ -152,7 +152,7 @@ function abandonLaunch(context: ServicesContext, appEntry: AppEntry, instance: I
     host: place?.host ?? '',
     state: 'TASK_KILLED',
     message: launchTimeoutMessage(context.launchTimeoutMs, task?.message),
-    version,
+    version: configId,
     at: context.now.unixMs,
   };
   const { message } = appEntry.lastFailure;
@@ -215,7 +215,7 @@ export function killInstanceNow(context: ServicesContext, appEntry: AppEntry, in
 
 /** Queues a KILL for each live task of the instance. For pods, the agent applies each container's own grace period. */
 export function queueKills(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
-  const { spec } = appEntry.appOf(instance.version) ?? appEntry.app;
+  const { spec } = appEntry.appOf(instance.configId) ?? appEntry.app;
   const own = spec.pod === undefined ? effectiveKillGraceSeconds(spec) : undefined;
   // Use the longer grace period, so that a deployment that raises it also applies it to the old tasks.
   const graceSeconds = own === undefined ? undefined : Math.max(own, appEntry.app.spec.taskKillGracePeriodSeconds ?? 0);
@@ -246,14 +246,14 @@ export function requeueInstance(
   instance: Instance,
   notBefore: number | undefined,
 ): void {
-  const { id, appId, incarnation, version } = instance;
+  const { id, appId, incarnation, configId } = instance;
   cleanUpTask(context, instance);
   appEntry.waits++;
   const waiting = put(context, appEntry, {
     id,
     appId,
     incarnation: unusedTaskNumber(incarnation + 1, context.origin.restoredAt),
-    version,
+    configId,
     phase: 'waiting',
     phaseSince: context.now.unixMs,
     notBefore,
@@ -275,7 +275,7 @@ export function requeueWithBackoff(
 ): void {
   const { unixMs } = context.now;
   const waitMs = appEntry.launchBackoff.failed(
-    instance.version,
+    instance.configId,
     spec,
     instance.place?.launchedAt ?? unixMs,
     context.now,

@@ -34,7 +34,7 @@ export function endProbes({ state, outbox }: ServicesContext, { id, incarnation 
 }
 
 function checksOf(appEntry: AppEntry, instance: Instance): readonly Check[] {
-  const spec = appEntry.appOf(instance.version)?.spec;
+  const spec = appEntry.appOf(instance.configId)?.spec;
   if (spec === undefined) return [];
   const agentCheck = agentCheckIndexOf(spec, instance.place);
   const health = spec.healthChecks.flatMap((definition, check): Check[] => {

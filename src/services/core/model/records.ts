@@ -7,7 +7,7 @@
  * 2026-01-02T10:00:00.000Z.
  */
 
-import type { App } from '../../api/records/apps.js';
+import type { App, ConfigId } from '../../api/records/apps.js';
 import type { Instance } from '../../api/records/instances.js';
 
 /**
@@ -40,8 +40,8 @@ export interface ArchiveEntry {
 /** The one agent on which an `instances: all` app is replacing its instance. */
 export interface AgentUpdate {
   readonly agentId: string;
-  /** The configuration that the agent gets. The update is void once the app has another one. */
-  readonly version: string;
+  /** The configuration that the agent gets. The update is void once the app has another one. The store uses this name. */
+  readonly version: ConfigId;
   /** Whether the update has stopped a task there. Only then is the update to blame if the new instance does not fit. */
   readonly replacesTask: boolean;
 }
@@ -74,7 +74,7 @@ export type KillReason = 'deleted' | 'surplus' | 'rollout' | 'maintenance';
 
 export interface ReconcileDecision {
   /** `agentId` is set if the instances may run only there. */
-  readonly launch: readonly { readonly version: string; readonly count: number; readonly agentId?: string }[];
+  readonly launch: readonly { readonly configId: string; readonly count: number; readonly agentId?: string }[];
   readonly end: readonly { readonly instance: Instance; readonly why: KillReason }[];
 }
 

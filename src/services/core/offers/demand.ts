@@ -37,21 +37,21 @@ export function buildAppPlacementDemands(
   appEntry: AppEntry,
   { state, monotonicMs, limit, agentIds, spreadOver }: DemandOptions,
 ): readonly PlacementDemand[] {
-  const demands = wantedOf(state, appEntry, monotonicMs).map(({ secretVersions, spec, version }): PlacementDemand => {
-    const byStatus = appEntry.instanceIndex.of(version);
+  const demands = wantedOf(state, appEntry, monotonicMs).map(({ secretVersions, spec, configId }): PlacementDemand => {
+    const byStatus = appEntry.instanceIndex.of(configId);
     return {
       id: spec.id,
       spec,
-      version,
+      configId,
       secretVersions,
-      traits: { priority: priorityOf(appEntry.app.spec), claimKey: claimKeyOf(spec, version), isLongRunning: true },
+      traits: { priority: priorityOf(appEntry.app.spec), claimKey: claimKeyOf(spec, configId), isLongRunning: true },
       ...(appEntry.slots === undefined
         ? {
             waiting: waitingOf(byStatus.waiting, limit),
             placed: placementsOf(byStatus, PLACED),
             departing: placementsOf(byStatus, DEPARTING),
           }
-        : { waiting: [], placed: [], pinned: pinnedTasksOf(appEntry, version, agentIds, monotonicMs) }),
+        : { waiting: [], placed: [], pinned: pinnedTasksOf(appEntry, configId, agentIds, monotonicMs) }),
       spreadOver,
       launching: byStatus.starting.size,
       enforcesRole: state.groups.get(`/${spec.id.split('/')[1]}`)?.enforceRole === true,
@@ -61,8 +61,8 @@ export function buildAppPlacementDemands(
   return hasPersistentVolumes(appEntry.app.spec) ? withOneVolumeCreator(demands) : demands;
 }
 
-function claimKeyOf({ id }: AppSpec, version: string): string {
-  return `${id} ${version}`;
+function claimKeyOf({ id }: AppSpec, configId: string): string {
+  return `${id} ${configId}`;
 }
 
 /** Returns the waiting configurations in the order of placement. An instance with a reservation needs no claim. */
@@ -92,13 +92,13 @@ export function listAppTaskPriorities({ apps }: ServicesState, claimant: ClaimCa
     .map(({ spec }) => ({ task_id_prefix: formatInstanceId(spec.id, ''), priority: priorityOf(spec) }));
 }
 
-function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, version }: Wanted) {
-  const byStatus = appEntry.instanceIndex.of(version);
+function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, configId }: Wanted) {
+  const byStatus = appEntry.instanceIndex.of(configId);
   const isPinned = appEntry.slots !== undefined;
   const buildDemand = () => {
     const agentIds = isPinned ? [...byStatus.waiting.values()].flatMap(({ pinnedAgentId }) => pinnedAgentId ?? []) : [];
     const options = { state, monotonicMs: state.monotonicMs, limit: 1, agentIds, spreadOver: undefined };
-    const demand = buildAppPlacementDemands(appEntry, options).find((one) => one.version === version);
+    const demand = buildAppPlacementDemands(appEntry, options).find((one) => one.configId === configId);
     return assertPresent(demand, 'a waiting configuration must have a demand');
   };
   const demand = isPinned || hasPersistentVolumes(spec) ? buildDemand() : undefined;
@@ -110,7 +110,7 @@ function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, vers
   const priority = priorityOf(appEntry.app.spec);
   return {
     id: spec.id,
-    key: claimKeyOf(spec, version),
+    key: claimKeyOf(spec, configId),
     spec,
     profile: isPinned ? pinnedProfileOf(spec) : resourceProfileOf(spec),
     priority,
@@ -126,14 +126,14 @@ function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, vers
 /** Returns the waiting tasks of an `instances: all` app for these agents, by agent id. */
 function pinnedTasksOf(
   appEntry: AppEntry,
-  version: string,
+  configId: string,
   agentIds: Iterable<string>,
   monotonicMs: number,
 ): ReadonlyMap<string, WaitingTask> {
   const tasks = new Map<string, WaitingTask>();
   for (const agentId of agentIds) {
     const [instance, other] = appEntry.slots?.instancesOn(agentId) ?? [];
-    if (instance?.phase !== 'waiting' || instance.version !== version || other !== undefined) continue;
+    if (instance?.phase !== 'waiting' || instance.configId !== configId || other !== undefined) continue;
     if (appEntry.backoffLeftMsOf(instance, monotonicMs) === 0) tasks.set(agentId, waitingTaskOf(instance));
   }
   return tasks;
@@ -144,9 +144,9 @@ function pinnedTasksOf(
  * volume that violates a constraint cannot be moved.
  */
 function withOneVolumeCreator(demands: readonly PlacementDemand[]): readonly PlacementDemand[] {
-  const versions = demands.filter(({ waiting }) => waiting.length > 0).map(({ version }) => version);
-  const newest = versions.sort().at(-1);
-  return demands.map((demand) => (demand.version === newest ? demand : { ...demand, waiting: [] }));
+  const configIds = demands.filter(({ waiting }) => waiting.length > 0).map(({ configId }) => configId);
+  const newest = configIds.sort().at(-1);
+  return demands.map((demand) => (demand.configId === newest ? demand : { ...demand, waiting: [] }));
 }
 
 /**
@@ -186,19 +186,19 @@ export function buildAppOfferDemand(state: ServicesState, appEntry: AppEntry, mo
  */
 function keyOf(
   { instanceIndex, launchBackoff, slots }: AppEntry,
-  { spec, version }: Wanted,
+  { spec, configId }: Wanted,
   monotonicMs: number,
 ): string {
   // The offers for an instance in backoff were declined while other agents kept the demand alive.
-  if (slots !== undefined) return `${version}/${launchBackoff.leftMs(version, monotonicMs) > 0}`;
-  if (!hasCountedConstraints(spec.constraints)) return version;
-  const byStatus = instanceIndex.of(version);
+  if (slots !== undefined) return `${configId}/${launchBackoff.leftMs(configId, monotonicMs) > 0}`;
+  if (!hasCountedConstraints(spec.constraints)) return configId;
+  const byStatus = instanceIndex.of(configId);
   const count = (group: readonly InstanceStatus[]) => group.reduce((sum, status) => sum + byStatus[status].size, 0);
-  return [version, spec.instances, count(PLACED), count(DEPARTING)].join('/');
+  return [configId, spec.instances, count(PLACED), count(DEPARTING)].join('/');
 }
 
 interface Wanted {
-  readonly version: string;
+  readonly configId: string;
   readonly spec: AppSpec;
   readonly secretVersions: PlacementDemand['secretVersions'];
 }
@@ -206,17 +206,17 @@ interface Wanted {
 /** Returns the configurations that have waiting instances and all their secrets, and are not in backoff. */
 function wantedOf({ secrets }: ServicesState, appEntry: AppEntry, monotonicMs: number): readonly Wanted[] {
   const wanted: Wanted[] = [];
-  for (const version of appEntry.instanceIndex.versions()) {
-    if (!hasLaunchableInstance(appEntry, version, monotonicMs)) continue;
-    const app = appEntry.appOf(version);
+  for (const configId of appEntry.instanceIndex.configIds()) {
+    if (!hasLaunchableInstance(appEntry, configId, monotonicMs)) continue;
+    const app = appEntry.appOf(configId);
     if (app !== undefined && secrets.findUnavailable(app.spec) === undefined)
-      wanted.push({ version, spec: app.spec, secretVersions: requestedSecretVersions(secrets, app) });
+      wanted.push({ configId, spec: app.spec, secretVersions: requestedSecretVersions(secrets, app) });
   }
   return wanted;
 }
 
-function hasLaunchableInstance(appEntry: AppEntry, version: string, monotonicMs: number): boolean {
-  for (const instance of appEntry.instanceIndex.of(version).waiting.values()) {
+function hasLaunchableInstance(appEntry: AppEntry, configId: string, monotonicMs: number): boolean {
+  for (const instance of appEntry.instanceIndex.of(configId).waiting.values()) {
     if (appEntry.backoffLeftMsOf(instance, monotonicMs) === 0) return true;
     // Without slots, all instances of a configuration share one backoff.
     if (appEntry.slots === undefined) break;

@@ -380,11 +380,13 @@ function countLaunching({ state, options }: ServicesContext): number {
   return state.launching + (options.jobs?.launching ?? 0);
 }
 
-function isStillWanted({ state, options }: ServicesContext, { instanceId, taskId, version }: PlacedTask): boolean {
+function isStillWanted({ state, options }: ServicesContext, { instanceId, taskId, configId }: PlacedTask): boolean {
   if (parseTaskId(taskId) === undefined) return options.jobs?.isWaiting(taskId) === true;
   const instance = state.instance(instanceId);
   return (
-    instance?.phase === 'waiting' && taskIdOf(instance) === taskId && (version ?? instance.version) === instance.version
+    instance?.phase === 'waiting' &&
+    taskIdOf(instance) === taskId &&
+    (configId ?? instance.configId) === instance.configId
   );
 }
 

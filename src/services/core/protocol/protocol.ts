@@ -8,7 +8,7 @@ import type { BoundRoles } from '../../../security/rules/shares.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { App, AppEvent, ChangeAuthorAndMessage, Rollout } from '../../api/records/apps.js';
+import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, Rollout } from '../../api/records/apps.js';
 import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import type { EvacuationAction } from '../../api/reports.js';
@@ -158,7 +158,7 @@ export interface AppChange {
    * The configuration that this change restores. Needed because after a restart two configurations have the same
    * `spec`.
    */
-  readonly restores?: string | undefined;
+  readonly restores?: ConfigId | undefined;
   /** True if `spec` comes from the app's history. It may then name smaller or fewer volumes than exist. `restores` implies it. */
   readonly isRollback?: boolean | undefined;
 }

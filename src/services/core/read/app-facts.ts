@@ -17,7 +17,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number, deployment
   const rollout = view.rolloutOf(spec.id);
   // An `instances: all` app updates the agents that its deployment skipped as soon as they are available.
   const isCatchingUp = spec.allAgents === true && (rollout === undefined || rollout.state === 'returned');
-  const isOutdated = ({ phase, version }: Instance) => phase !== 'replaced' && version !== lastConfigChangeAt;
+  const isOutdated = ({ phase, configId }: Instance) => phase !== 'replaced' && configId !== lastConfigChangeAt;
   const lastFailure = view.lastFailureOf(spec.id);
   return {
     spec,

@@ -54,7 +54,7 @@ function countRunning(view: ServicesView, { spec }: App, reference: SecretRefere
   const users = view.versionsOf(spec.id).filter((app) => secretsNamedBy(app.spec).some(isSame));
   const configurations = new Set(users.map(({ lastConfigChangeAt }) => lastConfigChangeAt));
   const counts = new Map<number, number>();
-  for (const { phase, place, version: configuration } of view.instancesOf(spec.id).values()) {
+  for (const { phase, place, configId: configuration } of view.instancesOf(spec.id).values()) {
     if (place === undefined || phase === 'replaced' || !configurations.has(configuration)) continue;
     const version = reference.version ?? secretVersionIn(place.secretVersions, reference.name);
     if (version !== undefined) counts.set(version, (counts.get(version) ?? 0) + 1);
@@ -91,7 +91,7 @@ export function findSecretAwaitedByApp(view: ServicesView, app: App): Unavailabl
   if (app.isDeleting || instances === 0) return undefined;
   const state = view.rolloutOf(id)?.state;
   const needed = new Set(state === 'rolling' || state === 'returning' ? [app.lastConfigChangeAt] : []);
-  for (const { phase, version } of view.instancesOf(id).values()) if (phase === 'waiting') needed.add(version);
+  for (const { phase, configId } of view.instancesOf(id).values()) if (phase === 'waiting') needed.add(configId);
   if (needed.size === 0) return undefined;
   return view
     .versionsOf(id)

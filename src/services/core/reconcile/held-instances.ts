@@ -40,7 +40,7 @@ function isIrreplaceable(context: ServicesContext, appEntry: AppEntry, instance:
 /** Instances above the desired count get no replacement, so they are not held and a scale-down does not wait. */
 function findHeldIds(context: ServicesContext, appEntry: AppEntry): ReadonlySet<string> {
   const { lastConfigChangeAt, spec } = appEntry.app;
-  const isCurrent = ({ version }: Instance) => version === lastConfigChangeAt;
+  const isCurrent = ({ configId }: Instance) => configId === lastConfigChangeAt;
   const held: Instance[] = [];
   let wanted = spec.instances;
   for (const instance of appEntry.instances.values()) {

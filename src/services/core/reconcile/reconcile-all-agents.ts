@@ -50,9 +50,9 @@ export function reconcileAllAgentsApp(
     const slot = readSlot(state, appEntry, plan, agentId);
     const decision = reconcileSlot(slot, plan);
     slots.setState(agentId, decision.state);
-    if (decision.launch !== undefined) launch.push({ version: decision.launch, count: 1, agentId });
+    if (decision.launch !== undefined) launch.push({ configId: decision.launch, count: 1, agentId });
     for (const instance of decision.end ?? [])
-      end.push({ instance, why: instance.version === plan.target ? 'surplus' : 'rollout' });
+      end.push({ instance, why: instance.configId === plan.target ? 'surplus' : 'rollout' });
     const waiting = slot.instances.find(({ phase }) => phase === 'waiting');
     if (waiting !== undefined && !slot.isOverdue) startOfferTimeout(context, appEntry, waiting, agentId);
   }
@@ -70,8 +70,8 @@ function planOf(state: ServicesState, appEntry: AppEntry): SlotPlan {
   return { target, fallback, isHeld };
 }
 
-function lacksSecret({ secrets }: ServicesState, appEntry: AppEntry, version: string): boolean {
-  return secrets.findUnavailable((appEntry.appOf(version) ?? appEntry.app).spec) !== undefined;
+function lacksSecret({ secrets }: ServicesState, appEntry: AppEntry, configId: string): boolean {
+  return secrets.findUnavailable((appEntry.appOf(configId) ?? appEntry.app).spec) !== undefined;
 }
 
 /** Vacant agents get the previous configuration until the new one is ready somewhere, and while the rollout waits. */
@@ -91,19 +91,19 @@ function fallbackOf(appEntry: AppEntry): string | undefined {
 function readSlot(state: ServicesState, appEntry: AppEntry, { fallback, target }: SlotPlan, agentId: string): Slot {
   const { agentUpdate, rollout, slots } = appEntry;
   const agent = state.agents.get(agentId);
-  const suits = (version: string | undefined): boolean => {
-    const spec = version === undefined ? undefined : appEntry.appOf(version)?.spec;
+  const suits = (configId: string | undefined): boolean => {
+    const spec = configId === undefined ? undefined : appEntry.appOf(configId)?.spec;
     if (spec === undefined || agent === undefined) return false;
     return agentMeetsProfileConstraints(resourceProfileOf(spec), agent, state.region);
   };
   const availability = availabilityOf(state, agentId);
   const isUpdating = agentUpdate?.agentId === agentId && agentUpdate.version === target;
-  const versions = [isUpdating ? undefined : fallback, rollout?.state === 'blocked' ? undefined : target];
+  const configIds = [isUpdating ? undefined : fallback, rollout?.state === 'blocked' ? undefined : target];
   return {
     availability,
     instances: slots?.instancesOn(agentId) ?? [],
     isEligible: suits(target),
-    launchVersion: availability === 'active' ? versions.find(suits) : undefined,
+    launchConfigId: availability === 'active' ? configIds.find(suits) : undefined,
     isUpdating,
     isOverdue: slots?.overdue.has(agentId) === true,
   };
@@ -127,7 +127,7 @@ function startOfferTimeout(context: ServicesContext, appEntry: AppEntry, waiting
   context.setInstanceTimer(waiting.id, backoffMs() + OFFER_TIMEOUT_MS, () => {
     // The slot is reconciled again when the agent or the scheduler reconnects.
     if (availabilityOf(context.state, agentId) !== 'active') return;
-    if (backoffMs() === 0 && !lacksSecret(context.state, appEntry, waiting.version))
+    if (backoffMs() === 0 && !lacksSecret(context.state, appEntry, waiting.configId))
       appEntry.slots?.overdue.add(agentId);
     appEntry.slots?.dirty.add(agentId);
     context.changed.add(waiting.appId);

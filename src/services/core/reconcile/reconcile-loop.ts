@@ -83,8 +83,8 @@ function reconcileOne(context: ServicesContext, appId: string): number {
 }
 
 function addAll(context: ServicesContext, appEntry: AppEntry, launch: ReconcileDecision['launch']): number {
-  for (const { agentId, version, count } of launch)
-    for (let i = 0; i < count; i++) queueInstance(context, appEntry, version, undefined, agentId);
+  for (const { agentId, configId, count } of launch)
+    for (let i = 0; i < count; i++) queueInstance(context, appEntry, configId, undefined, agentId);
   return launch.reduce((sum, { count }) => sum + count, 0);
 }
 

@@ -169,7 +169,7 @@ function configurationOf(
   const known = [
     restores ?? appEntry.app.lastConfigChangeAt,
     appEntry.app.lastConfigChangeAt,
-    ...appEntry.instanceIndex.versions(),
+    ...appEntry.instanceIndex.configIds(),
   ];
   const isIt = (candidate: string): boolean => {
     const app = appEntry.appOf(candidate);
@@ -184,8 +184,8 @@ function configurationOf(
  * ever having been fully ready.
  */
 function servingConfigurationOf({ instanceIndex }: AppEntry, target: string): string | undefined {
-  const readyIn = (version: string): number => instanceIndex.of(version).ready.size;
-  const serving = [...instanceIndex.versions()].filter((version) => version !== target && readyIn(version) > 0);
+  const readyIn = (configId: string): number => instanceIndex.of(configId).ready.size;
+  const serving = [...instanceIndex.configIds()].filter((configId) => configId !== target && readyIn(configId) > 0);
   return serving.sort((a, b) => readyIn(b) - readyIn(a) || (a < b ? 1 : -1))[0];
 }
 
@@ -195,7 +195,7 @@ function servingConfigurationOf({ instanceIndex }: AppEntry, target: string): st
  */
 function needsCanary({ instanceIndex }: AppEntry, { spec, lastConfigChangeAt }: App, from: string): boolean {
   if ((spec.rollout?.canary ?? 0) === 0 || spec.instances === 0 || lastConfigChangeAt === from) return false;
-  return [...instanceIndex.versions()].some((version) => version !== lastConfigChangeAt);
+  return [...instanceIndex.configIds()].some((configId) => configId !== lastConfigChangeAt);
 }
 
 /**

@@ -111,7 +111,7 @@ function isAllReady({ app, instanceIndex, rollout, slots }: AppEntry): boolean {
   if (slots !== undefined) return slots.isUpToDate && slots.byState.ready.size > 0;
   const { instances } = app.spec;
   if (instances === 0 || instanceIndex.of(app.lastConfigChangeAt).ready.size < instances) return false;
-  return rollout?.isPromoted !== false || (hasRolloutEnded(rollout) && [...instanceIndex.versions()].length === 1);
+  return rollout?.isPromoted !== false || (hasRolloutEnded(rollout) && [...instanceIndex.configIds()].length === 1);
 }
 
 function endCanaryPhase(context: ServicesContext, appEntry: AppEntry, rollout: Rollout): void {
@@ -124,10 +124,10 @@ function endCanaryPhase(context: ServicesContext, appEntry: AppEntry, rollout: R
 /** Whether exactly the desired number of instances is ready and no others remain. */
 function isComplete({ app, instanceIndex, slots }: AppEntry, { to }: Rollout): boolean {
   if (slots !== undefined) return slots.isUpToDate;
-  for (const version of instanceIndex.versions()) {
-    const byStatus = instanceIndex.of(version);
+  for (const configId of instanceIndex.configIds()) {
+    const byStatus = instanceIndex.of(configId);
     if (byStatus.stopping.size > 0) return false;
-    if (version !== to && countLive(byStatus) + byStatus.leaving.size > 0) return false;
+    if (configId !== to && countLive(byStatus) + byStatus.leaving.size > 0) return false;
   }
   const latest = instanceIndex.of(to);
   return latest.ready.size === app.spec.instances && countLive(latest) === app.spec.instances;
@@ -231,9 +231,9 @@ function isWaitingForNewInstances({ app, instanceIndex, slots }: AppEntry, { to 
     return latest.starting.size + latest.unready.size + latest.waiting.size > slots.byState.full.size;
   if (latest.ready.size >= app.spec.instances) return false;
   if (latest.starting.size + latest.unready.size > 0) return true;
-  const isEnding = (version: string): boolean =>
-    [...instanceIndex.of(version).stopping.values()].some(({ isRetired }) => version !== to || isRetired === true);
-  return latest.unconfirmed.size === 0 && ![...instanceIndex.versions()].some(isEnding);
+  const isEnding = (configId: string): boolean =>
+    [...instanceIndex.of(configId).stopping.values()].some(({ isRetired }) => configId !== to || isRetired === true);
+  return latest.unconfirmed.size === 0 && ![...instanceIndex.configIds()].some(isEnding);
 }
 
 function fail(context: ServicesContext, appEntry: AppEntry, rollout: Rollout, failure: RolloutFailure): void {

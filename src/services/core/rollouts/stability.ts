@@ -18,31 +18,31 @@ export function advanceStabilityPeriod(context: ServicesContext, appEntry: AppEn
   const isObserved = context.state.framework.isConnected && !app.isDeleting;
   // The period of a replaced configuration continues while its instances serve, as they do next to a failing update.
   let period = isObserved && before !== undefined && isUninterrupted(appEntry, before) ? before : undefined;
-  if (isObserved && isAllReady && app.isUnproven === true && period?.version !== app.lastConfigChangeAt)
+  if (isObserved && isAllReady && app.isUnproven === true && period?.configId !== app.lastConfigChangeAt)
     period = beginPeriod(context, appEntry);
   const isOver = period !== undefined && period.endsAtMs - context.now.monotonicMs < 1;
   appEntry.stability = isOver ? undefined : period;
   if (period === undefined || !isOver) return;
   const { rollout } = appEntry;
   const isUpdating = rollout?.from !== undefined && rollout.state !== 'returning' && rollout.state !== 'returned';
-  if (isUpdating && app.isUnproven === true && rollout.to !== period.version)
-    appEntry.rollout = { ...rollout, from: period.version };
-  markConfigurationHealthy(context, appEntry, period.version);
+  if (isUpdating && app.isUnproven === true && rollout.to !== period.configId)
+    appEntry.rollout = { ...rollout, from: period.configId };
+  markConfigurationHealthy(context, appEntry, period.configId);
   // A secret update may have waited for the end of the period.
   if (context.state.secretUsers.has(app.spec.id)) context.changed.add(app.spec.id);
 }
 
 function beginPeriod(context: ServicesContext, { app, instanceIndex }: AppEntry): StabilityPeriod {
-  const version = app.lastConfigChangeAt;
+  const configId = app.lastConfigChangeAt;
   // Each instance has already stayed healthy for `minHealthySeconds`.
   const leftMs = context.stabilityPeriodMs - effectiveRolloutPolicy(app.spec).minHealthySeconds * 1000;
   if (leftMs > 0) context.after(leftMs, () => context.changed.add(app.spec.id));
-  const instances = instanceIndex.of(version).ready.size;
-  return { version, instances, endsAtMs: context.now.monotonicMs + leftMs, failures: 0 };
+  const instances = instanceIndex.of(configId).ready.size;
+  return { configId, instances, endsAtMs: context.now.monotonicMs + leftMs, failures: 0 };
 }
 
 function isUninterrupted({ app, instanceIndex, slots }: AppEntry, period: StabilityPeriod): boolean {
-  const { leaving, ready } = instanceIndex.of(period.version);
+  const { leaving, ready } = instanceIndex.of(period.configId);
   const expected = Math.min(period.instances, slots?.size ?? app.spec.instances);
   const tolerated = Math.floor(expected / INSTANCES_PER_TOLERATED_FAILURE);
   return expected > 0 && period.failures <= tolerated && ready.size + leaving.size >= expected - tolerated;

@@ -19,7 +19,7 @@ import { ProgressClock } from './progress-clock.js';
 
 /** A stability period in progress (`rollouts/stability.ts`). */
 export interface StabilityPeriod {
-  readonly version: string;
+  readonly configId: string;
   /** The number of ready instances when the period began. */
   readonly instances: number;
   /** The end of the period, in monotonic ms. */
@@ -55,7 +55,7 @@ export class AppEntry {
   scopeAddresses: ScopeAddresses | undefined;
   lastFailure: TaskFailure | undefined;
   /** The streak of the instance that failed last since the rollout began, and its configuration. */
-  lastStreak: { readonly version: string; readonly failures: FailureStreak } | undefined;
+  lastStreak: { readonly configId: string; readonly failures: FailureStreak } | undefined;
   stability: StabilityPeriod | undefined;
   /** The leader's description of the quota limit that the last claim for this app exceeded. */
   quotaLimit: string | undefined;
@@ -76,15 +76,15 @@ export class AppEntry {
     this.timerSettings = app.spec;
   }
 
-  /** Returns the newest app version whose `lastConfigChangeAt` equals `version`. */
-  appOf(version: string): App | undefined {
-    if (this.app.lastConfigChangeAt === version) return this.app;
-    return this.older.find(({ lastConfigChangeAt }) => lastConfigChangeAt === version);
+  /** Returns the newest app version that has the configuration. */
+  appOf(configId: string): App | undefined {
+    if (this.app.lastConfigChangeAt === configId) return this.app;
+    return this.older.find(({ lastConfigChangeAt }) => lastConfigChangeAt === configId);
   }
 
   /** Returns the streak of the instance that failed last, if it runs the current configuration. */
   get currentStreak(): FailureStreak | undefined {
-    return this.lastStreak?.version === this.app.lastConfigChangeAt ? this.lastStreak.failures : undefined;
+    return this.lastStreak?.configId === this.app.lastConfigChangeAt ? this.lastStreak.failures : undefined;
   }
 
   /** Returns the app with all the state that the next scheduler needs after a takeover. */
@@ -97,8 +97,8 @@ export class AppEntry {
    * Returns the remaining launch backoff of a waiting instance. With `instances: all` it applies only to instances that
    * have failed, so that one faulty agent does not delay the others.
    */
-  backoffLeftMsOf({ notBefore, version }: Instance, monotonicMs: number): number {
-    return this.slots !== undefined && notBefore === undefined ? 0 : this.launchBackoff.leftMs(version, monotonicMs);
+  backoffLeftMsOf({ notBefore, configId }: Instance, monotonicMs: number): number {
+    return this.slots !== undefined && notBefore === undefined ? 0 : this.launchBackoff.leftMs(configId, monotonicMs);
   }
 
   replace(instance: Instance): void {

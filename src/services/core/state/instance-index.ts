@@ -73,41 +73,41 @@ const noGroups = (): Groups => ({
 const NO_INSTANCES: InstancesByStatus = noGroups();
 
 export class InstanceIndex {
-  readonly #byVersion = new Map<string, Groups>();
+  readonly #byConfigId = new Map<string, Groups>();
 
   /** Updates the index for one instance. `before` is undefined for an addition, `after` for a removal. */
   replace(before: Instance | undefined, after: Instance | undefined): void {
     if (before !== undefined && !isSameBucket(before, after)) this.#remove(before);
-    if (after !== undefined) this.#groupsOf(after.version)[instanceStatusOf(after)].set(after.id, after);
+    if (after !== undefined) this.#groupsOf(after.configId)[instanceStatusOf(after)].set(after.id, after);
   }
 
-  of(version: string): InstancesByStatus {
-    return this.#byVersion.get(version) ?? NO_INSTANCES;
+  of(configId: string): InstancesByStatus {
+    return this.#byConfigId.get(configId) ?? NO_INSTANCES;
   }
 
-  /** Returns the configuration versions that have at least one instance. */
-  versions(): Iterable<string> {
-    return this.#byVersion.keys();
+  /** Returns the configurations that have at least one instance. */
+  configIds(): Iterable<string> {
+    return this.#byConfigId.keys();
   }
 
-  #groupsOf(version: string): Groups {
-    const known = this.#byVersion.get(version);
+  #groupsOf(configId: string): Groups {
+    const known = this.#byConfigId.get(configId);
     if (known !== undefined) return known;
     const groups = noGroups();
-    this.#byVersion.set(version, groups);
+    this.#byConfigId.set(configId, groups);
     return groups;
   }
 
   #remove(instance: Instance): void {
-    const groups = this.#groupsOf(instance.version);
+    const groups = this.#groupsOf(instance.configId);
     groups[instanceStatusOf(instance)].delete(instance.id);
-    if (Object.values(groups).every(({ size }) => size === 0)) this.#byVersion.delete(instance.version);
+    if (Object.values(groups).every(({ size }) => size === 0)) this.#byConfigId.delete(instance.configId);
   }
 }
 
 function isSameBucket(before: Instance, after: Instance | undefined): boolean {
   return (
-    after !== undefined && before.version === after.version && instanceStatusOf(before) === instanceStatusOf(after)
+    after !== undefined && before.configId === after.configId && instanceStatusOf(before) === instanceStatusOf(after)
   );
 }
 

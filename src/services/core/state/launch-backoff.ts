@@ -34,10 +34,10 @@ export class LaunchBackoff {
    * Records a task failure and returns the delay before the next launch, in ms. `launchedAt` is the failed task's
    * launch time in Unix ms.
    */
-  failed(version: string, spec: BackOffSpec, launchedAt: number, { monotonicMs: at, unixMs }: Instant): number {
-    const attempts = this.attemptsOf(version);
-    this.#attempts.set(version, { ...attempts, failures: attempts.failures + 1 });
-    const last = this.#launchBackoff.get(version);
+  failed(configId: string, spec: BackOffSpec, launchedAt: number, { monotonicMs: at, unixMs }: Instant): number {
+    const attempts = this.attemptsOf(configId);
+    this.#attempts.set(configId, { ...attempts, failures: attempts.failures + 1 });
+    const last = this.#launchBackoff.get(configId);
     const longest = spec.maxLaunchDelaySeconds * 1000;
     const hasExpired = last === undefined || at > last.until + longest;
     const ageMs = Math.max(0, unixMs - launchedAt);
@@ -45,30 +45,30 @@ export class LaunchBackoff {
     const ms = hasExpired
       ? Math.min(longest, spec.backoffSeconds * 1000)
       : nextBackoffMs(last.ms, longest, spec.backoffFactor);
-    this.#launchBackoff.set(version, { ms, until: at + ms, failedAt: at });
+    this.#launchBackoff.set(configId, { ms, until: at + ms, failedAt: at });
     return ms;
   }
 
   /** Counts a task that was killed because it failed its health check or did not start in time. */
-  killedAsUnready(version: string): void {
-    const attempts = this.attemptsOf(version);
-    this.#attempts.set(version, { ...attempts, unhealthy: attempts.unhealthy + 1 });
+  killedAsUnready(configId: string): void {
+    const attempts = this.attemptsOf(configId);
+    this.#attempts.set(configId, { ...attempts, unhealthy: attempts.unhealthy + 1 });
   }
 
-  ran(version: string): void {
-    const attempts = this.attemptsOf(version);
-    if (!attempts.hasRun) this.#attempts.set(version, { ...attempts, hasRun: true });
+  ran(configId: string): void {
+    const attempts = this.attemptsOf(configId);
+    if (!attempts.hasRun) this.#attempts.set(configId, { ...attempts, hasRun: true });
   }
 
-  attemptsOf(version: string): LaunchOutcomeCounts {
-    return this.#attempts.get(version) ?? NO_ATTEMPTS;
+  attemptsOf(configId: string): LaunchOutcomeCounts {
+    return this.#attempts.get(configId) ?? NO_ATTEMPTS;
   }
 
   /**
    * Returns the remaining backoff in ms, or 0. It is rounded down, so it is 0 once a timer of that length has fired.
    */
-  leftMs(version: string, monotonicMs: number): number {
-    return Math.max(0, Math.floor((this.#launchBackoff.get(version)?.until ?? 0) - monotonicMs));
+  leftMs(configId: string, monotonicMs: number): number {
+    return Math.max(0, Math.floor((this.#launchBackoff.get(configId)?.until ?? 0) - monotonicMs));
   }
 
   reset(): void {

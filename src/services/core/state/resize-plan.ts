@@ -33,8 +33,8 @@ export function runnableSpecsOf(appEntry: AppEntry, instanceId: string): readonl
   // A rollback is never rolled back.
   const from = rollout?.state === 'returning' || rollout?.state === 'returned' ? undefined : rollout?.from;
   const healthy = app.isUnproven === true ? findLastHealthyVersion([app, ...older])?.lastConfigChangeAt : undefined;
-  const versions = new Set([app.lastConfigChangeAt, instances.get(instanceId)?.version, from, healthy]);
-  return [...versions].flatMap((version) => (version === undefined ? [] : (appEntry.appOf(version)?.spec ?? [])));
+  const configIds = new Set([app.lastConfigChangeAt, instances.get(instanceId)?.configId, from, healthy]);
+  return [...configIds].flatMap((configId) => (configId === undefined ? [] : (appEntry.appOf(configId)?.spec ?? [])));
 }
 
 export function sizingOf(
@@ -72,7 +72,7 @@ export function planResize(
   }
   const instance = appEntry.instances.get(reservation.instanceId);
   const isIdle =
-    instance === undefined || (instance.phase === 'waiting' && appEntry.appOf(instance.version)?.spec === target);
+    instance === undefined || (instance.phase === 'waiting' && appEntry.appOf(instance.configId)?.spec === target);
   return { surplus, growTo: isIdle && growth.length > 0 ? target : undefined };
 }
 
@@ -87,7 +87,7 @@ function targetOf(
   // Spares must not compete with running instances. Those of a stopped app grow, so that data can be imported into them.
   if (isSpare === true) return app.spec.instances === 0 && rollout === undefined ? app.spec : undefined;
   const instance = instances.get(instanceId);
-  const own = instance?.phase === 'waiting' ? appEntry.appOf(instance.version)?.spec : undefined;
+  const own = instance?.phase === 'waiting' ? appEntry.appOf(instance.configId)?.spec : undefined;
   if (own !== undefined && !fitsReservation(own, sizing)) return own;
   return rollout === undefined || rollout.state === 'rolling' || rollout.state === 'returning' ? app.spec : undefined;
 }

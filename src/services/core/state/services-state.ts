@@ -169,7 +169,7 @@ export class ServicesState implements ServicesView {
     const instanceIndex = this.#entries.get(appId)?.instanceIndex;
     return (
       instanceIndex !== undefined &&
-      [...instanceIndex.versions()].some((version) => instanceIndex.of(version).ready.size > 0)
+      [...instanceIndex.configIds()].some((configId) => instanceIndex.of(configId).ready.size > 0)
     );
   }
 
@@ -256,8 +256,8 @@ export class ServicesState implements ServicesView {
     const appEntry = this.#entries.get(appId);
     if (appEntry === undefined) return undefined;
     let [count, since, delayLeftMs] = [0, Number.POSITIVE_INFINITY, 0];
-    for (const version of appEntry.instanceIndex.versions())
-      for (const instance of appEntry.instanceIndex.of(version).waiting.values()) {
+    for (const configId of appEntry.instanceIndex.configIds())
+      for (const instance of appEntry.instanceIndex.of(configId).waiting.values()) {
         count++;
         since = Math.min(since, instance.phaseSince);
         delayLeftMs = Math.max(delayLeftMs, appEntry.backoffLeftMsOf(instance, this.monotonicMs));

@@ -35,7 +35,7 @@ export function handleProbeResult(context: ServicesContext, result: ProbeResult)
   const instance = context.state.instance(result.instanceId);
   if (instance === undefined || instance.incarnation !== result.incarnation || instance.phase !== 'running') return;
   const appEntry = context.state.appEntry(instance.appId);
-  const spec = appEntry?.appOf(instance.version)?.spec;
+  const spec = appEntry?.appOf(instance.configId)?.spec;
   if (appEntry === undefined || spec === undefined) return;
   if (result.check === 'readiness') handleReadiness(context, appEntry, instance, result);
   else
@@ -155,13 +155,13 @@ function hasReachedMaxFailures(
   return maxFailures > 0 && consecutiveFailures >= maxFailures;
 }
 
-function publishHealthChange(context: ServicesContext, { id, appId, version }: Instance, isHealthy: boolean): void {
-  publishEvent(context, 'health_status_changed_event', { appId, instanceId: id, version, alive: isHealthy });
+function publishHealthChange(context: ServicesContext, { id, appId, configId }: Instance, isHealthy: boolean): void {
+  publishEvent(context, 'health_status_changed_event', { appId, instanceId: id, version: configId, alive: isHealthy });
   publishEvent(context, 'instance_health_changed_event', {
     instanceId: id,
     runSpecId: appId,
     healthy: isHealthy,
-    runSpecVersion: version,
+    runSpecVersion: configId,
   });
 }
 
@@ -171,7 +171,7 @@ function stopUnhealthy(
   instance: Instance,
   cause: string | undefined,
 ): void {
-  const { id, appId, version, place } = instance;
+  const { id, appId, configId, place } = instance;
   const reason = cause ?? 'health checks failed';
   const taskId = taskIdOf(instance);
   const message = recordUnhealthyKill(context, appEntry, instance, taskId);
@@ -179,7 +179,7 @@ function stopUnhealthy(
     appId,
     taskId,
     instanceId: id,
-    version,
+    version: configId,
     reason,
     host: place?.host ?? '',
     slaveId: place?.agentId ?? null,
@@ -202,12 +202,12 @@ export function recordUnhealthyKill(
   instance: Instance,
   taskId: string,
 ): string {
-  const { appId, health, place, version } = instance;
+  const { appId, health, place, configId } = instance;
   const failures = health.map(({ consecutiveFailures }) => consecutiveFailures);
   const index = Math.max(0, failures.indexOf(Math.max(...failures)));
-  const check = effectiveHealthChecks(appEntry.appOf(version)?.spec, place)[index];
+  const check = effectiveHealthChecks(appEntry.appOf(configId)?.spec, place)[index];
   const reason = health[index]?.lastFailureCause ?? 'health checks failed';
-  appEntry.launchBackoff.killedAsUnready(version);
+  appEntry.launchBackoff.killedAsUnready(configId);
   appEntry.lastFailure = {
     appId,
     taskId,
@@ -216,7 +216,7 @@ export function recordUnhealthyKill(
     state: 'TASK_KILLED',
     // Clients match this Marathon message.
     message: `Task was killed since health check failed. Reason: ${reason}${check === undefined ? '' : ` (${describeCheck(check)})`}`,
-    version,
+    version: configId,
     at: context.now.unixMs,
   };
   recordInstanceEvent(context, instance, 'killed', `it failed its health check: ${reason}`, taskId);
@@ -241,14 +241,14 @@ function warnOfProber(context: ServicesContext): void {
 /* ---------------------------------------------------------------- ready */
 
 /** Whether the instance is part of an update, and not a replacement or an addition in a version that has proved itself. */
-function isPartOfUpdate({ app, rollout }: AppEntry, { version }: Instance): boolean {
-  if (version !== app.lastConfigChangeAt) return false;
-  return app.isUnproven === true || (rollout !== undefined && rollout.from !== version && !hasRolloutEnded(rollout));
+function isPartOfUpdate({ app, rollout }: AppEntry, { configId }: Instance): boolean {
+  if (configId !== app.lastConfigChangeAt) return false;
+  return app.isUnproven === true || (rollout !== undefined && rollout.from !== configId && !hasRolloutEnded(rollout));
 }
 
 /** Updates `isReady`. An instance becomes ready once all its checks pass, and in an update once they have passed for `minHealthySeconds`. */
 export function updateReadiness(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
-  const spec = appEntry.appOf(instance.version)?.spec;
+  const spec = appEntry.appOf(instance.configId)?.spec;
   const isChecked = effectiveHealthChecks(spec, instance.place).length > 0;
   const isGood = (!isChecked || instance.isHealthy === true) && instance.readiness?.isReady !== false;
   if (!isGood) {

@@ -141,8 +141,8 @@ function isDisplaced(appEntry: AppEntry, instance: Instance): boolean {
   if (appEntry.slots !== undefined) return false;
   const wasUnreachable = appEntry.storedAsUnreachable.has(instance.id) && instance.task === undefined;
   if (!wasUnreachable && instance.phase !== 'unreachable' && instance.phase !== 'replaced') return false;
-  const spec = appEntry.appOf(instance.version)?.spec;
-  return spec !== undefined && breaksConstraintOnReturn(spec, appEntry.instanceIndex.of(instance.version), instance);
+  const spec = appEntry.appOf(instance.configId)?.spec;
+  return spec !== undefined && breaksConstraintOnReturn(spec, appEntry.instanceIndex.of(instance.configId), instance);
 }
 
 /**
@@ -164,7 +164,7 @@ function handleRunning(
   const isNew = before.phase !== 'running' || before.task === undefined;
   const running = isNew ? becomeRunning(context, appEntry, before, after) : put(context, appEntry, after);
   if (running.place !== before.place) context.outbox.put({ kind: 'instance', instance: running });
-  const spec = appEntry.appOf(running.version)?.spec;
+  const spec = appEntry.appOf(running.configId)?.spec;
   // A probe of the task's own address can begin only when an update has reported that address.
   if (!isNew && before.task?.addresses.length !== after.task?.addresses.length) beginProbes(context, appEntry, running);
   const check = spec === undefined ? -1 : agentCheckIndexOf(spec, running.place);
@@ -176,13 +176,13 @@ function handleRunning(
 /** Moves an instance to `running` and starts its health checks, plus its readiness check during a rollout or move. */
 function becomeRunning(context: ServicesContext, appEntry: AppEntry, before: Instance, after: Instance): Instance {
   context.cancelInstanceTimer(after.id);
-  appEntry.launchBackoff.ran(after.version);
+  appEntry.launchBackoff.ran(after.configId);
   appEntry.runningSinceMs.set(after.id, context.now.monotonicMs);
-  const app = appEntry.appOf(after.version);
+  const app = appEntry.appOf(after.configId);
   const [readiness] = app?.spec.readinessChecks ?? [];
   const isDeploying =
-    app?.isUnproven === true || (appEntry.rollout?.to === after.version && !hasRolloutEnded(appEntry.rollout));
-  const isMoving = appEntry.instanceIndex.of(after.version).leaving.size > 0;
+    app?.isUnproven === true || (appEntry.rollout?.to === after.configId && !hasRolloutEnded(appEntry.rollout));
+  const isMoving = appEntry.instanceIndex.of(after.configId).leaving.size > 0;
   const isAwaited =
     readiness !== undefined &&
     (isDeploying || isMoving) &&
@@ -259,7 +259,7 @@ function updateContainerHealth(
 ): void {
   const instance = appEntry.instances.get(id);
   if (instance?.phase !== 'running' || instance.task === undefined || isPodTerminating(instance)) return;
-  const spec = appEntry.appOf(instance.version)?.spec;
+  const spec = appEntry.appOf(instance.configId)?.spec;
   if (spec === undefined) return;
   for (const report of podHealthReportsOf(instance, spec, reportingContainer))
     handleHealthCheckReport(context, appEntry, appEntry.instances.get(id) ?? instance, spec, report);
@@ -361,7 +361,7 @@ function handleTerminal(
   if (instance.phase !== 'stopping') rememberFailure(context, appEntry, ended, status);
   appEntry.endedTasks = withEndedTasks(appEntry.endedTasks, buildEndedTasks(instance, status, context.now.unixMs));
   storeApp(context, appEntry);
-  const spec = appEntry.appOf(instance.version)?.spec;
+  const spec = appEntry.appOf(instance.configId)?.spec;
   if (instance.phase === 'stopping' || instance.phase === 'replaced' || spec === undefined) {
     removeInstance(context, appEntry, ended, conditionOfEnd(status.state));
     return;
@@ -407,7 +407,7 @@ function rememberFailure(
     state: status.state,
     message: status.message ?? '',
     cause: parseFailureCause(status),
-    version: instance.version,
+    version: instance.configId,
     at: context.now.unixMs,
   };
 }

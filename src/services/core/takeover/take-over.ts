@@ -113,7 +113,8 @@ function loadVersions(
  * until a check fails.
  */
 function loadInstance(context: ServicesContext, stored: Instance): void {
-  const { id, appId, incarnation, version, phase, phaseSince, place, ends, notBefore, isReady, isReplacement } = stored;
+  const { id, appId, incarnation, configId, phase, phaseSince, place, ends, notBefore, isReady, isReplacement } =
+    stored;
   const appEntry = context.state.appEntry(appId);
   if (appEntry === undefined) {
     // The app has been removed, so this instance record is a leftover.
@@ -121,7 +122,7 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
     return;
   }
   const keepsPhase = phase === 'waiting' || phase === 'stopping';
-  const checks = effectiveHealthChecks(appEntry.appOf(version)?.spec, place);
+  const checks = effectiveHealthChecks(appEntry.appOf(configId)?.spec, place);
   const hasBeenReady = isReady || stored.hasBeenReady;
   if (!keepsPhase && hasBeenReady === true && checks.some(isSchedulerCheck)) context.state.probed.inherit(id);
   if (phase === 'unreachable' || phase === 'replaced') appEntry.storedAsUnreachable.add(id);
@@ -130,7 +131,7 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
     id,
     appId,
     incarnation,
-    version,
+    configId,
     phase: keepsPhase ? phase : 'running',
     phaseSince,
     place,

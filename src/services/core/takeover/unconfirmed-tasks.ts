@@ -16,7 +16,7 @@ export function* probeUnconfirmed(context: ServicesContext): Generator<void, voi
     const instance = context.state.instance(id);
     if (instance?.phase !== 'running' || instance.task !== undefined || instance.hasBeenReady !== true) continue;
     const appEntry = context.state.appEntry(instance.appId);
-    const spec = appEntry?.appOf(instance.version)?.spec;
+    const spec = appEntry?.appOf(instance.configId)?.spec;
     if (appEntry === undefined || spec === undefined || spec.healthChecks.length === 0) continue;
     // The target of a port number may be the task's own address, which only a status update reports.
     const needsAddress =

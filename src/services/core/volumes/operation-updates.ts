@@ -122,7 +122,7 @@ function recordVolumeFailure(
 ): void {
   const { appId, incarnation, instanceId: id, place } = reservation;
   const { agentId, host, launchedAt } = place;
-  const version = appEntry.instances.get(id)?.version ?? appEntry.app.lastConfigChangeAt;
+  const configId = appEntry.instances.get(id)?.configId ?? appEntry.app.lastConfigChangeAt;
   const taskId = taskIdOf({ id, incarnation });
   appEntry.lastFailure = {
     appId,
@@ -131,11 +131,11 @@ function recordVolumeFailure(
     host,
     state: 'TASK_ERROR',
     message,
-    version,
+    version: configId,
     at: context.now.unixMs,
   };
   recordVolumeEvent(context, reservation, 'exited', `cannot create its persistent volumes: ${message}`);
-  context.after(appEntry.launchBackoff.failed(version, appEntry.app.spec, launchedAt, context.now), () =>
+  context.after(appEntry.launchBackoff.failed(configId, appEntry.app.spec, launchedAt, context.now), () =>
     context.changed.add(appId),
   );
 }

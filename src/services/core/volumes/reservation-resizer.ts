@@ -127,7 +127,7 @@ export class ReservationResizer implements ResizeHandler {
     if (!isDeepEqual(progress.demand, demand)) context.volumes.invalidateDemand();
     progress.demand = demand;
     const isOutdated =
-      (appEntry.instances.get(instanceId)?.version ?? appEntry.app.lastConfigChangeAt) !==
+      (appEntry.instances.get(instanceId)?.configId ?? appEntry.app.lastConfigChangeAt) !==
       appEntry.app.lastConfigChangeAt;
     if (hasWork || obstacle !== undefined || !isSettled || isOutdated) return statusOf(plan, progress);
     this.forget(context, instanceId);
@@ -292,7 +292,7 @@ function statusOf(
 /** Returns the status of a reservation that the inventory lacks, if its instance needs a larger one. */
 function unlistedStatusOf(appEntry: AppEntry, reservation: Reservation): ResizeStatus | undefined {
   const instance = appEntry.instances.get(reservation.instanceId);
-  const spec = instance && appEntry.appOf(instance.version)?.spec;
+  const spec = instance && appEntry.appOf(instance.configId)?.spec;
   if (spec === undefined || spec === appEntry.app.spec) return undefined;
   const shortfall = shortfallOf(
     appEntry.app.spec,

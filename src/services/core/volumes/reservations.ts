@@ -61,10 +61,10 @@ export function requestNewOffers({ state, changed }: ServicesContext, appId: str
 /** Creates or updates the reservation of a newly placed instance with persistent volumes. */
 export function recordReservation(
   context: ServicesContext,
-  { appId, id, incarnation, version }: Instance,
+  { appId, id, incarnation, configId }: Instance,
   place: InstancePlacement,
 ): void {
-  const app = context.state.appEntry(appId)?.appOf(version);
+  const app = context.state.appEntry(appId)?.appOf(configId);
   const { cpus, pod, role } = assertPresent(app, 'a placed instance must have a definition').spec;
   const known = context.state.reservations.get(id);
   const first = { instanceId: id, appId, role, state: 'creating', createdAt: context.now.unixMs } as const;

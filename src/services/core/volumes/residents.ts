@@ -72,12 +72,12 @@ export function queueResidentInstances(
     appEntry.app.spec.instances - needed.length - instancesWithoutReservation(state, appEntry).length,
   );
   const homes = [...needed.filter(isVacant), ...spares.slice(0, missing).filter(isVacant)];
-  const versions = launch.flatMap(({ version, count }) => Array.from({ length: count }, () => version));
-  const added = versions.slice(0, homes.length + Math.max(0, missing - spares.length));
-  for (const [i, version] of added.entries()) {
+  const configIds = launch.flatMap(({ configId, count }) => Array.from({ length: count }, () => configId));
+  const added = configIds.slice(0, homes.length + Math.max(0, missing - spares.length));
+  for (const [i, configId] of added.entries()) {
     const home = homes[i];
     if (home?.isSpare === true) putReservation(context, { ...home, isSpare: undefined });
-    queueInstance(context, appEntry, version, home);
+    queueInstance(context, appEntry, configId, home);
   }
   return added.length;
 }

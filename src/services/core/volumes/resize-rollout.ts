@@ -14,7 +14,7 @@ import type { ServicesContext } from '../step/context.js';
 /** Whether the instance is outdated, and its reservation is not known to hold the current configuration yet. */
 export function awaitsResize(context: ServicesContext, appEntry: AppEntry, instance: Instance): boolean {
   const reservation = context.state.reservations.get(instance.id);
-  if (reservation === undefined || instance.version === appEntry.app.lastConfigChangeAt) return false;
+  if (reservation === undefined || instance.configId === appEntry.app.lastConfigChangeAt) return false;
   return !mayReplace(context, appEntry, instance, reservation);
 }
 
@@ -25,7 +25,7 @@ function mayReplace(
   reservation: Reservation,
 ): boolean {
   const { state, volumes } = context;
-  const own = appEntry.appOf(instance.version)?.spec;
+  const own = appEntry.appOf(instance.configId)?.spec;
   if (own === undefined) return true;
   const { spec } = appEntry.app;
   const used = sizingOf(appEntry, reservation, contentsUsedBy(own, reservation.place.ports));
@@ -44,32 +44,32 @@ function mayReplace(
  * current one, so that no volume grows for a change that was withdrawn.
  */
 export function reassignWaitingInstances(context: ServicesContext, appEntry: AppEntry): void {
-  for (const version of [...appEntry.instanceIndex.versions()])
-    for (const instance of [...appEntry.instanceIndex.of(version).waiting.values()]) {
-      const next = startableVersionOf(context, appEntry, instance);
-      if (next === version) continue;
+  for (const configId of [...appEntry.instanceIndex.configIds()])
+    for (const instance of [...appEntry.instanceIndex.of(configId).waiting.values()]) {
+      const next = startableConfigIdOf(context, appEntry, instance);
+      if (next === configId) continue;
       appEntry.waits++;
-      put(context, appEntry, { ...instance, version: next });
+      put(context, appEntry, { ...instance, configId: next });
     }
 }
 
-function startableVersionOf({ state }: ServicesContext, appEntry: AppEntry, { id, version }: Instance): string {
+function startableConfigIdOf({ state }: ServicesContext, appEntry: AppEntry, { id, configId }: Instance): string {
   const { app, rollout } = appEntry;
   const reservation = state.reservations.get(id);
   const entry = reservation && state.inventory.of(reservation);
-  if (reservation === undefined || entry === undefined) return version;
+  if (reservation === undefined || entry === undefined) return configId;
   const sizing = sizingOf(appEntry, reservation, entry.contents);
   const fits = (candidate: string): boolean => {
     const spec = appEntry.appOf(candidate)?.spec;
     return spec !== undefined && fitsReservation(spec, sizing);
   };
-  if (fits(version)) return version;
+  if (fits(configId)) return configId;
   const isHeld = rollout?.state === 'blocked' || rollout?.state === 'paused';
-  if (version !== app.lastConfigChangeAt) return isHeld ? (rollout.from ?? version) : app.lastConfigChangeAt;
+  if (configId !== app.lastConfigChangeAt) return isHeld ? (rollout.from ?? configId) : app.lastConfigChangeAt;
   const { failure, missing, obstacle } = state.resizes.get(id) ?? {};
   const isBlocked =
     obstacle !== undefined || ((missing ?? failure) !== undefined && shortfallOf(app.spec, sizing) !== undefined);
   return isBlocked && rollout?.from !== undefined && rollout.instancesBefore > 0 && fits(rollout.from)
     ? rollout.from
-    : version;
+    : configId;
 }

@@ -91,11 +91,10 @@ export function showApp({ permissions, services }: ApiRequest, id: string): Repl
 }
 
 export function buildInstanceReports(view: ServicesView, app: App, now: number): NonNullable<AppReport['instances']> {
-  return Array.from(view.instancesOf(app.spec.id).values(), (instance) => ({
-    ...asReported(view, instance, now),
-    taskId: taskIdOf(instance),
-    address: addressOf(view, app, instance),
-  }));
+  return Array.from(view.instancesOf(app.spec.id).values(), (instance) => {
+    const { configId, ...reported } = asReported(view, instance, now);
+    return { ...reported, version: configId, taskId: taskIdOf(instance), address: addressOf(view, app, instance) };
+  });
 }
 
 /** Returns the app's versions, except those with a role that the caller may not see. */
@@ -161,7 +160,7 @@ function toVersionReport(app: App, at: number, versions: readonly App[]): AppRep
 
 /** Returns the instance's reachable HOST:PORT, using the ports of the app version that it runs. */
 function addressOf(view: ServicesView, app: App, instance: Instance): string | undefined {
-  const isOwn = ({ lastConfigChangeAt }: App) => lastConfigChangeAt === instance.version;
+  const isOwn = ({ lastConfigChangeAt }: App) => lastConfigChangeAt === instance.configId;
   const { spec } = isOwn(app) ? app : (view.versionsOf(app.spec.id).find(isOwn) ?? app);
   const endpoint = findReachableEndpoint(spec, instance);
   return endpoint && hostAndPort(endpoint.host, endpoint.port);

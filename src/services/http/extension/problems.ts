@@ -85,7 +85,7 @@ function buildOverview(
     },
     deployments: headOf(rolling, ({ app, ready, rollout }) => ({
       rollout,
-      done: ready.filter(({ version }) => version === rollout.to).length,
+      done: ready.filter(({ configId }) => configId === rollout.to).length,
       wanted: wantedBy(app),
     })),
     jobs: headOf(jobs, ({ job }) => buildJobListEntry(request, job)),

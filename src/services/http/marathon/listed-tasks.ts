@@ -21,7 +21,7 @@ export function listCurrentAndReservedTasks(view: ServicesView, app: App): reado
   for (const { incarnation, instanceId: id, place, state } of view.reservationsOf(appId)) {
     if (state === 'released' || hasTask(instances.get(id))) continue;
     const stopped = { phase: 'stopping', phaseSince: place.launchedAt, health: [], isReady: false } as const;
-    const instance = { id, appId, incarnation, version: app.lastConfigChangeAt, place, ...stopped };
+    const instance = { id, appId, incarnation, configId: app.lastConfigChangeAt, place, ...stopped };
     const taskId = taskIdOf(instance);
     const terminalState = view.endedTasksOf(appId).find((ended) => ended.taskId === taskId)?.state ?? 'TASK_KILLED';
     tasks.push({ app, instance, place, terminalState });

@@ -48,7 +48,7 @@ export function writePodStatus(view: PodView, app: App): object {
   const versions = view.versionsOf(id);
   const placements = new Map(view.reservationsOf(id).map(({ instanceId, place }) => [instanceId, place]));
   const instances = all.map((instance) => ({
-    ...writeInstanceStatus(instance, versions.find((one) => one.lastConfigChangeAt === instance.version) ?? app),
+    ...writeInstanceStatus(instance, versions.find((one) => one.lastConfigChangeAt === instance.configId) ?? app),
     localVolumes: writeLocalVolumes(id, placements.get(instance.id)),
   }));
   const stable = instances.filter(({ status }) => status === 'STABLE').length;
@@ -66,7 +66,7 @@ export function writePodStatus(view: PodView, app: App): object {
 
 /** Serializes a pod instance for the response to a kill request. */
 export function writeKilledPodInstance({ spec }: App, instance: Instance): object {
-  const { id, isHealthy, phaseSince, place, task, version } = instance;
+  const { id, isHealthy, phaseSince, place, task, configId } = instance;
   return {
     instanceId: id,
     agentInfo: place && {
@@ -83,7 +83,7 @@ export function writeKilledPodInstance({ spec }: App, instance: Instance): objec
       healthy: isHealthy,
       goal: 'Running',
     },
-    runSpecVersion: version,
+    runSpecVersion: configId,
     unreachableStrategy: spec.unreachableStrategy,
     role: spec.role,
   };

@@ -43,7 +43,7 @@ export function countTasks(instances: Iterable<Instance>): TaskCounts {
 }
 
 export function writeTask({ app: { spec }, instance, place, terminalState }: ListedTask): object {
-  const { health, id, incarnation, task, version } = instance;
+  const { health, id, incarnation, task, configId } = instance;
   // To a client that requires all results to be alive, an empty list means healthy.
   const lacksResults = health.length === 0 && spec.healthChecks.length > 0;
   const written = {
@@ -54,7 +54,7 @@ export function writeTask({ app: { spec }, instance, place, terminalState }: Lis
     state: marathonTaskState(instance),
     stagedAt: formatIsoTimestamp(place.launchedAt),
     startedAt: formatOptionalIsoTimestamp(task?.startedAt),
-    version,
+    version: configId,
     ports: place.ports.filter((port) => port !== null),
     servicePorts: servicePortsOf(spec),
     ipAddresses: task?.addresses ?? [],

@@ -9,7 +9,7 @@ interface Stats {
 
 export function writeTaskStats(app: App, instances: readonly Instance[], nowMs: number): object {
   const scaledAt = Date.parse(app.lastScalingAt);
-  const isLatest = ({ version }: Instance) => version === app.lastConfigChangeAt;
+  const isLatest = ({ configId }: Instance) => configId === app.lastConfigChangeAt;
   return {
     startedAfterLastScaling: statsOf(
       instances.filter(({ place }) => (place?.launchedAt ?? 0) > scaledAt),

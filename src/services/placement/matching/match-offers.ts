@@ -150,10 +150,10 @@ class Pass {
    * constraints apply across them within a pass.
    */
   #countersOf(demand: PlacementDemand, known: SpreadCandidates): CountedConstraints | undefined {
-    const { departing, placed, spec, spreadOver, version, waiting } = demand;
+    const { departing, placed, spec, spreadOver, configId, waiting } = demand;
     const { constraints } = spec;
     if (!hasCountedConstraints(constraints)) return undefined;
-    const key = JSON.stringify([spec.id, version, constraints]);
+    const key = JSON.stringify([spec.id, configId, constraints]);
     const total = Math.max(spec.instances, placed.length + waiting.length);
     const candidates = () => spreadOver ?? known.of(resourceProfileOf(spec), constraintFieldsOf(constraints));
     const counters =

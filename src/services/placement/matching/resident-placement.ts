@@ -78,7 +78,7 @@ export class ResidentPlacement {
       resources,
       random,
     });
-    return { demandId: demand.id, instanceId, taskId, offerId, place, ...tasks, version: demand.version };
+    return { demandId: demand.id, instanceId, taskId, offerId, place, ...tasks, configId: demand.configId };
   }
 }
 

@@ -136,7 +136,7 @@ function volumeOf({ mountPath, name, readOnly }: VolumeMount, { volumes }: PodSp
  * the identity variables.
  */
 function variablesOf({ name, order, ports }: Group, own: PodContainer, taskId: string): AppSpec['env'] {
-  const { enforcesRole, spec, version } = order.demand;
+  const { enforcesRole, spec, configId } = order.demand;
   const { cpus, disk, gpus, mem } = own.resources;
   return {
     // As in an app, `PORT_NAME` holds the port to listen on, unless the definition sets that variable.
@@ -149,7 +149,7 @@ function variablesOf({ name, order, ports }: Group, own: PodContainer, taskId: s
     MESOS_TASK_ID: taskId,
     MESOS_EXECUTOR_ID: formatPodExecutorId(name),
     MARATHON_APP_ID: spec.id,
-    MARATHON_APP_VERSION: version,
+    MARATHON_APP_VERSION: configId,
     MARATHON_APP_ENFORCE_GROUP_ROLE: enforcesRole === true ? 'TRUE' : 'FALSE',
     MARATHON_CONTAINER_ID: own.name,
     MARATHON_CONTAINER_RESOURCE_CPUS: formatAsDouble(cpus),

@@ -19,7 +19,7 @@ import { resolveTaskPorts, type TaskPort } from './task-ports.js';
 import { withSecretsAndFiles } from './task-secrets.js';
 
 export interface TaskBuildInput extends AgentDockerSupport {
-  readonly demand: Pick<PlacementDemand, 'spec' | 'version' | 'enforcesRole' | 'secretVersions' | 'traits'>;
+  readonly demand: Pick<PlacementDemand, 'spec' | 'configId' | 'enforcesRole' | 'secretVersions' | 'traits'>;
   readonly waiting: Pick<WaitingTask, 'taskId' | 'extraEnv' | 'extraLabels'>;
   readonly place: Pick<InstancePlacement, 'agentId' | 'host' | 'ports'>;
   readonly resources: mesos.Resource[];
@@ -32,12 +32,12 @@ const COMMAND_EXECUTOR = '//cmd';
 
 export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
   const { demand, place, random, resources, waiting } = order;
-  const { enforcesRole, secretVersions, spec, traits, version } = demand;
+  const { enforcesRole, secretVersions, spec, traits, configId } = demand;
   const { extraEnv, taskId } = waiting;
   const ports = resolveTaskPorts(spec, place.ports, random);
   const environment = buildTaskEnvironment({
     spec,
-    version,
+    version: configId,
     taskId,
     host: place.host,
     ports,

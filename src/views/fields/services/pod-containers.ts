@@ -4,8 +4,8 @@ import { MesoError } from '../../../base/error.js';
 import { formatMegabytes, formatScalar } from '../../../base/text/format.js';
 import type { PodSpec } from '../../../services/api/definitions.js';
 import { formatContainerTaskId } from '../../../services/api/records/instance-id.js';
-import { findContainerStatus, type Instance, liveContainerNames } from '../../../services/api/records/instances.js';
-import type { AppReport } from '../../../services/api/reports.js';
+import { findContainerStatus, liveContainerNames } from '../../../services/api/records/instances.js';
+import type { AppReport, InstanceReport } from '../../../services/api/reports.js';
 import { type DetailSection, tableSection } from '../details/details.js';
 import { appDisplayName } from './app-name.js';
 
@@ -18,13 +18,13 @@ export function refuseUnknownContainer({ id, spec }: Pick<AppReport, 'id' | 'spe
 }
 
 /** Returns an instance's task ID. For a pod, `container` selects the task and defaults to the first live container. */
-export function instanceTaskId(instance: Instance, container: string | undefined): string {
+export function instanceTaskId(instance: InstanceReport, container: string | undefined): string {
   const { id: instanceId, incarnation } = instance;
   return formatContainerTaskId({ instanceId, incarnation }, container ?? liveContainerNames(instance)[0]);
 }
 
 /** Returns an instance's containers as specified by docs/schemas/app-show.json. */
-export function podContainersToJson(instance: Instance) {
+export function podContainersToJson(instance: InstanceReport) {
   const { ends, place } = instance;
   return (place?.containers ?? []).map((name) => {
     const status = findContainerStatus(instance, name);
@@ -42,7 +42,7 @@ function wordOf(state: string | null): string {
 }
 
 /** Formats a table of the pod's containers with their states across all instances, such as `2 running, 1 unhealthy`. */
-export function podContainerSection({ containers }: PodSpec, instances: readonly Instance[]): DetailSection {
+export function podContainerSection({ containers }: PodSpec, instances: readonly InstanceReport[]): DetailSection {
   const records = instances.flatMap(podContainersToJson);
   const rows = containers.map(({ exec, image, name, resources }) => {
     const counts = new Map<string, number>();

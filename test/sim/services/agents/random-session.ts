@@ -132,12 +132,12 @@ class RandomSession {
     this.#ready = new Set(instances.filter(({ isReady }) => isReady).map(({ id }) => id));
   }
 
-  #checkUpdateStop({ id, place, version }: Instance): void {
+  #checkUpdateStop({ id, place, configId }: Instance): void {
     const cluster = this.#cluster;
     const { lastConfigChangeAt, spec } = cluster.view.apps.get(LOGS) ?? {};
     const tasks = cluster.tasksOf(LOGS);
     const isDuplicate = tasks.filter(({ agent }) => agent === place?.agentId).length > 1;
-    ok(version !== lastConfigChangeAt || isDuplicate, `${id} stops although it is current`);
+    ok(configId !== lastConfigChangeAt || isDuplicate, `${id} stops although it is current`);
     ok(
       spec?.constraints.length !== 0 || cluster.states.get(place?.agentId as AgentName) === 'active',
       `${id} stops on an agent that cannot restart it`,

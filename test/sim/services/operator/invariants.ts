@@ -156,8 +156,8 @@ export class Invariants implements Observer {
     const { view } = this.getCluster().world.core;
     const { release, instances } = this.model.definitions.get(name) ?? definitionOf(app.spec);
     let ready = 0;
-    for (const { isReady, version } of view.instancesOf(app.spec.id).values())
-      if (isReady && version === app.lastConfigChangeAt) ready++;
+    for (const { isReady, configId } of view.instancesOf(app.spec.id).values())
+      if (isReady && configId === app.lastConfigChangeAt) ready++;
     if (instances === 0 || ready < instances || !isGood(release)) return;
     const state = view.rolloutOf(app.spec.id)?.state;
     // `checkAllIsWell` verifies that the stability period ends.

@@ -67,7 +67,11 @@ export class OperatorApi {
   reports(id: string): Reports {
     const { core, unixMs } = this.world;
     const { view } = core;
-    const instances = Array.from(view.instancesOf(id).values(), (it) => ({ ...it, taskId: taskIdOf(it) }));
+    const instances = Array.from(view.instancesOf(id).values(), (it) => ({
+      ...it,
+      version: it.configId,
+      taskId: taskIdOf(it),
+    }));
     const stored = assertPresent(view.apps.get(id), id);
     const report = buildAppReport(view, stored, deploymentsByApp(view).get(id), unixMs);
     const { outdated, problem, state } = this.planted.appStatusOf?.(view, stored, unixMs, report.deployments) ?? report;

@@ -110,15 +110,15 @@ export class Situation {
       if (!end.some(({ instance }) => instance === this.instances[i])) return [kind];
       return kind.state === 'waiting' || kind.state === 'unreachable' ? [] : [{ ...kind, state: 'retired' }];
     });
-    const queued = launch.flatMap(({ count, version }) =>
-      Array(count).fill({ configuration: version, state: 'waiting' }),
+    const queued = launch.flatMap(({ count, configId }) =>
+      Array(count).fill({ configuration: configId, state: 'waiting' }),
     );
     return new Situation([...left, ...queued]);
   }
 }
 
-function instanceOf(version: string, state: State, number: number): Instance {
-  return { id: `i${number}`, version, phaseSince: number, ...STATES[state] } as Instance;
+function instanceOf(configId: string, state: State, number: number): Instance {
+  return { id: `i${number}`, configId, phaseSince: number, ...STATES[state] } as Instance;
 }
 
 /** Yields every multiset of at most `size` kinds. */
@@ -131,7 +131,7 @@ export function* combinationsOf(kinds: readonly Kind[], size: number): Generator
 
 const isEmpty = ({ end, launch }: ReconcileDecision): boolean => end.length + launch.length === 0;
 const launchesOf = ({ launch }: ReconcileDecision, id?: string): number =>
-  launch.reduce((sum, { count, version }) => sum + (id === undefined || version === id ? count : 0), 0);
+  launch.reduce((sum, { count, configId }) => sum + (id === undefined || configId === id ? count : 0), 0);
 
 /** Returns the first invariant that the reconciler breaks in this situation, or undefined. */
 export function findBrokenInvariant(phase: Phase, before: Situation): string | undefined {
@@ -139,7 +139,7 @@ export function findBrokenInvariant(phase: Phase, before: Situation): string | u
   const after = isEmpty(decision) ? before : before.after(decision);
   const isMoving = phase.name === 'moving';
   if (after !== before && !isEmpty(after.decide(phase))) return 'a second call returns nothing';
-  if (decision.end.some(({ instance, why }) => why !== 'maintenance' && launchesOf(decision, instance.version) > 0))
+  if (decision.end.some(({ instance, why }) => why !== 'maintenance' && launchesOf(decision, instance.configId) > 0))
     return 'no call launches and stops the same configuration';
   if (after.count('ready') < Math.min(before.count('ready'), phase.minReady))
     return 'no stop takes the ready count below the minimum';

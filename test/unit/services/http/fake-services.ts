@@ -195,7 +195,7 @@ export class FakeServices implements ActiveScheduler {
       id: `${prefix}.instance-00000000-0000-1000-8000-00000000000${instances.size}`,
       appId,
       incarnation: 1,
-      version: app.lastConfigChangeAt,
+      configId: app.lastConfigChangeAt,
       phase: 'running',
       phaseSince: BEGAN_MS,
       health: [],

@@ -253,12 +253,12 @@ describe('a run', () => {
   it("gets Marathon's variables, each once, with the run id at the end of the app id", async () => {
     const { startRun, world } = await start();
     const id = await startRun(job({ mem: 64 }, { labels: { team: 'shop' } }));
-    const { spec, version, waiting } = buildRunPlacementDemand(
+    const { spec, configId, waiting } = buildRunPlacementDemand(
       assertPresent(world.runs[0], 'the run exists'),
       'v1',
       [],
     );
-    const task = { spec, version, host: 'a1', ports: [], ...assertPresent(waiting[0], 'the run has a task') };
+    const task = { spec, version: configId, host: 'a1', ports: [], ...assertPresent(waiting[0], 'the run has a task') };
     const lines = (buildTaskEnvironment(task).variables ?? []).map(({ name, value }) => `${name}=${value}`);
     expect(lines.filter((line) => /_(APP_ID|MEM|TEAM|RUN_ID)=/.test(line)).sort()).toEqual([
       `MARATHON_APP_ID=/report/${id}`,

@@ -26,7 +26,7 @@ export function demandOf(spec: AppSpec, count: number, changes: Partial<Placemen
     const instanceId = `${spec.id.slice(1).replaceAll('/', '_')}.instance-${i}`;
     return { taskId: `${instanceId}._app.1`, instanceId, since: i, isReplacement: false };
   });
-  return { id: spec.id, spec, version: VERSION, waiting, placed: [], launching: 0, ...changes };
+  return { id: spec.id, spec, configId: VERSION, waiting, placed: [], launching: 0, ...changes };
 }
 
 export interface AgentOptions {

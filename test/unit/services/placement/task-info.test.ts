@@ -15,7 +15,7 @@ function taskOf(
 ) {
   return buildTaskInfo({
     hasEngine,
-    demand: { spec: appSpec({ id: '/shop/web', ...changes }), version: VERSION },
+    demand: { spec: appSpec({ id: '/shop/web', ...changes }), configId: VERSION },
     waiting: { taskId: TASK_ID, extraEnv },
     place: { agentId: 'S1', host: 'a1.lan', ports },
     resources: [],

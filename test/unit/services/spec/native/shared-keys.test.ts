@@ -199,7 +199,7 @@ function launch(document: object): Launch {
   const stored = read(document);
   const spec = 'run' in stored ? appSpecOf(stored) : stored;
   const { group, task } = buildTaskOrTaskGroup({
-    demand: { spec, version: '1' },
+    demand: { spec, configId: '1' },
     waiting: { taskId: 'w.instance-00000000-0000-0000-0000-000000000000._app.1' },
     place: { agentId: 'S1', host: 'a1', ports: declaredPortsOf(spec).map((_, i) => 31_000 + i) },
     resources: (['cpus', 'mem', 'disk', 'gpus'] as const).map((name) => ({
