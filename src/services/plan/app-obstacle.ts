@@ -139,7 +139,7 @@ function findCheckObstacle({ instances, isUnproven, rollout }: AppFacts): Obstac
 /** Ignores the failures of versions that are being replaced or are no longer in use, such as one that was rolled back. */
 function findRecentFailure(app: AppFacts, now: number): Obstacle | undefined {
   const { lastFailure, rollout } = app;
-  const instances = app.instances.filter(({ version }) => rollout?.state !== 'rolling' || version === rollout.to);
+  const instances = app.instances.filter(({ configId }) => rollout?.state !== 'rolling' || configId === rollout.to);
   for (const instance of instances) {
     const streak = currentStreakOf(instance, now);
     if (streak !== undefined) return { code: 'starting', cause: streak.message, taskId: streak.taskId };
