@@ -2,6 +2,7 @@
 import { MesoError } from '../../base/error.js';
 import { invalidFieldsError } from '../api/invalid-fields.js';
 import { cycleMessage, parentsFirst, unknownParentMessage } from '../spec/jobs/dependency-graph.js';
+import { measureJson } from '../spec/rules/definition-size.js';
 import { type FieldError, type FieldPath, isSpecErrors } from '../spec/spec-errors.js';
 import type { SpecWarning } from '../spec/warnings.js';
 import { planApp } from './plan-app.js';
@@ -15,7 +16,10 @@ export interface Plan {
   readonly warnings: readonly SpecWarning[];
 }
 
-/** Takes one document at a time, so that the scheduler can yield between them. */
+/** In the units of `JsonSize.work`. A document is read several times, so its limit is below that of a request. */
+const MAX_DOCUMENT_WORK = 100_000;
+
+/** Takes one definition at a time, so that the scheduler can yield between them. */
 export class Planner {
   readonly #state: PlanState;
   readonly #apps = new Map<string, PlannedApp>();
@@ -29,10 +33,21 @@ export class Planner {
 
   /** Adds the document that the request has at the path `at`. */
   add(document: object, at: FieldPath): void {
+    for (const definition of this.read(document, at)) this.plan(definition);
+  }
+
+  /** The first half of `add`. Pass each result to `plan`. */
+  read(document: object, at: FieldPath): readonly Definition[] {
+    if (measureJson(document).work > MAX_DOCUMENT_WORK) {
+      const why =
+        'the document is too large to process at once: send the apps of a group as separate documents, or shorten its lists';
+      this.#errors.push([{ at, why }]);
+      return [];
+    }
     const { definitions, errors, warnings } = readDocument(document, at);
     this.#errors.push(errors);
     this.#warnings.push(warnings);
-    if (errors.length === 0) for (const definition of definitions) this.#plan(definition);
+    return errors.length === 0 ? definitions : [];
   }
 
   /** Throws BAD_INPUT with every error of the documents, or REFUSED if an object does not have the version `ifVersion`. */
@@ -45,7 +60,7 @@ export class Planner {
     return { objects, warnings: this.#warnings.flat() };
   }
 
-  #plan(definition: Definition): void {
+  plan(definition: Definition): void {
     const { at, id, kind } = definition;
     const planned = kind === 'app' ? planApp(definition, this.#state) : planJob(definition, this.#state);
     if (isSpecErrors(planned)) this.#errors.push(planned.errors.map((one) => ({ ...one, at: [...at, ...one.at] })));

@@ -10,6 +10,7 @@ import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
 import { describeObject, describePlannedObject, describeWarnings } from '../../plan/describe-plan.js';
 import type { PlannedObject, PlanState } from '../../plan/plan-state.js';
 import { type Plan, Planner } from '../../plan/planner.js';
+import type { Definition } from '../../plan/read-documents.js';
 import { requireUsableSecrets, secretNamesOf } from '../../plan/require-secrets.js';
 import { isFailing } from '../../plan/superseding.js';
 import { segmentsOf } from '../../spec/app-id.js';
@@ -60,7 +61,11 @@ export function applyDocuments(request: ApiRequest, body: ApplyRequest): Promise
 /** A large request yields to other work. The core detects what has changed meanwhile by the versions that were planned against. */
 async function prepare<Entry>(request: ApiRequest, body: PlanRequest, describe: (planned: PlannedObject) => Entry) {
   const planner = new Planner(planStateOf(request));
-  await forEachInTimeSlices(body.documents.entries(), ([i, document]) => planner.add(document, ['documents', i]));
+  const definitions: (readonly Definition[])[] = [];
+  await forEachInTimeSlices(body.documents.entries(), ([i, one]) =>
+    definitions.push(planner.read(one, ['documents', i])),
+  );
+  await forEachInTimeSlices(definitions.flat(), (definition) => planner.plan(definition));
   const plan = planner.finish(body.if_version);
   const entries: Entry[] = [];
   await forEachInTimeSlices(plan.objects, (planned) => entries.push(describe(planned)));

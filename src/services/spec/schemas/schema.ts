@@ -259,6 +259,7 @@ function messageFor(issue: z.core.$ZodRawIssue): string | undefined {
     case 'invalid_key':
       return issue.issues[0]?.message;
     case 'invalid_union': {
+      if (Array.isArray(issue.options)) return `must be one of ${issue.options.join(', ')}`;
       const kinds = (issue.errors ?? []).flatMap(([first]) => (first?.path.length === 0 ? first.message : []));
       return [...new Set(kinds)].join(', or ') || undefined;
     }

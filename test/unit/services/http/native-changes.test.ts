@@ -100,6 +100,11 @@ describe('apply', () => {
     ['a cycle through a hidden job', [NEW_APP, { ...REPORT, after: ['last'] }], failure(422, 'BAD_INPUT')],
     ['a job that is too large', [NEW_APP, { ...NEW_JOB, env: { A: 'x'.repeat(3e6) } }], failure(422, 'BAD_INPUT')],
     ['a missing secret', [NEW_JOB, { ...NEW_APP, env: { A: { secret: 'none' } } }], failure(404, 'NOT_FOUND')],
+    [
+      'a group that would block the scheduler',
+      [NEW_JOB, { id: 'big', apps: Array.from({ length: 4_000 }, (_, i) => ({ id: `a${i}`, cmd: 'x' })) }],
+      failure(422, 'BAD_INPUT'),
+    ],
     ['a name that is used twice', [NEW_APP, NEW_JOB, NEW_APP], failure(422, 'BAD_INPUT')],
   ])('changes nothing because of %s, which the plan foresees', async (_, documents, expected) => {
     const { apply, as, machine } = await startNativePort();
@@ -437,6 +442,11 @@ describe('errors', () => {
       'documents.2.mem',
     ]);
     expect(pathsOf(await ask('POST', 'apply', { force: 1, a: 1, b: 2 }))).toEqual(['a', 'b', 'documents', 'force']);
+  });
+
+  it('name the actions of a kind', async () => {
+    const { act } = await startNativePort();
+    expect((await act('run', 'x', 'scale')).json.error.message).toBe('action: must be one of stop, retry');
   });
 
   it('are forwarded by a standby, which never redirects', async () => {
