@@ -7,7 +7,7 @@ import type { Instance } from '../../api/records/instances.js';
 import { agentCheckIndexOf, resolveCheckTarget } from '../../placement/task/check-targets.js';
 import { preferredAddressOf, routableAddressesOf } from '../../placement/task/task-addresses.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
-import { isSchedulerCheck } from '../../spec/app-traits.js';
+import { declaredPortsOf, isSchedulerCheck } from '../../spec/app-traits.js';
 import type { ProbeTarget } from '../protocol/protocol.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
@@ -44,7 +44,7 @@ function checksOf(appEntry: AppEntry, instance: Instance): readonly Check[] {
   });
   const [readiness] = spec.readinessChecks;
   if (readiness === undefined || instance.readiness?.isReady !== false) return health;
-  const ports = spec.container?.portMappings ?? spec.portDefinitions;
+  const ports = declaredPortsOf(spec);
   const address = addressOf(spec, instance, { portIndex: ports.findIndex(({ name }) => name === readiness.portName) });
   return address === undefined ? health : [...health, { check: 'readiness', ...address, definition: readiness }];
 }

@@ -75,13 +75,10 @@ function* validateHealthCheck(check: HealthCheck, app: AppSpec, at: FieldError['
     yield { at: [...at, 'ipProtocol'], why: 'IPv6 is supported only for MESOS_* checks of containers of type DOCKER' };
 }
 
-export function* validateReadinessChecks({
-  readinessChecks,
-  portDefinitions,
-  container,
-}: AppSpec): Iterable<FieldError> {
+export function* validateReadinessChecks(app: AppSpec): Iterable<FieldError> {
+  const { readinessChecks } = app;
   if (readinessChecks.length > 1) yield { at: ['readinessChecks'], why: 'an app can have only one readiness check' };
-  const names = new Set((container?.portMappings ?? portDefinitions).map(({ name }) => name));
+  const names = new Set(declaredPortsOf(app).map(({ name }) => name));
   for (const [i, { intervalSeconds, portName, timeoutSeconds }] of readinessChecks.entries()) {
     const at = ['readinessChecks', i];
     if (!names.has(portName)) yield { at: [...at, 'portName'], why: `the app has no port named "${portName}"` };
