@@ -23,6 +23,7 @@ export function appToJson(report: AppReport): Readonly<Record<string, unknown>> 
     last_failure: failureRecord(report),
     problem:
       problem === undefined ? null : { code: problem.code, summary: problem.summary, cause: problem.cause ?? null },
+    verdict: report.verdict,
   };
 }
 

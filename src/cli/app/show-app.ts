@@ -1,7 +1,5 @@
 /** Implements `app show`: prints an app's state, instances and last failure, and suggests a next step. */
 
-import { sh } from '../../base/text/shell-word.js';
-import { isOutdated } from '../../services/api/messages/outdated.js';
 import { withVersionNumbers } from '../../services/api/records/app-versions.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { appDetails } from '../../views/fields/details/app.js';
@@ -9,7 +7,7 @@ import { type DetailSection, tableSection, timeSpan } from '../../views/fields/d
 import { suggestCommandForProblem } from '../../views/fields/health/problems.js';
 import { appEventToJson } from '../../views/fields/services/app-events.js';
 import { appDisplayName, findApp, instanceUuid } from '../../views/fields/services/app-name.js';
-import { reservationsOfInactiveInstances, volumeState } from '../../views/fields/services/app-volumes.js';
+import { volumeState } from '../../views/fields/services/app-volumes.js';
 import { effectiveImageSemantics } from '../../views/fields/services/image-fields.js';
 import { podContainersToJson } from '../../views/fields/services/pod-containers.js';
 import { secretStatusToJson } from '../../views/fields/services/secret-explanations.js';
@@ -112,17 +110,7 @@ function instanceSection(instances: readonly Instance[]): DetailSection {
   );
 }
 
-function nextOf(report: AppReport): string | undefined {
-  const { id, rollout, state } = report;
-  const name = appDisplayName(id);
-  if (rollout?.state === 'awaiting') return sh`mesoctl app promote ${name}   or   mesoctl app abort ${name}`;
-  if (rollout?.state === 'paused') return sh`mesoctl app resume ${name}   or   mesoctl app abort ${name}`;
-  // `app rollback` would keep the secret version that failed.
-  if (report.secrets?.some(({ update }) => update?.state === 'failed')) return sh`mesoctl why app ${name}`;
-  if (rollout?.state === 'failed') return sh`mesoctl app rollback ${name}`;
-  if (isOutdated(report)) return suggestCommandForProblem({ kind: 'app', id, code: 'outdated' });
-  if (reservationsOfInactiveInstances(report)[0]?.obstacle !== undefined) return sh`mesoctl why app ${name}`;
-  if (state === 'failing' || state === 'degraded')
-    return report.lastFailure?.cause === 'launch' ? sh`mesoctl why app ${name}` : sh`mesoctl app logs ${name}`;
-  return state === 'waiting' || report.problem !== undefined ? sh`mesoctl why app ${name}` : undefined;
+function nextOf({ problem, verdict }: AppReport): string | undefined {
+  const commands = verdict.state === 'ok' ? [] : verdict.try;
+  return commands.slice(0, 2).join('   or   ') || (problem && suggestCommandForProblem(problem));
 }

@@ -37,7 +37,9 @@ function whyApp(name: string, flags: WhyAppFlags): Promise<void> {
     const explanation = checkOutput === undefined ? cause : { ...cause, summary: `${cause.summary} ${checkOutput}` };
     const subject = { kind: 'app', id: report.id, state: report.state } as const;
     if (format === 'json' || format === 'yaml')
-      return console.print(await formatJsonOrYaml(format, whyExplanationToJson(subject, explanation)));
+      return console.print(
+        await formatJsonOrYaml(format, { ...whyExplanationToJson(subject, explanation), verdict: report.verdict }),
+      );
     if (format === 'name') return console.print(`${explanation.reasons?.[0]?.code ?? report.state}\n`);
     return console.print(formatWhyExplanation(explanation, { agents: flags.agents }));
   });

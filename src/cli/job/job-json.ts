@@ -6,7 +6,13 @@ import type { Run, RunMember } from '../../services/api/records/jobs.js';
 import type { QueuedRun } from '../../services/api/records/queues.js';
 import type { JobReport } from '../../services/api/reports.js';
 
-export function jobToJson({ nextDueAt, runs: [last], spec, version }: JobReport): Readonly<Record<string, unknown>> {
+export function jobToJson({
+  nextDueAt,
+  runs: [last],
+  spec,
+  verdict,
+  version,
+}: JobReport): Readonly<Record<string, unknown>> {
   return {
     id: spec.id,
     version,
@@ -15,6 +21,7 @@ export function jobToJson({ nextDueAt, runs: [last], spec, version }: JobReport)
     priority: priorityOf(spec.run),
     next_at: timeOf(nextDueAt),
     last_run: last === undefined ? null : jobRunToJson(last),
+    verdict,
   };
 }
 

@@ -11,7 +11,6 @@ import { isRunBlocked, isRunFinished, type Run, type RunMember } from '../../ser
 import type { UnavailableSecret } from '../../services/api/records/secrets.js';
 import type { RunReport } from '../../services/api/reports.js';
 import { memberCountsText, memberNoun, runProgressText } from '../../views/fields/services/job.js';
-import { remedyForRun } from '../../views/fields/services/run-remedy.js';
 import { replaceControlChars, truncateEnd } from '../../views/text/width.js';
 import { incompleteTaskOutputError } from '../errors/lost-output.js';
 import type { InterruptSignalListener } from '../input/interrupts.js';
@@ -209,7 +208,9 @@ export class RunWatch {
     }
     if (verdict.state === 'ok' && this.#hasLostOutput) throw incompleteTaskOutputError();
     if (verdict.state === 'ok') return 0;
-    const remedy = run.cause === 'launch' ? undefined : remedyForRun(run);
+    // The advice for other failures is to read the output, which this command has printed.
+    const isLimited = run.killedAfterGraceSeconds || run.isUnschedulable || state === 'timed-out' || state === 'missed';
+    const remedy = isLimited || (run.cause ?? 'launch') !== 'launch' ? verdict.advice : undefined;
     if (exitStatus !== undefined && exitStatus !== 0) {
       // The exit status identifies only the signal, not its sender.
       if (state === 'timed-out') this.#target.printMessage(`${jobId} was killed because it reached its time limit`);

@@ -4,6 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { formatAgeSince, formatElapsedMs } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { Run, RunMember } from '../../services/api/records/jobs.js';
+import { hasLog } from '../../services/api/records/jobs.js';
 import type { JobReport } from '../../services/api/reports.js';
 import { RunMemberLoader } from '../../views/control/member-loader.js';
 import { type DetailSection, tableSection } from '../../views/fields/details/details.js';
@@ -17,7 +18,6 @@ import {
   runProgressText,
   runStateLabel,
 } from '../../views/fields/services/job.js';
-import { hasLog } from '../../views/fields/services/run-remedy.js';
 import type { AppShowFlags } from '../app/show-app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
@@ -69,7 +69,9 @@ export async function fetchJob(name: string, { cluster, services }: ServicesSess
 export async function fetchJobOrRun(target: string, session: ServicesSession): Promise<JobReport> {
   const { job, run } = parseJobRunReference(target);
   const report = await fetchJob(job, session);
-  return run === undefined ? report : { ...report, runs: [findRun(report, run)] };
+  if (run === undefined) return report;
+  const found = findRun(report, run);
+  return { ...report, runs: [found], verdict: found.verdict };
 }
 
 /** Returns a job as specified by docs/schemas/job-show.json. */

@@ -22,7 +22,9 @@ export function runWhyJob(name: string | undefined, flags: WhyAppFlags & TaskFla
     );
     const subject = { kind: 'job', id: report.spec.id, state: report.runs[0]?.state ?? null } as const;
     if (format === 'json' || format === 'yaml')
-      return console.print(await formatJsonOrYaml(format, whyExplanationToJson(subject, explanation)));
+      return console.print(
+        await formatJsonOrYaml(format, { ...whyExplanationToJson(subject, explanation), verdict: report.verdict }),
+      );
     if (format === 'name') return console.print(`${explanation.reasons?.[0]?.code ?? subject.state ?? '-'}\n`);
     return console.print(formatWhyExplanation(explanation, { agents: flags.agents }));
   });

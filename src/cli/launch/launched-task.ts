@@ -8,7 +8,7 @@ import { createAgentClient, withAgentAccess } from '../../client/agent-endpoint.
 import type { OperatorClient } from '../../client/operator-client.js';
 import { RelocatingAgentClient } from '../../client/relocating-agent-client.js';
 import type { Address } from '../../net/address.js';
-import { forcedKillText } from '../../views/fields/services/failure-remedy.js';
+import { forcedKillText } from '../../services/api/messages/failure-remedy.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../wire/task-notices.js';

@@ -78,7 +78,7 @@ function explainNoBackend(route: Route, app: ExplainedApp | undefined): WhyExpla
   if (report.ready > 0)
     return {
       summary: `No ready instance has the route's port at an address that other machines can reach, so ${effect}.`,
-      first_step: 'Publish the port with "hostPort: 0", or finish the deployment that adds it.',
+      first_step: 'Give the port a host port ("host" in "ports"), or finish the deployment that adds it.',
       commands: [sh`mesoctl app show ${appDisplayName(route.app)}`],
     };
   const isRunning = report.instances?.some(({ phase }) => phase === 'running');

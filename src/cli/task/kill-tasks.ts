@@ -11,10 +11,10 @@ import { createSharedAbortController } from '../../base/system/shared-signal.js'
 import { formatCountWithNoun, formatElapsedMs } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { outcomeUnknownError } from '../../client/outcome-unknown.js';
+import { FORCED_KILL_REMEDY, forcedKillText } from '../../services/api/messages/failure-remedy.js';
 import { taskStateLabel } from '../../views/fields/entities/task.js';
 import { expiredKillGraceSeconds } from '../../views/fields/entities/task-detail.js';
 import { taskCauseLabel } from '../../views/fields/health/health.js';
-import { FORCED_KILL_REMEDY, forcedKillText } from '../../views/fields/services/failure-remedy.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { isTerminalOrCompleted } from '../../wire/task-state.js';
 import { fetchClusterDisplayName } from '../cluster/cluster-name.js';

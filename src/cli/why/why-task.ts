@@ -6,6 +6,7 @@
 import { formatAgeSince } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { findFailedGroupTask } from '../../client/task-exit.js';
+import { FORCED_KILL_REMEDY, forcedKillText } from '../../services/api/messages/failure-remedy.js';
 import { taskStateLabel } from '../../views/fields/entities/task.js';
 import {
   expiredKillGraceSeconds,
@@ -16,7 +17,6 @@ import {
 } from '../../views/fields/entities/task-detail.js';
 import { isTaskFailure } from '../../views/fields/health/health.js';
 import type { WhyExplanation } from '../../views/fields/health/problems.js';
-import { FORCED_KILL_REMEDY, forcedKillText } from '../../views/fields/services/failure-remedy.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import { isDroppedAtLaunch, isTerminal } from '../../wire/task-state.js';

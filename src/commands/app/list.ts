@@ -8,7 +8,8 @@ export default class AppList extends BaseCommand {
   static override summary = 'List apps, those with problems first: state, ready instances, address.';
   static override description = [
     'CPU and MEM are totals for all desired instances. STATE is deploying, failing (tasks keep exiting), waiting',
-    '(no matching offer), suspended (scaled to 0), degraded (fewer ready than desired) or running.',
+    '(no matching offer), suspended (scaled to 0), degraded (fewer ready than desired), down (none is ready) or running.',
+    'VERDICT is the reason, such as ready, crash-loop or unplaced.',
   ].join('\n');
   static override examples = [
     'mesoctl app list',

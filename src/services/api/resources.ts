@@ -44,6 +44,7 @@ const verdict = z
       })
       .meta({ id: 'VerdictSubject', description: 'What a verdict is about.' }),
     message: text('Names the subject and the cause, for people.'),
+    advice: text('What to do first, for people. Absent if nothing needs to be done.').optional(),
     try: listOf(z.string(), 'Commands that show more or remedy the cause, the most useful first.'),
   })
   .meta({ id: 'Verdict', description: 'The outcome of an app, a change, a job or a run.' });

@@ -50,8 +50,16 @@ export interface Verdict {
   readonly subject: VerdictSubject;
   /** Full sentences that name the subject and the cause. */
   readonly message: string;
+  /** What to do first, as full sentences. Undefined if nothing needs to be done. */
+  readonly advice?: string | undefined;
   /** Commands that show more or remedy the cause, the most useful first. */
   readonly try: readonly string[];
+}
+
+/** A first step, and the commands for it. */
+export interface Advice {
+  readonly text: string;
+  readonly commands?: readonly string[];
 }
 
 /** The codes of a verdict that the failure of a single task can cause. */

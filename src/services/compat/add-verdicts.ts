@@ -6,12 +6,12 @@
 import type { Rollout } from '../api/records/apps.js';
 import { parseTaskId } from '../api/records/instance-id.js';
 import type { EndedTask } from '../api/records/instances.js';
+import { findDecidingRun } from '../api/records/jobs.js';
 import type { AppReport, InstanceReport, JobReport, RunReport } from '../api/reports.js';
 import type { FailureStreak } from '../api/verdict.js';
 import { isLiveInstance } from '../plan/app-obstacle.js';
 import { rolloutFailureOf } from '../plan/app-verdict.js';
 import { DEFAULT_STABILITY_PERIOD_MS, extendStreak, isInCrashLoop } from '../plan/failure-streak.js';
-import { findDecidingRun } from '../plan/run-verdict.js';
 import { verdictOf } from '../plan/verdict.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
 

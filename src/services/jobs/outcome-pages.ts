@@ -20,7 +20,8 @@ type Row = [index: number, agent: number, result: number, task: number, attempt:
 export function toRunMember(member: Run): RunMember {
   const { attempt, cause, exitStatus, index = 0, isAgentLost, message, place, preemptions, state, taskId } = member;
   const { agentId, host } = place ?? {};
-  return { index, state, attempt, taskId, agentId, host, preemptions, exitStatus, cause, message, isAgentLost };
+  const result = { state, exitStatus, cause, message, isAgentLost, isDownloading: member.isDownloading };
+  return { index, attempt, taskId, agentId, host, preemptions, ...result };
 }
 
 export function outcomeOf(state: RunState): keyof OutcomeCounts {

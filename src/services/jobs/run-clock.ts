@@ -6,10 +6,15 @@ import { finishRun, MAX_RUN_BACKOFF_MS } from './run.js';
 export const RUN_DEADLINE_SETTLE_MS = 10 * 60_000;
 
 /**
- * Returns the run with any expired deadline applied. No deadline expires for `postponedMs`. `missedMessage` explains a
+ * Returns the run with any expired deadline applied. No deadline expires for `postponedMs`. `describeMiss` explains a
  * missed start deadline.
  */
-export function applyRunDeadlines(run: Run, now: number, postponedMs: number, missedMessage: () => string): Run {
+export function applyRunDeadlines(
+  run: Run,
+  now: number,
+  postponedMs: number,
+  describeMiss: () => Pick<Run, 'isUnschedulable' | 'message'>,
+): Run {
   if (isAheadOfClock(run, now)) return { ...run, startedAt: now };
   if (postponedMs > 0) return run;
   const isTooLong = limitOf(run) <= now;
@@ -17,7 +22,7 @@ export function applyRunDeadlines(run: Run, now: number, postponedMs: number, mi
   if (isTooLong) return finishRun(run, 'timed-out', now);
   if ((run.startBy ?? Number.POSITIVE_INFINITY) > now) return run;
   const isFirst = run.attempt === 1 && run.startedAt === undefined && run.preemptions === undefined;
-  return finishRun({ ...run, message: missedMessage() }, isFirst ? 'missed' : 'failed', now);
+  return finishRun({ ...run, ...describeMiss() }, isFirst ? 'missed' : 'failed', now);
 }
 
 /** Returns when the run's next deadline or backoff expires, or undefined if it has none. */

@@ -6,7 +6,7 @@ import { assertPresent } from '../../base/assert.js';
 import type { ClockStepDetector } from '../../base/clock-steps.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
 import { launchTimeoutMessage } from '../api/messages/launch-timeout.js';
-import { canNeverStart, describeWaitReason, UNSCHEDULABLE_PREFIX } from '../api/messages/queue-messages.js';
+import { canNeverStart, describeWaitReason } from '../api/messages/queue-messages.js';
 import { describeUnavailableSecret } from '../api/messages/secret-messages.js';
 import type { InstancePlacement } from '../api/records/instances.js';
 import { hasWaitingTask, isRunBlocked, isRunFinished, type Run } from '../api/records/jobs.js';
@@ -270,7 +270,7 @@ export class RunTracker {
       this.#stalled.set(run.id, launchTimeoutMessage(host.launchTimeoutMs, run.message));
       this.#kill(run, host);
     }
-    const later = applyRunDeadlines(run, now, this.#postponedMs(host), () => this.#missedMessage(run, host));
+    const later = applyRunDeadlines(run, now, this.#postponedMs(host), () => this.#describeMiss(run, host));
     if (later === run) this.#follow(run, host);
     else this.put(later, host);
     if (later.ending !== undefined && run.ending === undefined) this.#kill(run, host);
@@ -280,14 +280,19 @@ export class RunTracker {
     return this.#clockSteps?.unsettledForMs(now) ?? 0;
   }
 
-  #missedMessage({ id, spec }: Run, host: JobSchedulerContext): string {
+  #describeMiss({ id, spec }: Run, host: JobSchedulerContext): Pick<Run, 'isUnschedulable' | 'message'> {
     const secret = host.secrets.findUnavailable(spec.run);
     if (secret !== undefined)
-      return `a secret was unavailable at the start deadline: ${describeUnavailableSecret(secret)}`;
+      return { message: `a secret was unavailable at the start deadline: ${describeUnavailableSecret(secret)}` };
     const queued = this.#table.queue.findWithoutPosition(id);
-    if (queued && canNeverStart(queued)) return `${UNSCHEDULABLE_PREFIX}: it ${describeWaitReason(queued)}`;
+    if (queued && canNeverStart(queued))
+      // Clients before 0.3.0 match the start of this message.
+      return {
+        message: `unschedulable at the start deadline: it ${describeWaitReason(queued)}`,
+        isUnschedulable: true,
+      };
     const why = this.#table.queue.describeRejections(id);
-    return `no suitable offer before the start deadline${why === undefined ? '' : `: ${why}`}`;
+    return { message: `no suitable offer before the start deadline${why === undefined ? '' : `: ${why}`}` };
   }
 
   #arm(run: Run, host: JobSchedulerContext): void {

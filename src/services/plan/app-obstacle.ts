@@ -1,18 +1,30 @@
 /** Finds what keeps the instances of an app from being ready. The verdict and the problem list both report it. Pure. */
 
+import { formatAge } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { findFailedCheck } from '../api/messages/failed-check.js';
 import { describeOfferRejections, formatFullAgents } from '../api/messages/offer-rejections.js';
+import { adviseOnQuota } from '../api/messages/queue-messages.js';
 import {
   describeAgentObstacle,
   describeResize,
   describeRestartBlocker,
   describeRestoreWait,
 } from '../api/messages/reservation-messages.js';
-import { describeUnavailableSecret } from '../api/messages/secret-messages.js';
-import { type Instance, taskIdOf } from '../api/records/instances.js';
+import { adviseOnSecret, describeUnavailableSecret } from '../api/messages/secret-messages.js';
+import { effectiveHealthChecks, type Instance, taskIdOf } from '../api/records/instances.js';
 import type { AppReport } from '../api/reports.js';
-import type { VerdictCode } from '../api/verdict.js';
-import { hasPersistentVolumes } from '../spec/app-traits.js';
+import type { Advice, VerdictCode } from '../api/verdict.js';
+import { effectiveRolloutPolicy, hasPersistentVolumes } from '../spec/app-traits.js';
+import {
+  adviseOnBlocker,
+  adviseOnCheck,
+  adviseOnFailure,
+  adviseOnLostAgent,
+  adviseOnPlacement,
+  adviseOnReservation,
+  adviseOnResize,
+} from './app-advice.js';
 import { currentStreakOf } from './failure-streak.js';
 
 type InstanceFacts = Instance & { readonly isAgentAway?: true | undefined };
@@ -47,6 +59,7 @@ export interface Obstacle {
   /** A clause, such as `node-3 is unreachable`, or the message of a task. */
   readonly cause: string;
   readonly taskId?: string | undefined;
+  readonly advice?: Advice | undefined;
 }
 
 /** How long an instance waits for an agent before it counts as unplaced. Most are placed sooner. */
@@ -63,18 +76,50 @@ export function isLiveInstance({ allAgents }: AppFacts['spec'], { phase }: Pick<
 export function findObstacle(app: AppFacts, now: number): Obstacle | undefined {
   const { awaitedSecret, rollout, updateBlocker } = app;
   if (awaitedSecret !== undefined)
-    return { code: 'secret-unavailable', cause: describeUnavailableSecret(awaitedSecret) };
+    return {
+      code: 'secret-unavailable',
+      cause: describeUnavailableSecret(awaitedSecret),
+      advice: adviseOnSecret(awaitedSecret),
+    };
   const ofMachines = findVolumeObstacle(app) ?? findAgentObstacle(app);
   if (ofMachines !== undefined) return ofMachines;
   if (rollout?.state === 'blocked')
-    return { code: 'awaiting-dependency', cause: rollout.reason ?? 'it is waiting for its dependencies' };
-  if (rollout?.state === 'rolling' && updateBlocker !== undefined) return { code: 'unplaced', cause: updateBlocker };
-  return findQueueObstacle(app, now) ?? findCheckObstacle(app) ?? findRecentFailure(app, now);
+    return {
+      code: 'awaiting-dependency',
+      cause: rollout.reason ?? 'it is waiting for its dependencies',
+      advice: { text: 'Check the apps that it depends on.', commands: ['mesoctl app list'] },
+    };
+  if (rollout?.state === 'rolling' && updateBlocker !== undefined)
+    return {
+      code: 'unplaced',
+      cause: updateBlocker,
+      advice: {
+        text: 'Correct the definition, or abort the deployment.',
+        commands: [sh`mesoctl app abort ${app.spec.id.slice(1)}`],
+      },
+    };
+  return (
+    findQueueObstacle(app, now) ??
+    findCheckObstacle(app) ??
+    findProgress(app) ??
+    findRecentFailure(app, now) ??
+    findUnreadyTask(app)
+  );
 }
 
-function findVolumeObstacle({ instances, reservations = [], rollout, wait }: AppFacts): Obstacle | undefined {
+function findVolumeObstacle({
+  instances,
+  lastFailure,
+  reservations = [],
+  rollout,
+  wait,
+}: AppFacts): Obstacle | undefined {
   const code = 'volume-unavailable';
-  const idle = new Set(instances.filter(({ phase }) => phase !== 'running').map(({ id }) => id));
+  const idle = new Set(
+    instances
+      .filter(({ isAgentAway, isReady, phase }) => phase !== 'running' || (isAgentAway && !isReady))
+      .map(({ id }) => id),
+  );
   for (const reservation of reservations.filter(({ instanceId }) => idle.has(instanceId))) {
     const { full, isImporting, isOutdated, obstacle, place } = reservation;
     const cause =
@@ -82,36 +127,65 @@ function findVolumeObstacle({ instances, reservations = [], rollout, wait }: App
       (isOutdated && `its volumes on ${place.host} are the outdated copy of a move`) ??
       (obstacle && `its volumes are on ${place.host}, which ${describeAgentObstacle(obstacle, full)}`) ??
       (isImporting && `an import into its volumes on ${place.host} has not finished`);
-    if (cause !== undefined) return { code, cause };
+    if (cause !== undefined) return { code, cause, advice: adviseOnReservation(reservation) };
   }
+  const failed = reservations.find(({ instanceId, reason }) => reason && lastFailure?.taskId.startsWith(instanceId));
+  if (wait !== undefined && failed !== undefined)
+    return {
+      code,
+      cause: `its volumes could not be created on ${failed.place.host}: ${failed.reason}`,
+      taskId: lastFailure?.taskId,
+      advice: {
+        text: 'Fix the cause. Volume creation is retried, also on other agents.',
+        commands: [sh`mesoctl agent show ${failed.place.host}`],
+      },
+    };
   const isAwaited = wait === undefined ? rollout?.state === 'rolling' : wait.delayLeftMs === 0;
   const resized = isAwaited ? reservations.find(({ resize }) => resize !== undefined) : undefined;
-  return resized?.resize && { code, cause: describeResize(resized, resized.resize) };
+  const mayAbort = rollout?.state === 'rolling' && rollout.from !== undefined && rollout.from !== rollout.to;
+  return (
+    resized?.resize && {
+      code,
+      cause: describeResize(resized, resized.resize),
+      advice: adviseOnResize(resized, mayAbort),
+    }
+  );
 }
 
 function findAgentObstacle({ heldInstance, instances, spec }: AppFacts): Obstacle | undefined {
   const code = 'agent-unreachable';
   const unreachable = instances.find(({ phase }) => phase === 'unreachable')?.place;
-  if (unreachable !== undefined) return { code, cause: `${unreachable.host} is unreachable` };
+  if (unreachable !== undefined)
+    return { code, cause: `${unreachable.host} is unreachable`, advice: adviseOnLostAgent(spec, unreachable.host) };
   const away = instances.find(({ isAgentAway, isReady, phase }) => isAgentAway && !isReady && phase !== 'replaced');
-  if (away?.place !== undefined) return { code, cause: `its agent ${away.place.host} is not connected to the master` };
+  if (away?.place !== undefined)
+    return {
+      code,
+      cause: `its agent ${away.place.host} is not connected to the master`,
+      advice: adviseOnLostAgent(spec, away.place.host),
+    };
   // An instance that is held although it fails its checks is explained by those checks.
   if (heldInstance === undefined || instances.some(({ isHealthy }) => isHealthy === false)) return undefined;
   return {
     code: hasPersistentVolumes(spec) ? 'volume-unavailable' : 'unplaced',
-    cause: describeRestartBlocker(heldInstance),
+    cause: `an instance keeps running its old definition, because ${describeRestartBlocker(heldInstance)}`,
+    advice: adviseOnBlocker(heldInstance),
   };
 }
 
 function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
-  const { instances, lastFailure, spec, wait } = app;
+  const { instances, lastFailure, reservations = [], spec, wait } = app;
   if (wait === undefined) return undefined;
   const { delayLeftMs, fullAgents, offers, quotaLimit } = wait;
-  if (delayLeftMs > 0) return findRecentFailure(app, now) ?? (lastFailure && toFailureObstacle(lastFailure));
+  if (delayLeftMs > 0) return findRecentFailure(app, now) ?? (lastFailure && toFailureObstacle(app, lastFailure));
   if (quotaLimit !== undefined)
     return {
       code: 'over-quota',
       cause: `it would exceed a quota limit of role ${spec.role}${quotaLimit && `: ${quotaLimit}`}`,
+      advice: {
+        ...adviseOnQuota(spec.role, 'limit-used'),
+        text: 'Request less, stop other work of the role, or ask for a higher limit.',
+      },
     };
   const cause =
     (fullAgents && `it does not fit on ${formatFullAgents(fullAgents)}`) ??
@@ -121,19 +195,75 @@ function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
   const waiting = instances.filter(({ phase }) => phase === 'waiting');
   const starts = waiting.map(({ notBefore = wait.since }) => Math.max(wait.since, notBefore));
   const isOverdue = (starts.length === 0 ? [wait.since] : starts).some((at) => now - at >= UNPLACED_AFTER_MS);
-  return isOverdue ? { code: 'unplaced', cause } : (findRecentFailure(app, now) ?? { code: 'starting', cause });
+  if (!isOverdue) return findRecentFailure(app, now) ?? { code: 'starting', cause };
+  // An instance with volumes can use no other agent.
+  const own = reservations.find(
+    ({ instanceId, state }) => state === 'created' && waiting.some(({ id }) => id === instanceId),
+  );
+  if (own === undefined) return { code: 'unplaced', cause, advice: adviseOnPlacement(app) };
+  return {
+    code: 'volume-unavailable',
+    cause: `its volumes are on ${own.place.host}, which has not offered them yet`,
+    advice: adviseOnReservation(own),
+  };
 }
 
 /** A task that has never been ready may still be starting, and so may any task while a change is in progress. */
-function findCheckObstacle({ instances, isUnproven, rollout }: AppFacts): Obstacle | undefined {
+function findCheckObstacle({ heldInstance, instances, isUnproven, rollout, spec }: AppFacts): Obstacle | undefined {
   const isChanging = isUnproven || rollout?.state === 'rolling' || rollout?.state === 'returning';
   for (const instance of instances) {
-    const failed = instance.phase === 'running' && !instance.isReady ? findFailedCheck(instance) : undefined;
+    const { id, isReady, phase, place, task } = instance;
+    // The checks of a task that is being killed fail as a consequence.
+    if (task?.state === 'TASK_KILLING' && !isReady && place !== undefined)
+      return {
+        code: 'starting',
+        cause: `its task on ${place.host} is being killed`,
+        advice: {
+          text: 'Wait: the instance is replaced once its task has exited.',
+          commands: [sh`mesoctl agent show ${place.host}`],
+        },
+      };
+    const failed = phase === 'running' && !isReady ? findFailedCheck(instance) : undefined;
     if (failed === undefined) continue;
     const code = instance.hasBeenReady === true && !isChanging ? 'unhealthy' : 'starting';
-    return { code, cause: `a ${failed.kind} check fails: ${failed.cause}`, taskId: taskIdOf(instance) };
+    const held = heldInstance?.instanceId === id ? heldInstance : undefined;
+    return {
+      code,
+      cause: `a ${failed.kind} check fails: ${failed.cause}${held ? `. It is not killed, because ${describeRestartBlocker(held)}` : ''}`,
+      taskId: taskIdOf(instance),
+      advice: held ? adviseOnBlocker(held) : adviseOnCheck(spec),
+    };
   }
   return undefined;
+}
+
+/** Finds a launch whose agent reports progress, such as that of a download. */
+function findProgress({ instances }: AppFacts): Obstacle | undefined {
+  for (const { containers = [], phase, place, task } of instances) {
+    const statuses = phase === 'starting' || phase === 'placed' ? [task, ...containers] : [];
+    const message = statuses.find((status) => status?.state === 'TASK_STARTING' && status.message)?.message;
+    const advice = { text: 'Wait: the launch does not time out while the agent reports progress.' };
+    if (message !== undefined) return { code: 'starting', cause: `on ${place?.host}: ${message}`, advice };
+  }
+  return undefined;
+}
+
+function findUnreadyTask({ instances, spec }: AppFacts): Obstacle | undefined {
+  const unready = instances.find(({ isReady, phase }) => phase === 'running' && !isReady);
+  if (unready === undefined) return undefined;
+  const { minHealthySeconds } = effectiveRolloutPolicy(spec);
+  const isChecked = effectiveHealthChecks(spec, unready.place).length > 0;
+  const passes = (!isChecked || unready.isHealthy === true) && unready.readiness?.isReady !== false;
+  const cause =
+    passes && minHealthySeconds > 0
+      ? `is ready once it has stayed ${isChecked ? 'healthy' : 'up'} for ${formatAge(minHealthySeconds)}`
+      : 'has not passed its checks yet';
+  return {
+    code: 'starting',
+    cause: `an instance is running, and ${cause}`,
+    taskId: taskIdOf(unready),
+    advice: passes ? undefined : adviseOnCheck(spec),
+  };
 }
 
 /** Ignores the failures of versions that are being replaced or are no longer in use, such as one that was rolled back. */
@@ -142,13 +272,14 @@ function findRecentFailure(app: AppFacts, now: number): Obstacle | undefined {
   const instances = app.instances.filter(({ configId }) => rollout?.state !== 'rolling' || configId === rollout.to);
   for (const instance of instances) {
     const streak = currentStreakOf(instance, now);
-    if (streak !== undefined) return { code: 'starting', cause: streak.message, taskId: streak.taskId };
+    if (streak !== undefined)
+      return { code: 'starting', cause: streak.message, taskId: streak.taskId, advice: adviseOnFailure(app) };
   }
   if (lastFailure === undefined || now - lastFailure.at >= RECENT_FAILURE_MS) return undefined;
   const isInUse = [rollout?.to, ...instances.map(({ configId }) => configId)].includes(lastFailure.version);
-  return isInUse ? toFailureObstacle(lastFailure) : undefined;
+  return isInUse ? toFailureObstacle(app, lastFailure) : undefined;
 }
 
-function toFailureObstacle({ message, state, taskId }: NonNullable<AppFacts['lastFailure']>): Obstacle {
-  return { code: 'starting', cause: message || state, taskId };
+function toFailureObstacle(app: AppFacts, { message, state, taskId }: NonNullable<AppFacts['lastFailure']>): Obstacle {
+  return { code: 'starting', cause: message || state, taskId, advice: adviseOnFailure(app) };
 }

@@ -7,6 +7,7 @@ import { isRolloutActive, type Rollout } from '../api/records/apps.js';
 import { type TaskFailure, taskIdOf } from '../api/records/instances.js';
 import type { AppReport } from '../api/reports.js';
 import {
+  type Advice,
   type ChangeFailure,
   type FailureStreak,
   STATE_OF_VERDICT_CODE,
@@ -15,6 +16,7 @@ import {
   type VerdictCode,
 } from '../api/verdict.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
+import { adviseOnFailure, GENERAL_ADVICE } from './app-advice.js';
 import { type AppFacts, findObstacle } from './app-obstacle.js';
 import { currentStreakOf, LOOP_FAILURES } from './failure-streak.js';
 
@@ -26,6 +28,7 @@ interface Finding {
   readonly text: string;
   readonly task?: string | undefined;
   readonly commands?: readonly string[];
+  readonly advice?: Advice | undefined;
 }
 
 const WHY = 'why app';
@@ -64,16 +67,18 @@ export function judgeChange({ rollout, verdict, versions }: ChangeFacts, version
   return toVerdict(name, describeFailure({ code: 'superseded' }, '', ['app history']));
 }
 
-function toVerdict(name: string, { code, commands = [], task, text }: Finding): Verdict {
+function toVerdict(name: string, { advice, code, commands = [], task, text }: Finding): Verdict {
+  const general = commands.map((command) => {
+    const [, verb, flags] = /^(\S+ \S+)(.*)$/.exec(command) ?? [];
+    return `mesoctl ${verb} ${sh`${name}`}${flags}`;
+  });
   return {
     state: STATE_OF_VERDICT_CODE[code],
     code,
     subject: { kind: 'app', name, task },
     message: `${name}${text}`,
-    try: commands.map((command) => {
-      const [, verb, flags] = /^(\S+ \S+)(.*)$/.exec(command) ?? [];
-      return `mesoctl ${verb} ${sh`${name}`}${flags}`;
-    }),
+    advice: advice?.text ?? GENERAL_ADVICE[code],
+    try: [...new Set(general.toSpliced(commands[0] === WHY ? 1 : 0, 0, ...(advice?.commands ?? [])))],
   };
 }
 
@@ -95,6 +100,10 @@ function describeFailure(failure: ChangeFailure, outcome: string, commands: read
     text: `: the deployment ${texts[code] ?? `failed${outcome}${because(reason)}${last}`}`,
     task: taskId,
     commands,
+    advice:
+      code in texts
+        ? undefined
+        : { text: `Deploy a corrected definition${isRolledBack ? '' : ', or return to the previous one'}.` },
   };
 }
 
@@ -126,7 +135,9 @@ function judgeHaltedRollout(app: AppFacts): Finding | undefined {
   if (failure === undefined) return undefined;
   if (state === 'paused') return describeFailure(failure, ' and is paused', steps);
   if (state === 'blocked') return describeFailure(failure, '', steps);
-  return state === 'failed' && isIncomplete ? describeFailure(failure, '', remediesOf(app)) : undefined;
+  if (state !== 'failed' || !isIncomplete) return undefined;
+  const advice = app.lastFailure?.cause && app.lastFailure.version === rollout.to ? adviseOnFailure(app) : undefined;
+  return { ...describeFailure(failure, '', remediesOf(app)), ...(advice && { advice }) };
 }
 
 /** Returns the longest streak of the current configuration. A change is not to blame for the tasks that it replaces. */
@@ -150,7 +161,7 @@ function judgeLoop(app: AppFacts, now: number): Finding | undefined {
     return undefined;
   const { code, count, message, taskId } = streak;
   const text = ` ${LOOP_TEXTS[code](count)}${because(message)} The scheduler will keep restarting the app.`;
-  return { code, text, task: taskId, commands: remediesOf(app) };
+  return { code, text, task: taskId, commands: remediesOf(app), advice: adviseOnFailure(app) };
 }
 
 function isUpdate({ from, to }: Rollout): boolean {
@@ -177,8 +188,13 @@ function judgeProgress(app: AppFacts, now: number): Finding {
   const placeable = wanted - (wait?.fullAgents?.count ?? 0);
   if (ready < placeable || isRolloutActive(rollout)) {
     const obstacle = findObstacle(app, now);
+    const advice = obstacle?.advice;
     const unready = instances.find(({ isReady, phase }) => phase === 'running' && !isReady);
-    const details = { task: obstacle?.taskId ?? (unready && taskIdOf(unready)), commands: [WHY, 'app show'] };
+    const details = {
+      task: obstacle?.taskId ?? (unready && taskIdOf(unready)),
+      advice,
+      commands: advice?.commands ? [WHY] : [WHY, 'app show'],
+    };
     if (rollout?.state === 'returning')
       return {
         ...details,
@@ -195,7 +211,20 @@ function judgeProgress(app: AppFacts, now: number): Finding {
   if ((isUnproven && ready > 0) || (streak?.count ?? 0) > 1) {
     const last = streak === undefined ? '' : ` Last failure${because(streak.message)}`;
     const text = ` has ${count}, and must stay ready for the stability period.${last}`;
-    return { code: 'stabilizing', text, task: streak?.taskId, commands: streak === undefined ? [] : [WHY] };
+    return {
+      code: 'stabilizing',
+      text,
+      task: streak?.taskId,
+      commands: streak === undefined ? [] : [WHY],
+      advice: streak && adviseOnFailure(app),
+    };
   }
-  return { code: 'ready', text: ` has ${count}.` };
+  // A successful launch resolves the other causes, but a limit that was too low will be reached again.
+  const { cause, version } = app.lastFailure ?? {};
+  const isLimited =
+    cause !== undefined &&
+    cause !== 'launch' &&
+    cause !== 'docker-engine' &&
+    instances.some((one) => one.configId === version);
+  return { code: 'ready', text: ` has ${count}.`, advice: isLimited ? adviseOnFailure(app) : undefined };
 }

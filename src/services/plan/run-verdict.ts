@@ -6,6 +6,7 @@ import { canNeverStart, describeWaitReason } from '../api/messages/queue-message
 import { isRunFinished, type Job, type Run } from '../api/records/jobs.js';
 import type { QueuedRun } from '../api/records/queues.js';
 import { STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../api/verdict.js';
+import { adviseOnRun } from './run-advice.js';
 
 export type RunFacts = Run & { readonly queued?: QueuedRun | undefined };
 
@@ -29,18 +30,20 @@ const CODES_OF_WAITS: Readonly<Partial<Record<QueuedRun['reason']['type'], Verdi
   limit: 'over-quota',
 };
 
-/** Returns the run whose verdict is that of the job. `runs` has the active ones and then the finished ones, newest first. */
-export function findDecidingRun<One extends Run>(runs: readonly One[]): One | undefined {
-  return runs.find(({ state }) => state !== 'skipped') ?? runs[0];
-}
-
 export function judgeJob({ run, spec }: JobFacts): Verdict {
   const subject = { kind: 'job', name: spec.id } as const;
   if (run !== undefined) {
     const verdict = judgeRun(run);
     return { ...verdict, subject: { ...verdict.subject, ...subject } };
   }
-  return { state: 'ok', code: 'ready', subject, message: `${spec.id} has not run yet.`, try: [] };
+  return {
+    state: 'ok',
+    code: 'ready',
+    subject,
+    message: `${spec.id} has not run yet.`,
+    advice: 'Run it now, or wait.',
+    try: [sh`mesoctl job run ${spec.id}`],
+  };
 }
 
 export function judgeRun(run: RunFacts): Verdict {
@@ -48,12 +51,14 @@ export function judgeRun(run: RunFacts): Verdict {
   const [code, text] = isRunFinished(run) ? judgeOutcome(run) : judgeActiveRun(run);
   const state = STATE_OF_VERDICT_CODE[code];
   const isFine = state === 'ok' || code === 'running' || code === 'starting';
+  const advice = adviseOnRun(run, run.queued);
   return {
     state,
     code,
     subject: { kind: 'run', name: id, task: members === undefined && place !== undefined ? taskId : undefined },
     message: `${jobId} ${text}`,
-    try: isFine ? [] : [sh`mesoctl why job ${jobId}`, sh`mesoctl job show ${jobId}`],
+    advice: advice?.text,
+    try: [...(isFine ? [] : [sh`mesoctl why job ${jobId}`]), ...(advice?.commands ?? [])],
   };
 }
 

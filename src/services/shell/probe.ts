@@ -9,12 +9,13 @@ import { isOwnIp } from '../../net/ip.js';
 import type { ProbeResult, ProbeTarget } from '../core/protocol/protocol.js';
 import type { ReadinessCheck } from '../spec/app-spec.js';
 
-export type ProbeResponse = Pick<ProbeResult, 'isGood' | 'cause' | 'status' | 'contentType' | 'body'>;
+export type ProbeResponse = Pick<ProbeResult, 'isGood' | 'isSilent' | 'cause' | 'status' | 'contentType' | 'body'>;
 
 type Check = ProbeTarget['checks'][number];
 
 /** Maximum size of the response body that is retained for display. */
 const MAX_BODY_BYTES = 16 * 1024;
+const SILENT_HOST_CODES: ReadonlySet<unknown> = new Set(['ETIMEDOUT', 'EHOSTUNREACH', 'EHOSTDOWN', 'ENETUNREACH']);
 /** How long to drain the rest of a response. A server would treat an early close as an error. */
 const DRAIN_MS = 1_000;
 
@@ -35,9 +36,12 @@ export async function probe(
 ): Promise<ProbeResponse> {
   let socket = dial({ host, port });
   const timeoutMs = definition.timeoutSeconds * 1_000;
-  // The CLI matches this message to recognize an unresponsive agent.
+  // Clients before 0.3.0 match this message to recognize an unresponsive agent.
   const timer = setTimeout(
-    () => socket.destroy(new Error(`no answer within ${definition.timeoutSeconds} s`)),
+    () =>
+      socket.destroy(
+        Object.assign(new Error(`no answer within ${definition.timeoutSeconds} s`), { code: 'ETIMEDOUT' }),
+      ),
     clampTimerDelay(timeoutMs),
   );
   const onAbort = () => socket.destroy(signal.reason as Error);
@@ -61,7 +65,8 @@ export async function probe(
     httpResponse.resume();
     return found;
   } catch (error) {
-    return { isGood: false, cause: getErrorMessage(error) };
+    const isSilent = SILENT_HOST_CODES.has((error as NodeJS.ErrnoException).code);
+    return { isGood: false, cause: getErrorMessage(error), ...(isSilent && { isSilent }) };
   } finally {
     clearTimeout(timer);
     signal.removeEventListener('abort', onAbort);

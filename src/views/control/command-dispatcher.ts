@@ -9,7 +9,7 @@ import type { AgentClient } from '../../client/agent-client.js';
 import type { AgentEndpoint } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import type { ExplainClient } from '../explain/explain-app.js';
+import type { ExplainClient } from '../explain/explanation.js';
 import type { TableName } from '../fields/rows.js';
 import type { AppLogTask } from '../fields/services/service-rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';

@@ -4,9 +4,9 @@ import { MesoError } from '../../base/error.js';
 import { findFailedCheck } from '../../services/api/messages/failed-check.js';
 import type { AppReport, JobReport } from '../../services/api/reports.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
-import type { ExplainClient } from '../explain/explain-app.js';
 import { explainApp } from '../explain/explain-app.js';
 import { explainJob } from '../explain/explain-job.js';
+import type { ExplainClient } from '../explain/explanation.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { severityOfApp } from '../fields/services/app.js';
 import { severityOfRun } from '../fields/services/job.js';
@@ -48,13 +48,14 @@ export class ServiceDetailLoader {
     report: AppReport,
     signal: AbortSignal,
   ): Promise<Pick<AppDetail, 'explanation' | 'versions'>> {
-    const { id, problem, rollout, state, version } = report;
+    const { id, problem, verdict, version } = report;
     if (this.#versions[0]?.version !== version)
       this.#versions = describeVersions((await services.history(id, signal)).versions);
+    // A rollout is routine until an instance has to wait or fails a check.
+    const isUnderWay = verdict.code === 'starting' || verdict.code === 'stabilizing';
+    const isRoutine = isUnderWay && (problem ?? report.wait ?? report.instances?.find(findFailedCheck)) === undefined;
     const subject =
-      severityOfApp(report) === 'normal' || isRoutineRollout(report)
-        ? undefined
-        : [version, state, problem?.code, rollout?.state].join();
+      severityOfApp(report) === 'normal' || isRoutine ? undefined : [version, verdict.code, problem?.code].join();
     const explanation = await this.#explain(subject, (deadline) => explainApp(report, this.#client, deadline), signal);
     return { explanation, versions: this.#versions };
   }
@@ -110,26 +111,6 @@ export class ServiceDetailLoader {
   }
 }
 
-/** Whether the app is being deployed without any sign of a failure or a wait. */
-function isRoutineRollout(report: AppReport): boolean {
-  const {
-    awaitedSecret,
-    heldInstance,
-    instances = [],
-    problem,
-    reservations = [],
-    rollout,
-    updateBlocker,
-    wait,
-  } = report;
-  return (
-    rollout?.state === 'rolling' &&
-    (problem ?? wait ?? awaitedSecret ?? updateBlocker ?? heldInstance) === undefined &&
-    reservations.every(({ resize }) => resize === undefined) &&
-    instances.every((instance) => findFailedCheck(instance) === undefined)
-  );
-}
-
 function toServiceExplanation({
   commands = [],
   first_step = '',
@@ -144,7 +125,7 @@ function toServiceExplanation({
   };
 }
 
-/** The master denies WHY to role-bound accounts. Repeating the call would fill the audit log with denials. */
+/** A master before 0.3.0 denies WHY to role-bound accounts. Repeating the call would fill the audit log with denials. */
 function withCachedDenial(client: ExplainClient): ExplainClient {
   let denied: ReturnType<ExplainClient['why']> | undefined;
   return {

@@ -3,7 +3,7 @@
  */
 
 import type { ServicesClient } from '../../services/api/services-client.js';
-import type { ExplainClient } from '../explain/explain-app.js';
+import type { ExplainClient } from '../explain/explanation.js';
 import { appChangeAcceptedText, jobChangePrompt } from '../fields/services/change-prompts.js';
 import { changeApp, changeJob } from './change-services.js';
 import { ServicesFeed } from './services-feed.js';

@@ -8,7 +8,7 @@
  */
 
 import type { ServicesClient } from '../../services/api/services-client.js';
-import type { ExplainClient } from '../explain/explain-app.js';
+import type { ExplainClient } from '../explain/explanation.js';
 import { queueRow } from '../fields/services/app-rows.js';
 import { failureText, isForbidden } from './failure-text.js';
 import { ServiceDetailLoader } from './service-loader.js';

@@ -5,10 +5,10 @@
 import { sh } from '../../base/text/shell-word.js';
 import { createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import { suggestFailureRemedy } from '../../services/api/messages/failure-remedy.js';
 import { type LabelledCause, parseLabelledCause } from '../../wire/failure-cause.js';
 import { taskContainerId } from '../fields/entities/task-detail.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
-import { suggestFailureRemedy } from '../fields/services/failure-remedy.js';
 
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
 

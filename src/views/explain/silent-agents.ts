@@ -3,38 +3,42 @@
  * pings time out. Until then, the only symptom is an unanswered request.
  */
 import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import { AGENT_QUERY_TIMEOUT_MS, createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { isSchedulerCheck } from '../../services/api/definitions.js';
-import { findFailedCheck } from '../../services/api/messages/failed-check.js';
 import type { AppReport } from '../../services/api/reports.js';
+import type { WhyExplanation } from '../fields/health/problems.js';
 
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
 
 const MAX_AGENTS = 20;
-/** Matches errors that suggest an unreachable host. A refused connection or an HTTP status proves that it is up. */
-const UNREACHABLE_CAUSE = /no answer within|EHOSTUNREACH|EHOSTDOWN|ENETUNREACH|ETIMEDOUT/;
 
 /**
- * Returns the ids of the agents that answer neither the scheduler's checks of the app nor a request from this process.
- * For ready instances that the scheduler does not probe, the request from this process is the only evidence.
+ * Names an agent that answers neither the scheduler's checks of the app nor a request from this process. For ready
+ * instances that the scheduler does not probe, the request from this process is the only evidence.
  */
-export async function findUnresponsiveAgentIds(
+export async function explainSilentAgents(
   client: Client,
-  { instances = [], lastFailure, spec }: AppReport,
+  { instances = [], spec }: AppReport,
   signal: AbortSignal,
-): Promise<readonly string[]> {
+): Promise<WhyExplanation | undefined> {
   // The agent runs the other kinds of checks, so their results stop silently when it is cut off.
   const isProbed = spec.healthChecks.some(isSchedulerCheck);
-  const suspects = instances.flatMap((instance) => {
+  const suspects = instances.flatMap(({ health, isAgentAway, isReady, phase, place }) => {
     // An instance that is being killed has no check results any more.
-    const cause = instance.taskId === lastFailure?.taskId ? lastFailure.message : findFailedCheck(instance)?.cause;
-    const isSuspect = UNREACHABLE_CAUSE.test(cause ?? '') || (!isProbed && instance.isReady);
-    return instance.isAgentAway !== true && isSuspect ? (instance.place?.agentId ?? []) : [];
+    const isSuspect = isReady ? !isProbed : phase === 'stopping' || health.some((it) => !it.isAlive && it.isSilent);
+    return isAgentAway !== true && isSuspect && place !== undefined ? [[place.agentId, place.host] as const] : [];
   });
-  const agentIds = [...new Set(suspects)].slice(0, MAX_AGENTS);
-  const results = await Promise.all(agentIds.map((id) => isSilent(client, id, signal)));
-  return agentIds.filter((_, index) => results[index]);
+  const agents = [...new Map(suspects)].slice(0, MAX_AGENTS);
+  const results = await Promise.all(agents.map(([id]) => isSilent(client, id, signal)));
+  const host = agents[results.indexOf(true)]?.[1];
+  if (host === undefined) return undefined;
+  return {
+    summary: `${host} does not answer this command, so the instances there may be down. The master has not detected that.`,
+    first_step: 'Check that machine, its network and its agent, unless a firewall separates you from the agents.',
+    commands: [sh`mesoctl agent show ${host}`],
+  };
 }
 
 async function isSilent(client: Client, agentId: string, signal: AbortSignal): Promise<boolean> {

@@ -2,7 +2,7 @@
 
 import { formatAge, formatCount } from '../../base/text/format.js';
 import { replaceControlChars } from '../../base/text/sanitize.js';
-import { readyInstancesText } from '../fields/services/headlines.js';
+import { appStatusLabel, readyInstancesText } from '../fields/services/headlines.js';
 import type { JobRow, OverviewList, ServicesOverview } from '../fields/services/service-rows.js';
 
 const MAX_ALIGNED_WIDTH = 32;
@@ -12,7 +12,7 @@ export function serviceOverviewLines(overview: ServicesOverview | undefined, now
   if (overview === undefined) return [];
   const { apps, deployments, jobs, routes } = overview;
   return [
-    ...listLines('apps', apps, (app) => `${app.state}, ${readyInstancesText(app)}`),
+    ...listLines('apps', apps, (app) => `${appStatusLabel(app)}, ${readyInstancesText(app)}`),
     ...listLines('deployments', deployments, ({ done, text, wanted }) => `${done} of ${wanted} done. ${text}`),
     ...listLines('jobs', jobs, (job) => jobText(job, now)),
     ...listLines('routes', routes, ({ app, ready }) => `to ${app}, ${formatCount(ready)} ready`),

@@ -87,10 +87,10 @@ describe('an agent that does not re-register after a takeover', () => {
     expect(db).toMatchObject({ state: 'degraded', ready: 0, problem: { code: 'down', cause } });
     expect(web).toMatchObject({ state: 'degraded', ready: 2, problem: { code: 'degraded', cause } });
     expect(explainAppState(web)).toMatchObject({
-      summary: '2 of 3 instances of web are ready; one is on a2, which is not connected to the master.',
+      summary: 'web has 2 of 3 instances ready: its agent a2 is not connected to the master.',
       commands: ['mesoctl agent show a2'],
     });
-    expect(explainAppState(db).summary).toContain('3 are on a2');
+    expect(explainAppState(db).summary).toContain('a2 is not connected to the master. 3 instances are on agents');
     expect(chooseInstance(web, undefined).place?.agentId).not.toBe('a2');
     expect(listHostsNotReregistered(web, undefined)).toEqual(['a2']);
     const notFound = new MesoError('NOT_FOUND', 'no task');

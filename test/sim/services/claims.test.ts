@@ -81,7 +81,7 @@ describe('a gang that can never start', () => {
     sim.submit('train', { nodes });
     sim.submit('next');
     sim.advance(8_000);
-    expect(await sim.whyJob('train')).toMatchObject({ summary, first_step });
+    expect(await sim.whyJob('train')).toMatchObject({ summary: `${summary} It has waited for 12s.`, first_step });
     expect([sim.master.list(), sim.tasksOf('next').length]).toEqual([[], 1]);
   });
 });
@@ -99,7 +99,7 @@ describe('with the unused guarantee of another role', () => {
     sim.advance(8_000);
     expect(await sim.whyJob('all')).toEqual({
       summary:
-        'all needs 3 agents with 2 cpus, 128M mem: the resources are set aside for the guarantees of other roles.',
+        'all needs 3 agents with 2 cpus, 128M mem: the resources are set aside for the guarantees of other roles. It has waited for 10s.',
       first_step: 'Add agents, request less, or ask for lower guarantees of the other roles.',
       commands: ['mesoctl role list'],
     });
@@ -127,7 +127,7 @@ describe('with the unused guarantee of another role', () => {
       .map(({ state, reason, message, expected_at }) => [state, reason, message, expected_at]);
     expect(claims).toEqual([['HOLDING', 'QUOTA_HEADROOM', FREE_BUT_GUARANTEED, undefined]]);
     expect(await sim.whyJob('three')).toMatchObject({
-      summary: `three needs an agent with 2 cpus, 128M mem: ${FREE_BUT_GUARANTEED}.`,
+      summary: `three needs an agent with 2 cpus, 128M mem: ${FREE_BUT_GUARANTEED}. It has waited for 14s.`,
       first_step: WAIT_STEP,
     });
     sim.finish(sim.tasksOf('fill')[0] ?? '');

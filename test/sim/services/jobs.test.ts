@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import type { Run } from '../../../src/services/api/records/jobs.js';
-import { remedyForRun } from '../../../src/views/fields/services/run-remedy.js';
+import { adviseOnRun } from '../../../src/services/plan/run-advice.js';
 import { JobSimulation, jobSpec, type runSpec, schedule } from './job-simulation.js';
 
 const MINUTE = 60_000;
@@ -51,7 +51,8 @@ describe('a job', () => {
     tooLate.restart();
     tooLate.settle();
     expect(tooLate.ends).toEqual(['missed', 'missed', 'missed']);
-    for (const run of tooLate.runs) expect(remedyForRun(run)).toMatch(/raise --catch-up.*only the latest due run/);
+    for (const run of tooLate.runs)
+      expect(adviseOnRun(run, undefined)?.text).toMatch(/raise --catch-up.*only the latest due run/);
   });
 
   it.each([
@@ -183,7 +184,9 @@ describe('a run', () => {
     expect(world.runs).toMatchObject([
       { state: 'missed', message: 'no suitable offer before the start deadline: 1 of 1 offers had too few cpus' },
     ]);
-    expect(world.runs.map(remedyForRun)).toEqual([expect.stringContaining('longer than 600s, raise --max-wait')]);
+    expect(world.runs.map((run) => adviseOnRun(run, undefined)?.text)).toEqual([
+      expect.stringContaining('longer than 600s, raise --max-wait'),
+    ]);
   });
 
   it('is launched again without using an attempt if its launch was dropped', () => {

@@ -1,15 +1,19 @@
 /** Runs the services core against a real master core and allocator, in virtual time. It uses role `a` of `ClaimCluster`. */
+
 import { assertPresent } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { createWhyHandler, type WhyContext } from '../../../src/daemon/master/http/extension/why.js';
 import type { JobReport } from '../../../src/services/api/reports.js';
+import { withJobVerdict } from '../../../src/services/compat/add-verdicts.js';
 import type { ServicesEffect } from '../../../src/services/core/protocol/protocol.js';
+import { buildAppReport } from '../../../src/services/http/extension/apps.js';
 import { measureOffers } from '../../../src/services/placement/capacity.js';
 import { matchOffersInTimeSlices } from '../../../src/services/placement/matching/match-offers.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import type { RunSpec } from '../../../src/services/spec/job-spec.js';
-import { type ExplainClient, explainApp } from '../../../src/views/explain/explain-app.js';
+import { explainApp } from '../../../src/views/explain/explain-app.js';
 import { explainJob } from '../../../src/views/explain/explain-job.js';
+import type { ExplainClient } from '../../../src/views/explain/explanation.js';
 import type { WhyExplanation } from '../../../src/views/fields/health/problems.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -98,18 +102,13 @@ export class MasterSimulation {
     const { jobs } = this.world.core;
     const runs = jobs.runsOf(id).map((run) => ({ ...run, queued: jobs.queue.find(run.id) }));
     const report = { spec: { id, run: runs[0]?.spec.run, schedules: [] }, runs } as unknown as JobReport;
-    return explainJob(report, this.#client, this.world.unixMs, new AbortController().signal);
+    return explainJob(withJobVerdict(report), this.#client, this.world.unixMs, new AbortController().signal);
   }
 
-  /** Explains an app that has one waiting instance. */
   whyApp(id: string): Promise<WhyExplanation> {
-    const { spec } = assertPresent(this.world.core.view.apps.get(id), 'the app exists');
-    const report = { id, spec, wait: { count: 1, delayLeftMs: 0, offers: { rejects: [] } } };
-    return explainApp(
-      report as unknown as Parameters<typeof explainApp>[0],
-      this.#client,
-      new AbortController().signal,
-    );
+    const { view } = this.world.core;
+    const report = buildAppReport(view, assertPresent(view.apps.get(id), 'the app exists'), [], this.world.unixMs);
+    return explainApp(report, this.#client, new AbortController().signal);
   }
 
   async why(call: api.Call_Why): Promise<api.Response_Why> {

@@ -1,7 +1,9 @@
 /** What agents report about a task reaches readiness, `app show` and `why`, also after a takeover. */
+
 import { expect, it } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
+import { withJobVerdict } from '../../../src/services/compat/add-verdicts.js';
 import { buildAppReport, buildInstanceReports } from '../../../src/services/http/extension/apps.js';
 import { applyRunStatus, newRun, placeRun } from '../../../src/services/jobs/run.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
@@ -56,7 +58,7 @@ it("an instance is ready only while the image's HEALTHCHECK passes", () => {
   takeOver();
   expect(report().instances).toMatchObject([{ isReady: true, isHealthy: true }]);
   update('TASK_RUNNING', { ...labels, healthy: false, message: 'exit 1' });
-  expect(explainAppState(report()).summary).toContain('does not pass its checks: exit 1');
+  expect(explainAppState(report()).summary).toContain('a health check fails: exit 1');
   update('TASK_KILLED', { ...labels, healthy: false });
   expect(report().lastFailure?.message).toContain("exit 1 (the image's HEALTHCHECK)");
 });
@@ -123,7 +125,7 @@ it.each([...CAUSES, ['--kill-after', {}]])('why job says "%s"', (remedy, status)
     { task_id: { value: placed.taskId }, state: 'TASK_FAILED', ...status },
     5,
   );
-  expect(explainJobState({ spec, version: VERSION, runs: [run] }, 9).first_step).toContain(remedy);
+  expect(explainJobState(withJobVerdict({ spec, version: VERSION, runs: [run] }), 9).first_step).toContain(remedy);
 });
 
 it('why job suggests no log for a run that waits or whose launch failed', () => {
@@ -132,5 +134,7 @@ it('why job suggests no log for a run that waits or whose launch failed', () => 
   const placed = placeRun(waiting, { agentId: 'S1', host: 'a1', values: {}, ports: [], launchedAt: 0 });
   const status = { state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED' } as const;
   for (const run of [waiting, applyRunStatus(placed, { task_id: { value: placed.taskId }, ...status }, 5)])
-    expect(explainJobState({ spec, version: VERSION, runs: [run] }, 9).commands?.join()).not.toContain('logs');
+    expect(explainJobState(withJobVerdict({ spec, version: VERSION, runs: [run] }), 9).commands?.join()).not.toContain(
+      'logs',
+    );
 });

@@ -6,6 +6,7 @@ import { selectLogStreams } from '../../../src/cli/task/task-logs.js';
 import { compareApps } from '../../../src/services/api/app-order.js';
 import { describeChange } from '../../../src/services/api/messages/describe-change.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
+import { withAppVerdict } from '../../../src/services/compat/add-verdicts.js';
 import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { plainCellFormatContext } from '../../../src/views/fields/field.js';
@@ -164,7 +165,7 @@ describe('output of the app commands', () => {
       .map((report) => toListedApp(report, undefined));
     expect(rows.map(({ key }) => key)).toEqual(['/shop/web', '/z', '/a']);
     const cells = APP_COLUMNS.map((column) => rows[0] && column.text(rows[0], plainCellFormatContext(NOW)));
-    expect(cells).toEqual(['shop/web', 'degraded', '0/1', '1', '128M', '-', '60s']);
+    expect(cells).toEqual(['shop/web', 'down', '0/1', '1', '128M', '-', '60s', 'starting']);
   });
 
   test('matches the JSON schemas', () => {
@@ -175,7 +176,7 @@ describe('output of the app commands', () => {
 
   test('shows the last failure and the unhealthy instances of a degraded app', () => {
     const text = describeApp(bad, NOW);
-    expect(text).toMatch(/^shop\/web degraded, 0 of 1 ready\n/);
+    expect(text).toMatch(/^shop\/web down, 0 of 1 ready \(starting\)\n/);
     expect(text).toContain('LAST FAILURE  exit 3 on node-1, 60s ago');
     expect(text).toMatch(/7f3a0000 {2}not ready {2}bad {5}node-1 {2}31000 /);
   });
@@ -205,17 +206,18 @@ describe('output of the app commands', () => {
 
   test('explains the state of an app and suggests a command', () => {
     expect(explainAppState(bad)).toMatchObject({
-      summary: '0 of 1 instances of shop/web are ready; one on node-1 does not pass its checks: GET /health: 503.',
+      summary: 'shop/web has 0 of 1 instance ready: a health check fails: GET /health: 503. Last failure: exit 3.',
       commands: ['mesoctl app logs shop/web'],
     });
-    expect(explainAppState({ ...bad, instances: [{ ...instance, health: [] }] }).summary).toMatch(
+    const summaryWith = (more: Partial<AppReport>) =>
+      explainAppState(withAppVerdict({ ...bad, ...more }, Date.now())).summary;
+    expect(summaryWith({ instances: [{ ...instance, health: [], readiness: { name: 'r', isReady: false } }] })).toMatch(
       / has not passed its checks yet\. Last failure: exit 3\.$/,
     );
     const offers = { processed: 0, unused: 0, rejects: [] };
-    const wait = { count: 1, since: 0, delayLeftMs: 3000, offers };
-    expect(explainAppState({ ...bad, wait }).summary).toBe(
-      '1 instance of shop/web will restart in 3s, because its tasks keep exiting: exit 3.',
+    expect(summaryWith({ wait: { count: 1, since: 0, delayLeftMs: 3000, offers } })).toBe(
+      'shop/web has 0 of 1 instance ready: exit 3. It restarts in 3s.',
     );
-    expect(explainAppState(reportOf({})).summary).toBe('web is running: 1 of 1 ready.');
+    expect(explainAppState(reportOf({})).summary).toBe('web has 1 of 1 instance ready.');
   });
 });

@@ -5,7 +5,8 @@ import { describeApp } from '../../../src/cli/app/show-app.js';
 import { describeChange } from '../../../src/services/api/messages/describe-change.js';
 import { dueTimeText } from '../../../src/services/api/messages/due-time.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
-import { type ExplainClient, explainApp, explainAppState } from '../../../src/views/explain/explain-app.js';
+import { explainApp, explainAppState } from '../../../src/views/explain/explain-app.js';
+import type { ExplainClient } from '../../../src/views/explain/explanation.js';
 import { appRow, instanceRows } from '../../../src/views/fields/services/app-rows.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { reportOf, VERSION } from './fixtures.js';
@@ -34,10 +35,10 @@ test('an outdated app is shown with the command that finishes its deployment', (
   const text = '1 instance still runs an earlier definition';
   expect(describeApp(report, AT / 1000)).toMatch(new RegExp(`^web outdated, .*${text}`, 's'));
   expect(explainAppState(report)).toMatchObject({
-    summary: expect.stringContaining(text),
+    summary: expect.stringContaining('the deployment was cancelled'),
     commands: ['mesoctl app resume web', 'mesoctl app abort web'],
   });
-  expect(appRow(report).note).toContain('Finish the deployment: mesoctl app resume web');
+  expect(appRow(report).note).toBe('web: the deployment was cancelled.');
   expect(describeChange(report, report.spec).hasChanges).toBe(true);
   expect(schemaErrors('app-list', [appToJson(report)])).toEqual([]);
 });
@@ -86,18 +87,18 @@ test('why does not blame the health check of a task that is being killed', () =>
   const health = [{ isAlive: false, consecutiveFailures: 1, lastFailureCause: 'connect ECONNREFUSED' }];
   const instances = [instanceOf(1, { isReady: false, health, task: { state: 'TASK_KILLING', addresses: [] } })];
   expect(explainAppState(reportOf({}, { ready: 0, instances }))).toMatchObject({
-    summary: expect.stringContaining('one on node-1 is being killed'),
+    summary: expect.stringContaining('its task on node-1 is being killed'),
     commands: ['mesoctl agent show node-1'],
   });
 });
 
 test.each([
-  ['connect ECONNREFUSED', 'listens on the checked port'],
-  ['status 500', 'Check its logs'],
-])('why suggests a first step for a health check that fails with "%s"', (lastFailureCause, step) => {
-  const health = [{ isAlive: false, consecutiveFailures: 1, lastFailureCause }];
+  [{ protocol: 'TCP' }, 'listens on the checked port'],
+  [{ protocol: 'COMMAND', command: { value: 'true' } }, 'Check its logs'],
+])('why suggests a first step for the failing check %j', (check, step) => {
+  const health = [{ isAlive: false, consecutiveFailures: 1, lastFailureCause: 'connect ECONNREFUSED' }];
   const instances = [instanceOf(1, { isReady: false, health })];
-  expect(explainAppState(reportOf({}, { ready: 0, instances })).first_step).toContain(step);
+  expect(explainAppState(reportOf({ healthChecks: [check] }, { ready: 0, instances })).first_step).toContain(step);
 });
 
 describe('why app, while a replacement waits for an offer', () => {
@@ -112,13 +113,15 @@ describe('why app, while a replacement waits for an offer', () => {
     const report = reportOf({}, { ready: 0, wait, instances, lastFailure: { ...failure, state: 'TASK_KILLED' } });
     return (await explainApp(report, client, new AbortController().signal)).summary;
   };
-  const WAITING = '1 instance of web is waiting for an agent. It fits on node-1.';
+  const WAITING = 'web has 0 of 1 instance ready: no agent has offered resources for it.';
 
   test('names the failure of its predecessor', async () => {
-    expect(await summaryAfterFailureOf(VERSION)).toBe(`${WAITING} Last failure: health check failed.`);
+    expect(await summaryAfterFailureOf(VERSION)).toBe(
+      `${WAITING} Last failure: health check failed. It fits on node-1.`,
+    );
   });
 
   test('omits the failure of an earlier definition', async () => {
-    expect(await summaryAfterFailureOf('old')).toBe(WAITING);
+    expect(await summaryAfterFailureOf('old')).toBe(`${WAITING} It fits on node-1.`);
   });
 });

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { describeJob } from '../../../src/cli/job/show-job.js';
 import { describeWaitReason } from '../../../src/services/api/messages/queue-messages.js';
+import { withJobVerdict } from '../../../src/services/compat/add-verdicts.js';
 import { explainJob, explainJobState } from '../../../src/views/explain/explain-job.js';
 import { QUEUED_GANG } from '../../harness/batch-reports.js';
 import { jobOf } from '../../harness/fake-services.js';
@@ -13,9 +14,9 @@ test('why job reports unreachable tasks of a run, and works if the master cannot
     .mockResolvedValueOnce({ list: { total: 1 } })
     .mockRejectedValueOnce(new Error('501'));
   const client = { accessToAgent: vi.fn(), callExtension, find: vi.fn().mockResolvedValue({}), why: vi.fn() };
-  const explain = () => explainJob({ ...job, runs }, client, Date.now(), new AbortController().signal);
+  const explain = () => explainJob(withJobVerdict({ ...job, runs }), client, Date.now(), new AbortController().signal);
   expect((await explain()).summary).toContain('1 task whose agent is unreachable');
-  expect((await explain()).summary).toContain('train has been running');
+  expect((await explain()).summary).toContain('train is running');
 });
 
 test('a claim whose agents were used up is described as pending', () => {
@@ -26,9 +27,9 @@ test('a claim whose agents were used up is described as pending', () => {
 test('job show marks an unreachable member, and why job suggests no logs on a lost agent', () => {
   const job = jobOf('train', 'failed', 1);
   const member = { index: 7, state: 'running', attempt: 1, taskId: 't', isAgentLost: true } as const;
-  expect(describeJob(job, Date.now(), [member])).toMatch(/7 +unreachable/);
+  expect(describeJob(withJobVerdict(job), Date.now(), [member])).toMatch(/7 +unreachable/);
   const runs = job.runs.map((run) => ({ ...run, failedIndex: 7, isAgentLost: true as const }));
-  expect(explainJobState({ ...job, runs }, Date.now()).commands).toEqual(['mesoctl job retry train']);
+  expect(explainJobState(withJobVerdict({ ...job, runs }), Date.now()).commands).toEqual(['mesoctl job retry train']);
 });
 
 test.each([
@@ -46,5 +47,17 @@ test('why job names the last failure and the time of the retry during a backoff'
   const queued = { ...QUEUED_GANG, since, reason: { type: 'backoff', until: since + 60_000 } } as const;
   const waiting = { state: 'waiting', endedAt: undefined, message: 'rank 1 failed', queued } as const;
   const runs = job.runs.map((run) => ({ ...run, ...waiting }));
-  expect(explainJobState({ ...job, runs }, since).summary).toContain(': rank 1 failed. It retries at 03:27.');
+  expect(explainJobState(withJobVerdict({ ...job, runs }), since).summary).toMatch(
+    /^train retries at 03:27\. .*: rank 1 failed\.$/,
+  );
+});
+
+test("why job asks the master about the run's constraints", async () => {
+  const job = jobOf('train', 'failed', 1);
+  const spec = { ...job.spec, run: { ...job.spec.run, constraints: [['rack', 'IS', 'b2'] as const] } };
+  const runs = job.runs.map((run) => ({ ...run, spec, state: 'waiting' as const, endedAt: undefined }));
+  const client = { accessToAgent: vi.fn(), callExtension: vi.fn(), find: vi.fn(), why: vi.fn() };
+  client.why.mockResolvedValue({ summary: '' });
+  await explainJob(withJobVerdict({ ...job, spec, runs }), client, Date.now(), new AbortController().signal);
+  expect(JSON.stringify(client.why.mock.calls[0]?.[0].constraints)).toContain('b2');
 });

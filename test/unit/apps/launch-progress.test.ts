@@ -9,5 +9,5 @@ test('why app shows the progress of the download that a starting instance waits 
   const instance = { ...names, version: VERSION, phaseSince: 0, place, health: [], isReady: false };
   const task = { state: 'TASK_STARTING', addresses: [], message } as const;
   const report = reportOf({}, { ready: 0, instances: [{ ...instance, phase: 'starting', task }] });
-  expect(explainAppState(report).summary).toContain(`On node-1: ${message}.`);
+  expect(explainAppState(report).summary).toContain(`on node-1: ${message}.`);
 });

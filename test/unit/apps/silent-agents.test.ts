@@ -5,13 +5,12 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { explainAppState } from '../../../src/views/explain/explain-app.js';
-import { findUnresponsiveAgentIds } from '../../../src/views/explain/silent-agents.js';
+import { explainApp } from '../../../src/views/explain/explain-app.js';
 import { instanceOf } from '../../harness/fake-services.js';
 import { reportOf } from './fixtures.js';
 
 /** Without `lastFailureCause`, the instance is ready and has no check. */
-async function explain(lastFailureCause: string | undefined, doesAgentAnswer: boolean) {
+async function explain(lastFailureCause: string | undefined, doesAgentAnswer: boolean, isSilent?: true) {
   const server = createServer((_, response) => doesAgentAnswer && response.end()).listen(0, '127.0.0.1');
   onTestFinished(() => {
     server.closeAllConnections();
@@ -21,26 +20,21 @@ async function explain(lastFailureCause: string | undefined, doesAgentAnswer: bo
   const { port } = server.address() as AddressInfo;
   const agent = { agent_id: { value: 'S1' }, state: 'ACTIVE', ip: '127.0.0.1', port } as const;
   const client = { accessToAgent: () => undefined, find: () => Promise.resolve({ matches: [{ agent }] }) };
-  const health = [{ isAlive: false, consecutiveFailures: 4, lastFailureCause }];
+  const health = [{ isAlive: false, consecutiveFailures: 4, lastFailureCause, isSilent }];
   const instances = [instanceOf('/web', 0, { isReady: false, health })];
   const report =
     lastFailureCause === undefined
       ? reportOf({}, { ready: 1, wanted: 1, instances: [instanceOf('/web', 0, { isReady: true, health: [] })] })
       : reportOf({}, { ready: 0, instances, areHealthKillsHeld: true });
-  return explainAppState(report, await findUnresponsiveAgentIds(client, report, new AbortController().signal));
+  return explainApp(report, client as never, new AbortController().signal);
 }
 
-test.each(['no answer within 2 s', 'connect EHOSTUNREACH'])(
-  'blames an unresponsive agent for "%s", and suggests no logs',
-  async (cause) => {
-    expect(await explain(cause, false)).toMatchObject({
-      summary: expect.stringMatching(
-        /responds neither to health checks nor to this command.*not killing unhealthy tasks/,
-      ),
-      commands: ['mesoctl agent show node-017.example.org'],
-    });
-  },
-);
+test('blames an unresponsive agent if the check got no sign of life, and suggests no logs', async () => {
+  expect(await explain('any text', false, true)).toMatchObject({
+    summary: expect.stringMatching(/not killing unhealthy tasks.*does not answer this command/),
+    commands: ['mesoctl agent show node-017.example.org'],
+  });
+});
 
 test('contacts the agents of an app without checks before it reports that all is well', async () => {
   expect(await explain(undefined, false)).toMatchObject({
@@ -51,11 +45,11 @@ test('contacts the agents of an app without checks before it reports that all is
 });
 
 test.each([
-  ['the agent answers', 'no answer within 2 s', true],
-  ['the task answered the check', 'status 404', false],
-])('blames the check if %s', async (_, cause, doesAgentAnswer) => {
-  expect(await explain(cause, doesAgentAnswer)).toMatchObject({
-    summary: expect.stringContaining(`does not pass its checks: ${cause}`),
+  ['the agent answers', 'no answer within 2 s', true, true],
+  ['the task answered the check', 'status 404', false, undefined],
+] as const)('blames the check if %s', async (_, cause, doesAgentAnswer, isSilent) => {
+  expect(await explain(cause, doesAgentAnswer, isSilent)).toMatchObject({
+    summary: expect.stringContaining(`a health check fails: ${cause}`),
     commands: ['mesoctl app logs web'],
   });
 });

@@ -4,13 +4,10 @@ import { describeApp } from '../../../src/cli/app/show-app.js';
 import { formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
 import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
+import { withAppVerdict } from '../../../src/services/compat/add-verdicts.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { appRow } from '../../../src/views/fields/services/app-rows.js';
-import {
-  explainHeldInstance,
-  explainVolumeWait,
-  unmountedVolumeWarnings,
-} from '../../../src/views/fields/services/app-volumes.js';
+import { unmountedVolumeWarnings } from '../../../src/views/fields/services/app-volumes.js';
 import { appChangePrompt } from '../../../src/views/fields/services/change-prompts.js';
 import { residentSpec } from '../../sim/services/resident-simulation.js';
 
@@ -29,7 +26,7 @@ function reportOf(reservation: Partial<ReservationStatus>, more: Partial<AppRepo
     health: [],
     isReady: false,
   };
-  return {
+  const report: Omit<AppReport, 'verdict'> = {
     ...{ id: '/db', state: 'waiting', spec: residentSpec('/db'), version: VERSION, versions: [{ version: VERSION }] },
     ...{ wanted: 1, ready: 0, addresses: [], deployments: [], wait },
     instances: [{ ...instance, phase: 'waiting', taskId: `${ID}._app.2` }],
@@ -47,12 +44,13 @@ function reportOf(reservation: Partial<ReservationStatus>, more: Partial<AppRepo
     ],
     ...more,
   };
+  return withAppVerdict(report, 60_000);
 }
 
 it('reports on which agent an instance waits for its volumes, and why', () => {
   const report = reportOf({ obstacle: 'draining' });
-  expect(explainVolumeWait(report)).toMatchObject({
-    summary: 'Instance 7f3a0000 of db is waiting for its volumes on node-1, which is drained or deactivated.',
+  expect(explainAppState(report)).toMatchObject({
+    summary: 'db has 0 of 1 instance ready: its volumes are on node-1, which is drained or deactivated.',
     commands: ['mesoctl agent reactivate node-1'],
   });
   const shown = describeApp(report, 60);
@@ -61,14 +59,15 @@ it('reports on which agent an instance waits for its volumes, and why', () => {
 });
 
 it('does not blame the agent for a back-off', () => {
-  expect(explainVolumeWait(reportOf({}, { wait: { ...wait, delayLeftMs: 5000 } }))).toBeUndefined();
+  expect(explainAppState(reportOf({})).summary).toContain('node-1, which has not offered them yet');
+  expect(explainAppState(reportOf({}, { wait: { ...wait, delayLeftMs: 5000 } })).summary).not.toContain('node-1');
 });
 
 it('reports why volumes could not be created', () => {
   const failure = { appId: '/db', taskId: `${ID}._app.1`, host: 'node-1', message: '', version: VERSION, at: 0 };
   const more = { instances: [], lastFailure: { ...failure, state: 'TASK_ERROR' } } as const;
-  expect(explainVolumeWait(reportOf({ state: 'failed', reason: 'no space left' }, more))?.summary).toBe(
-    'The volumes of db could not be created on node-1: no space left.',
+  expect(explainAppState(reportOf({ state: 'failed', reason: 'no space left' }, more))?.summary).toBe(
+    'db has 0 of 1 instance ready: its volumes could not be created on node-1: no space left.',
   );
 });
 
@@ -79,7 +78,7 @@ it('warns of data loss before an app with volumes is deleted in top or the web U
 });
 
 it('explains that an instance waits for an unfinished import', () => {
-  expect(explainVolumeWait(reportOf({ isImporting: true }))?.summary).toContain('an import into its volumes on node-1');
+  expect(explainAppState(reportOf({ isImporting: true }))?.summary).toContain('an import into its volumes on node-1');
 });
 
 it('grows and adds volumes with the flags of app set', () => {
@@ -94,7 +93,7 @@ it('grows and adds volumes with the flags of app set', () => {
 });
 
 it('suggests commands that end the wait at the outdated copy of a move', () => {
-  expect(explainVolumeWait(reportOf({ isOutdated: true }))).toMatchObject({
+  expect(explainAppState(reportOf({ isOutdated: true }))).toMatchObject({
     first_step: expect.stringContaining('export it to a file'),
     commands: ['mesoctl volume export db/7f3a0000 FILE', 'mesoctl volume import db/7f3a0000 FILE --replace'],
   });
@@ -109,14 +108,14 @@ it('warns of the volumes that a rollback has unmounted', () => {
 
 it('names a full disk as the cause, and suggests no command that the master refuses', () => {
   const full = 'the disk containing /var/lib/mesoctl is full';
-  expect(explainVolumeWait(reportOf({ obstacle: 'draining', full }))).toMatchObject({
+  expect(explainAppState(reportOf({ obstacle: 'draining', full }))).toMatchObject({
     summary: expect.stringContaining(`on node-1, which is full (${full})`),
     commands: ['mesoctl agent show node-1', 'mesoctl volume list --agent node-1'],
   });
 });
 
 it.each(['absent', 'away'] as const)('offers a backup before a wipe if the agent is %s', (obstacle) => {
-  expect(explainVolumeWait(reportOf({ obstacle }))?.commands?.slice(-3)).toEqual([
+  expect(explainAppState(reportOf({ obstacle }))?.commands?.slice(-3)).toEqual([
     'mesoctl app scale db 0',
     'mesoctl volume import db/7f3a0000 FILE --agent AGENT',
     'mesoctl app wipe db/7f3a0000',
@@ -128,14 +127,16 @@ it('promises no replacement for an instance with volumes whose machine has died'
   const running = instances.map((one) => ({ ...one, phase: 'running', place: reservations[0]?.place }) as const);
   const reportWith = (more: object) =>
     reportOf({ obstacle: 'away' }, { wait: undefined, instances: running.map((one) => ({ ...one, ...more })) });
-  expect(explainAppState(reportWith({}), ['S1']).first_step).toContain('are not replaced');
-  expect(explainVolumeWait(reportWith({ isAgentAway: true }))?.first_step).toContain('not replaced automatically');
+  expect(explainAppState(reportWith({ phase: 'unreachable' })).first_step).toContain('not replaced automatically');
+  expect(explainAppState(reportWith({ isAgentAway: true }))?.first_step).toContain('not replaced automatically');
 });
 
 it('explains why an update leaves a task running', () => {
   const heldInstance = { instanceId: ID, host: 'node-1', obstacle: 'draining' } as const;
-  expect(explainHeldInstance(reportOf({}, { heldInstance }))).toMatchObject({
-    summary: expect.stringContaining('keeps running its old definition: its task could not start again on node-1'),
+  expect(explainAppState(reportOf({}, { heldInstance, wait: undefined }))).toMatchObject({
+    summary: expect.stringContaining(
+      'keeps running its old definition, because its task could not start again on node-1',
+    ),
     commands: ['mesoctl agent reactivate node-1'],
   });
 });
@@ -145,8 +146,8 @@ it.each([
   [true, '--agent node-2'],
 ] as const)('suggests importing the newer copy after a snapshot restore (deleted: %s)', (isMissing, target) => {
   const restoreHold = { otherCopies: [{ instanceId: 'db.instance-c01d0000-2', host: 'node-2' }] };
-  expect(explainVolumeWait(reportOf({ isMissing, restoreHold }))).toMatchObject({
-    summary: expect.stringMatching(/7f3a0000 .* on node-1 .* c01d0000 on node-2/),
+  expect(explainAppState(reportOf({ isMissing, restoreHold }))).toMatchObject({
+    summary: expect.stringMatching(/on node-1 .* c01d0000 on node-2/),
     commands: ['mesoctl volume export db/c01d0000 FILE', `mesoctl volume import db/7f3a0000 FILE ${target}`],
   });
 });

@@ -80,6 +80,7 @@ describe('a single probe', () => {
     expect(await probe(check(port, { ...HEALTH, timeoutSeconds: 0.05 }), never)).toEqual({
       isGood: false,
       cause: 'no answer within 0.05 s',
+      isSilent: true,
     });
     await new Promise((resolve) => server.close(resolve));
     expect(await probe(check(port, HEALTH), never)).toMatchObject({

@@ -4,6 +4,7 @@ import { vi } from 'vitest';
 import { compareApps } from '../../../src/services/api/app-order.js';
 import type { App } from '../../../src/services/api/records/apps.js';
 import type { AppReport, JobReport } from '../../../src/services/api/reports.js';
+import { withAppVerdict, withJobVerdict } from '../../../src/services/compat/add-verdicts.js';
 import {
   appDetailUpdate,
   appListUpdate,
@@ -108,7 +109,14 @@ export class ServicesDriver extends Driver {
     return this;
   }
 
+  /** Adds verdicts, as the client does. */
+  #judge(): void {
+    for (const [id, app] of this.apps) this.apps.set(id, withAppVerdict(app, NOW_MS));
+    for (const [id, job] of this.jobs) this.jobs.set(id, withJobVerdict(job));
+  }
+
   #publishOverview(): void {
+    this.#judge();
     const head = <Row>(rows: readonly Row[]) => ({ total: rows.length, rows });
     const apps = [...this.apps.values()].sort(compareApps);
     const overview = toServicesOverview({
@@ -122,6 +130,7 @@ export class ServicesDriver extends Driver {
   }
 
   #updateOf(topic: ServicesTopic): ServicesUpdate {
+    this.#judge();
     if ('id' in topic)
       return topic.kind === 'app'
         ? detailUpdateOf(this.apps.get(topic.id))

@@ -3,14 +3,8 @@
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { isDownloadMessage } from '../../../wire/download-progress.js';
 
-const MESSAGE_PREFIX = 'The task was killed because its launch made no progress for ';
-
 /** Formats the message for a launch timeout. `lastMessage` comes from the task's last status update. */
 export function launchTimeoutMessage(timeoutMs: number, lastMessage: string | undefined): string {
   const progress = isDownloadMessage(lastMessage) ? ` (${lastMessage})` : '';
-  return `${MESSAGE_PREFIX}${formatElapsedMs(timeoutMs)}${progress}. Check its agent, or raise --task-launch-timeout`;
-}
-
-export function isLaunchTimeoutMessage(message: string): boolean {
-  return message.startsWith(MESSAGE_PREFIX);
+  return `The task was killed because its launch made no progress for ${formatElapsedMs(timeoutMs)}${progress}. Check its agent, or raise --task-launch-timeout`;
 }

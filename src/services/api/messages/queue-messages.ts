@@ -7,8 +7,10 @@ import {
   formatMegabytes,
   formatScalar,
 } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
 import type { ClaimProgress, QueuedRun, TaskSize, WaitReason } from '../records/queues.js';
 import { jobIdFromRunId, runIdFromTaskId } from '../records/run-id.js';
+import type { Advice } from '../verdict.js';
 
 const MAX_NAMED = 3;
 const RESOURCES = ['gpus', 'cpus', 'mem', 'disk'] as const;
@@ -32,8 +34,18 @@ export function canNeverStart({ needs, reason }: QueuedRun): boolean {
   return reason.type === 'too-large' || (reason.type === 'no-claims' && needs.isGang);
 }
 
-/** Starts the message of a run for which `canNeverStart` was true at its start deadline. Clients match it. */
-export const UNSCHEDULABLE_PREFIX = 'unschedulable at the start deadline';
+const QUOTA_STEPS = {
+  'limit-used': 'Wait for other work of the role to finish, or ask for a higher limit.',
+  'exceeds-limit': 'Request less, or ask for a higher limit.',
+  'headroom-used': 'Wait for other tasks to finish, add agents, or ask for lower guarantees of the other roles.',
+  'exceeds-headroom': 'Add agents, request less, or ask for lower guarantees of the other roles.',
+} as const;
+
+/** Advises on work that waits for its role's limit, or for the headroom that the guarantees of other roles leave. */
+export function adviseOnQuota(role: string, cause: keyof typeof QUOTA_STEPS): Advice {
+  const isLimit = cause === 'limit-used' || cause === 'exceeds-limit';
+  return { text: QUOTA_STEPS[cause], commands: [isLimit ? sh`mesoctl role show ${role}` : 'mesoctl role list'] };
+}
 
 /** Returns a phrase that follows the name of the job or run, such as "waits for render/k3x9ab". */
 export function describeWaitReason({ needs, reason, role, since }: QueuedRun): string {

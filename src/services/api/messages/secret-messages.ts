@@ -1,6 +1,8 @@
-/** Formats the state of secrets for histories, problems and commands. Each text is a clause without a final period. */
+/** Formats the state of secrets for histories, problems and commands. Each description is a clause without a final period. */
+import { sh } from '../../../base/text/shell-word.js';
 import { type SecretVersions, secretVersionIn } from '../../spec/secrets/secret-references.js';
 import type { SecretStatus, UnavailableSecret } from '../records/secrets.js';
+import type { Advice } from '../verdict.js';
 
 /** Keeps a history message within its limit of 1,000 characters, also with the longest names. */
 const MAX_LISTED_CHANGES = 4;
@@ -26,6 +28,20 @@ export function describeUnavailableSecret({ name, reason, role, version }: Unava
     case 'no-version':
       return `secret ${name} has no version ${version}`;
   }
+}
+
+export function adviseOnSecret({ name, reason, role, version }: UnavailableSecret): Required<Advice> {
+  const show = sh`mesoctl secret show ${name}`;
+  if (reason === 'unknown')
+    return { text: "Wait. If this lasts, the scheduler's log has the cause.", commands: ['mesoctl master list'] };
+  if (reason === 'missing')
+    return {
+      text: 'Create the secret. If it exists, add the role to its other roles with --keep-value.',
+      commands: [show, sh`mesoctl secret set ${name} --role ${role}`],
+    };
+  return version === undefined
+    ? { text: 'Set the secret again.', commands: [sh`mesoctl secret set ${name}`] }
+    : { text: `Name another version in the definition, or remove "@${version}".`, commands: [show] };
 }
 
 /** Describes an app's progress towards the newest version. Undefined if no restart is outstanding. */

@@ -128,6 +128,8 @@ export interface HealthResult {
   readonly lastSuccessAt?: number | undefined;
   readonly lastFailureAt?: number | undefined;
   readonly lastFailureCause?: string | undefined;
+  /** True if the host gave no sign of life in the last failed check. Reported since 0.3.0. */
+  readonly isSilent?: true | undefined;
 }
 
 export interface ReadinessResult {

@@ -104,6 +104,8 @@ export interface Run {
   readonly endedAt?: number | undefined;
   readonly exitStatus?: number | undefined;
   readonly cause?: FailureCause | undefined;
+  /** True if the run reached its start deadline while it could not have started on an idle cluster either. */
+  readonly isUnschedulable?: true | undefined;
   /** True if the launch failed because of the image. */
   readonly isImageUnavailable?: true | undefined;
   /** The grace period that expired before the agent sent SIGKILL. */
@@ -144,7 +146,15 @@ export interface OutcomeCounts {
 export interface RunMember
   extends Pick<
     Run,
-    'state' | 'attempt' | 'taskId' | 'preemptions' | 'exitStatus' | 'cause' | 'message' | 'isAgentLost'
+    | 'state'
+    | 'attempt'
+    | 'taskId'
+    | 'preemptions'
+    | 'exitStatus'
+    | 'cause'
+    | 'message'
+    | 'isAgentLost'
+    | 'isDownloading'
   > {
   readonly index: number;
   readonly agentId?: string | undefined;
@@ -169,4 +179,15 @@ export function isRunBlocked({ blockedBy, state }: Run): boolean {
 export function hasWaitingTask(run: Run): boolean {
   const { ending, members, state } = run;
   return state === 'waiting' || ((members?.waiting ?? 0) > 0 && ending === undefined && !isRunFinished(run));
+}
+
+/** Returns the run whose verdict is that of the job. `runs` has the active ones and then the finished ones, newest first. */
+export function findDecidingRun<One extends Run>(runs: readonly One[]): One | undefined {
+  return runs.find(({ state }) => state !== 'skipped') ?? runs[0];
+}
+
+/** Returns whether the run's current task has a log. A task that was never launched has none. */
+export function hasLog({ cause, place, startedAt }: Run): boolean {
+  const hasFailedLaunch = cause === 'launch' || (cause === 'docker-engine' && startedAt === undefined);
+  return place !== undefined && !hasFailedLaunch;
 }

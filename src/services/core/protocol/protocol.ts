@@ -133,6 +133,8 @@ export interface ProbeResult {
   /** Index into `healthChecks`, or 'readiness'. */
   readonly check: number | 'readiness';
   readonly isGood: boolean;
+  /** True if the host gave no sign of life. A refused connection or an HTTP status proves that it is up. */
+  readonly isSilent?: true | undefined;
   readonly cause?: string | undefined;
   readonly status?: number | undefined;
   readonly contentType?: string | undefined;

@@ -129,7 +129,7 @@ function outcomeOf({ isGood, status }: ProbeResult): ProbeOutcome {
   return status === undefined ? 'unanswered' : 'failed';
 }
 
-function resultAfter(before: HealthResult, { isGood, cause }: HealthCheckReport, at: number): HealthResult {
+function resultAfter(before: HealthResult, { isGood, cause, probe }: HealthCheckReport, at: number): HealthResult {
   if (isGood)
     return {
       ...before,
@@ -144,6 +144,7 @@ function resultAfter(before: HealthResult, { isGood, cause }: HealthCheckReport,
     consecutiveFailures: before.consecutiveFailures + 1,
     lastFailureAt: at,
     lastFailureCause: cause,
+    isSilent: probe?.isSilent,
   };
 }
 

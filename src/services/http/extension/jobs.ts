@@ -4,13 +4,12 @@
  */
 
 import { isJsonObject } from '../../../base/json-object.js';
-import { isRunFinished, type Job, type Run, type RunMember } from '../../api/records/jobs.js';
+import { findDecidingRun, isRunFinished, type Job, type Run, type RunMember } from '../../api/records/jobs.js';
 import type { JobReport, RunMembersPage, RunReport } from '../../api/reports.js';
 import { forbiddenIdMessage } from '../../auth/permissions.js';
 import type { JobChangeResult } from '../../core/protocol/job-protocol.js';
 import { findSecretAwaitedByRuns, jobSecretStatuses } from '../../core/read/secret-reports.js';
 import { toRunMember } from '../../jobs/outcome-pages.js';
-import { findDecidingRun } from '../../plan/run-verdict.js';
 import { verdictOf } from '../../plan/verdict.js';
 import type { BatchSettings } from '../../spec/job-spec.js';
 import { readRunRequest } from '../../spec/jobs/batch-settings.js';

@@ -1,9 +1,9 @@
 /** Judges one app, job or run without a caller, for waits and events. */
-import { isRunFinished, type Run } from '../../api/records/jobs.js';
+import { findDecidingRun, isRunFinished, type Run } from '../../api/records/jobs.js';
 import type { Verdict } from '../../api/verdict.js';
 import { ownerOf, type WorkloadOwner } from '../../auth/permissions.js';
 import { appFactsOf } from '../../core/read/app-facts.js';
-import { findDecidingRun, type RunFacts } from '../../plan/run-verdict.js';
+import type { RunFacts } from '../../plan/run-verdict.js';
 import { verdictOf } from '../../plan/verdict.js';
 import type { ActiveScheduler } from '../../shell/services.js';
 import { buildAppReport } from '../extension/apps.js';

@@ -3,12 +3,11 @@
 import { formatAge, formatCountWithNoun } from '../../../base/text/format.js';
 import type { AppSpec, HealthCheck } from '../../../services/api/definitions.js';
 import { outdatedText } from '../../../services/api/messages/outdated.js';
-import { describeUnavailableSecret } from '../../../services/api/messages/secret-messages.js';
 import type { AppReport } from '../../../services/api/reports.js';
-import { oldestVersionUnixSeconds, severityOfApp } from '../services/app.js';
+import { appStateLabel, oldestVersionUnixSeconds, severityOfApp, targetsText } from '../services/app.js';
 import { eventSection } from '../services/app-events.js';
 import { appDisplayName } from '../services/app-name.js';
-import { formatVolumeSizes, reservationsOfInactiveInstances, volumeSection } from '../services/app-volumes.js';
+import { formatVolumeSizes, volumeSection } from '../services/app-volumes.js';
 import { buildImageDetailFields } from '../services/image-fields.js';
 import { podContainerSection } from '../services/pod-containers.js';
 import { secretSection } from '../services/secret-explanations.js';
@@ -35,10 +34,10 @@ import {
 
 /** The last section has the events. */
 export function appDetails(report: AppReport): Details {
-  const { events = [], id, instances = [], ready, secrets, spec, state, wanted } = report;
+  const { events = [], id, instances = [], ready, secrets, spec, verdict, wanted } = report;
   return {
     name: appDisplayName(id),
-    status: `${state}, ${ready} of ${wanted} ready`,
+    status: `${appStateLabel(report)}, ${ready} of ${wanted} ready${verdict.state === 'ok' ? '' : ` (${verdict.code})`}`,
     severity: severityOfApp(report),
     fields: detailFields([...statusFields(report), ...definitionFields(report)]),
     sections: [
@@ -56,9 +55,15 @@ export function appDetails(report: AppReport): Details {
 }
 
 function statusFields(report: AppReport): readonly FieldEntry[] {
-  const { lastFailure: failure, problem, rollout, wait } = report;
+  const { lastFailure: failure, problem, rollout, verdict, wait } = report;
   return [
-    ['Problem', problem && [problem.summary, problem.cause].filter(Boolean).join('; '), 'headline'],
+    ['Verdict', verdict.state !== 'ok' && verdict.message, 'headline'],
+    // The verdict already names the cause of any other problem.
+    [
+      'Problem',
+      verdict.state === 'ok' && problem && [problem.summary, problem.cause].filter(Boolean).join('; '),
+      'headline',
+    ],
     [
       'Warning',
       collectTaskWarnings(report)
@@ -71,7 +76,8 @@ function statusFields(report: AppReport): readonly FieldEntry[] {
       rollout && rollout.state !== 'done' && [rollout.state, rollout.reason].filter(Boolean).join(': '),
       'headline',
     ],
-    ['Waiting', wait && waitText(report, wait), 'minor'],
+    ['Ready by version', targetsText(report), 'headline'],
+    ['Waiting', wait && waitText(wait), 'minor'],
     [
       'Last failure',
       failure && [
@@ -105,12 +111,9 @@ function definitionFields(report: AppReport): readonly FieldEntry[] {
   ];
 }
 
-function waitText(report: AppReport, { count, delayLeftMs, since }: NonNullable<AppReport['wait']>): DetailValue {
-  const [awaited] = reservationsOfInactiveInstances(report);
-  const reasonText = awaited === undefined ? 'no offer fits yet' : `its volumes are on ${awaited.place.host}`;
-  const what = delayLeftMs > 0 ? `restarting in ${formatAge(delayLeftMs / 1000)}, after failures` : reasonText;
-  const secret = report.awaitedSecret && describeUnavailableSecret(report.awaitedSecret);
-  return [`${formatCountWithNoun(count, 'instance')} for `, timeSpan(since / 1000, 'age'), `: ${secret ?? what}`];
+function waitText({ count, delayLeftMs, since }: NonNullable<AppReport['wait']>): DetailValue {
+  const backoff = delayLeftMs > 0 ? `: restarting in ${formatAge(delayLeftMs / 1000)}` : '';
+  return [`${formatCountWithNoun(count, 'instance')} for `, timeSpan(since / 1000, 'age'), backoff];
 }
 
 function routeSection({ routes = [] }: AppReport): DetailSection {

@@ -26,7 +26,7 @@ import {
 
 const MAX_ARRAY_TEXT = 100;
 
-export function jobDetails({ nextDueAt, runs: [last], secrets, spec }: JobReport): Details {
+export function jobDetails({ nextDueAt, runs: [last], secrets, spec, verdict }: JobReport): Details {
   const { dependencies, id, run, schedules, suspended } = spec;
   const parents = joinSpans((dependencies ?? []).map((parent) => linkSpan('jobs', parent)));
   const { array, maxFailures, nodes, preemptible, priority, retries, retryDeadlineSeconds, timeoutSeconds } = run;
@@ -35,6 +35,7 @@ export function jobDetails({ nextDueAt, runs: [last], secrets, spec }: JobReport
     status: last === undefined ? 'has not run yet' : `last run ${runStateLabel(last)}`,
     severity: severityOfRun(last),
     fields: detailFields([
+      ['Verdict', verdict.state !== 'ok' && `${verdict.code}: ${verdict.message}`, 'headline'],
       ['Command', codeSpan(formatSpecCommand(run))],
       ...buildImageDetailFields(run),
       workloadGraceField(run),

@@ -13,7 +13,7 @@ import type { QueuedRun } from '../../../services/api/records/queues.js';
 import { formatMemberId } from '../../../services/api/records/run-id.js';
 import type { AppReport, JobReport, OverviewReport } from '../../../services/api/reports.js';
 import { severityRank } from '../health/health.js';
-import { appStatusNote, hasPersistentData, rolloutText, severityOfApp } from './app.js';
+import { appStateLabel, hasPersistentData, rolloutText, severityOfApp, targetsText } from './app.js';
 import { advertisedHostOf } from './app-name.js';
 import {
   currentExitStatus,
@@ -43,15 +43,13 @@ type Rollout = NonNullable<AppReport['rollout']>;
 type Run = JobReport['runs'][number];
 
 export function appRow(report: AppReport): AppRow {
-  const { id, problem, ready, spec, state, version, wanted } = report;
+  const { id, ready, spec, verdict, version, wanted } = report;
   return {
     key: id,
     severity: severityOfApp(report),
-    state,
-    note: appStatusNote(report),
-    problem: problem?.summary,
-    problemCode: problem?.code,
-    cause: problem?.cause,
+    state: appStateLabel(report),
+    verdict: verdict.code,
+    note: noteOf(report),
     wanted,
     ready,
     cpus: spec.cpus,
@@ -60,6 +58,15 @@ export function appRow(report: AppReport): AppRow {
     changedAt: Date.parse(version) / 1000,
     failure: failureOf(report),
   };
+}
+
+/** Prefers the bare cause, because a row already has the name and the counts with which a verdict's message begins. */
+function noteOf(report: AppReport): string {
+  const { problem, state, verdict } = report;
+  const progress = verdict.code === 'starting' && report.wait === undefined ? appRollout(report)?.text : undefined;
+  if (verdict.state !== 'ok') return problem?.cause ?? progress ?? verdict.message;
+  if (problem !== undefined) return `It ${problem.summary}${problem.cause ? `: ${problem.cause}` : ''}.`;
+  return state === 'deploying' ? 'Other apps of its deployment have not finished.' : '';
 }
 
 /** Returns undefined if there are neither apps nor jobs. */
@@ -91,11 +98,14 @@ const STEPS: Readonly<Partial<Record<Rollout['state'], readonly RolloutControlAc
   paused: ['resume', 'abort'],
 };
 
-export function appRollout({ instances = [], rollout }: AppReport): AppRollout | null {
+export function appRollout(report: AppReport): AppRollout | null {
+  const { instances = [], rollout } = report;
   // After a completed rollback, no instance is old or new. The explanation and the events report it.
   if (rollout === undefined || rollout.state === 'returned') return null;
   const done = instances.filter((one) => one.version === rollout.to && isServing(one)).length;
-  return { state: rollout.state, text: `${rolloutText(rollout)}.`, done, steps: STEPS[rollout.state] ?? [] };
+  const targets = targetsText(report);
+  const text = `${rolloutText(rollout)}.${targets === undefined ? '' : ` Ready instances of ${targets}.`}`;
+  return { state: rollout.state, text, done, steps: STEPS[rollout.state] ?? [] };
 }
 
 /* ---------------------------------------------------------------- instances */
@@ -163,6 +173,7 @@ export function jobRow(report: JobReport, frameworkId: string | undefined): JobR
   return {
     key: spec.id,
     severity: severityOfRun(last),
+    verdict: report.verdict.code,
     last: last === undefined ? null : runRow(last, frameworkId),
     nextAt: nextDueAt === undefined ? null : nextDueAt / 1000,
     schedule: scheduleText(spec),

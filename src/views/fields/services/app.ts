@@ -1,10 +1,7 @@
 /** Severity and status text of apps, shared by lists and detail pages. Pure. */
 
-import { formatAge, formatCountWithNoun } from '../../../base/text/format.js';
-import { isOutdated, outdatedText } from '../../../services/api/messages/outdated.js';
-import { describeUnavailableSecret } from '../../../services/api/messages/secret-messages.js';
+import type { VersionTarget } from '../../../services/api/records/apps.js';
 import type { AppReport } from '../../../services/api/reports.js';
-import { suggestCommandForProblem } from '../health/problems.js';
 import type { Severity } from '../rows.js';
 
 const SEVERITY: Readonly<Record<AppReport['state'], Severity>> = {
@@ -18,32 +15,31 @@ const SEVERITY: Readonly<Record<AppReport['state'], Severity>> = {
   running: 'normal',
 };
 
-export function severityOfApp({ problem, state }: Pick<AppReport, 'problem' | 'state'>): Severity {
-  return problem === undefined || SEVERITY[state] === 'bad' ? SEVERITY[state] : problem.severity;
+export function severityOfApp({ problem, state, verdict }: Pick<AppReport, 'problem' | 'state' | 'verdict'>): Severity {
+  if (verdict.state === 'failed' || SEVERITY[state] === 'bad') return 'bad';
+  return problem?.severity ?? SEVERITY[state];
 }
 
-const OFFER_REJECTION_TEXTS: Readonly<Record<string, string>> = {
-  UnfulfilledRole: 'for another role',
-  UnfulfilledConstraint: 'with unmet constraints',
-  NoCorrespondingReservationFound: 'without the reservation',
-  AgentMaintenance: 'with scheduled maintenance',
-  InsufficientCpus: 'with insufficient CPU',
-  InsufficientMemory: 'with insufficient memory',
-  InsufficientDisk: 'with insufficient disk',
-  InsufficientGpus: 'with insufficient GPUs',
-  InsufficientPorts: 'without the required ports',
-  DeclinedScarceResources: 'held back for GPU apps',
+/** Returns the state that all views show. Like the problem list, it says `down` instead of `degraded` if nothing is ready. */
+export function appStateLabel({ ready, state }: AppReport): string {
+  return state === 'degraded' && ready === 0 ? 'down' : state;
+}
+
+const TARGET_REASONS: Readonly<Partial<Record<VersionTarget['reason'], string>>> = {
+  minimum: 'kept for the minimum',
+  held: 'kept while the rollout does not advance',
 };
 
-/**
- * Summarizes why the offers for a waiting app were declined, with a count per reason. Undefined if none was declined.
- */
-export function offerRejectionText(wait: AppReport['wait']): string | undefined {
-  const rejects = (wait?.offers.rejects ?? []).filter(({ declined }) => declined > 0);
-  const [first] = rejects;
-  if (first === undefined) return undefined;
-  const parts = rejects.map(({ declined, reason }) => `${declined} ${OFFER_REJECTION_TEXTS[reason] ?? reason}`);
-  return `Checked ${formatCountWithNoun(first.processed, 'offer')}: ${parts.join(', ')}.`;
+/** Describes a rollout by version, such as `v3: 2 of 4; v2: 2, kept for the minimum`. Undefined if only one version is wanted. */
+export function targetsText({ targets = [] }: AppReport): string | undefined {
+  const texts = targets.map(({ number, ready, reason, target }) => {
+    const version = number === undefined ? 'an older version' : `v${number}`;
+    if (reason === 'current') return `${version}: ${ready} of ${target}`;
+    if (reason === 'canary') return `${version}: ${ready} of ${target}, as canaries`;
+    if (target === 0) return `${version}: ${ready}, being replaced`;
+    return `${version}: ${ready === target ? ready : `${ready} of ${target}`}, ${TARGET_REASONS[reason] ?? reason}`;
+  });
+  return texts.length < 2 ? undefined : texts.join('; ');
 }
 
 const ROLLOUT_TEXTS: Readonly<Record<NonNullable<AppReport['rollout']>['state'], string>> = {
@@ -79,40 +75,8 @@ export function rolloutText({ from, reason, state, to }: NonNullable<AppReport['
   return `${text}${reason === undefined || reason === '' ? '' : `: ${reason}`}`;
 }
 
-/** Describes an app's rollout, why it is waiting, and any other problem. Empty if there is nothing to report. */
-export function appStatusNote(report: AppReport): string {
-  const { id, rollout } = report;
-  const finish = suggestCommandForProblem({ kind: 'app', id, code: 'outdated' });
-  const isResumable = isOutdated(report) && rollout?.state !== 'failed';
-  const outdated = isResumable ? `${outdatedText(report)}. Finish the deployment: ${finish}` : undefined;
-  return [progressText(report), causeText(report), outdated].filter(Boolean).join(' ');
-}
-
-/** Describes why instances are missing. Returns undefined if the offers or the last failure already explain it. */
-function causeText({ awaitedSecret, lastFailure, problem, spec, wait }: AppReport): string | undefined {
-  if (awaitedSecret !== undefined) return `Waiting for a secret: ${describeUnavailableSecret(awaitedSecret)}.`;
-  if (problem?.code === 'secret-unavailable' || problem?.code === 'secret-outdated')
-    return `The app ${problem.summary}: ${problem.cause}.`;
-  if (problem?.cause === undefined || (problem.code !== 'down' && problem.code !== 'degraded')) return undefined;
-  const isGiven = problem.cause === lastFailure?.message || (wait !== undefined && !hasPersistentData(spec));
-  return isGiven ? undefined : `Cause: ${problem.cause}.`;
-}
-
 export function hasPersistentData({ container }: AppReport['spec']): boolean {
   return container?.volumes.some((volume) => 'persistent' in volume) === true;
-}
-
-function progressText({ awaitedSecret, rollout, state, wait }: AppReport): string {
-  if (state === 'deploying' && rollout === undefined && wait === undefined)
-    return 'Other apps of its deployment have not finished.';
-  const change = rollout === undefined ? [] : [`${rolloutText(rollout)}.`];
-  if (wait === undefined || awaitedSecret !== undefined || state === 'deleting') return change.join('');
-  const what = formatCountWithNoun(wait.count, 'instance');
-  if (wait.delayLeftMs > 0) {
-    return [...change, `${what} will restart in ${formatAge(wait.delayLeftMs / 1000)}.`].join(' ');
-  }
-  const waits = `${what} ${wait.count === 1 ? 'is' : 'are'} waiting for an agent.`;
-  return [...change, waits, offerRejectionText(wait) ?? []].flat().join(' ');
 }
 
 /** Returns the time of the oldest retained version, in Unix seconds. */

@@ -20,17 +20,6 @@ interface Headline {
   readonly lead?: string;
 }
 
-/** The phrase that follows an app's name in a headline, by app state. */
-const STATE_PHRASES: Readonly<Record<string, string>> = {
-  down: 'is down',
-  failing: 'is failing',
-  degraded: 'is degraded',
-  waiting: 'is waiting for resources',
-  outdated: 'is outdated',
-  deploying: 'is deploying',
-  deleting: 'is being deleted',
-  suspended: 'is suspended',
-};
 const MAX_NAMED_APPS = 2;
 
 /** Builds the headline of the app list, which names the first few apps with problems. */
@@ -50,16 +39,14 @@ export function readyAppsText({ complete, total }: AppCounts): string {
   return `${formatCount(complete)} of ${formatCountWithNoun(total, 'app')} ${complete === 1 ? 'has' : 'have'} all instances ready.`;
 }
 
-/** Returns the app's problem if it has one, because the state of a new app that keeps crashing is merely `deploying`. */
-export function appHealthLabel({ problemCode, state }: AppRow): string {
-  return problemCode?.replaceAll('-', ' ') ?? state;
+/** Returns the state and the verdict, such as `failing (crash-loop)`. The state alone says `deploying` for a new app that keeps crashing. */
+export function appStatusLabel({ state, verdict }: Pick<AppRow, 'state' | 'verdict'>): string {
+  return verdict === 'ready' || verdict === 'stopped' || verdict === 'stopping' ? state : `${state} (${verdict})`;
 }
 
 export function appHeadline(row: AppRow): Headline {
-  const { failure, key, note, problem, severity } = row;
-  const title = `${key} ${STATE_PHRASES[appHealthLabel(row)] ?? problem ?? 'is running'}`;
-  const last = failure === null || severity === 'normal' ? '' : ` Last failure: ${failure.text}.`;
-  return { title, severity, lead: `${readyInstancesText(row)}. ${note}${last}` };
+  const { key, note, severity } = row;
+  return { title: `${key} is ${appStatusLabel(row)}`, severity, lead: `${readyInstancesText(row)}. ${note}` };
 }
 
 export function readyInstancesText({ ready, wanted }: AppRow): string {
@@ -82,9 +69,4 @@ export function jobStatusTitle({ key, last }: JobRow): string {
 export function onDemandJobText({ isSuspended, schedule }: JobRow): string {
   if (!isSuspended && schedule.startsWith('after ')) return `The job runs ${schedule}.`;
   return isSuspended ? 'The job is suspended and runs only on demand.' : 'The job runs on demand.';
-}
-
-/** Returns the note of an app in the overview. It is empty for a healthy app. */
-export function appSummaryText({ cause, note, problem }: AppRow): string {
-  return cause ?? (note || problem) ?? '';
 }

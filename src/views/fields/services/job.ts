@@ -3,7 +3,6 @@
 import { formatCount } from '../../../base/text/format.js';
 import { canNeverStart, describeWaitReason } from '../../../services/api/messages/queue-messages.js';
 import type { JobReport } from '../../../services/api/reports.js';
-import { isDownloadMessage } from '../../../wire/download-progress.js';
 import type { Severity } from '../rows.js';
 
 type Run = JobReport['runs'][number];
@@ -72,9 +71,9 @@ export function currentExitStatus(run: Pick<Run, 'exitStatus' | 'state'>): numbe
 }
 
 /** Returns the message of a run or member, with a label if it describes the previous task. */
-export function runMessageText(run: Pick<Run, 'message' | 'state'>): string {
+export function runMessageText(run: Pick<Run, 'isDownloading' | 'message' | 'state'>): string {
   const { message = '' } = run;
-  return hasLiveTask(run) && message !== '' && !isDownloadMessage(message) ? `previous task: ${message}` : message;
+  return hasLiveTask(run) && message !== '' && run.isDownloading !== true ? `previous task: ${message}` : message;
 }
 
 /** Whether the job's schedules or dependencies are all disabled. */

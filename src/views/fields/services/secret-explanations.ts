@@ -1,29 +1,29 @@
 /** Presents the secrets of an app or job in `show` and `why`. Pure. */
 
-import { sh } from '../../../base/text/shell-word.js';
-import { describeSecretUpdate, describeUnavailableSecret } from '../../../services/api/messages/secret-messages.js';
+import {
+  adviseOnSecret,
+  describeSecretUpdate,
+  describeUnavailableSecret,
+} from '../../../services/api/messages/secret-messages.js';
 import type { SecretStatus, UnavailableSecret } from '../../../services/api/records/secrets.js';
 import type { DetailSection } from '../details/details.js';
 import { tableSection } from '../details/details.js';
 import type { WhyExplanation } from '../health/problems.js';
 
-/** Explains an unavailable secret. `effect` begins the summary, as in `web is waiting for a secret`. */
-export function explainUnavailableSecret(effect: string, secret: UnavailableSecret): WhyExplanation {
-  return { summary: `${effect}: ${describeUnavailableSecret(secret)}.`, ...remedyFor(secret) };
-}
-
-function remedyFor({ name, reason, role, version }: UnavailableSecret): Omit<WhyExplanation, 'summary'> {
-  const show = sh`mesoctl secret show ${name}`;
-  if (reason === 'unknown')
-    return { first_step: "Wait. If this lasts, the scheduler's log has the cause.", commands: ['mesoctl master list'] };
-  if (reason === 'missing')
-    return {
-      first_step: 'Create the secret. If it exists, add the role to its other roles with --keep-value.',
-      commands: [show, sh`mesoctl secret set ${name} --role ${role}`],
-    };
-  return version === undefined
-    ? { first_step: 'Set the secret again.', commands: [sh`mesoctl secret set ${name}`] }
-    : { first_step: `Name another version in the definition, or remove "@${version}".`, commands: [show] };
+/** Explains the secret that keeps `subject`, such as `New runs`, from starting. Returns undefined if there is none. */
+export function explainUnavailableSecret(
+  subject: string,
+  statuses: readonly SecretStatus[] | undefined,
+  role: string,
+  secret = firstUnavailableSecret(statuses, role),
+): WhyExplanation | undefined {
+  if (secret === undefined) return undefined;
+  const { commands, text } = adviseOnSecret(secret);
+  return {
+    summary: `${subject} cannot start: ${describeUnavailableSecret(secret)}.`,
+    first_step: text,
+    commands: [...commands],
+  };
 }
 
 /** Returns the first secret that the next task would have to wait for. */

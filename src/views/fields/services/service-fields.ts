@@ -139,7 +139,7 @@ export const APP_FIELDS: readonly Field<ListedApp>[] = [
     isFlexible: true,
   }),
   stateColumn(({ state }) => state, {
-    enumValues: Object.keys(APP_STATE_SORT_RANKS).map((state) => state.toUpperCase()),
+    enumValues: [...Object.keys(APP_STATE_SORT_RANKS), 'down'].map((state) => state.toUpperCase()),
   }),
   column('ready', 'number', ({ ready }) => ready, {
     priority: 2,
@@ -163,6 +163,7 @@ export const APP_FIELDS: readonly Field<ListedApp>[] = [
   }),
   column('address', 'text', ({ address }) => address, { priority: 8, width: 7, isWide: true }),
   column('changed', 'age', ({ changedAt }) => changedAt, { aliases: ['age', 'since'], priority: 3, width: 5 }),
+  column('verdict', 'text', ({ verdict }) => verdict, { priority: 4, width: 7 }),
   noteColumn(({ failure, note }) => (note !== '' || failure === null ? note : `Last failure: ${failure.text}`), {
     isFlexible: true,
   }),
@@ -190,6 +191,7 @@ export const APP_COLUMNS: readonly Column<ListedApp>[] = [
   listColumn('mem', 'size', 3, ({ memMb, wanted }) => memMb * wanted),
   listColumn('address', 'text', 2, ({ address }) => address),
   listColumn('age', 'age', 5, ({ createdAt }) => createdAt),
+  listColumn('verdict', 'text', 2, ({ verdict }) => verdict, { isState: true }),
 ];
 
 export const JOB_COLUMNS: readonly Column<ListedJob>[] = [
@@ -199,6 +201,7 @@ export const JOB_COLUMNS: readonly Column<ListedJob>[] = [
   listColumn('next', 'left', 2, ({ nextAt }) => nextAt ?? undefined, { heading: 'NEXT IN', text: nextRunText }),
   listColumn('schedule', 'text', 4, ({ schedule }) => schedule),
   listColumn('succeeded', 'text', 5, ({ succeeded }) => succeeded),
+  listColumn('verdict', 'text', 3, ({ verdict }) => verdict),
 ];
 
 export const QUEUE_COLUMNS: readonly Column<QueueRow>[] = [
@@ -234,6 +237,7 @@ export const JOB_FIELDS: readonly Field<ListedJob>[] = [
     text: nextRunText,
   }),
   column('schedule', 'text', ({ schedule }) => schedule, { priority: 4, width: 12, maxWidth: 40, isProse: true }),
+  field('verdict', 'text', ({ verdict }) => verdict),
   noteColumn(({ note }) => note),
   severityField,
 ];

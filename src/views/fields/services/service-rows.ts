@@ -88,14 +88,10 @@ export interface AppRow {
   readonly severity: Severity;
   /** The app's state, such as `running`, `waiting` or `deploying`. */
   readonly state: string;
-  /** Describes the rollout in progress or why the app is waiting. Empty if there is nothing to report. */
+  /** The code of the app's verdict, such as `ready` or `crash-loop`. */
+  readonly verdict: string;
+  /** The cause of the verdict, or the problem of an app whose verdict is ok. Empty if there is nothing to report. */
   readonly note: string;
-  /** The app's problem, phrased to follow the app's name. Undefined if there is none. */
-  readonly problem?: string | undefined;
-  /** The kind of `problem`, such as `down` or `rolled-back`. */
-  readonly problemCode?: string | undefined;
-  /** The cause of `problem`, if it is known. */
-  readonly cause?: string | undefined;
   readonly wanted: number;
   readonly ready: number;
   /** CPUs per instance. */
@@ -177,6 +173,8 @@ export interface InstanceRow {
 export interface JobRow {
   readonly key: string;
   readonly severity: Severity;
+  /** The code of the job's verdict. */
+  readonly verdict: string;
   readonly last: RunRow | null;
   /** Time of the next scheduled run. Null if none is scheduled. */
   readonly nextAt: number | null;

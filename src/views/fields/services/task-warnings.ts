@@ -8,11 +8,11 @@ import {
   isOnHostNetwork,
   ROOT_USER,
 } from '../../../services/api/definitions.js';
+import { forcedKillText } from '../../../services/api/messages/failure-remedy.js';
 import { formatFullAgents } from '../../../services/api/messages/offer-rejections.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { replaceControlChars } from '../../text/width.js';
 import { appDisplayName } from './app-name.js';
-import { forcedKillText } from './failure-remedy.js';
 
 interface TaskWarning {
   readonly code: 'killed-after-grace' | 'unbacked-volume' | 'privileged-port' | 'full-agent' | 'no-agent';
@@ -39,7 +39,7 @@ export function formatTaskWarning({ message, remedy }: TaskWarning): string {
 }
 
 /** Warns if an `instances: all` app is missing from agents, because its deployment succeeds without them. */
-export function coverageWarning({ rollout, spec, state, wait, wanted }: AppReport): TaskWarning | undefined {
+function coverageWarning({ rollout, spec, state, wait, wanted }: AppReport): TaskWarning | undefined {
   if (spec.allAgents !== true || state === 'deleting' || rollout?.state === 'blocked') return undefined;
   if (wanted === 0)
     return {
@@ -73,7 +73,7 @@ function forcedKillWarning(
   return {
     code: 'killed-after-grace',
     message: `${formatCountWithNoun(graces.length, 'task')} ${graces.length === 1 ? 'was' : 'were'} ${forcedKillText(seconds)}.`,
-    remedy: `Raise ${isPod ? 'lifecycle.killGracePeriodSeconds' : '--grace ("grace" in a file)'}, or check that the program handles its stop signal.`,
+    remedy: `Raise ${isPod ? '"grace" of that container' : '--grace ("grace" in a file)'}, or check that the program handles its stop signal.`,
     commands: isPod ? [] : [sh`mesoctl app set ${appDisplayName(id)} --grace ${`${longer}s`}`],
   };
 }

@@ -143,7 +143,7 @@ describe('updates', () => {
   it('explains an update that matches no agent and does not roll back', async () => {
     const cluster = await deployed({ rollout: { onFailure: 'none' } });
     await cluster.put(ID, { constraints: [['rack', 'IS', 'typo']] });
-    expect(explainAppState(cluster.api.reports(ID).app).summary).toContain('The update cannot continue: no agent');
+    expect(explainAppState(cluster.api.reports(ID).app).summary).toContain('4 of 4 instances ready: no agent');
   });
 
   it('tries the new version on an agent that has become too full for the previous one', async () => {

@@ -1,7 +1,9 @@
 /** Apps and jobs whose secrets are unavailable. The simulation fails any launch that the master would refuse. */
+
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import { describeApp } from '../../../../src/cli/app/show-app.js';
+import { withJobVerdict } from '../../../../src/services/compat/add-verdicts.js';
 import { findJobProblem } from '../../../../src/services/core/read/problems.js';
 import { findSecretAwaitedByRuns } from '../../../../src/services/core/read/secret-reports.js';
 import type { Schedule } from '../../../../src/services/spec/job-spec.js';
@@ -26,7 +28,7 @@ describe('an app whose secret is unavailable', () => {
       wait: { count: 2, delayLeftMs: 0 },
       problem: { code: 'down', cause: MISSING },
     });
-    expect(sim.why.summary).toBe(`web has 0 of 2 ready, and is waiting for a secret: ${MISSING}.`);
+    expect(sim.why.summary).toBe(`web is deploying, with 0 of 2 instances ready: ${MISSING}.`);
     expect(sim.why.commands).toContain('mesoctl secret set shop/db --role db');
     expect(describeApp(sim.report, 0)).toMatch(new RegExp(`2 instances for .*: ${MISSING}`));
     expect(sim.set('good').taskVersions).toBe('1 1');
@@ -141,7 +143,9 @@ describe('a job with a secret', () => {
       cause: MISSING,
     });
     const report = { ...job, runs: runs(), awaitedSecret: findSecretAwaitedByRuns(view.secrets, runs()) };
-    expect(explainJobState(report, world.unixMs).summary).toBe(`report is waiting for a secret: ${MISSING}.`);
+    expect(explainJobState(withJobVerdict(report), world.unixMs).summary).toContain(
+      `Its run cannot start: ${MISSING}.`,
+    );
     expect([sim.set('good').taskVersions, runs()[0]?.attempt]).toEqual(['1', 1]);
     sim.set('good');
     expect(runJob().taskVersions).toBe('1 2');

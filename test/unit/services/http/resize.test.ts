@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { ClusterReleases } from '../../../../src/cli/upgrade/cluster-releases.js';
 import { checkDowngrades } from '../../../../src/cli/upgrade/downgrade-check.js';
 import { DEFAULT_STABILITY_PERIOD_MS } from '../../../../src/services/plan/failure-streak.js';
-import { explainResizeWait } from '../../../../src/views/explain/explain-resize.js';
+import { explainAppState } from '../../../../src/views/explain/explain-app.js';
 import { serviceProblemList } from '../../../../src/views/fields/health/problems.js';
 import { POD, startSimulatedPort, WEB } from './simulated-port.js';
 
@@ -54,10 +54,9 @@ it.each(['/v2/apps/shop/db', '/v2/groups/shop'])(
 it('explains what a blocked resize lacks on which agent', async () => {
   const { put, show } = await startDatabase();
   await put({ mem: 5120 });
-  const why = async () => ({ summary: '' });
-  expect(await explainResizeWait(await show(), { why }, new AbortController().signal)).toMatchObject({
+  expect(explainAppState(await show())).toMatchObject({
     summary: expect.stringContaining(
-      'keeps running its old definition: its reservation must grow by 4.9G mem on a1, which lacks 1G mem.',
+      '1 of 1 instance ready: its reservation must grow by 4.9G mem on a1, which lacks 1G mem.',
     ),
     commands: ['mesoctl agent show a1', 'mesoctl app abort shop/db'],
   });

@@ -35,7 +35,7 @@ function openPage(respond: () => Promise<{ summary: string }>) {
 test('repeats neither a denied query nor the request for an unchanged history', async () => {
   const { history, poll, why } = openPage(() => Promise.reject(new MesoError('NOT_ALLOWED', 'refused')));
   await poll();
-  expect(await poll()).toContain('Only an account');
+  expect(await poll()).toContain('withholds its figures');
   expect([why.mock.calls.length, history.mock.calls.length]).toEqual([1, 1]);
 });
 

@@ -3,9 +3,10 @@ import { expect, test } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import { compareApps } from '../../../../src/services/api/app-order.js';
 import type { AppReport, JobReport } from '../../../../src/services/api/reports.js';
+import { withJobVerdict } from '../../../../src/services/compat/add-verdicts.js';
 import { explainJobState } from '../../../../src/views/explain/explain-job.js';
 import { formatSpecCommand } from '../../../../src/views/fields/details/workload.js';
-import { appStatusNote } from '../../../../src/views/fields/services/app.js';
+import { targetsText } from '../../../../src/views/fields/services/app.js';
 import { appRollout, appRow, instanceRows, runRow } from '../../../../src/views/fields/services/app-rows.js';
 import { instanceOf, jobOf } from '../../../harness/fake-services.js';
 import { reportOf, specOf } from '../../apps/fixtures.js';
@@ -36,13 +37,28 @@ test('apps with problems come first, then those that wait, then by name', () => 
 
 test('the note of a waiting app gives the reason', () => {
   const wait = { count: 2, since: 0, delayLeftMs: 0, offers: OFFERS };
-  expect(appStatusNote(reportOf({}, { wait }))).toBe(
-    '2 instances are waiting for an agent. Checked 3 offers: 2 with insufficient memory.',
-  );
-  expect(appStatusNote(reportOf({}, { wait: { ...wait, count: 1, delayLeftMs: 40_000 } }))).toBe(
-    '1 instance will restart in 40s.',
-  );
-  expect(appStatusNote(reportOf({}))).toBe('');
+  expect(appRow(reportOf({}, { ready: 0, wait }))).toMatchObject({
+    verdict: 'unplaced',
+    note: 'web has 0 of 1 instance ready: 2 of 3 offers had too little memory.',
+  });
+  expect(appRow(reportOf({})).note).toBe('');
+});
+
+test.each([
+  [0, 'down'],
+  [1, 'degraded'],
+])('a degraded app with %i of 2 ready is %s, as in the problem list', (ready, state) => {
+  expect(appRow(reportOf({ instances: 2 }, { ready, state: 'degraded' })).state).toBe(state);
+});
+
+test.each([
+  [{ target: 2, ready: 2, reason: 'minimum' }, 'v3: 2 of 4; v2: 2, kept for the minimum'],
+  [{ target: 2, ready: 1, reason: 'held' }, 'v3: 2 of 4; v2: 1 of 2, kept while the rollout does not advance'],
+  [{ target: 0, ready: 1, reason: 'minimum' }, 'v3: 2 of 4; v2: 1, being replaced'],
+  [undefined, undefined],
+] as const)('a rollout with the old target %j is described as %s', (old, text) => {
+  const current = { number: 3, target: 4, ready: 2, reason: 'current' } as const;
+  expect(targetsText(reportOf({}, { targets: old ? [current, { ...old, number: 2 }] : [current] }))).toBe(text);
 });
 
 test('a rollout shows its progress and the available actions', () => {
@@ -119,7 +135,7 @@ test('a run shows its exit status or the reason why it never started', () => {
 });
 
 test('an app without a rollout of its own says why it is still deploying', () => {
-  expect(appStatusNote(reportOf({}, { state: 'deploying' }))).toBe('Other apps of its deployment have not finished.');
+  expect(appRow(reportOf({}, { state: 'deploying' })).note).toBe('Other apps of its deployment have not finished.');
 });
 
 test.each(['starting', 'running'] as const)('a retry that is %s labels the failure of its previous task', (state) => {
@@ -129,5 +145,5 @@ test.each(['starting', 'running'] as const)('a retry that is %s labels the failu
   const note = 'previous task: Command exited with status 3';
   expect(runRow(failed, undefined).note).toBe('exit status 3');
   expect(runRow(retry, undefined).note).toBe(note);
-  expect(explainJobState({ ...job, runs: [retry] }, Date.now()).summary).toContain(note);
+  expect(explainJobState(withJobVerdict({ ...job, runs: [retry] }), Date.now()).summary).toContain(note);
 });

@@ -2,7 +2,7 @@
 import { Box } from 'ink';
 import { formatAge, formatCount } from '../../../../base/text/format.js';
 import type { Severity } from '../../../fields/rows.js';
-import { appHealthLabel, appSummaryText } from '../../../fields/services/headlines.js';
+import { appStatusLabel } from '../../../fields/services/headlines.js';
 import type { JobRow, ServicesOverview } from '../../../fields/services/service-rows.js';
 import { displayWidth } from '../../../text/width.js';
 import { Label } from '../../components/label.js';
@@ -44,7 +44,7 @@ export function serviceItems({ services, now }: Overview, terminalRows: number):
   });
   const groups = [
     apps.rows.map((app) =>
-      item('app', app.key, `${app.ready}/${app.wanted} ${appHealthLabel(app)}`, appSummaryText(app), app.severity),
+      item('app', app.key, `${app.ready}/${app.wanted} ${appStatusLabel(app)}`, app.note, app.severity),
     ),
     deployments.rows.map(({ key, done, wanted, text }) =>
       item('deploy', key, `${done}/${wanted} done`, text, 'normal'),

@@ -1,6 +1,6 @@
 /** The columns of app and job tables, shared by the list page and the overview. */
 import { formatCount, formatScalar } from '../../../../base/text/format.js';
-import { appHealthLabel } from '../../../fields/services/headlines.js';
+import { appStatusLabel } from '../../../fields/services/headlines.js';
 import type { AppRow, JobRow, QueueRow } from '../../../fields/services/service-rows.js';
 import { CountOfTotal, FormattedSize } from '../../components/amount.js';
 import { CapacityBar } from '../../components/capacity-bar.js';
@@ -14,7 +14,7 @@ export const APP_COLUMNS: readonly GridColumn<AppRow>[] = [
   {
     heading: 'Health',
     cardSlot: 'status',
-    cell: (row) => <StatusLabel severity={row.severity}>{capitalize(appHealthLabel(row))}</StatusLabel>,
+    cell: (row) => <StatusLabel severity={row.severity}>{capitalize(appStatusLabel(row))}</StatusLabel>,
   },
   { heading: 'Note', isHeadingHidden: true, cardSlot: 'detail', style: 'flex half', cell: (row) => <Note row={row} /> },
   {
@@ -49,18 +49,13 @@ export const APP_COLUMNS: readonly GridColumn<AppRow>[] = [
   { heading: 'Changed', cardSlot: 'right', style: 'num', cell: ({ changedAt }) => <Age at={changedAt} /> },
 ];
 
-/** Shows an app's status note, followed by its last failure. */
-function Note({ row: { failure, note, severity } }: { readonly row: AppRow }) {
-  const last = failure !== null && (
-    <>
-      Last failure <Age at={failure.at} /> ago: {failure.text}
-    </>
-  );
-  if (note === '') return severity === 'normal' ? <span className="muted">{last}</span> : last;
+/** Shows the verdict of an app that needs attention, and otherwise its last failure. */
+function Note({ row: { failure, note } }: { readonly row: AppRow }) {
+  if (note !== '' || failure === null) return note;
   return (
-    <>
-      {note} {last}
-    </>
+    <span className="muted">
+      Last failure <Age at={failure.at} /> ago: {failure.text}
+    </span>
   );
 }
 

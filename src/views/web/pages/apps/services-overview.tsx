@@ -1,7 +1,7 @@
 /** The first panels of the overview page: apps, deployments in progress, jobs and routes. */
 
 import { formatCount } from '../../../../base/text/format.js';
-import { appSummaryText, readyAppsText } from '../../../fields/services/headlines.js';
+import { readyAppsText } from '../../../fields/services/headlines.js';
 import type {
   AppRow,
   DeploymentRow,
@@ -104,7 +104,7 @@ const SHORT_APP_COLUMNS: readonly GridColumn<AppRow>[] = [
     isHeadingHidden: true,
     cardSlot: 'detail',
     style: 'flex widest',
-    cell: (row) => appSummaryText(row),
+    cell: ({ note }) => note,
   },
 ];
 

@@ -1,0 +1,187 @@
+/** The advice in the verdict of an app, for each cause that the verdict can name. Pure. */
+
+import { sh } from '../../base/text/shell-word.js';
+import { suggestFailureRemedy } from '../api/messages/failure-remedy.js';
+import { relevantRejections } from '../api/messages/offer-rejections.js';
+import { uuidOf } from '../api/records/instance-id.js';
+import type { OfferRejectionReason } from '../api/records/queues.js';
+import type { ReservationStatus, ResizeObstacle, RestartBlocker } from '../api/records/reservations.js';
+import type { AppReport } from '../api/reports.js';
+import type { Advice, VerdictCode } from '../api/verdict.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import { effectiveUnreachableStrategy, hasPersistentVolumes } from '../spec/app-traits.js';
+import { describeDockerEngineRequirement, needsDockerSemantics } from '../spec/images/docker-requirements.js';
+import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
+
+/** The advice for a code if the facts suggest nothing more specific. */
+export const GENERAL_ADVICE: Readonly<Partial<Record<VerdictCode, string>>> = {
+  stopped: 'Scale it up to start it.',
+  stopping: 'Wait for its tasks to exit within their grace period.',
+  starting: 'Wait.',
+  stabilizing: 'Wait.',
+  'rolling-back': 'Wait.',
+  'awaiting-promotion': 'Promote the new version, or abort.',
+  paused: 'Resume the deployment, or abort it.',
+  cancelled: 'Finish the deployment, or abort it.',
+  refused: 'Finish the deployment, or abort it.',
+};
+
+const MOVE_DATA = 'with volume export and volume import';
+const WIPE = 'As a last resort, wipe the instance: its replacement starts with empty volumes.';
+
+const AGENT_STEPS: Readonly<Record<RestartBlocker['obstacle'], string>> = {
+  absent: 'Start an agent with that work directory, on that machine or on another one that has its disks.',
+  away: 'Restart or reconnect that agent, or start it on another machine that has its disks.',
+  draining: 'Reactivate that agent.',
+  maintenance: 'Wait until the maintenance is over.',
+  unsupported: 'Upgrade that agent and enable what it lacks, or abort the deployment.',
+};
+
+const RESIZE_STEPS: Readonly<Record<ResizeObstacle['kind'], string>> = {
+  'mount-disk': `Keep its size, or move the data to a larger disk ${MOVE_DATA}.`,
+  'other-principal': `Keep its size, or move the data to new volumes ${MOVE_DATA}.`,
+  'volume-missing':
+    'Export its other volumes. Then import them, with a backup of the missing one, on another agent with volume import --agent.',
+  unlisted: 'Check that all masters are upgraded, and that the agent still has the reservation.',
+  'growth-failed': 'Fix the cause, then try again with app restart --force.',
+};
+
+const REJECTION_ADVICE: Readonly<Partial<Record<OfferRejectionReason, Advice>>> = {
+  AgentMaintenance: {
+    text: 'Free resources on an agent without scheduled maintenance, add an agent, or reschedule the maintenance.',
+    commands: ['mesoctl maintenance show'],
+  },
+  InsufficientPorts: { text: 'Add an agent on which the required ports are free, or use dynamic ports.' },
+  DeclinedScarceResources: { text: 'Add an agent without GPUs.' },
+};
+
+/** Advises on the app's last failure, and names the setting to change if the agent has reported one as the cause. */
+export function adviseOnFailure(app: Pick<AppReport, 'deployments' | 'lastFailure' | 'spec'>): Advice {
+  const { deployments, lastFailure, spec } = app;
+  const name = spec.id.slice(1);
+  if (lastFailure?.cause === undefined)
+    return { text: 'Check its logs for the cause.', commands: [sh`mesoctl app logs ${name} --previous`] };
+  const { cause, host } = lastFailure;
+  const text = suggestFailureRemedy(cause, { ...spec, host });
+  if (cause !== 'memory-limit' && cause !== 'disk-limit') return { text, commands: [sh`mesoctl agent show ${host}`] };
+  const key = cause === 'memory-limit' ? 'mem' : 'disk';
+  if (spec.pod !== undefined) return { text: `Raise "${key}" of that container in the pod's file.` };
+  if (key === 'mem' && spec.resourceLimits?.mem !== undefined)
+    return { text: 'It ran out of memory: raise "limits.mem".' };
+  const force = deployments.length > 0 ? ' --force' : '';
+  return { text, commands: [`${sh`mesoctl app set ${name}`} --${key} ${2 * spec[key]}${force}`] };
+}
+
+export function adviseOnCheck({ healthChecks, id }: AppSpec): Advice {
+  const text = healthChecks.some(({ protocol }) => protocol === 'COMMAND')
+    ? 'Check its logs for the cause.'
+    : 'Verify that the app listens on the checked port and address, then read its logs.';
+  return { text, commands: [sh`mesoctl app logs ${id.slice(1)}`] };
+}
+
+/** Also says what happens to the instances if the agent does not return. */
+export function adviseOnLostAgent(spec: AppSpec, host: string): Advice {
+  const outcome =
+    (hasPersistentVolumes(spec) && 'Its instances are not replaced, because their volumes are there.') ||
+    (effectiveUnreachableStrategy(spec) === 'disabled' &&
+      'Its instances are not replaced, because "marathon.unreachableStrategy" is disabled.') ||
+    (spec.allAgents && 'Its instance is not replaced, because the app runs one on each agent.') ||
+    'Otherwise its instances are replaced after the master marks the agent unreachable.';
+  return {
+    text: `Check that machine, its network and its agent. ${outcome}`,
+    commands: [sh`mesoctl agent show ${host}`],
+  };
+}
+
+/** Returns the step that lets an agent start tasks again. It never deletes data. */
+export function adviseOnBlocker({ full, host, obstacle }: Omit<RestartBlocker, 'instanceId'>): Required<Advice> {
+  if (obstacle === 'draining' && full !== undefined)
+    return {
+      text: 'Free that resource. The agent then accepts tasks again.',
+      commands: [sh`mesoctl agent show ${host}`, sh`mesoctl volume list --agent ${host}`],
+    };
+  const command = sh`mesoctl agent ${obstacle === 'draining' ? 'reactivate' : 'show'} ${host}`;
+  return { text: AGENT_STEPS[obstacle], commands: obstacle === 'absent' ? [] : [command] };
+}
+
+/** Advises on a reservation whose instance cannot start. */
+export function adviseOnReservation(reservation: ReservationStatus): Advice {
+  const { appId, full, isImporting, isMissing, isOutdated, obstacle, place, restoreHold } = reservation;
+  const name = appId.slice(1);
+  const referenceTo = ({ instanceId }: { readonly instanceId: string }) => `${name}/${uuidOf(instanceId).slice(0, 8)}`;
+  const own = referenceTo(reservation);
+  const importOwn = sh`mesoctl volume import ${own} FILE`;
+  const replacements = [`${importOwn} --agent AGENT`, sh`mesoctl app wipe ${own}`];
+  const [copy] = restoreHold?.otherCopies ?? [];
+  if (copy !== undefined)
+    return {
+      text: 'Export the other copy, and import it if it has the newer data of this instance. If it does not, keep the file and delete that copy.',
+      commands: [
+        sh`mesoctl volume export ${referenceTo(copy)} FILE`,
+        `${importOwn} ${isMissing === true || obstacle !== undefined ? sh`--agent ${copy.host}` : '--replace'}`,
+      ],
+    };
+  if (restoreHold !== undefined)
+    return {
+      text: 'Wait for a minute, and start any agent that is still RECOVERED.',
+      commands: ['mesoctl agent list'],
+    };
+  if (isMissing === true) return { text: `Import a backup. ${WIPE}`, commands: replacements };
+  if (isOutdated === true)
+    return {
+      text: 'Import a backup. To start with the outdated data, export it to a file and import that. Deleting the copy starts the instance with empty volumes.',
+      commands: [sh`mesoctl volume export ${own} FILE`, `${importOwn} --replace`],
+    };
+  if (obstacle === undefined)
+    return isImporting === true
+      ? {
+          text: 'Wait for the import. If it has failed, repeat it or delete those volumes.',
+          commands: [sh`mesoctl volume list ${name}`],
+        }
+      : { text: 'Check that the agent still has the reservation.', commands: [sh`mesoctl agent show ${place.host}`] };
+  const { commands, text } = adviseOnBlocker({ full, host: place.host, obstacle });
+  // The data on a connected agent, or on one in maintenance, is intact: replacing it is never the remedy.
+  if (obstacle !== 'absent' && obstacle !== 'away') return { text, commands };
+  return {
+    text: `${text} The instance is not replaced automatically. If its disks are lost, scale the app to 0, import a backup on another agent, and scale it up. ${WIPE}`,
+    commands: [...commands, sh`mesoctl app scale ${name} 0`, ...replacements],
+  };
+}
+
+export function adviseOnResize(reservation: ReservationStatus, mayAbort: boolean): Advice {
+  const { appId, place } = reservation;
+  const abort = mayAbort ? [sh`mesoctl app abort ${appId.slice(1)}`] : [];
+  return { text: resizeStep(reservation), commands: [sh`mesoctl agent show ${place.host}`, ...abort] };
+}
+
+function resizeStep({ obstacle, place, resize = {} }: ReservationStatus): string {
+  if (obstacle !== undefined) return `Return ${place.host} to service, or move the data ${MOVE_DATA}.`;
+  if (resize.obstacle !== undefined) return RESIZE_STEPS[resize.obstacle.kind];
+  if (resize.failure !== undefined && resize.missing === undefined) return 'Fix the cause. The resize is retried.';
+  if (resize.needed === undefined) return 'Wait.';
+  return `Free these resources on ${place.host}, request less, or move the data to another agent ${MOVE_DATA}.`;
+}
+
+/** A small offer does not show whether the agent is busy or quota has cut it. `why` asks the master for that. */
+export function adviseOnPlacement({ spec, wait }: Pick<AppReport, 'spec' | 'wait'>): Advice {
+  const reasons = relevantRejections(wait?.offers.rejects).map(({ reason }) => reason);
+  if (reasons.includes('UnfulfilledConstraint')) return adviseOnRequirements(spec);
+  const [specific] = reasons.flatMap((reason) => REJECTION_ADVICE[reason] ?? []);
+  return specific ?? { text: "Compare what it requests with the free resources and with its role's quota." };
+}
+
+/** The scheduler counts all unmet requirements together, so this lists them without blaming one. */
+function adviseOnRequirements(spec: AppSpec): Advice {
+  const engine = describeDockerEngineRequirement(spec);
+  const needsUpgrade = spec.scope !== undefined || needsDockerSemantics(spec) || usesSecretsOrFiles(spec);
+  const sentences = [
+    spec.constraints.length === 0
+      ? 'Add a suitable agent.'
+      : 'Add an agent that meets its constraints, or loosen them.',
+    engine && `Its ${engine}.`,
+    spec.scope && 'Its scope needs an agent that runs as root (locally: sudo mesoctl dev) with the built-in bridge.',
+    needsUpgrade && 'An agent that has not been upgraded may lack features that it uses.',
+  ];
+  const commands = ['mesoctl agent list', ...(needsUpgrade ? ['mesoctl upgrade check'] : [])];
+  return { text: sentences.filter(Boolean).join(' '), commands };
+}

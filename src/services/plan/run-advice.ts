@@ -1,0 +1,96 @@
+/** The advice in the verdict of a run. Pure. */
+
+import { sh } from '../../base/text/shell-word.js';
+import { forcedKillText, suggestFailureRemedy } from '../api/messages/failure-remedy.js';
+import { adviseOnQuota } from '../api/messages/queue-messages.js';
+import { hasLog, isRunFinished, type Run } from '../api/records/jobs.js';
+import type { QueuedRun } from '../api/records/queues.js';
+import { jobIdFromRunId, scheduledRunId } from '../api/records/run-id.js';
+import type { Advice } from '../api/verdict.js';
+
+const MAX_SUGGESTED_PARENTS = 3;
+
+/** Returns undefined for a run that has succeeded. */
+export function adviseOnRun(run: Run, queued: QueuedRun | undefined): Advice | undefined {
+  const { jobId, members, state } = run;
+  if (isRunFinished(run)) return state === 'succeeded' ? undefined : adviseOnOutcome(run);
+  // During a backoff, the failure of the last attempt says more than the queue.
+  if (queued !== undefined && queued.reason.type !== 'backoff') return adviseOnQueue(queued);
+  const show = sh`mesoctl job show ${jobId}`;
+  if (state === 'waiting') return { text: suggestSetting(run) ?? 'Wait.', commands: [show] };
+  return { text: 'Wait.', commands: [members === undefined ? sh`mesoctl job logs -f ${jobId}` : show] };
+}
+
+function adviseOnQueue({ jobId, reason, role }: QueuedRun): Advice {
+  const step = (text: string, ...commands: string[]) => ({ text, commands });
+  const queue = sh`mesoctl job queue --role ${role}`;
+  switch (reason.type) {
+    case 'parent':
+      return step('Wait until that run has finished.', sh`mesoctl why job ${jobIdFromRunId(reason.runIds[0] ?? '')}`);
+    case 'array-limit':
+      return step('Wait. The number after % in --array sets this limit, up to 1,000.', sh`mesoctl job show ${jobId}`);
+    case 'task-limit':
+      return step('Wait until other arrays or gangs have finished, or stop some.', queue);
+    case 'behind':
+      return step('Wait, or raise its priority.', queue, sh`mesoctl job priority ${jobId} PRIORITY`);
+    case 'limit':
+      return adviseOnQuota(role, reason.isPermanent ? 'exceeds-limit' : 'limit-used');
+    case 'too-large':
+      return step(
+        'Add agents, or stop the run and submit one that requests less.',
+        'mesoctl agent list',
+        sh`mesoctl job stop ${jobId}`,
+      );
+    case 'no-claims':
+      return step('Upgrade the masters, and start them without --no-claims.', 'mesoctl upgrade check');
+    case 'claim':
+      if (reason.cause === 'QUOTA_HEADROOM')
+        return adviseOnQuota(role, reason.state === 'holding' ? 'headroom-used' : 'exceeds-headroom');
+      return step(reason.state === 'no-agents' ? 'Wait, add agents, or request less.' : 'Wait.', queue);
+    default:
+      return step('Wait.', queue);
+  }
+}
+
+function adviseOnOutcome(run: Run): Advice {
+  const { blockedBy, failedIndex, isAgentLost, jobId, spec, state } = run;
+  const retry = sh`mesoctl job retry ${jobId}`;
+  if (isAgentLost === true)
+    return {
+      text: 'The agent of that task was lost, and its logs with it. Retry the run if it is still needed.',
+      commands: [retry],
+    };
+  if (failedIndex !== undefined) {
+    const noun = spec.run.nodes === undefined ? 'index' : 'rank';
+    return {
+      text: suggestSetting(run) ?? `Check the logs of ${noun} ${failedIndex} for the cause.`,
+      commands: [sh`mesoctl job logs ${jobId} --${noun} ${String(failedIndex)}`, retry],
+    };
+  }
+  // `job run` would start the job without its conditions.
+  if (state === 'skipped' && blockedBy !== undefined)
+    return {
+      text: 'If it is still needed, retry the runs that it waited for, and then this one.',
+      commands: [...blockedBy.slice(0, MAX_SUGGESTED_PARENTS).map((one) => sh`mesoctl why job ${one.jobId}`), retry],
+    };
+  return hasLog(run)
+    ? { text: suggestSetting(run) ?? 'Check its logs for the cause.', commands: [sh`mesoctl job logs ${jobId}`] }
+    : { text: suggestSetting(run) ?? 'Run it now if it is still needed.', commands: [sh`mesoctl job run ${jobId}`] };
+}
+
+/** Returns the setting to change, or undefined if only the log can explain the termination. */
+function suggestSetting(run: Run): string | undefined {
+  const { cause, dueAt, id, isUnschedulable, jobId, killedAfterGraceSeconds: grace, place, spec, state } = run;
+  if (isUnschedulable === true) return 'A longer wait would not help: change what the job requests, or the cluster.';
+  if (state === 'missed')
+    return id === scheduledRunId(jobId, dueAt)
+      ? 'To let a scheduled run start later, raise --catch-up ("catch_up" in a file). After an outage, only the latest due run starts.'
+      : `To let runs wait longer than ${spec.run.maxLaunchDelaySeconds}s, raise --max-wait ("wait" in a file).`;
+  const sentences = [
+    state === 'timed-out'
+      ? `Its time limit is ${spec.run.timeoutSeconds}s: raise --kill-after ("timeout" in a file).`
+      : cause && suggestFailureRemedy(cause, { ...spec.run, host: place?.host }),
+    grace && `It was ${forcedKillText(grace)}: raise --grace.`,
+  ];
+  return sentences.filter(Boolean).join(' ') || undefined;
+}

@@ -1,0 +1,71 @@
+/** Adds to an explanation what needs attention although it does not change the app's verdict. Pure. */
+import { sh } from '../../base/text/shell-word.js';
+import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.js';
+import { describeSecretUpdate } from '../../services/api/messages/secret-messages.js';
+import type { AppReport } from '../../services/api/reports.js';
+import type { WhyExplanation } from '../fields/health/problems.js';
+import { explainUnavailableSecret } from '../fields/services/secret-explanations.js';
+import { collectTaskWarnings } from '../fields/services/task-warnings.js';
+import { toEvidence, withEvidence } from './explanation.js';
+
+/** The advice of the verdict takes precedence over that of a warning, except for a secret that blocks every remedy. */
+export function withAppWarnings(report: AppReport, explanation: WhyExplanation): WhyExplanation {
+  const ofTasks = collectTaskWarnings(report).map(({ commands, message, remedy }) =>
+    toEvidence(message, { text: remedy, commands }),
+  );
+  const warnings = [explainProblem(report), ...ofTasks].filter((warning) => warning !== undefined);
+  const mayAdvise = report.verdict.advice === undefined || report.verdict.code === 'stabilizing';
+  const result = withEvidence(explanation, ...warnings.map((one, at) => (mayAdvise && at === 0 ? one : one.summary)));
+  return withEvidence(result, explainSecrets(report, result));
+}
+
+function explainProblem({ problem, spec, verdict }: AppReport): WhyExplanation | undefined {
+  if (problem === undefined || verdict.state !== 'ok') return undefined;
+  const { name } = verdict.subject;
+  const summary = `It ${problem.summary}${problem.cause ? `: ${simplifyFailureMessage(problem.cause)}` : '.'}`;
+  const logs = sh`mesoctl app logs ${name} --previous`;
+  switch (problem.code) {
+    case 'restarted':
+      return toEvidence('', { text: 'Check its logs for the cause.', commands: [logs] });
+    case 'rolled-back':
+      return toEvidence(summary, {
+        text: 'Find out why the new version failed, then deploy a corrected definition.',
+        commands: [logs, sh`mesoctl app history ${name}`],
+      });
+    case 'outdated':
+      return toEvidence(summary, {
+        text: 'Finish the deployment, or abort it.',
+        commands: [sh`mesoctl app resume ${name}`, sh`mesoctl app abort ${name}`],
+      });
+    case 'secret-outdated':
+    case 'secret-unavailable':
+      return undefined;
+    default:
+      // A task warning names the agents that an `instances: all` app is missing from.
+      if (spec.allAgents === true) return undefined;
+      return toEvidence(summary, { text: 'Check its recent events.', commands: [sh`mesoctl app show ${name}`] });
+  }
+}
+
+function explainSecrets(report: AppReport, { commands = [], first_step }: WhyExplanation): WhyExplanation | undefined {
+  const { awaitedSecret, problem, secrets = [], spec, state, verdict, wanted } = report;
+  if (awaitedSecret !== undefined || wanted === 0) return undefined;
+  const unavailable = explainUnavailableSecret('New instances', secrets, spec.role);
+  const behind = secrets.find(
+    ({ newest, running, update, version }) =>
+      update !== undefined && (version !== newest || running.some((it) => it.version !== newest)),
+  );
+  if (unavailable !== undefined || behind === undefined) return unavailable;
+  const summary = `The app is behind: ${describeSecretUpdate(behind)}.`;
+  const restart = sh`mesoctl app restart ${verdict.subject.name}`;
+  if (behind.update?.state === 'failed' && behind.version !== behind.newest && state !== 'running')
+    return toEvidence(summary, {
+      text: `${first_step} If the old value no longer works, a restart takes the newest.`,
+      commands: [...commands, `${restart} --force`],
+    });
+  if (problem?.code !== 'secret-outdated') return { summary };
+  return toEvidence(summary, {
+    text: 'Correct the value or restore the previous one. To try the same value again, restart the app.',
+    commands: [sh`mesoctl secret set ${behind.name}`, sh`mesoctl secret rollback ${behind.name}`, restart],
+  });
+}

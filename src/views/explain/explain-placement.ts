@@ -1,0 +1,146 @@
+/**
+ * Adds the allocator's figures to the verdict of work that waits for an agent. The master evaluates a task of the same
+ * size. It does not know the scheduler's own rules, such as one instance per agent.
+ */
+
+import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
+import { type AppSpec, persistentVolumesOf, priorityOf } from '../../services/api/definitions.js';
+import { relevantRejections } from '../../services/api/messages/offer-rejections.js';
+import { adviseOnQuota, shortRunName } from '../../services/api/messages/queue-messages.js';
+import type { OfferRejectionReason } from '../../services/api/records/queues.js';
+import type { ReservationStatus } from '../../services/api/records/reservations.js';
+import type { AppReport } from '../../services/api/reports.js';
+import type { VerdictCode } from '../../services/api/verdict.js';
+import type { Call_Why } from '../../wire/gen/mesoctl-api.js';
+import type { ClaimStatus } from '../../wire/gen/mesoctl-claims.js';
+import type { WhyExplanation } from '../fields/health/problems.js';
+import { advertisedHostOf } from '../fields/services/app-name.js';
+import { type ExplainClient, toEvidence } from './explanation.js';
+import { buildPlacementQuery } from './placement-query.js';
+
+type Client = Pick<ExplainClient, 'callExtension' | 'why'>;
+type Workload = Pick<AppSpec, 'constraints' | 'container' | 'cpus' | 'disk' | 'gpus' | 'mem' | 'role'> &
+  Partial<Pick<AppSpec, 'portDefinitions'>>;
+
+const DENIED =
+  'The master withholds its figures from this account. From 0.3.0, it explains the roles that an account may view.';
+/** The verdicts under which a waiting instance needs any agent. The others name what it waits for. */
+const PLACING: ReadonlySet<VerdictCode> = new Set([
+  'unplaced',
+  'over-quota',
+  'starting',
+  'rolling-back',
+  'stabilizing',
+  'ready',
+]);
+/** The reasons for which the scheduler declines an offer that is large enough. */
+const OWN_RULES: ReadonlySet<OfferRejectionReason> = new Set([
+  'UnfulfilledConstraint',
+  'AgentMaintenance',
+  'InsufficientPorts',
+  'DeclinedScarceResources',
+]);
+/** The master's reasons for an agent that has room. */
+const WITH_ROOM: ReadonlySet<string> = new Set(['AVAILABLE', 'DRF_ORDER', 'FILTERED', 'OFFERED', 'SUPPRESSED']);
+const SIGNS: Readonly<Record<string, string>> = { IS: '=', CLUSTER: '=', LIKE: '~' };
+
+/** Returns undefined if the app does not wait for resources. */
+export async function explainAppPlacement(
+  client: Client,
+  { reservations = [], spec, verdict, wait }: AppReport,
+  signal: AbortSignal,
+): Promise<WhyExplanation | undefined> {
+  const resized = reservations.find(({ resize }) => resize !== undefined);
+  if (resized !== undefined) return explainResizeQuota(client, resized, signal);
+  if (wait?.delayLeftMs !== 0 || spec.allAgents === true || !PLACING.has(verdict.code)) return undefined;
+  const [figures, response] = await Promise.all([
+    explainPlacement(client, spec, signal),
+    // A master of 0.1.0 or 0.2.0 may reject this call.
+    client.callExtension({ type: 'LIST_CLAIMS' }, { signal }).catch(() => undefined),
+  ]);
+  const ofClaims = explainClaims(response?.claims ?? [], spec, figures);
+  const { reasons = [] } = figures;
+  const isDeclined = relevantRejections(wait.offers.rejects).some(({ reason }) => OWN_RULES.has(reason));
+  if (ofClaims !== undefined || !isDeclined || !reasons.some(({ code }) => WITH_ROOM.has(code)))
+    return ofClaims ?? figures;
+  // The verdict explains the agents that have room, and the master the others.
+  const others = reasons.filter(({ code }) => !WITH_ROOM.has(code)).map(({ message }) => message);
+  const { agents, available, findings } = figures;
+  return { agents, available, findings, summary: others.length === 0 ? '' : `Elsewhere: ${others.join('; ')}.` };
+}
+
+/** Asks the master about one task. It omits the constraints that the master cannot evaluate. */
+export async function explainPlacement(client: Client, spec: Workload, signal: AbortSignal): Promise<WhyExplanation> {
+  const { constraints, container, disk, portDefinitions = [], role } = spec;
+  const ports = container?.portMappings?.filter(({ hostPort }) => hostPort !== undefined) ?? portDefinitions;
+  const where = constraints.flatMap(([field, operator, value]) =>
+    value && SIGNS[operator] ? [`${field.replace(/^@/, '')}${SIGNS[operator]}${value}`] : [],
+  );
+  const volumes = persistentVolumesOf(spec).reduce((sum, { persistent }) => sum + persistent.size, 0);
+  const query = buildPlacementQuery({ ...spec, disk: disk + volumes, ports: ports.length }, role, where);
+  const figures = await askMaster(client, query, signal);
+  // The master's step for a free agent is addressed to the author of a framework.
+  const isFree = figures.reasons?.[0]?.code === 'AVAILABLE' || figures.reasons?.[0]?.code === 'FILTERED';
+  return isFree ? { ...figures, first_step: 'Wait for the next offer.', commands: [] } : figures;
+}
+
+async function askMaster(client: Client, query: Call_Why, signal: AbortSignal): Promise<WhyExplanation> {
+  try {
+    return await client.why(query, { signal });
+  } catch (error) {
+    if (error instanceof MesoError && error.code === 'NOT_ALLOWED') return { summary: DENIED };
+    throw error;
+  }
+}
+
+/** Returns undefined unless the master holds resources for the app, or for work that precedes it in its role. */
+function explainClaims(
+  claims: readonly ClaimStatus[],
+  spec: AppSpec,
+  { reasons = [], summary }: WhyExplanation,
+): WhyExplanation | undefined {
+  const holding = claims.filter(({ claim, state }) => claim.role === spec.role && state === 'HOLDING');
+  const commands = ['mesoctl offer claims'];
+  const own = holding.find(({ claim }) => claim.name === spec.id);
+  if (own?.reason !== undefined)
+    return toEvidence(
+      `Quota delays it: ${own.message}.`,
+      adviseOnQuota(spec.role, own.reason === 'QUOTA_HEADROOM' ? 'headroom-used' : 'limit-used'),
+    );
+  if (own !== undefined)
+    return toEvidence(`The master holds resources for it as other tasks finish or are preempted: ${own.message}.`, {
+      text: 'Wait. If those tasks run for too long, add agents.',
+      commands,
+    });
+  const ahead = holding.find(({ claim }) => (claim.priority ?? 0) > priorityOf(spec))?.claim;
+  // Waiting does not help an app that no agent could run.
+  const couldFit = reasons.some(({ code }) => code === 'IN_USE' || code === 'CLAIMED' || code === 'FILTERED');
+  if (ahead === undefined || !couldFit) return undefined;
+  return toEvidence(
+    `The master holds resources for ${shortRunName(ahead.name ?? 'other work')}, which has a higher priority (${ahead.priority}). ${summary}`,
+    {
+      text: 'Wait, or raise the priority of the app. During a deployment, "app set --priority" needs --force.',
+      commands,
+    },
+  );
+}
+
+/** An offer does not show whether quota or other tasks have made it too small for a resize. */
+async function explainResizeQuota(
+  client: Client,
+  { obstacle, place, resize = {}, role }: ReservationStatus,
+  signal: AbortSignal,
+): Promise<WhyExplanation | undefined> {
+  if (resize.needed === undefined || (obstacle ?? resize.obstacle) !== undefined) return undefined;
+  const { cpus, disk, gpus, mem } = resize.needed;
+  if (cpus + disk + gpus + mem === 0) return undefined;
+  const query = buildPlacementQuery({ cpus, disk, gpus, mem }, role, [`hostname=${advertisedHostOf(place)}`]);
+  const { reasons = [] } = await askMaster(client, query, signal);
+  const quota = reasons.find(({ code }) => code === 'QUOTA_LIMIT' || code === 'HEADROOM');
+  const advice = {
+    text: `Raise the quota of role ${role}, or request less.`,
+    commands: [sh`mesoctl role show ${role}`],
+  };
+  return quota && toEvidence(`Quota withholds the resources: ${quota.message}.`, advice);
+}
