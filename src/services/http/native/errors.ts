@@ -10,7 +10,7 @@ import { ErrorReply, isErrorReply, type Reply } from '../reply.js';
 const NATIVE_PATH = /^(?:\/service\/(?:marathon|metronome))?\/mesoctl\/v2(?:[/?]|$)/;
 
 /** Every status that an error of this API can have, with its usual code. */
-export const CODE_OF_ERROR_STATUS: ReadonlyMap<number, MesoErrorCode> = new Map([
+const CODE_OF_ERROR_STATUS: ReadonlyMap<number, MesoErrorCode> = new Map([
   [401, 'NOT_AUTHENTICATED'],
   [403, 'NOT_ALLOWED'],
   [404, 'NOT_FOUND'],
