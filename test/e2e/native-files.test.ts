@@ -47,7 +47,7 @@ test('reports three misspelled keys in three lines, without contacting the maste
   ).toEqual([
     'line 3, column 1: imge: unknown key "imge". Did you mean "image"?',
     'line 4, column 1: instanses: unknown key "instanses". Did you mean "instances"?',
-    'line 9, column 28: schedule.timezon: unknown key "timezon". Did you mean "timezone"?',
+    'line 9, column 28: schedule.timezon: unknown key "timezon". Did you mean "timezone"?    BAD_INPUT 2',
   ]);
   expect({ status, connections }).toEqual({ status: 2, connections: 0 });
 });

@@ -92,8 +92,16 @@ export function* validateImageSettings(
   const needsEngine = (one: Parameter) => needsDockerEngine(one) && !isTranslatableCapAdd(one);
   const unsupported = (container.docker?.parameters ?? []).filter((one) => !isDocker || needsEngine(one));
   if (unsupported.length === 0) return;
-  const fix = unsupported.some(needsEngine)
-    ? 'a Docker engine: use type DOCKER'
-    : 'Docker semantics: set imageSemantics (--image-semantics) to docker';
-  yield { at: parametersAt, why: `cannot apply ${unsupported.map(({ key }) => key).join(', ')} without ${fix}` };
+  const keys = unsupported.map(({ key }) => key).join(', ');
+  yield unsupported.some(needsEngine)
+    ? {
+        at: parametersAt,
+        why: `cannot apply ${keys} without a Docker engine: use type DOCKER`,
+        native: `cannot apply ${keys} without a Docker engine: add "marathon: {container: {type: DOCKER}}", or in a job "metronome: {run: {docker: {}}}"`,
+      }
+    : {
+        at: parametersAt,
+        why: `cannot apply ${keys} without Docker semantics: set imageSemantics (--image-semantics) to docker`,
+        native: `cannot apply ${keys} without Docker semantics: set "imageSemantics: docker" below "marathon", or in a job below "metronome.run"`,
+      };
 }

@@ -40,6 +40,7 @@ describe('errors', () => {
     [app('cmd: x, rollout: {min_ready: 101%}'), 'rollout.min_ready: "101%" is not a percentage'],
     [app('cmd: [a, b]'), 'cmd: must be one shell command. For a list of words, use "args"'],
     [app('cmd: a, args: [b]'), 'args: cannot be combined with "cmd"'],
+    [app('image: x, cap_add: [BPF]'), 'add "marathon: {container: {type: DOCKER}}"'],
     [app('volumes: {d: 1G}'), ': there is nothing to run'],
     [app('cmd: x, where: {a: {}}'), 'where.a: needs "not" or "matches"'],
     [app('cmd: x, where: {a: b, c: {matches: "("}}'), 'where.c: "(" is not a supported regular expression'],
