@@ -72,7 +72,8 @@ export const LOG_ROUTE = defineRoute({
 
 /** Reads one task's output for one request, and keeps its connections between polls. */
 class TaskLogReader {
-  #agent: AgentClient | undefined;
+  /** By agent id. A task whose launch was not accepted keeps its id, and may be placed on another agent. */
+  readonly #agents = new Map<string, AgentClient>();
 
   constructor(
     private readonly request: ApiRequest,
@@ -97,7 +98,7 @@ class TaskLogReader {
   }
 
   close(): void {
-    this.#agent?.close();
+    for (const agent of this.#agents.values()) agent.close();
     this.masters.close();
   }
 
@@ -123,15 +124,17 @@ class TaskLogReader {
   ): Promise<LogPart | undefined> {
     const { masters, request, taskId } = this;
     if (agentId === undefined) return undefined;
-    if (this.#agent === undefined) {
+    let agent = this.#agents.get(agentId);
+    if (agent === undefined) {
       const address = await findAgentAddress(masters, agentId, read.signal);
       if (address === undefined)
         throw new MesoError('AGENT_UNREACHABLE', `its agent ${agentId} is not registered with the masters`);
-      this.#agent = createAgentClient(masters, { ...address, agentId });
+      agent = createAgentClient(masters, { ...address, agentId });
+      this.#agents.set(agentId, agent);
     }
     const sandbox = sandboxPath(request.services.view.framework.id ?? '', executorId, isInPod ? taskId : undefined);
     try {
-      return await readOutput(this.#agent, sandbox, read);
+      return await readOutput(agent, sandbox, read);
     } catch (error) {
       if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
       if (hasEnded) throw new MesoError('NOT_FOUND', 'the task never started, or its agent has deleted its sandbox');

@@ -216,5 +216,5 @@ function* listRuns({ services: { jobs } }: ApiRequest, job: string | undefined):
 
 function notFound(kind: string, name: string): MesoError {
   const suggestions = [`mesoctl ${kind === 'run' ? 'job' : kind} list`];
-  return new MesoError('NOT_FOUND', `The ${kind} '${name}' does not exist`, { suggestions });
+  return new MesoError('NOT_FOUND', `${kind} "${name}" not found`, { suggestions });
 }
