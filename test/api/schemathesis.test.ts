@@ -4,6 +4,7 @@
  *
  * @duration 70s
  */
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
@@ -45,6 +46,7 @@ test('Schemathesis finds no server error and no response outside the description
   const runs = await Promise.all(jobs.map(async (job) => (await call('runs', { job })).name));
   const logs = (await call('apps/pod')).tasks.map(({ id }: { id: string }) => id);
   const names = { apps: ['shop/web', 'db', 'pod'], jobs, runs, logs: [...logs, `${runs[0]}.1`] };
+  const statusFile = join(cluster.scratchDir, 'statuses');
   const { all, exitCode } = await execa(
     join(programs, 'schemathesis'),
     [
@@ -60,11 +62,18 @@ test('Schemathesis finds no server error and no response outside the description
       env: {
         SCHEMATHESIS_HOOKS: join(import.meta.dirname, 'schemathesis_hooks.py'),
         EXISTING_NAMES: JSON.stringify(names),
+        STATUS_FILE: statusFile,
         PYTHONDONTWRITEBYTECODE: '1',
         NO_PROXY: '*',
       },
     },
   );
-  console.log(all);
   expect(exitCode, `${all}\n${cluster.logs().slice(-10_000)}`).toBe(0);
+  const counts = new Map<string, number>();
+  for (const line of readFileSync(statusFile, 'utf8').trim().split('\n').sort())
+    counts.set(line, (counts.get(line) ?? 0) + 1);
+  console.log(all, counts);
+  // The run proves little unless generated requests get past validation.
+  const successes = ['POST /mesoctl/v2/apply 200', 'GET /mesoctl/v2/apps/{name} 200'];
+  expect([...counts.keys()]).toEqual(expect.arrayContaining(successes));
 });

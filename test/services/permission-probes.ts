@@ -320,6 +320,7 @@ const SCHEDULE = { id: 'yearly', cron: '0 0 29 2 *', concurrencyPolicy: 'ALLOW' 
 type Body = (target: Target) => unknown;
 const app: Body = ({ role }) => DEFINITIONS.app(role);
 const apps: Body = (target) => [app(target)];
+const documents: Body = (target) => ({ documents: [app(target)], force: true });
 const pod: Body = ({ role }) => DEFINITIONS.pod(role);
 const job: Body = ({ role }) => DEFINITIONS.job(role);
 const schedule: Body = () => SCHEDULE;
@@ -409,6 +410,25 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['DELETE /mesoctl/v1/volumes/orphans/AGENT/ORPHAN'],
   ['PUT /mesoctl/v1/dry-run/apps', apps],
   ['PUT /mesoctl/v1/dry-run/jobs/JOB', job],
+  ['GET /mesoctl/v2/info'],
+  ['GET /mesoctl/v2/openapi.json'],
+  ['POST /mesoctl/v2/plan', documents],
+  ['POST /mesoctl/v2/apply', documents],
+  ['POST /mesoctl/v2/actions', ({ ids }) => ({ kind: 'app', name: ids.APP, action: 'restart', force: true })],
+  ['POST /mesoctl/v2/runs', ({ ids }) => ({ job: ids.JOB })],
+  ['GET /mesoctl/v2/apps', 'APP'],
+  ['GET /mesoctl/v2/apps/APP'],
+  ['GET /mesoctl/v2/jobs', 'JOB'],
+  ['GET /mesoctl/v2/jobs/JOB'],
+  ['GET /mesoctl/v2/runs', 'JOB'],
+  ['GET /mesoctl/v2/runs/RUN'],
+  ['GET /mesoctl/v2/volumes', 'ORPHAN'],
+  ['GET /mesoctl/v2/volumes/ORPHAN'],
+  ['GET /mesoctl/v2/logs/RUNNING_TASK', 'LOG'],
+  ['GET /mesoctl/v2/events', 'APP'],
+  ['DELETE /mesoctl/v2/apps/APP'],
+  ['DELETE /mesoctl/v2/jobs/JOB'],
+  ['DELETE /mesoctl/v2/volumes/ORPHAN'],
   ['GET /v1/jobs', 'JOB'],
   ['GET /v1/queue', 'JOB'],
   ['GET /v1/jobs/JOB'],
@@ -436,13 +456,13 @@ export function probesOfServices(): Probe[] {
       server: 'services',
       name,
       damages: isChange
-        ? ((['job', 'orphan'] as const).find((kind) => template.includes(`${kind}s`)) ?? 'apps')
+        ? ((['job', 'orphan'] as const).find((kind) => template.toLowerCase().includes(kind)) ?? 'apps')
         : undefined,
       request: (target) => ({
         method,
         path:
           template.replaceAll(/[A-Z_]{3,}/g, (placeholder) => target.ids[placeholder] ?? placeholder) +
-          (isChange ? '?force=true' : ''),
+          (isChange && !template.startsWith('/mesoctl/v2/') ? '?force=true' : ''),
         body: typeof detail === 'function' ? detail(target) : isChange && method !== 'DELETE' ? {} : undefined,
         shows: typeof detail === 'string' ? target.ids[detail] : undefined,
       }),

@@ -29,7 +29,7 @@ const ACCOUNTS = [
 const CALLERS = ['anonymous', ...ACCOUNTS.map(({ name }) => name)];
 /** These responses refuse a caller with another status than 401 or 403. */
 const REFUSALS =
-  /(App|Pod|Group|Job) '.*' does not exist|has no orphaned reservation|Job not found|Group \S+ has no version|DeploymentPlan|not found in tasks queue|Not authorized to register|does not match principal/;
+  /(App|Pod|Group|Job) '.*' does not exist|"message":"(app|job|run|volume) \S+ not found|has no orphaned reservation|Job not found|Group \S+ has no version|DeploymentPlan|not found in tasks queue|Not authorized to register|does not match principal/;
 /** Matches the response to a malformed probe. An existing quota is no fault of the probe, although its error has the same prefix. */
 const BROKEN_PROBE =
   /Failed to (validate(?!.*already has a quota)|parse|convert)|Invalid JSON|Object is not valid|No endpoint at|The input stream ended/;
@@ -102,7 +102,11 @@ const RESTORE: Readonly<Record<NonNullable<Probe['damages']>, (role: string) => 
     const find = async () => (await prepare('services', 'GET', `/v2/apps/running-${role}/tasks`)).tasks.find(isNew);
     const { id: taskId } = await until(`a new task of role ${role}`, find, API_POLL);
     const { tasks } = await prepare('master', 'GET', `/tasks?task_id=${taskId}`);
-    return { taskId, containerId: tasks[0].statuses.at(-1).container_status.container_id.value };
+    return {
+      taskId,
+      ids: { RUNNING_TASK: taskId, LOG: `log of ${role}` },
+      containerId: tasks[0].statuses.at(-1).container_status.container_id.value,
+    };
   },
   async job(role) {
     await prepare('services', 'PUT', `/mesoctl/v1/jobs/job-${role}`, DEFINITIONS.job(role));

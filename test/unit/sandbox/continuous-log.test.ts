@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { wantsPhysicalFiles } from '../../../src/daemon/http/files.js';
 import { LogFile, openSandboxDirectory } from '../../../src/runtime/docker/output/log-file.js';
 import { SandboxFiles } from '../../../src/runtime/sandbox/files.js';
+import { createCursors } from '../../../src/runtime/sandbox/output-cursor.js';
 import { accepted, scratchDirs } from './scratch.js';
 
 /** Lines of ten bytes each. */
@@ -132,4 +133,21 @@ it.each<[string, Record<string, string>, boolean]>([
   ['a JSON client', { 'content-type': 'application/json' }, false],
 ])('selects the view of files for %s', (_client, headers, isPhysical) => {
   expect(wantsPhysicalFiles({ header: (name) => headers[name] })).toBe(isPhysical);
+});
+
+describe("the attached client's cursor", () => {
+  const scratch = scratchDirs();
+
+  it.each([
+    [false, 4],
+    [true, 0],
+  ])('after a read at offset 4 with peek: %s is at %i', async (peek, cursor) => {
+    const dir = scratch();
+    writeFileSync(`${dir}/stdout`, 'one\ntwo\n');
+    await createCursors(dir);
+    const files = new SandboxFiles();
+    await files.attach('/s', dir);
+    expect(String(accepted(await files.readOutput('/s/stdout', { offset: 4, peek })).data)).toBe('two\n');
+    expect(Number.parseInt(readFileSync(`${dir}/.stdout.cursor`, 'utf8'), 10)).toBe(cursor);
+  });
 });

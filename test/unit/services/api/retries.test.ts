@@ -2,6 +2,9 @@
 import type { ServerResponse } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
+import { systemClock } from '../../../../src/base/system/clock.js';
+import { HttpNativeClient } from '../../../../src/services/api/native-client.js';
+import { SchedulerConnection } from '../../../../src/services/api/scheduler-connection.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import { FakeMaster } from '../../client/fake-master.js';
 
@@ -14,7 +17,9 @@ const NEVER = new AbortController().signal;
 const respondWith =
   (status: number, message = '', headers = {}): Responder =>
   (response) =>
-    void response.writeHead(status, headers).end(JSON.stringify({ message, id: 'run-1' }));
+    void response
+      .writeHead(status, headers)
+      .end(JSON.stringify({ message, id: 'run-1', spec: { id: 'pay' }, runs: [] }));
 const drop: Responder = (response) => void response.destroy();
 
 /**
@@ -129,4 +134,21 @@ test('closes a silent stream of events once the masters name a successor, and op
   const reopened = client.events(NEVER, () => undefined);
   expect((await reopened.next()).value?.type).toBe('next');
   await reopened.return();
+});
+
+test.each([
+  [60_000, 2],
+  [0, 1],
+])('a read that waits for %i ms and fails after 50 s is sent %i times', async (waitMs, count) => {
+  const { now } = systemClock;
+  const failLate: Responder = (response) => {
+    const clock = vi.spyOn(systemClock, 'now');
+    onTestFinished(() => clock.mockRestore());
+    clock.mockImplementation(() => ({ ...now(), monotonicMs: now().monotonicMs + 50_000 }));
+    respondWith(503)(response);
+  };
+  const { address, keys } = await scheduler(CURRENT, failLate, respondWith(200));
+  const client = new HttpNativeClient(new SchedulerConnection({ address, waitsForTakeover: true }));
+  await client.run({ name: 'pay.1', waitMs }, NEVER).catch(() => undefined);
+  expect(keys.length).toBe(count);
 });

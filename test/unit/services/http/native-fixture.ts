@@ -32,6 +32,7 @@ export async function startNativePort() {
     jobs: () => new JobScheduler({ random: seededRandom(1), nextDue }),
     onEffect: (effect) => {
       if (effect.kind === 'answer' || effect.kind === 'job-answer') void dispatcher.answer(effect);
+      if (effect.kind === 'publish') dispatcher.publish(effect.event);
     },
   });
   const machine = {
@@ -61,14 +62,15 @@ export async function startNativePort() {
   world.addAgent('a1');
   world.settle();
   const audit: unknown[] = [];
+  const accounts = new Map(Object.entries(ACCOUNTS));
   const port = await startPort({
     services: () => dispatcher,
     accessControl: {
       approver: createApprover({ hasAccounts: true }),
       auditor: new Auditor({ clock: systemClock, member: () => 'm1', write: (line) => audit.push(JSON.parse(line)) }),
       authenticate: ({ authorization: principal = '' }) =>
-        principal in ACCOUNTS
-          ? { proof: 'token', principal, ...ACCOUNTS[principal] }
+        accounts.has(principal)
+          ? { proof: 'token', principal, ...accounts.get(principal) }
           : new AuthenticationFailure(reject('unauthenticated', 'Authentication is required'), {}),
     },
   });
@@ -98,5 +100,5 @@ export async function startNativePort() {
       world.advance(5_000);
     }
   };
-  return { ...as('ops'), as, audit, converge, machine, masters, port, report, secrets, world };
+  return { ...as('ops'), accounts, as, audit, converge, dispatcher, machine, masters, port, report, secrets, world };
 }

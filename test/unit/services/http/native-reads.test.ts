@@ -92,7 +92,7 @@ it("answers 404 for another role's objects, as for those that do not exist", asy
   for (const path of ['apps/shop/web', 'jobs/report', `runs/${run.id}`, `volumes/${encodeURIComponent(volume.id)}`]) {
     const [own, other, missing] = [await get(path), await get(path, 'bob'), await get(`${path}x`)];
     expect([own.status, other.status, missing.status], path).toEqual([200, 404, 404]);
-    expect(missing.text.replace("x'", "'")).toBe(other.text);
+    expect(missing.json.error.message.replace('x"', '"')).toBe(other.json.error.message);
     const list = path.split('/')[0] ?? '';
     expect([(await get(list)).json.items.length, (await get(list, 'bob')).json], path).toEqual([1, { items: [] }]);
   }

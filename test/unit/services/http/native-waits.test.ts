@@ -2,6 +2,7 @@ import { Agent, request } from 'node:http';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import { countWaits } from '../../../../src/services/http/native/waits.js';
+import { QUEUED_GANG } from '../../../harness/batch-reports.js';
 import { jobSpec } from '../../../sim/services/job-simulation.js';
 import { until } from '../../http/fixture.js';
 import { startPort } from './fixture.js';
@@ -187,6 +188,16 @@ describe('events', () => {
     await fixture.change('DELETE', `${path}hidden`);
     await fixture.change('DELETE', `${path}own`, undefined, 'bob');
     expect(await next('own deleted')).toEqual(['own deleted']);
+  });
+
+  it('name no other work in the reason for a wait, because all readers share them', async () => {
+    const { ask, services } = await startPort();
+    const { cursor } = (await ask('GET', '/mesoctl/v2/events')).json;
+    const { id } = services.startRun({ spec: jobSpec([]), version: '1' });
+    Object.assign(services.jobs.queue, { findWithoutPosition: () => QUEUED_GANG });
+    services.publish('run_changed_event', { runId: id, state: 'waiting' });
+    const [{ verdict }] = (await ask('GET', `/mesoctl/v2/events?after=${cursor}&wait=1m`)).json.events;
+    expect([verdict.message.includes('node-7'), verdict.message.includes('030000')]).toEqual([true, false]);
   });
 
   it("reset a reader with another term's cursor at once", async () => {
