@@ -65,6 +65,18 @@ describe('apps with images', () => {
     expect(shown).toMatchObject({ app: { container: { type: 'DOCKER', docker: { image: 'web:1.0' } } } });
   });
 
+  test('have the verdict image-unavailable if their image does not exist', async () => {
+    await requestApi(api, '/v2/apps', {
+      id: '/typo',
+      cpus: 0.01,
+      mem: 32,
+      container: { docker: { image: 'wbe:1.0' } },
+    });
+    const read = async () => (await requestApi(api, '/mesoctl/v2/apps/typo?wait=1m')).json();
+    expect(await read()).toMatchObject({ verdict: { state: 'failed', code: 'image-unavailable' } });
+    await requestApi(api, '/v2/apps/typo?force=true', undefined, 'DELETE');
+  });
+
   test('look up the user of app exec in the image, not on the host', async () => {
     const exec = (user: string) =>
       mesoctl(['app', 'exec', '-u', user, 'web', '--', 'echo $(busybox id -u) $(busybox id -g) $HOME'], env);

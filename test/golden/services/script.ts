@@ -34,7 +34,6 @@ import { parseDuration } from '../../../src/base/text/duration.js';
 import { previousReleaseOf } from '../../../src/services/api/records/app-versions.js';
 import { parseTaskId } from '../../../src/services/api/records/instance-id.js';
 import { type Instance, liveTaskIds } from '../../../src/services/api/records/instances.js';
-import { labelOfApp } from '../../../src/services/api/records/problems.js';
 import { marathonConditionOf } from '../../../src/services/core/events/condition.js';
 import type {
   AppChange,
@@ -200,7 +199,7 @@ export class ServicesScript implements GoldenScript {
     const app = buildAppReport(view, assertPresent(view.apps.get(id), id), deployments, world.unixMs);
     const version = app.versions.find((one) => String(one.number) === number)?.version;
     const { code, message } = version === undefined ? app.verdict : verdictOf({ kind: 'change', app, version });
-    const label = version === undefined ? `${labelOfApp(app)}, ${app.ready} ready` : `v${number}`;
+    const label = version === undefined ? `${app.state}, ${app.ready} ready` : `v${number}`;
     this.#trace.push(`${code} (${label}): ${message}`);
   }
 

@@ -141,8 +141,8 @@ const BUGS = [
   bug(
     'surplus is released while a rollback needs it',
     'state/resize-plan.ts',
-    '?.version, from, healthy]',
-    '?.version]',
+    '?.configId, from, healthy]',
+    '?.configId]',
   ),
   bug('surplus is never released', 'state/resize-plan.ts', 'surplusOf(sizing)', 'undefined'),
   bug(

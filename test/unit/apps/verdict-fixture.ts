@@ -69,7 +69,7 @@ export async function startVerdictFixture() {
     isWhole: true,
   });
   advance(0);
-  const port = await startPort({ services: () => (leader.isSchedulerActive ? dispatcher : undefined) });
+  const port = await startPort({ services: () => dispatcher });
   const services = new ServicesClient({ address: port.address });
 
   async function change(method: string, path: string, body?: object) {
@@ -132,7 +132,8 @@ export async function startVerdictFixture() {
           const native = await services.native(signal);
           const app: typeof native.app = (request) => {
             if (request.waitMs !== 0) holds++;
-            return native.app(request, signal);
+            if (leader.isSchedulerActive) return native.app(request, signal);
+            return Promise.reject(new MesoError('NO_LEADER', 'no scheduler is active'));
           };
           return { app };
         },

@@ -60,11 +60,3 @@ export interface ServiceProblem {
   /** The agent of an orphaned volume. */
   readonly agentId?: string | undefined;
 }
-
-/** Returns the one word with which every view labels an app: its state, or `down` if the problem list says so. */
-export function labelOfApp(app: {
-  readonly state: AppState;
-  readonly problem?: ServiceProblem | undefined;
-}): AppState | 'down' {
-  return app.problem?.code === 'down' ? 'down' : app.state;
-}

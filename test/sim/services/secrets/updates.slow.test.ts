@@ -17,7 +17,7 @@ describe('a new version of a secret', { timeout: 300_000 }, () => {
         const sim = new SecretSimulation()
           .set('good')
           .put(webSpec({ instances: 1, ...ROLLS_BACK }))
-          .run(1);
+          .run(11);
         [sim.effectsUntilCrash, sim.fewestHealthy] = [effect, 1];
         sim.set(value).run();
         expect([effect, sim.taskVersions, sim.messages, sim.fewestHealthy, sim.report.state]).toEqual([
