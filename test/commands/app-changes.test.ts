@@ -135,12 +135,12 @@ test('why app explains that an instance on an agent with planned maintenance can
     'why mentions the maintenance',
     async () => {
       const { stdout } = await run('why', 'app', 'lonely');
-      return stdout.includes('with scheduled maintenance') ? stdout : undefined;
+      return stdout.includes('due for maintenance') ? stdout : undefined;
     },
     API_POLL,
   );
   expect(explanation).toMatch(
-    /^1 instance of lonely is waiting for an agent\. Maintenance starting at .* will stop 1 instance, even without a replacement\. /,
+    /^lonely has 1 of 1 instance ready, and a replacement is waiting .* Maintenance starting at .* will stop 1 instance, even without a replacement\./,
   );
   expect(explanation).toContain('Next:  Free resources on an agent without scheduled maintenance');
   expect(explanation).not.toContain('REVIVE');

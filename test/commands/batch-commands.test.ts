@@ -193,7 +193,7 @@ test('job queue lists runs in order with reasons, and only a run that cannot fit
     await output('job delete full early late huge --yes');
   });
   expect(await output('why job late')).toMatch(
-    /^late is behind early\/\w+, which has waited longer\. It has position 2 /,
+    /^late is behind early\/\w+, which has waited longer\. It has waited for \w+\. It has position 2 /,
   );
   expect(await json('job-switch', 'job priority late 80')).toMatchObject({ priority: 80 });
   await untilResponse('/mesoctl/v1/jobs/late', '"holding"');

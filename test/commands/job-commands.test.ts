@@ -54,7 +54,7 @@ test('job run returns the output and exit status of the command, and the run sta
     status: 2,
     stderr: expect.stringContaining('"NOWHERE" is not set in the environment'),
   });
-  expect((await mesoctl(['why', 'job', 'once'], env)).stdout).toMatch(/^The last run of once failed \d+s ago: /);
+  expect((await mesoctl(['why', 'job', 'once'], env)).stdout).toMatch(/^once failed: .* That was \d+s ago\./);
   expect(await job('delete', 'once')).toMatchObject({ status: 0, stderr: 'once is deleted.\n' });
   expect(await job('run', 'once')).toMatchObject({ status: 3 });
 });

@@ -166,9 +166,11 @@ describe.concurrent('an app that cannot be placed', () => {
     expect(stderr).toMatch(/\nTry: mesoctl why app big .* NO_FIT 7\n$/);
     expect(status).toBe(7);
     const why = await mesoctl(['why', 'app', 'big'], env);
-    expect(why.stdout).toMatch(/^1 instance of big is waiting for an agent\. .*too small/);
+    expect(why.stdout).toMatch(/^big is deploying, with 0 of 1 instance ready: .*too small/);
     const record = JSON.parse((await mesoctl(['why', 'app', 'big', '--json'], env)).stdout);
     expect(schemaErrors('why', record)).toEqual([]);
+    expect(record.verdict).toMatchObject({ state: 'pending', code: 'unplaced' });
+    expect((await mesoctl(['app', 'list'], env)).stdout).toMatch(/^big .* unplaced$/m);
     expect((await mesoctl(['app', 'delete', 'big'], env)).status).toBe(0);
   });
 

@@ -122,7 +122,7 @@ test('a volume is created on a working agent, outlives tasks and the scheduler, 
     API_POLL,
   );
   expect((await mesoctl(['why', 'app', 'db'], env)).stdout.replaceAll(/\s+/g, ' ')).toMatch(
-    /must grow by 32M mem, 10M disk on [\d.]+\. Quota withholds the resources: .* leaves 8M of the 32M mem needed/,
+    /must grow by 32M mem, 10M disk on [\d.]+, .*\. Quota withholds the resources: .* leaves 8M of the 32M mem needed/,
   );
   expect((await report()).instances).toMatchObject([{ incarnation: 3 }]);
   await limitMemory(1000);

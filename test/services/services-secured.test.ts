@@ -1,4 +1,5 @@
 /** Apps in a secured cluster, through the HTTP API and through the command line. */
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { CommandHost } from '../e2e/cli-process.js';
@@ -75,4 +76,41 @@ test('the scheduler launches tasks right after the CA of its ticket is retired',
   await requestApi('/v2/apps', { ...asOps, body: { ...SLEEP, id: '/rotated' } });
   const isRunning = async () => (await requestApi('/v2/apps/rotated/tasks', asOps)).text.includes('TASK_RUNNING');
   await until('its task runs', isRunning, API_POLL);
+});
+
+test('a bound account gets the arithmetic of its own quota from why app and why job', async () => {
+  const write = (name: string, text: string) => {
+    const path = join(secured.daemons.scratchDir, name);
+    writeFileSync(path, text, { mode: 0o600 });
+    return path;
+  };
+  const { address, workDir } = secured.master;
+  const asOwner = { MESOCTL_MASTER: address, MESOCTL_ADMIN_SOCKET: join(workDir, 'security/admin.sock') };
+  const { authorization } = await secured.accessOf({ name: 'bob', level: 'VIEW', roles: { names: ['shop'] } });
+  const asBob = {
+    MESOCTL_MASTER: `https://${secured.addresses}`,
+    MESOCTL_CA_FILE: write('ca.pem', secured.authorities.join('')),
+    MESOCTL_TOKEN_FILE: write('token', String(authorization?.()).replace('Bearer ', '')),
+  };
+  const request = ['-d', '--role', 'shop', '--cpus', '0.5', '--', 'sleep 1000'];
+  for (const command of [
+    ['quota', 'set', 'shop', '--limit', 'cpus=0.25'],
+    ['app', 'run', 'greedy', ...request],
+    ['job', 'run', 'hungry', ...request],
+  ])
+    expect(await mesoctl(command, asOwner)).toMatchObject({ status: 0 });
+  for (const subject of [
+    ['app', 'greedy'],
+    ['job', 'hungry'],
+  ]) {
+    const why = async () => JSON.parse((await mesoctl(['why', ...subject, '--json'], asBob)).stdout);
+    await until('the verdict names the quota', async () => (await why()).verdict.code === 'over-quota', API_POLL);
+    expect((await why()).summary).toMatch(
+      /the quota limit of role shop leaves .* of the 0.5 cpus needed .* of 0.25 consumed/,
+    );
+  }
+  expect(await mesoctl(['why', '--cpus', '1', '--role', 'bank'], asBob)).toMatchObject({
+    stdout: '',
+    stderr: expect.stringContaining('NOT_ALLOWED'),
+  });
 });

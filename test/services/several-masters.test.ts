@@ -10,6 +10,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import { Store } from '../../src/client/store.js';
 import type { AppReport } from '../../src/services/api/reports.js';
+import { CommandHost } from '../e2e/cli-process.js';
 import {
   API_POLL,
   idsOf,
@@ -23,6 +24,9 @@ import {
   waitForServicesPid,
 } from '../e2e/services-fixture.js';
 import { isAlive, until } from '../harness/process.mjs';
+
+const commands = new CommandHost();
+afterAll(commands.stop);
 
 let cluster: ServicesCluster | undefined;
 afterEach(async () => {
@@ -46,6 +50,10 @@ test('all masters return the same apps, and tasks survive the loss of the schedu
   await masters[at]?.kill();
   const other = apis.find((api) => api !== leader) ?? '';
   expect(idsOf(await running(other, '/web', 2))).toEqual(before);
+
+  const env = { MESOCTL_MASTER: masters.map(({ address }) => address).join() };
+  const showsLoss = async () => /! master \S+ is unreachable/.test((await commands.run(['top', '--once'], env)).stdout);
+  await until('top lists the lost master', showsLoss, API_POLL);
 });
 
 test('replaces the tasks of a machine with the leader and an agent without waiting for the reregistration timeout', async () => {

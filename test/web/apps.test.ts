@@ -25,7 +25,7 @@ test('apps and jobs are listed, filtered and changed', async ({ web }) => {
       'one app fits',
       async () => (await page.getByRole('table', { name: 'Apps' }).getByRole('link').count()) === 1,
     );
-    await page.getByText('Checked 9 offers: 9 with insufficient memory').waitFor();
+    await page.getByText('9 of 9 offers had too little memory').waitFor();
     await page.getByLabel('Filter', { exact: true }).fill('');
     await page.getByRole('link', { name: '/shop/web' }).click();
     await changeApp(page, services);

@@ -47,16 +47,16 @@ const DATABASE = { ...SMALL, id: '/db', role: 'data', cpus: 2, mem: 2048, where:
 
 /** The cause and the remedy that a user must find for each incident. */
 export const INCIDENTS = [
-  { id: '/mailer', cause: /keep exiting.*status 3/, remedy: /mesoctl app logs mailer/ },
+  { id: '/mailer', cause: /0 of 1 instance ready.*status 3/, remedy: /mesoctl app logs mailer/ },
   { id: '/resizer', cause: /Memory limit exceeded/, remedy: /raise --mem/ },
-  { id: '/checkout', cause: /Rolled back.*status 7/, remedy: /mesoctl app logs checkout --previous/ },
-  { id: '/db', cause: /volumes on node-3.*unreachable/, remedy: /Restart or reconnect that agent/ },
-  { id: '/billing', cause: /waiting for a secret.*api-key/, remedy: /mesoctl secret set api-key/ },
-  { id: '/search', cause: /does not pass its checks.*ECONNREFUSED/, remedy: /listens on the checked port/ },
+  { id: '/checkout', cause: /rolled back.*status 7/, remedy: /mesoctl app logs checkout --previous/ },
+  { id: '/db', cause: /volumes are on node-3.*unreachable/, remedy: /Restart or reconnect that agent/ },
+  { id: '/billing', cause: /no secret api-key/, remedy: /mesoctl secret set api-key/ },
+  { id: '/search', cause: /health check fails.*ECONNREFUSED/, remedy: /listens on the checked port/ },
   { id: '/assets', cause: /fetch.*assets\.tar/, remedy: /Fix the reported error/ },
-  { id: '/shop/index', cause: /waiting for an agent.*mem 64G.*too small/, remedy: /larger agent/ },
-  { id: '/edge', cause: /waiting for an agent.*constraint/, remedy: /Loosen the offer constraints/ },
-  { id: 'export', cause: /last run of export failed.*status 2/, remedy: /mesoctl job logs export/ },
+  { id: '/shop/index', cause: /0 of 1 instance ready.*mem 64G.*too small/, remedy: /larger agent/ },
+  { id: '/edge', cause: /0 of 1 instance ready.*constraint/, remedy: /Loosen the offer constraints/ },
+  { id: 'export', cause: /export failed.*status 2/, remedy: /mesoctl job logs export/ },
 ] as const;
 
 export class IncidentCluster {

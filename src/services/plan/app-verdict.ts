@@ -219,6 +219,14 @@ function judgeProgress(app: AppFacts, now: number): Finding {
       advice: streak && adviseOnFailure(app),
     };
   }
+  // Instances that have to leave their agent are ready while their replacements wait.
+  const waiting = wait !== undefined && spec.allAgents !== true ? findObstacle(app, now) : undefined;
+  if (waiting?.code === 'unplaced' || waiting?.code === 'over-quota')
+    return {
+      code: 'ready',
+      text: ` has ${count}, and a replacement is waiting for an agent${because(waiting.cause)}`,
+      advice: waiting.advice,
+    };
   // A successful launch resolves the other causes, but a limit that was too low will be reached again.
   const { cause, version } = app.lastFailure ?? {};
   const isLimited =

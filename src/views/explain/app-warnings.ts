@@ -37,6 +37,7 @@ function explainProblem({ problem, spec, verdict }: AppReport): WhyExplanation |
         text: 'Finish the deployment, or abort it.',
         commands: [sh`mesoctl app resume ${name}`, sh`mesoctl app abort ${name}`],
       });
+    case 'unplaced':
     case 'secret-outdated':
     case 'secret-unavailable':
       return undefined;

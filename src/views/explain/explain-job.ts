@@ -38,10 +38,10 @@ async function queryCluster(
   const reason = queued?.reason.type ?? 'offers';
   // The master explains one task, so it cannot explain a gang.
   if (state !== 'waiting' || notBefore > nowMs || spec.run.nodes !== undefined || run.blockedBy) return undefined;
-  if (reason !== 'offers' && reason !== 'no-claims' && reason !== 'too-large') return undefined;
+  if (!['offers', 'no-claims', 'too-large', 'limit'].includes(reason)) return undefined;
   const { commands, first_step, ...figures } = await explainPlacement(client, spec.run, signal);
   if (reason === 'too-large') return { ...figures, summary: '' };
-  return first_step === undefined ? figures : { ...figures, commands, first_step };
+  return first_step === undefined || reason === 'limit' ? figures : { ...figures, commands, first_step };
 }
 
 /** A run's report does not count its unreachable members, so this queries the master. A master of 0.1.0 rejects the call. */

@@ -53,8 +53,12 @@ export const APP_SCREEN_SPEC: ServiceScreenSpec<ListedApp> = {
   stateOf: ({ state }) => state,
   lead: (rows) =>
     readyAppsText({ total: rows.length, complete: rows.filter(({ ready, wanted }) => ready >= wanted).length }),
-  noteOf: ({ failure, note }, now) =>
-    failure === null ? note : `${note} Last failure ${formatAgeSince(failure.at, now)} ago: ${failure.text}`.trim(),
+  noteOf: ({ failure, note }, now) => {
+    if (failure === null) return note;
+    // The cause of a crash loop is its last failure.
+    const other = failure.text.startsWith(note) ? '' : `${note.replace(/\.?$/, '.')} `;
+    return `${other}Last failure ${formatAgeSince(failure.at, now)} ago: ${failure.text}`;
+  },
   actions: (app, context) =>
     appActions(app, context, { kind: 'open-service', topic: { kind: 'app', id: app.key }, page: 'Versions' }),
   openLog: ({ failedTask, key }, context) =>
