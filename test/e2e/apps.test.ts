@@ -77,7 +77,7 @@ describe('basic app commands', () => {
     });
     const list = await run('list');
     expect(list.stdout.replaceAll(/ +/g, ' ')).toMatch(
-      /^APP STATE READY CPU MEM ADDRESS AGE\nhello running 3\/3 0\.3 768M NODE:PORT \d+s\n$/,
+      /^APP STATE READY CPU MEM ADDRESS AGE VERDICT\nhello running 3\/3 0\.3 768M NODE:PORT \d+s ready\n$/,
     );
     const patient = { MESOCTL_COMPLETION_TIMEOUT: '20secs', XDG_CACHE_HOME: directory };
     const tab = await new CliRun(['__complete', 'zsh', 'app', 'show', 'h'], { ...env, ...patient }).done;
@@ -103,10 +103,10 @@ describe('basic app commands', () => {
 
   test('report a missing program after three failed starts', async () => {
     const { status, stderr } = await mesoctl(['app', 'run', 'bad', '--', './nope'], env);
-    expect(stderr).toBe(
+    expect(stderr.replace(/agent show \S+/, 'agent show NODE')).toBe(
       [
         'Error: bad failed to start 3 times: ./nope: no such file or directory. The scheduler will keep restarting the app.',
-        'Try: mesoctl why app bad   or   mesoctl app set bad --force -- COMMAND    TASK_FAILED 1\n',
+        'Try: mesoctl why app bad   or   mesoctl agent show NODE   or   mesoctl app set bad --force -- COMMAND    TASK_FAILED 1\n',
       ].join('\n'),
     );
     expect(status).toBe(1);
