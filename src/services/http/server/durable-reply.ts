@@ -12,7 +12,7 @@ import { IDEMPOTENCY_KEY_HEADER, IDEMPOTENCY_STATUS_HEADER, MAX_IDEMPOTENCY_KEY_
 import type { ActiveScheduler, OnAccepted } from '../../shell/services.js';
 import type { IdempotencyReceipt } from '../../store/receipts.js';
 import type { Reply } from '../reply.js';
-import { ErrorReply } from '../reply.js';
+import { ErrorReply, isErrorReply } from '../reply.js';
 
 export interface DurableRequest {
   readonly exchange: Exchange;
@@ -54,7 +54,12 @@ export async function runRouteDurably(request: DurableRequest, route: Route): Pr
   const key = request.exchange.header(IDEMPOTENCY_KEY_HEADER.toLowerCase());
   if (key === undefined) return run(request, route);
   const reply = await (request.method === 'GET' ? run(request, route) : runOnce(request, route, key));
-  return reply && { ...reply, headers: { [IDEMPOTENCY_STATUS_HEADER]: 'supported', ...reply.headers } };
+  if (reply === undefined) return undefined;
+  const headers = { [IDEMPOTENCY_STATUS_HEADER]: 'supported', ...reply.headers };
+  // An error keeps its class, because the native API rewrites it in its own format.
+  return isErrorReply(reply)
+    ? new ErrorReply(reply.status, reply.message, reply.more, headers, reply.cause)
+    : { ...reply, headers };
 }
 
 async function runOnce(request: DurableRequest, route: Route, givenKey: string): Promise<Reply | undefined> {
