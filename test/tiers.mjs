@@ -237,6 +237,7 @@ export const SYSTEM_TIERS = [
     sources: [
       ...['src/wire/proto/mesoctl/', 'src/daemon/link/', 'src/daemon/master/registry/', 'src/daemon/agent/checkpoint/'],
       ...['src/raft/sqlite/', 'src/raft/transport/', 'src/services/store/', 'src/cli/upgrade/'],
+      'src/services/compat/',
     ],
     seconds: 210,
     hasLongForm: true,

@@ -12,13 +12,26 @@ import { isSpecErrors } from '../../src/services/spec/spec-errors.js';
 
 type Instance = NonNullable<AppReport['instances']>[number];
 
+/** The response to a change of `shop/web` while a deployment locks it. */
+export const LOCKED = {
+  status: 409,
+  body: {
+    error: {
+      code: 'REFUSED',
+      message: 'shop/web is locked by deployment d-1',
+      details: { reason: 'locked' },
+      try: ['--force to replace that deployment'],
+    },
+  },
+};
+
 export class FakeServices {
   readonly apps = new Map<string, AppReport>();
   readonly jobs = new Map<string, JobReport>();
   problems: ProblemsReport = { total: 0, problems: [] };
   /** Further responses, by the end of the request's URL. */
   readonly responses = new Map<string, object>();
-  /** The mutating requests so far, formatted like `PUT /v2/apps/shop/web?force=false {"instances":3}`. */
+  /** The mutating requests so far, formatted like `POST /mesoctl/v2/runs {"job":"report"}`. */
   readonly changes: string[] = [];
   /** If set, the error response to the next mutating request. */
   refusal: { readonly status: number; readonly body: object } | undefined;
@@ -49,7 +62,7 @@ export class FakeServices {
       const { refusal } = this;
       this.refusal = undefined;
       this.changes.push(`${method} ${url} ${Buffer.concat(chunks).toString()}`.trim());
-      say(refusal?.status ?? 200, refusal?.body ?? { deploymentId: 'd-1', version: '' });
+      say(refusal?.status ?? 200, refusal?.body ?? { deployment: 'd-1', version: '' });
     } else {
       const found = this.#find(decodeURIComponent(url));
       say(found === undefined ? 404 : 200, found ?? { message: 'There is nothing' });

@@ -3,8 +3,9 @@
 import { strict as assert } from 'node:assert';
 import type { Page } from 'playwright-core';
 import { onTestFinished } from 'vitest';
+import { actionRequestSchema, runRequestSchema } from '../../src/services/api/changes.js';
 import { ARRAY_MEMBERS, makeReportAnArray, QUEUED_GANG } from '../harness/batch-reports.js';
-import { FakeServices, fillServices, instanceOf } from '../harness/fake-services.js';
+import { FakeServices, fillServices, instanceOf, LOCKED } from '../harness/fake-services.js';
 import { startWebCluster } from '../harness/web-cluster.js';
 import { until, visit } from './browser.js';
 import { checkAppearance, createWebTest, urlOf } from './fixture.js';
@@ -76,25 +77,34 @@ test('the overview of thousands of apps and the page of an app with 800 instance
 async function changeApp(page: Page, services: FakeServices): Promise<void> {
   await answer(page, 'Pause…', 'Pause');
   await page.getByRole('status').getByText('is paused').waitFor();
-  services.refusal = { status: 409, body: { message: 'App is locked', deployments: [{ id: 'd-1' }] } };
+  services.refusal = LOCKED;
   await page.getByRole('button', { name: 'Scale…' }).click();
   const dialog = page.getByRole('dialog');
   await dialog.getByLabel('Instances').fill('15');
   await dialog.getByRole('button', { name: 'Scale the app' }).click();
-  await dialog.getByText('/shop/web is locked by deployment d-1').waitFor();
+  await dialog.getByText('shop/web is locked by deployment d-1').waitFor();
   await dialog.getByRole('checkbox').check();
   await dialog.getByRole('button', { name: 'Scale the app' }).click();
   await page.getByRole('status').getByText('scaling /shop/web to 15').waitFor();
   await page.getByRole('button', { name: 'Versions' }).click();
   await answer(page, 'Roll back…', 'Roll back the app');
   await page.getByRole('status').getByText('rolling back /shop/web').waitFor();
-  const older = services.apps.get('/shop/web')?.versions[1]?.version;
-  assert.deepEqual(services.changes.splice(0), [
-    'POST /mesoctl/v1/rollouts/shop/web {"action":"pause"}',
-    'PUT /v2/apps/shop/web?force=false {"instances":15}',
-    'PUT /v2/apps/shop/web?force=true {"instances":15}',
-    `PUT /v2/apps/shop/web?force=false&keepInstances=true {"version":"${older}"}`,
+  const [current, older] = services.apps.get('/shop/web')?.versions ?? [];
+  const app = { kind: 'app', name: 'shop/web' };
+  assert.deepEqual(requestsOf(services), [
+    { ...app, action: 'pause' },
+    { ...app, action: 'scale', instances: 15, force: false },
+    { ...app, action: 'scale', instances: 15, force: true },
+    { ...app, action: 'rollback', version: older?.version, force: false, if_version: current?.version },
   ]);
+}
+
+/** Returns the bodies of the requests since the last call, after validating them with the schemas of their routes. */
+function requestsOf({ changes }: FakeServices): readonly unknown[] {
+  return changes.splice(0).map((line) => {
+    const [, route, body = ''] = /^POST \/mesoctl\/v2\/(actions|runs) (.*)$/.exec(line) ?? assert.fail(line);
+    return (route === 'runs' ? runRequestSchema : actionRequestSchema).parse(JSON.parse(body));
+  });
 }
 
 /** Uses each action of the job `report`, whose only run has failed. The available actions follow the API's state. */
@@ -119,12 +129,13 @@ async function changeJob(page: Page, services: FakeServices): Promise<void> {
   await done('stopping a run of report');
   await answer(page, 'Resume…', 'Resume the job');
   await done('resumed report');
-  assert.deepEqual(services.changes.splice(0), [
-    'POST /mesoctl/v1/jobs/report/runs {}',
-    'POST /mesoctl/v1/jobs/report/runs/report.20260102T030000Z/retry {}',
-    'POST /mesoctl/v1/jobs/report/suspend {}',
-    'POST /v1/jobs/report/runs/report.20260102T030000Z/actions/stop {}',
-    'POST /mesoctl/v1/jobs/report/resume {}',
+  const run = { kind: 'run', name: 'report.20260102T030000Z' };
+  assert.deepEqual(requestsOf(services), [
+    { job: 'report' },
+    { ...run, action: 'retry' },
+    { kind: 'job', name: 'report', action: 'pause' },
+    { ...run, action: 'stop' },
+    { kind: 'job', name: 'report', action: 'resume' },
   ]);
 }
 

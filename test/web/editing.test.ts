@@ -130,13 +130,14 @@ test('a new app is validated, planned as by app deploy, and never replaces an ex
   expect(
     await editor.evaluate((input: HTMLTextAreaElement) => input.value.slice(input.selectionStart, input.selectionEnd)),
   ).toBe('cpus: many');
+  await review('kind: app\nname: a\ncmd: x\nmem: 64\nreplicas: 2', /Line 4 ?: .*needs a unit.*Line 5 ?: .*instances/);
   await checkAppearance(page, 'editor-errors');
   await review(
     `id: a\ncmd: x\nfiles: { a: { from: ${cluster.write('local', 'text of a local file')} } }`,
     /Line 3 ?: only "mesoctl app deploy" reads local files/,
   );
   expect(messages.join()).not.toContain('text of a local file');
-  await review(template.replaceAll('# ', ''), /Line 12 ?: no secret db-password/);
+  await review(template.replaceAll('# ', ''), /Line 13 ?: env.DB_PASSWORD: no secret db-password/);
   await review(`${template}---\n${SHOP}`, 'takes one definition');
   await review('id: shop/web\ncmd: x', 'app /shop/web already exists');
   await review(template, (await cluster.deploy(template, '--dry-run')).trim());
@@ -157,7 +158,7 @@ test('an edit survives navigation and a lost connection, and does not overwrite 
   const original = await editor.inputValue();
   await review(`${original}# A comment.`, 'web: no changes');
   expect(await page.getByRole('button', { name: 'Apply' }).count()).toBe(0);
-  await review(original.replace('id: /shop/web', 'id: /other'), 'the id must remain /shop/web');
+  await review(original.replace('name: shop/web', 'name: other'), 'the name must remain shop/web');
   const edited = original.replace('mem: 64', 'mem: 96');
   await editor.fill(edited);
   await follow('Secrets');
@@ -190,14 +191,16 @@ test('an edit survives navigation and a lost connection, and does not overwrite 
   expect(await stored()).toEqual({ ...before, instances: 2, mem: 96 });
 });
 
-test('an edit replaces a stuck deployment only with consent, and removes the keys that it omits', async ({ web }) => {
-  await cluster.deploy('{ id: stuck, cmd: sleep 1000, cpus: 0.1, where: { rack: none } }', '--detach');
+test('an edit replaces a paused deployment only with consent, and removes the keys that it omits', async ({ web }) => {
+  const app = 'kind: app, name: stuck, cmd: sleep 1000';
+  await cluster.deploy(`{ ${app} }`);
+  await cluster.deploy(`{ ${app}, env: { A: b }, rollout: { canary: 1, min_healthy: 0s } }`);
   const { page, press, review } = await open(web.browser, '/ui/apps/stuck/edit');
-  await review('{ id: stuck, cmd: sleep 1000, cpus: 0.1 }', '-constraints:');
+  await review(`{ ${app} }`, '-rollout:');
   expect(await page.getByRole('button', { name: 'Apply' }).isDisabled()).toBe(true);
   await page.getByLabel('Replace the deployment').check();
   await press('Apply to prod');
-  await expect.poll(() => cluster.services.app('/stuck', signal()), POLL).toMatchObject({ ready: 1 });
+  await expect.poll(() => cluster.services.app('/stuck', signal()), POLL).toMatchObject({ ready: 1, deployments: [] });
 });
 
 test('a job is created and edited, and the scheduler rejects a write that is based on an old version', async ({
@@ -222,8 +225,8 @@ test('a job is created and edited, and the scheduler rejects a write that is bas
   await checkAppearance(page, 'editor-job');
   await press('Apply to prod');
   await page.waitForURL(/jobs\/report$/);
-  const put = (basedOn?: string | null) =>
-    cluster.services.putJob('report', { id: 'report', run: { cmd: 'true' } }, signal(), basedOn);
+  const put = (if_version?: string | null) =>
+    cluster.services.native.apply({ documents: [{ kind: 'job', name: 'report', cmd: 'true' }], if_version }, signal());
   await expect(put(first?.version)).rejects.toThrow('modified concurrently');
   await expect(put(null)).rejects.toThrow('already exists');
   expect((await cluster.services.job('report', signal()))?.spec.run.cmd).toBe('uptime');

@@ -1,5 +1,6 @@
 /** Formats apps as JSON records (docs/schemas/app-list.json). */
 
+import type { PlanResponse } from '../../services/api/changes.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { oldestVersionUnixSeconds } from '../../views/fields/services/app.js';
 
@@ -25,6 +26,15 @@ export function appToJson(report: AppReport): Readonly<Record<string, unknown>> 
       problem === undefined ? null : { code: problem.code, summary: problem.summary, cause: problem.cause ?? null },
     verdict: report.verdict,
   };
+}
+
+/** An entry of the response of `plan` or `apply`. Only a plan has the files. */
+export type Change = Omit<PlannedChange, 'definition' | 'files'> & Partial<Pick<PlannedChange, 'files'>>;
+type PlannedChange = PlanResponse['changes'][number];
+
+/** Returns the fields that `app deploy` and `app set` add to a record (docs/schemas/app-deploy.json). */
+export function changeToJson({ change, files, keys, kind, restarts, summary }: Change): object {
+  return { kind, change, changed_keys: keys, changed_files: files, restarts, summary };
 }
 
 function failureRecord({ lastFailure }: AppReport): unknown {

@@ -1,32 +1,17 @@
-/** Converts the flags of `app run`, most of which it shares with `task launch`, into a Marathon app definition. */
+/** Converts the flags of `app run`, most of which it shares with `task launch`, into a document. */
 
-import { parseDuration } from '../../base/text/duration.js';
-import { withImageOptions } from '../../services/api/definition-rules.js';
-import { type InstanceCount, ROOT_USER } from '../../services/api/definitions.js';
-import type * as mesos from '../../wire/gen/mesos.js';
-import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
+import type { InstanceCount } from '../../services/api/definitions.js';
+import { type AppDocument, SIZE } from '../../services/api/documents.js';
+import { invalidFlagError } from '../args/bad-flag.js';
 import type { HealthInput } from '../launch/request/health-request.js';
-import { parseImageOptions } from '../launch/request/image-request.js';
-import { parseDockerParamFlag } from '../launch/request/runtime-request.js';
-import { parseTaskRequest, type TaskRequest, type TaskRequestInput } from '../launch/request/task-request.js';
-import { withAppSecrets } from '../secret/secret-edit.js';
-import { commandFromArgs } from '../task/command-args.js';
-import { applyNetworkFlags, type NetworkInput } from './network-request.js';
-import { applyVolumeFlags, type VolumeInput } from './volume-request.js';
+import { parseTaskRequest, type TaskRequestInput } from '../launch/request/task-request.js';
+import { applyTaskFlags, type ContainerInput, parseDurationFlag } from './container-request.js';
 
 /** The flags of `app run`. In `health`, PORT is a port name or number and defaults to the app's first port. */
-export interface AppDefinitionInput extends NetworkInput, TaskRequestInput, VolumeInput {
+export interface AppDefinitionInput extends ContainerInput, TaskRequestInput {
   /** Ports as NAME or NAME:NUMBER. */
   readonly ports?: readonly string[] | undefined;
   readonly instances?: InstanceCount | undefined;
-  readonly priority?: number | undefined;
-}
-
-type Json = Readonly<Record<string, unknown>>;
-
-interface NamedPort {
-  readonly name: string;
-  readonly port: number;
 }
 
 const PORT = /^([a-z0-9](?:[a-z0-9-]*[a-z0-9])?)(?::(\d{1,5}))?$/;
@@ -35,111 +20,51 @@ const HTTP_TARGET = /^(?:(https?):\/\/)?:?([^/:]*)(\/.*)?$/;
 /** Placeholder port that lets the task parser validate the other health check flags. */
 const ANY_PORT = '1';
 
-/** Builds an app definition from command-line flags. Throws BAD_INPUT naming the invalid flag. */
-export function buildAppDefinition(id: string, input: AppDefinitionInput, env: NodeJS.ProcessEnv): Json {
-  const { health = {}, instances, ports: written = [], ...task } = input;
-  const ports = written.map(parsePort);
+/** Throws BAD_INPUT naming the invalid flag. */
+export function buildAppDocument(name: string, input: AppDefinitionInput, env: NodeJS.ProcessEnv): AppDocument {
+  const { health = {}, instances, runtime, scope } = input;
+  const ports = (input.ports ?? []).map(parsePort);
   const request = parseTaskRequest(
-    { ...task, name: 'app', volumes: [], health: withPlaceholderPort(health) },
+    { ...input, name: 'app', volumes: [], health: withPlaceholderPort(health) },
     { userName: '', env },
   );
-  if (request.runtime?.name === 'lxc')
+  if (runtime === 'lxc')
     throw invalidFlagError('--runtime', 'apps do not support LXC system containers: use task launch');
-  const isOnHost = request.network.names.length === 0;
-  if (!isOnHost && ports.length > 0)
+  if (request.network.names.length > 0 && ports.length > 0)
     throw invalidFlagError('--port', 'requires host networking: use --publish with a container network');
-  if (input.scope && input.networks?.includes('host'))
+  if (scope && input.networks?.includes('host'))
     throw invalidFlagError('--scope', 'requires the bridge network: remove --network host');
-  const hasImage = input.image !== undefined;
-  const parameters = withImageOptions(
-    (input.dockerParams ?? []).map(parseDockerParamFlag),
-    parseImageOptions(input, hasImage),
-  );
-  const { cpus, disk, gpus = 0, mem } = request.amounts;
-  const app = withoutEmpty({
-    id,
-    ...buildAppCommandFields(input.words, parameters),
-    instances,
-    cpus,
-    mem,
-    disk,
-    gpus,
-    role: input.role === '*' ? undefined : input.role,
-    priority: input.priority,
-    user: input.user,
-    // With any other host user, the services would silently use the agent's own containerizer.
-    hostUser:
-      input.hostUser ?? (input.runtime === 'docker' && input.imageSemantics !== 'mesos' ? ROOT_USER : undefined),
-    imageSemantics: input.imageSemantics ?? (hasImage ? 'auto' : undefined),
-    env: Object.fromEntries((request.command.environment?.variables ?? []).map(({ name, value }) => [name, value])),
-    fetch: (request.command.uris ?? []).map(({ value, output_file, ...uri }) => ({
-      uri: value,
-      ...uri,
-      destPath: output_file,
-    })),
-    ...(isOnHost ? hostPorts(ports) : { networks: networksJson(request.network.names) }),
-    ...applyNetworkFlags(input),
-    container: containerJson(request, input, parameters),
-    healthChecks: healthJson(
+  const { cpus, mem } = request.amounts;
+  const app: AppDocument = { kind: 'app', name, instances, cpus, mem: SIZE.format(mem), ...portKeys(ports) };
+  if (request.network.ports.length > 0)
+    app.ports = request.network.ports.map(({ containerPort: container, hostPort: host = 0, protocol }) => ({
+      container,
+      host,
+      protocol,
+    }));
+  if (runtime !== undefined) app.marathon = { ...app.marathon, container: { type: 'DOCKER' } };
+  if (request.healthCheck !== undefined)
+    app.health = healthKeys(
       health,
-      request.healthCheck,
       ports.map(({ name }) => name),
-    ),
-    taskKillGracePeriodSeconds: parseGracePeriodSeconds(input.grace),
-  });
-  return withAppSecrets(app, input.secrets);
+    );
+  applyTaskFlags(app, input, request);
+  return app;
 }
 
-function parsePort(text: string): NamedPort {
+function parsePort(text: string) {
   const [, name, number = '0'] = PORT.exec(text) ?? [];
   if (name === undefined || Number(number) > 65_535)
     throw invalidFlagError('--port', `"${text}" is not NAME or NAME:NUMBER, as in http or http:8080`);
   return { name, port: Number(number) };
 }
 
-function hostPorts(ports: readonly NamedPort[]): Json {
-  return { portDefinitions: ports, requirePorts: ports.some(({ port }) => port > 0) || undefined };
-}
-
-/**
- * Builds the `cmd` or `args` field of an app. With an entrypoint, even a single word that contains spaces becomes an
- * argument instead of a shell command.
- */
-export function buildAppCommandFields(words: readonly string[], parameters: readonly mesos.Parameter[]): Json {
-  const { shell, value } = commandFromArgs(words);
-  const hasEntrypoint = parameters.some((one) => one.key === 'entrypoint' && one.value !== '');
-  return shell === true && !hasEntrypoint ? { cmd: value } : { args: words };
-}
-
-function networksJson(names: readonly string[]): readonly Json[] {
-  return names.map((name) => (name === 'bridge' ? { mode: 'container/bridge' } : { mode: 'container', name }));
-}
-
-function containerJson(
-  { image, network, runtime }: TaskRequest,
-  input: AppDefinitionInput,
-  parameters: readonly mesos.Parameter[],
-): Json | undefined {
-  const volumes = applyVolumeFlags([], input, image !== undefined);
-  const mappings = network.ports.map(({ containerPort, hostPort = 0, protocol }) => ({
-    containerPort,
-    hostPort,
-    protocol,
-  }));
-  if (image === undefined && volumes.length === 0 && network.names.length === 0) return undefined;
-  return withoutEmpty({
-    type: runtime === undefined ? 'MESOS' : 'DOCKER',
-    docker:
-      image === undefined
-        ? undefined
-        : withoutEmpty({
-            image: input.image,
-            forcePullImage: input.mustPull === true || undefined,
-            parameters,
-          }),
-    volumes,
-    portMappings: network.names.length === 0 ? undefined : mappings,
-  });
+/** The order of the ports determines their variables, and a map would move numeric names to its front and hide duplicates. */
+function portKeys(ports: readonly { name: string; port: number }[]): Pick<AppDocument, 'marathon' | 'ports'> {
+  const byName = Object.fromEntries(ports.map(({ name, port }) => [name, port]));
+  const names = Object.keys(byName);
+  if (ports.every(({ name }, i) => name === names[i])) return { ports: byName };
+  return { marathon: { portDefinitions: ports, requirePorts: ports.some(({ port }) => port > 0) } };
 }
 
 /** Replaces the port with a placeholder, because the parser of `task launch` does not accept port names. */
@@ -151,46 +76,22 @@ function withPlaceholderPort({ http, tcp, ...health }: HealthInput): HealthInput
   };
 }
 
-function healthJson(
-  flags: HealthInput,
-  check: mesos.HealthCheck | undefined,
-  names: readonly string[],
-): readonly Json[] {
-  if (check === undefined) return [];
-  return [
-    withoutEmpty({
-      ...probeJson(flags, names),
-      intervalSeconds: check.interval_seconds ?? 10,
-      timeoutSeconds: check.timeout_seconds,
-      gracePeriodSeconds: check.grace_period_seconds,
-      maxConsecutiveFailures: check.consecutive_failures,
-    }),
-  ];
-}
-
-function probeJson({ cmd, http, tcp }: HealthInput, names: readonly string[]): Json {
-  if (cmd !== undefined) return { protocol: 'COMMAND', command: { value: cmd } };
-  if (tcp !== undefined) return { protocol: 'TCP', ...portJson('--health-tcp', tcp, names) };
+function healthKeys(flags: HealthInput, names: readonly string[]): AppDocument['health'] {
+  const { cmd, http, tcp } = flags;
+  const times = {
+    interval: parseDurationFlag('--health-interval', flags.interval),
+    timeout: parseDurationFlag('--health-timeout', flags.timeout),
+    grace: parseDurationFlag('--health-start-period', flags.startPeriod),
+    failures: flags.retries,
+  };
+  if (cmd !== undefined) return { cmd, ...times };
+  if (tcp !== undefined) return { tcp: true, port: portOf('--health-tcp', tcp, names), ...times };
   const [, scheme = 'http', port = '', path = '/'] = HTTP_TARGET.exec(http ?? '') ?? [];
-  return { protocol: scheme.toUpperCase(), path, ...portJson('--health-http', port, names) };
+  return { [scheme]: path, port: portOf('--health-http', port, names), ...times };
 }
 
-function portJson(flag: string, port: string, names: readonly string[]): Json {
-  if (port === '') return { portIndex: 0 };
-  const portIndex = names.indexOf(port);
-  if (portIndex >= 0) return { portIndex };
-  if (/^\d{1,5}$/.test(port)) return { port: Number(port) };
+function portOf(flag: string, port: string, names: readonly string[]): string | number | undefined {
+  if (port === '' || names.includes(port)) return port || undefined;
+  if (/^\d{1,5}$/.test(port)) return Number(port);
   throw invalidFlagError(flag, `no --port is named "${port}"`);
-}
-
-/** Parses `--grace` and rounds it up to whole seconds. Throws BAD_INPUT if the duration is invalid. */
-export function parseGracePeriodSeconds(text: string | undefined): number | undefined {
-  return text === undefined ? undefined : Math.ceil(unwrapParsedFlag('--grace', parseDuration(text)) / 1000);
-}
-
-function withoutEmpty(fields: Json): Json {
-  const isEmpty = (value: unknown) =>
-    value === undefined ||
-    (typeof value === 'object' && value !== null && !Array.isArray(value) && Object.keys(value).length === 0);
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => !isEmpty(value)));
 }

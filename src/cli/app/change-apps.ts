@@ -6,17 +6,17 @@
 import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { buildInstanceCountRequest, hasPersistentVolumes, type InstanceCount } from '../../services/api/definitions.js';
+import type { ActionRequest, ChangeResponse, RolloutControlAction } from '../../services/api/changes.js';
+import { hasPersistentVolumes, type InstanceCount } from '../../services/api/definitions.js';
 import { previousReleaseOf, withInferredHealth, withVersionNumbers } from '../../services/api/records/app-versions.js';
 import type { AppHistory, AppReport } from '../../services/api/reports.js';
-import type { DeploymentRef, RolloutControlAction } from '../../services/api/services-client.js';
-import { rethrowWithLockedApp } from '../../services/api/services-error.js';
+import { withConflictAdvice } from '../../services/api/services-error.js';
 import { appDisplayName, findApp, findApps } from '../../views/fields/services/app-name.js';
 import { unmountedVolumeWarnings } from '../../views/fields/services/app-volumes.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import type { ServicesSession, ServicesSessionFlags } from '../services/services-session.js';
-import { appToJson } from './app-json.js';
+import { appToJson, type Change, changeToJson } from './app-json.js';
 import { type ChangeSession, withChangeSession } from './change-session.js';
 import { waitForChanges, waitForDeletions } from './rollout/wait-for-changes.js';
 
@@ -29,21 +29,34 @@ export interface AppChangeFlags extends RolloutControlFlags {
   readonly force: boolean;
 }
 
-/** Submits a change to one app. Resolves to undefined if there was nothing to submit. */
+/** Submits a change to one app. `sent` is undefined if there is nothing to wait for. `change` is the scheduler's account of an edit. */
 type Send = (
   report: AppReport,
   session: ServicesSession,
   signal: AbortSignal,
-) => Promise<Pick<DeploymentRef, 'deploymentId'> | undefined>;
+) => Promise<{ readonly sent: Omit<ChangeResponse, 'warnings'> | undefined; readonly change?: Change | undefined }>;
 
-export function scaleApp(name: string, count: InstanceCount, flags: AppChangeFlags): Promise<number> {
-  return changeAppAndWait(name, flags, ({ id, spec }, { services }, signal) =>
-    services.changeApp(id, buildInstanceCountRequest(count, spec), { force: flags.force }, signal),
+function sendAction(toAction: (app: { kind: 'app'; name: string }) => ActionRequest): Send {
+  return async ({ id }, { services }, signal) => ({
+    sent: await services.native.act(toAction({ kind: 'app', name: appDisplayName(id) }), signal),
+  });
+}
+
+export function scaleApp(name: string, instances: InstanceCount, flags: AppChangeFlags): Promise<number> {
+  const { force } = flags;
+  return changeAppAndWait(
+    name,
+    flags,
+    sendAction((app) => ({ ...app, action: 'scale', instances, force })),
   );
 }
 
 export function restartApp(name: string, flags: AppChangeFlags): Promise<number> {
-  return changeAppAndWait(name, flags, ({ id }, { services }, signal) => services.restartApp(id, flags.force, signal));
+  return changeAppAndWait(
+    name,
+    flags,
+    sendAction((app) => ({ ...app, action: 'restart', force: flags.force })),
+  );
 }
 
 /**
@@ -56,28 +69,26 @@ export function rollBackApp(name: string, version: string | undefined, flags: Ap
       version === undefined
         ? previousVersionOf(report, await services.history(report.id, signal))
         : versionFrom(report, version);
-    const options = { force: flags.force, keepInstances: true, version: report.version };
+    const options = { version: target, force: flags.force, if_version: report.version };
     const shown = appDisplayName(report.id);
     // The blocking deployment is usually the failed one, so waiting for it does not help.
     const suggestions = [
       `roll back anyway: ${sh`mesoctl app rollback ${shown} ${target} --force`}`,
       `see the deployment: ${sh`mesoctl app show ${shown}`}`,
     ];
-    const deployed = await services
-      .changeApp(report.id, { version: target }, options, signal)
-      .catch((error) => rethrowWithLockedApp(error, shown, suggestions));
+    const sent = await services.native
+      .act({ kind: 'app', name: shown, action: 'rollback', ...options }, signal)
+      .catch((error) => {
+        throw withConflictAdvice(error, 'locked', suggestions);
+      });
     console.printMessage(`${shown}: rolling back to ${target}.`);
-    return deployed;
+    return { sent };
   });
 }
 
 /** Promotes, pauses, resumes or aborts an app's current rollout. */
 export function controlRollout(name: string, step: RolloutControlAction, flags: RolloutControlFlags): Promise<number> {
-  const send: Send = async ({ id, rollout }, { services }, signal) => {
-    // A change that was cancelled or has failed continues in a new deployment.
-    const { deploymentId } = await services.controlRollout(id, step, signal);
-    return { deploymentId: deploymentId ?? rollout?.deploymentId ?? '' };
-  };
+  const send = sendAction((app) => ({ ...app, action: step }));
   return changeAppAndWait(name, flags, send);
 }
 
@@ -122,13 +133,13 @@ export async function changeAppAndWait(name: string, flags: RolloutControlFlags,
     const { console } = session;
     const report = findApp(await appsOf(change), name);
     const shown = appDisplayName(report.id);
-    const sent = await withinTimeout(timeoutMs, 'the response', (signal) => send(report, session, signal)).catch(
-      (error) => rethrowWithLockedApp(error, shown),
+    const { change: edit, sent } = await withinTimeout(timeoutMs, 'the response', (signal) =>
+      send(report, session, signal),
     );
     if (sent !== undefined && flags.detach)
       console.printMessage(`${shown}: change accepted. See: ${sh`mesoctl app show ${shown}`}`);
     let after = report;
-    const status = await waitForChanges(change, sent === undefined || flags.detach ? [] : [{ name: shown }], {
+    const status = await waitForChanges(change, sent === undefined || flags.detach ? [] : [sent], {
       onSettled({ isPaused, report: settled, span }) {
         after = settled;
         for (const warning of unmountedVolumeWarnings(report.spec, after.spec))
@@ -136,7 +147,8 @@ export async function changeAppAndWait(name: string, flags: RolloutControlFlags,
         if (!isPaused) console.printMessage(`${shown}: ${after.ready} of ${after.wanted} ready (${span})`);
       },
     });
-    if (status === 0 && flags.json) await console.print(`${JSON.stringify(appToJson(after))}\n`);
+    if (status === 0 && flags.json)
+      await console.print(`${JSON.stringify({ ...appToJson(after), ...(edit && changeToJson(edit)) })}\n`);
     return status;
   });
 }
@@ -155,7 +167,9 @@ export function deleteApps(names: readonly string[], flags: AppDeleteFlags): Pro
     const reports = [...new Set(names.flatMap((name) => findApps(all, name)))];
     if (!(await confirmDelete(reports, names, flags, { console, context: cluster.context }))) return 1;
     for (const { id } of reports)
-      await withinTimeout(timeoutMs, 'the response', (signal) => services.deleteApp(id, signal));
+      await withinTimeout(timeoutMs, 'the response', (signal) =>
+        services.native.delete({ kind: 'app', name: appDisplayName(id) }, signal),
+      );
     const deleted = reports.map(({ id, ready }) => ({ name: appDisplayName(id), ready }));
     if (flags.detach) for (const { name } of deleted) console.printMessage(`${name} is being deleted.`);
     const status = await waitForDeletions(change, flags.detach ? [] : deleted, ({ name, ready }) =>

@@ -6,7 +6,7 @@
 import { dirname } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { type ParsedYamlDocument, parseYamlDocuments } from '../../base/text/yaml-text.js';
-import { type DefinitionWithFile, parseDefinitions, type Warn } from '../../views/operations/parse-definitions.js';
+import { type LocatedDefinition, parseDefinitions, type Warn } from '../../views/operations/parse-definitions.js';
 import { FileInliner } from '../config-files/inline-files.js';
 import { readFlagInput, STDIN } from '../input/flag-file.js';
 
@@ -37,18 +37,16 @@ export function isComposeSource({ documents }: DefinitionSource): boolean {
 }
 
 /** Returns the definitions of all files. Throws BAD_INPUT. */
-export function definitionsOf(sources: readonly DefinitionSource[], warn: Warn): readonly DefinitionWithFile[] {
-  const found: DefinitionWithFile[] = [];
+export function definitionsOf(sources: readonly DefinitionSource[], warn?: Warn): readonly LocatedDefinition[] {
+  const found = new Map<string, LocatedDefinition>();
   for (const { directory, documents, file } of sources) {
     const definitions = parseDefinitions(documents, file, warn, () => new FileInliner(directory));
     if (definitions.length === 0) throw new MesoError('BAD_INPUT', `${file} defines no apps or jobs`);
-    found.push(...definitions.map((definition) => ({ definition, file })));
+    for (const definition of definitions) {
+      const name = `${definition.kind} ${definition.id}`;
+      if (found.has(name)) throw new MesoError('BAD_INPUT', `${file}: ${name} is defined twice`);
+      found.set(name, definition);
+    }
   }
-  const ids = new Set<string>();
-  for (const { definition, file } of found) {
-    const id = `${definition.kind} ${definition.id}`;
-    if (ids.has(id)) throw new MesoError('BAD_INPUT', `${file}: ${id} is defined twice`);
-    ids.add(id);
-  }
-  return found;
+  return [...found.values()];
 }

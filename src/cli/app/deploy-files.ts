@@ -1,8 +1,18 @@
-/** The entry point of `app deploy`, which loads the Compose converter only for a Compose file. */
+/** Implements `app deploy`. It loads the Compose converter only for a Compose file. */
+import type { ApplyResponse, PlanResponse } from '../../services/api/changes.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import type { ComposeDeployFlags } from '../compose/deploy-project.js';
-import { isComposeSource, readDefinitionSources } from './definition-files.js';
-import { deployApps } from './deploy-apps.js';
+import { withServicesSession } from '../services/services-session.js';
+import type { Change } from './app-json.js';
+import {
+  applyAndWait,
+  applyDocuments,
+  planDocuments,
+  printChanges,
+  printRecords,
+  printWarnings,
+} from './apply-documents.js';
+import { definitionsOf, isComposeSource, readDefinitionSources } from './definition-files.js';
 
 /** Deploys the files and returns the exit status. */
 export async function deployFiles(paths: readonly string[], flags: ComposeDeployFlags): Promise<number> {
@@ -11,5 +21,24 @@ export async function deployFiles(paths: readonly string[], flags: ComposeDeploy
     return (await import('../compose/deploy-project.js')).deployProject(sources, flags);
   const flag = (['project', 'profile', 'env-file', 'role', 'prune'] as const).find((name) => flags[name]);
   if (flag !== undefined) throw invalidFlagError(`--${flag}`, 'applies only to a Compose file: remove the flag');
-  return deployApps(sources, flags);
+  const documents = [...new Set(definitionsOf(sources).map(({ source }) => source))];
+  return withServicesSession(flags, async (session) => {
+    const { force } = flags;
+    let changes: readonly Change[] = [];
+    const submit = async <Response extends ApplyResponse | PlanResponse>(sent: Promise<Response>) => {
+      const response = await sent;
+      changes = response.changes;
+      printWarnings(response, session);
+      printChanges(changes, session, { showsDiff: true });
+      return response;
+    };
+    if (flags['dry-run']) await submit(planDocuments(documents, { force }, session));
+    else {
+      const apply = async () => (await submit(applyDocuments(documents, { force }, session))).changes;
+      const status = await applyAndWait(session, flags, apply);
+      if (status !== 0) return status;
+    }
+    await printRecords(changes, session, flags);
+    return 0;
+  });
 }

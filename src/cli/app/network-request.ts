@@ -1,43 +1,58 @@
-/** Converts `--route`, `--scope` and `--alias` into the keys of a definition. Pure. */
-import { type AppSpec, parseRouteUrl, type RouteSpec, routeKey } from '../../services/api/definitions.js';
+/** Applies `--route`, `--scope` and `--alias` to a document. Pure. */
+import { parseRouteUrl, type RouteSpec, routeKey } from '../../services/api/definitions.js';
+import { type AppDocument, defaultNetworkOf } from '../../services/api/documents.js';
 import { unwrapParsedFlag } from '../args/bad-flag.js';
+import { foreignSetting, setForeignSetting, type Workload } from './foreign-settings.js';
 
-/** For an existing app, an empty scope removes the scope, and a trailing "-" removes a route or an alias. */
 export interface NetworkInput {
   readonly route?: readonly string[] | undefined;
+  /** An empty scope removes the scope. */
   readonly scope?: string | undefined;
   readonly alias?: readonly string[] | undefined;
+  /** Whether a trailing "-" removes a route or an alias. */
+  readonly canRemove?: boolean | undefined;
 }
 
-/** Returns the keys that the flags set. `existing` is undefined for a new app. Throws BAD_INPUT for an invalid route. */
+/** Throws BAD_INPUT for an invalid route. */
 export function applyNetworkFlags(
-  { alias, route, scope }: NetworkInput,
-  existing?: Pick<AppSpec, 'aliases' | 'routes'>,
-): Readonly<Record<string, unknown>> {
-  const edit = <Item>(
-    items: readonly Item[] | undefined,
-    texts: readonly string[],
-    parse: (text: string) => Item,
-    keyOf: (item: Item) => unknown,
-  ): Item[] => {
-    const byKey = new Map(items?.map((item) => [keyOf(item), item]));
-    for (const text of texts) {
-      const isRemoval = existing !== undefined && text.endsWith('-');
-      const item = parse(isRemoval ? text.slice(0, -1) : text);
-      if (isRemoval) byKey.delete(keyOf(item));
-      // A route that exists keeps its port and middlewares.
-      else if (!byKey.has(keyOf(item))) byKey.set(keyOf(item), item);
-    }
-    return [...byKey.values()];
-  };
-  return {
-    ...(route && { routes: edit(existing?.routes, route, parseRouteFlag, ({ listen, url }) => url ?? listen) }),
-    ...(scope !== undefined && { scope: scope || null }),
-    ...(alias && { aliases: edit(existing?.aliases, alias, (text) => text.toLowerCase(), String) }),
-  };
+  document: Workload,
+  { alias = [], canRemove, route = [], scope }: NetworkInput,
+): void {
+  if (scope !== undefined)
+    preservingNetwork(document, () => {
+      document.scope = scope || undefined;
+    });
+  // A scope needs a container network.
+  if (scope && document.network === 'host') document.network = undefined;
+  if (document.kind === 'job') return;
+  const split = (text: string) =>
+    canRemove && text.endsWith('-') ? ([text.slice(0, -1), true] as const) : ([text, false] as const);
+  for (const [text, isRemoval] of route.map(split)) editRoute(document, parseRouteFlag(text), isRemoval);
+  const aliases = new Set(scope === '' ? [] : document.aliases);
+  for (const [text, isRemoval] of alias.map(split)) aliases[isRemoval ? 'delete' : 'add'](text.toLowerCase());
+  document.aliases = aliases.size === 0 ? undefined : [...aliases];
 }
 
-function parseRouteFlag(text: string): RouteSpec {
+/** Calls `edit`, and names the network if the edit changes its default, which depends on the image and the scope. */
+export function preservingNetwork(document: Workload, edit: () => void): void {
+  const before = defaultNetworkOf([document], document.scope);
+  edit();
+  if (before !== defaultNetworkOf([document], document.scope) && !foreignSetting(document, 'networks')?.length)
+    document.network ??= before;
+}
+
+/** A route that exists keeps its port and middlewares. */
+function editRoute(app: AppDocument, route: Pick<RouteSpec, 'listen' | 'url'>, isRemoval: boolean): void {
+  const keyOf = (one: typeof route | string) => (typeof one === 'string' ? one : (one.url ?? one.listen));
+  const isOther = (one: typeof route | string) => keyOf(one) !== keyOf(route);
+  const [own = [], foreign] = [app.routes, foreignSetting(app, 'routes')];
+  if (isRemoval) {
+    app.routes = own.filter(isOther);
+    setForeignSetting(app, 'routes', foreign?.filter(isOther));
+  } else if ([...own, ...(foreign ?? [])].every(isOther)) app.routes = [...own, route];
+}
+
+export function parseRouteFlag(text: string): Pick<RouteSpec, 'listen' | 'url'> {
   const [, listen] = /^tcp:\/\/:(\d+)$/.exec(text) ?? [];
   if (listen !== undefined) return { listen: Number(listen) };
   return { url: routeKey(unwrapParsedFlag('--route', parseRouteUrl(text))) };

@@ -2,24 +2,17 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import { type ReadAppOptions, readApp } from '../../services/api/definition-formats.js';
-import {
-  type AppSpec,
-  absoluteId,
-  isSpecErrors,
-  secretReferencesOf,
-  validateAppId,
-} from '../../services/api/definitions.js';
-import { fileEncodingWarnings } from '../../services/api/messages/describe-files.js';
+import { absoluteId, validateAppId } from '../../services/api/definitions.js';
+import { checkDocuments } from '../../services/api/documents.js';
 import type { AppReport } from '../../services/api/reports.js';
+import { withConflictAdvice } from '../../services/api/services-error.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
-import { fetchAppDefaults } from '../../views/operations/app-defaults.js';
-import { requireUsableSecrets } from '../../views/operations/require-secrets.js';
-import { withinTimeout } from '../cluster/session.js';
+import type { SourceDocument } from '../../views/operations/parse-definitions.js';
 import { formatRouteWarnings } from '../route/route-messages.js';
-import type { ServicesSessionFlags } from '../services/services-session.js';
+import type { ServicesSession, ServicesSessionFlags } from '../services/services-session.js';
 import { appToJson } from './app-json.js';
-import { type AppDefinitionInput, buildAppDefinition } from './app-request.js';
+import { type AppDefinitionInput, buildAppDocument } from './app-request.js';
+import { type AppliedChange, applyDocuments, documentOfFlags, printChanges, printWarnings } from './apply-documents.js';
 import { type ChangeSession, withChangeSession } from './change-session.js';
 import { waitForChanges } from './rollout/wait-for-changes.js';
 
@@ -33,43 +26,30 @@ export async function runApp(name: string, input: AppDefinitionInput, flags: App
   const id = absoluteId(name);
   const invalid = validateAppId(id);
   if (invalid !== undefined) throw new MesoError('BAD_INPUT', `"${name}": ${invalid}`);
-  const app = buildAppDefinition(id, input, process.env);
-  const requested = validateApp(app);
-  const hasSecrets = secretReferencesOf(requested).length > 0;
-  return withChangeSession(flags, async (change) => {
-    if (hasSecrets) {
-      const { defaults, enforcesRole } = await fetchAppDefaults([id], change.session);
-      const spec = validateApp(app, { defaults, enforceRole: enforcesRole(id) });
-      await requireUsableSecrets([{ spec }], change.session.cluster);
-    }
-    for (const warning of fileEncodingWarnings(undefined, requested))
-      change.session.console.printMessage(`${name}: warning: ${warning}`);
-    return run(id, app, change, flags);
+  const app = documentOfFlags(buildAppDocument(appDisplayName(id), input, process.env));
+  const errors = checkDocuments([app.value]).map(({ message, path }) => app.locate(path.slice(1), message));
+  if (errors.length > 0) throw new MesoError('BAD_INPUT', errors.join('\n'));
+  return withChangeSession(flags, (change) => run(id, app, change, flags));
+}
+
+async function create(name: string, app: SourceDocument, session: ServicesSession): Promise<readonly AppliedChange[]> {
+  const response = await applyDocuments([app], { if_version: null }, session).catch((error) => {
+    throw withConflictAdvice(error, 'exists', [sh`mesoctl app show ${name}`, sh`mesoctl app set ${name} -- COMMAND`]);
   });
+  printWarnings(response, session);
+  printChanges(response.changes, session, { showsSummary: false });
+  return response.changes;
 }
 
-function validateApp(app: object, options: Pick<ReadAppOptions, 'defaults' | 'enforceRole'> = {}): AppSpec {
-  const spec = readApp(app, { ...options, isPartial: false });
-  if (isSpecErrors(spec))
-    throw new MesoError(
-      'BAD_INPUT',
-      spec.details.map(({ errors, path }) => `${path.slice(1)}: ${errors.join('; ')}`).join('\n'),
-    );
-  return spec;
-}
-
-async function run(id: string, app: object, change: ChangeSession, flags: AppRunFlags): Promise<number> {
-  const { session, timeoutMs } = change;
-  const { console, services } = session;
+async function run(id: string, app: SourceDocument, change: ChangeSession, flags: AppRunFlags): Promise<number> {
+  const { console } = change.session;
   const name = appDisplayName(id);
-  await withinTimeout(timeoutMs, 'the response', (signal) => services.createApp(app, signal)).catch((error) =>
-    rejectExisting(error, name),
-  );
+  const created = await create(name, app, change.session);
   if (flags.detach) {
     console.printMessage(`${name}: accepted. See: ${sh`mesoctl app show ${name}`}`);
     return 0;
   }
-  return waitForChanges(change, [{ name }], {
+  return waitForChanges(change, created, {
     onSettled({ report, span }) {
       const { instances = [] } = report;
       const hosts = [...new Set(instances.flatMap(({ place }) => place?.host ?? []))];
@@ -81,15 +61,6 @@ async function run(id: string, app: object, change: ChangeSession, flags: AppRun
       for (const warning of formatRouteWarnings(report.routes ?? [])) console.printMessage(`${name}: ${warning}`);
       return console.print(flags.json ? `${JSON.stringify(appToJson(report))}\n` : addressLines(report));
     },
-  });
-}
-
-function rejectExisting(error: unknown, name: string): never {
-  if (!(error instanceof MesoError) || error.code !== 'REFUSED' || !error.message.includes('already exists'))
-    throw error;
-  throw new MesoError('REFUSED', `app "${name}" already exists`, {
-    cause: error,
-    suggestions: [sh`mesoctl app show ${name}`, sh`mesoctl app set ${name} -- COMMAND`],
   });
 }
 

@@ -1,8 +1,9 @@
-/** Applies `--volume` to the volumes of an app. A source that is a name, as in `pgdata:/var/lib/postgresql`, is a persistent volume. Pure. */
+/** Applies `--volume` to a document. A source that is a name, as in `pgdata:/var/lib/postgresql`, is a persistent volume. Pure. */
 import { parseMegabytes } from '../../base/text/size.js';
-import type { AppVolume } from '../../services/api/definitions.js';
+import { SIZE, type VolumeKeys, volumeNameOfPath } from '../../services/api/documents.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { parseTaskVolume } from '../launch/request/task-volume.js';
+import { foreignSetting, setForeignSetting, type Workload } from './foreign-settings.js';
 
 export interface VolumeInput {
   readonly volumes?: readonly string[] | undefined;
@@ -12,45 +13,61 @@ export interface VolumeInput {
 
 const DEFAULT_SIZE = '1G';
 
-/**
- * Merges the `--volume` flags into `existing`, replacing any mount at the same path. Throws BAD_INPUT naming the
- * invalid flag.
- */
-export function applyVolumeFlags(
-  existing: readonly AppVolume[],
-  { volumes = [], volumeSize }: VolumeInput,
-  hasImage: boolean,
-): readonly AppVolume[] {
+/** A flag replaces any mount at the same path. Throws BAD_INPUT naming the invalid flag. */
+export function applyVolumeFlags(document: Workload, { volumes = [], volumeSize }: VolumeInput): void {
+  if (volumes.length === 0 && volumeSize === undefined) return;
   const size = Math.ceil(unwrapParsedFlag('--volume-size', parseMegabytes(volumeSize ?? DEFAULT_SIZE)));
-  const given = volumes.map((text) =>
-    unwrapParsedFlag('--volume', parseTaskVolume(text, { hasImage, allowsNames: true })),
-  );
-  const named = given.flatMap(({ source }) => source?.docker_volume?.name ?? []);
-  const resized = volumeSize === undefined || named.length > 0 ? named : [onlyVolumeOf(existing)];
-  if (new Set(given.map(({ container_path }) => container_path)).size < given.length)
+  const options = { hasImage: document.image !== undefined, allowsNames: true };
+  const given = volumes.map((text) => unwrapParsedFlag('--volume', parseTaskVolume(text, options)));
+  const paths = new Set(given.map(({ container_path }) => container_path));
+  if (paths.size < given.length)
     throw invalidFlagError('--volume', 'two volumes are mounted at the same path: remove one');
-  const all = existing.map((one) =>
-    volumeSize !== undefined && 'persistent' in one && resized.includes(one.containerPath)
-      ? { ...one, persistent: { ...one.persistent, size } }
-      : one,
+
+  const mounts = new Map(Object.entries(document.volumes ?? {}).map(([path, one]) => [path, withName(path, one)]));
+  const persistent = new Map(
+    [...mounts.values()].flatMap(({ disk, name = '', size }) => (size ? [[name, { disk, name, size }]] : [])),
   );
-  for (const { container_path: containerPath, host_path, mode, source } of given) {
+  const foreign = (foreignSetting(document, 'volumes') ?? []).filter(
+    (one) => 'persistent' in one || !paths.has(one.containerPath),
+  );
+  const foreignNames = foreign.flatMap((one) => ('persistent' in one ? one.containerPath : []));
+  const named = given.flatMap(({ source }) => source?.docker_volume?.name ?? []);
+  const resized =
+    volumeSize === undefined ? [] : named.length > 0 ? named : [onlyOf([...persistent.keys(), ...foreignNames])];
+
+  for (const { container_path: path, host_path: host, mode, source } of given) {
     const name = source?.docker_volume?.name;
-    // A persistent volume is a sandbox directory, so it needs a second entry only to be mounted at another path.
-    const isInPlace = name === containerPath;
-    if (name !== undefined && !all.some((one) => 'persistent' in one && one.containerPath === name))
-      all.push({
-        containerPath: name,
-        mode: isInPlace ? mode : 'RW',
-        persistent: { size, type: 'root', constraints: [] },
-      });
-    if (!isInPlace) setMount(all, { containerPath, hostPath: name ?? host_path ?? '', mode });
+    const read_only = mode === 'RO' || undefined;
+    if (name === undefined) mounts.set(path, { host, read_only });
+    else if (!foreignNames.includes(name))
+      mounts.set(path, { size: SIZE.format(size), ...persistent.get(name), name, read_only });
+    else if (name !== path) {
+      mounts.delete(path);
+      foreign.push({ containerPath: path, hostPath: name, mode });
+    }
   }
-  return all;
+  // A persistent volume whose mount was replaced keeps its data in the sandbox.
+  for (const [name, keys] of persistent)
+    if (![...mounts.values()].some((one) => one.size && one.name === name)) mounts.set(name, keys);
+  for (const one of mounts.values()) if (one.size && resized.includes(one.name ?? '')) one.size = SIZE.format(size);
+  document.volumes = Object.fromEntries(mounts);
+  setForeignSetting(
+    document,
+    'volumes',
+    foreign.map((one) =>
+      'persistent' in one && resized.includes(one.containerPath)
+        ? { ...one, persistent: { ...one.persistent, size } }
+        : one,
+    ),
+  );
 }
 
-function onlyVolumeOf(volumes: readonly AppVolume[]): string {
-  const names = volumes.filter((one) => 'persistent' in one).map(({ containerPath }) => containerPath);
+function withName(path: string, written: string | VolumeKeys): VolumeKeys {
+  const keys = typeof written === 'string' ? { size: written } : written;
+  return keys.size === undefined ? keys : { name: volumeNameOfPath(path), ...keys };
+}
+
+function onlyOf(names: readonly string[]): string {
   if (names[0] === undefined)
     throw invalidFlagError('--volume-size', 'requires a persistent volume: add --volume NAME:PATH');
   if (names.length > 1)
@@ -59,9 +76,4 @@ function onlyVolumeOf(volumes: readonly AppVolume[]): string {
       `the app has the volumes ${names.join(', ')}: select one with --volume NAME:PATH`,
     );
   return names[0];
-}
-
-function setMount(volumes: AppVolume[], mount: AppVolume): void {
-  const at = volumes.findIndex((one) => !('persistent' in one) && one.containerPath === mount.containerPath);
-  volumes[at === -1 ? volumes.length : at] = mount;
 }

@@ -9,13 +9,14 @@ import { type ParsedYamlDocument, yamlErrorAtOffset } from '../../base/text/yaml
 import { SECRET_LIMITS } from '../../security/secrets/secret-rules.js';
 import { parseDefinitionDocument, readAppOrPod } from '../../services/api/definition-formats.js';
 import {
+  type AppSpec,
   type FieldError,
   type FieldPath,
   formatWarning,
   isSpecErrors,
   routesOf,
 } from '../../services/api/definitions.js';
-import { type DefinitionWithFile, nodeAt } from '../../views/operations/parse-definitions.js';
+import { nodeAt, type SourceDocument } from '../../views/operations/parse-definitions.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { validateRole } from '../../wire/validation/roles.js';
 import type { DefinitionSource } from '../app/definition-files.js';
@@ -35,7 +36,8 @@ export interface ComposeFlags {
 }
 
 export interface Conversion {
-  readonly services: readonly (ConvertedService & DefinitionWithFile)[];
+  /** `spec` is the definition of an app, without the defaults that depend on the cluster. */
+  readonly services: readonly (ConvertedService & { readonly source: SourceDocument; readonly spec?: AppSpec })[];
   /** The values of the secrets that the project sets, by name. */
   readonly secrets: ReadonlyMap<string, Uint8Array>;
   readonly warnings: readonly string[];
@@ -89,7 +91,7 @@ export class ComposeFile {
 
   /** Adds a position to each line of a scheduler's rejection that names a service. A conflict has no field path, only ids in its text. */
   locateRejection(error: unknown): unknown {
-    if (!(error instanceof MesoError)) return error;
+    if (!(error instanceof MesoError) || error.details.fields !== undefined) return error;
     const names = new Map(this.project.services.map(({ id, name }) => [id, name]));
     const lines = error.message.split('\n').map((why) => {
       const [name] = why.match(/[\w./-]*\w/g)?.flatMap((word) => names.get(word) ?? []) ?? [];
@@ -108,10 +110,16 @@ export class ComposeFile {
     });
     for (const { at, why } of [...inliner.errors, ...errors]) report.at(...originOf(at)).fail(why);
     for (const { at, why } of warnings) report.at(...originOf(at)).warn(why);
-    const locate = (paths: readonly FieldPath[], why: string) =>
-      this.#locate({ at: originOf(paths.at(-1) ?? []), why });
-    const file = `${this.#file} line ${this.#yaml.lines.linePos(this.#offsetOf(originOf([]))).line}`;
-    return definitions.map((definition) => ({ ...converted, document, file, definition: { ...definition, locate } }));
+    const locate = (at: FieldPath, why: string) => this.#locate({ at: originOf(at), why });
+    return definitions.map(({ json, kind }) => {
+      const spec = kind === 'app' ? readAppOrPod(json, { isPartial: false }) : undefined;
+      return {
+        ...converted,
+        document,
+        source: { value: document, locate },
+        ...(spec && !isSpecErrors(spec) && { spec }),
+      };
+    });
   }
 
   #format(found: readonly FieldError[]): readonly string[] {
@@ -136,13 +144,12 @@ export class ComposeFile {
 }
 
 function checkRoutes(services: Conversion['services'], owners: Map<string, string>, report: Diagnostics): void {
-  for (const { definition, originOf } of services.filter(({ service }) => service.kind === 'app')) {
-    const spec = readAppOrPod(definition.json, { isPartial: false });
-    for (const [i, { key }] of (isSpecErrors(spec) ? [] : routesOf(spec)).entries()) {
+  for (const { originOf, service, spec } of services) {
+    for (const [i, { key }] of (spec === undefined ? [] : routesOf(spec)).entries()) {
       const { fail } = report.at(...originOf(['routes', i]));
       if (owners.has(key))
         fail(`${owners.get(key)} already has the route ${key}: use another port or host, or remove it there`);
-      else owners.set(key, definition.id);
+      else owners.set(key, service.id);
     }
   }
 }

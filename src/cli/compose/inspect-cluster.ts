@@ -2,7 +2,6 @@
 import { MesoError } from '../../base/error.js';
 import { DEFAULT_RESIDENT_ROLE } from '../../services/api/definition-rules.js';
 import { parentGroupId } from '../../services/api/definitions.js';
-import { fetchAppDefaults } from '../../views/operations/app-defaults.js';
 import { callSecretsApi } from '../../views/operations/secrets.js';
 import type { SetSecret, SetSecretResult } from '../../wire/gen/mesoctl-secrets.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -50,11 +49,12 @@ export async function inspectCluster(
     jobs: jobs.filter(({ spec }) => hasLabel(spec) && spec.id.startsWith(`${name}.`)),
   };
   for (const { spec } of [...owned.apps, ...owned.jobs]) requireSameProject(spec, file.project);
-  const anyApp = `/${name}/app`;
-  const { defaults, enforcesRole } = await fetchAppDefaults([anyApp], session);
+  const [defaults, groups] = await withinTimeout(cluster.timeoutMs, 'the defaults of your account', (signal) =>
+    Promise.all([services.accountDefaults(signal), services.groups(signal)]),
+  );
+  const enforcesRole = groups.some(({ enforceRole, id }) => enforceRole && id === `/${name}`);
   const current = owned.apps.find(({ id }) => file.project.allServices.some((one) => one.id === id)) ?? owned.apps[0];
-  const role =
-    flags.role ?? current?.spec.role ?? (enforcesRole(anyApp) ? name : defaults.role) ?? DEFAULT_RESIDENT_ROLE;
+  const role = flags.role ?? current?.spec.role ?? (enforcesRole ? name : defaults.role) ?? DEFAULT_RESIDENT_ROLE;
   const secrets = await planSecrets(values, role, session);
   const ports = await findImagePorts(file, owned.apps, values, session);
   const inputs: ClusterInputs = {

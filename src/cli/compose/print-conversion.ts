@@ -1,10 +1,17 @@
 /** Implements `app convert`. */
-import { MesoError } from '../../base/error.js';
+import { assert } from '../../base/assert.js';
 import { sh } from '../../base/text/shell-word.js';
 import { stringify } from '../../base/text/yaml.js';
-import { convertChronosJob, isChronosJob } from '../../services/api/definition-formats.js';
-import { DEFAULT_RESIDENT_ROLE } from '../../services/api/definition-rules.js';
-import { isSpecErrors } from '../../services/api/definitions.js';
+import {
+  type AppOrJobDefinition,
+  convertChronosJob,
+  isChronosJob,
+  readAppOrPod,
+  readJob,
+} from '../../services/api/definition-formats.js';
+import { DEFAULT_RESIDENT_ROLE, servicePortsOf } from '../../services/api/definition-rules.js';
+import { type AppSpec, isDeepEqual, isSpecErrors } from '../../services/api/definitions.js';
+import { readNativeDocument, toNativeDocument } from '../../services/api/documents.js';
 import { plainValue } from '../../views/operations/parse-definitions.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import {
@@ -32,7 +39,7 @@ export async function printConversion(path: string, flags: ConvertFlags): Promis
   const print = (message: string) => console.printMessage(message);
   const documents = sources.some(isComposeSource)
     ? await convertCompose(sources, flags, print)
-    : convertChronos(sources, print);
+    : convertDefinitions(sources, print);
   await console.print(
     flags.json
       ? await formatJsonOrYaml('json', documents)
@@ -40,16 +47,29 @@ export async function printConversion(path: string, flags: ConvertFlags): Promis
   );
 }
 
-function convertChronos(sources: readonly DefinitionSource[], print: PrintMessage): readonly object[] {
-  const jobs = sources.flatMap(({ documents, file }) => documents.flatMap((document) => plainValue(document, file)));
-  if (jobs.length === 0 || !jobs.every(isChronosJob))
-    throw new MesoError(
-      'BAD_INPUT',
-      `${sources[0]?.file} is not a Compose file, which has "services", or a Chronos job, which has "name" and "schedule" or "parents"`,
-    );
-  // This reports errors and warnings with their lines. Its result is not printed, because it spells out every default.
-  definitionsOf(sources, (warning) => print(`warning: ${replaceControlChars(warning)}`));
-  return (jobs as object[]).map(convertChronosJob).flatMap((job) => (isSpecErrors(job) ? [] : [job.json]));
+function convertDefinitions(sources: readonly DefinitionSource[], print: PrintMessage): readonly object[] {
+  const definitions = definitionsOf(sources, (warning) => print(`warning: ${replaceControlChars(warning)}`));
+  const values = sources.flatMap(({ documents, file }) => documents.flatMap((document) => plainValue(document, file)));
+  if (!values.every(isChronosJob)) return definitions.map((definition) => toNative(definition, print));
+  // The definitions are not printed, because they spell out every default.
+  return (values as object[]).map(convertChronosJob).flatMap((job) => (isSpecErrors(job) ? [] : [job.json]));
+}
+
+function toNative({ id, json, kind }: AppOrJobDefinition, print: PrintMessage): object {
+  if ('kind' in json) return json;
+  const spec = kind === 'app' ? readAppOrPod(json, { isPartial: false }) : readJob(json);
+  assert(!isSpecErrors(spec), 'the definition has been validated');
+  const document = toNativeDocument(spec);
+  if ('run' in spec) return document;
+  const kept = readNativeDocument(document) as AppSpec;
+  if (!isDeepEqual(servicePortsOf(kept), servicePortsOf(spec)))
+    print(`warning: ${id}: the document has no service ports. An existing app keeps its own, and a new one gets any.`);
+  // Without these keys, the count and the role depend on the cluster.
+  return {
+    ...document,
+    ...(json.instances === undefined && { instances: undefined }),
+    ...(json.role === undefined && { role: undefined }),
+  };
 }
 
 async function convertCompose(

@@ -7,12 +7,21 @@ import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { hasFiles } from '../../services/api/definitions.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
+import type { SourceDocument } from '../../views/operations/parse-definitions.js';
+import { submitDocuments } from '../../views/operations/submit-documents.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { parseTimeoutFlag } from '../args/client-flags.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
-import { extractDefinitions } from './extract-definitions.js';
-import { type ImportItem, isToBeImported, orderJobs, planImport, splitIntoDeployments } from './import-plan.js';
+import { extractDefinitions, type Json } from './extract-definitions.js';
+import {
+  documentOf,
+  type ImportItem,
+  isToBeImported,
+  orderJobs,
+  planImport,
+  splitIntoDeployments,
+} from './import-plan.js';
 import { withMarathonLbRoutes } from './marathon-lb.js';
 import { readMarathonSource } from './marathon-source.js';
 
@@ -76,10 +85,10 @@ async function acceptsRoutes(
 ): Promise<boolean> {
   if (apps.length === 0) return true;
   // Their dependencies may not be imported yet.
-  const definitions = apps.map(({ json }) => ({ ...json, dependencies: [] }));
+  const documents = apps.map((app) => ({ ...documentOf(app), dependencies: [] }));
   try {
     await withinTimeout(cluster.timeoutMs, 'the response', (signal) =>
-      services.checkApps(definitions, { force }, signal),
+      services.native.plan({ documents, force, allow_missing_secrets: true }, signal),
     );
     return true;
   } catch (error) {
@@ -118,14 +127,20 @@ async function send(
     );
   const apps = [...of('app'), ...of('pod')];
   const groups = await withinTimeout(timeoutMs, 'the groups', (signal) => services.groups(signal));
-  const deployments = splitIntoDeployments(apps, groups);
-  // Several deployments are checked together first, so that a refusal imports none of them.
-  if (deployments.length > (isDryRun ? 0 : 1))
-    await call((signal) => services.checkApps(deployments.flat(), { force }, signal));
-  if (!isDryRun)
-    for (const deployment of deployments) await call((signal) => services.putApps(deployment, force, signal));
-  for (const { id, json } of of('job'))
-    await call((signal) => (isDryRun ? services.checkJob(id, json, signal) : services.putJob(id, json, signal)));
+  const batches = [...splitIntoDeployments(apps, groups), of('job').map(documentOf)].filter(({ length }) => length > 0);
+  const submit = (method: 'apply' | 'plan', batch: readonly Json[]) =>
+    submitDocuments(batch.map(namedDocument), (documents) =>
+      withinTimeout(timeoutMs, 'the response', (signal) =>
+        services.native[method]({ documents, force, allow_missing_secrets: true }, signal).then(() => ({})),
+      ),
+    );
+  // Several batches are checked together first, so that a refusal imports none of them.
+  if (batches.length > (isDryRun ? 0 : 1)) await submit('plan', batches.flat());
+  if (!isDryRun) for (const batch of batches) await submit('apply', batch);
+}
+
+function namedDocument(value: Json): SourceDocument {
+  return { value, locate: (at, message) => [value.id, at.join('.'), message].filter(Boolean).join(': ') };
 }
 
 function namesNoUser({ json, kind }: ImportItem): boolean {

@@ -9,6 +9,8 @@ import {
   jobWarnings,
   normalizeJobDefinition,
   readAppOrPod,
+  toAppRequest,
+  toJobRequest,
 } from '../../services/api/definition-formats.js';
 import {
   type AccountDefaults,
@@ -61,7 +63,7 @@ export interface ImportItem {
   /** The complete definition of an app or pod. */
   readonly spec?: AppSpec;
   readonly parents?: readonly string[] | undefined;
-  /** The definition to submit. */
+  /** The definition as the source has it, or for a job the complete one. */
   readonly json: Json;
 }
 
@@ -99,7 +101,12 @@ export function splitIntoDeployments(
     for (const { app, ids } of needs) if (ids.some((needed) => isWithinGroup(id, needed))) late.add(app);
   return [apps.filter((app) => !late.has(app)), [...late]]
     .filter(({ length }) => length > 0)
-    .map((items) => items.map(({ json }) => json));
+    .map((items) => items.map(documentOf));
+}
+
+/** Returns the complete definition. It is in the older format, because a native document has no service ports, which load balancers use. */
+export function documentOf({ json, spec }: ImportItem): Json {
+  return spec === undefined ? json : toAppRequest(spec);
 }
 
 type DefinitionOf<Kind extends ImportedDefinition['kind']> = Extract<ImportedDefinition, { readonly kind: Kind }>;
@@ -187,17 +194,15 @@ function planJob(
     ...userNotes(spec.run, defaultUser),
     ...jobWarnings(json, spec).map(formatWarning),
   ];
-  const parents = spec.dependencies;
-  if (before === undefined) return { kind, id, fate: 'new', text: 'new.', notes, json, parents };
+  const complete = { notes, json: toJobRequest(spec), parents: spec.dependencies };
+  if (before === undefined) return { kind, id, fate: 'new', text: 'new.', ...complete };
   const isEqual = isDeepEqual(before.spec, spec);
   return {
     kind,
     id,
     fate: isEqual ? 'same' : 'differs',
     text: isEqual ? 'no changes.' : 'different definition.',
-    notes,
-    parents,
-    json,
+    ...complete,
   };
 }
 

@@ -1,9 +1,12 @@
 /** Converts the batch flags of `job run` and `job schedule` into the keys of a request. */
 
 import { MesoError } from '../../base/error.js';
+import { withoutUndefined } from '../../base/json-object.js';
 import { sh } from '../../base/text/shell-word.js';
+import type { RunRequest } from '../../services/api/changes.js';
 import { readRunRequest } from '../../services/api/definition-formats.js';
-import { type BatchSettings, isSpecErrors, type RequestedRunCondition } from '../../services/api/definitions.js';
+import { type BatchSettings, isSpecErrors } from '../../services/api/definitions.js';
+import { DURATION, type JobDocument } from '../../services/api/documents.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import type { ServicesSession } from '../services/services-session.js';
 import { findRun, parseJobRunReference } from './job-name.js';
@@ -22,13 +25,18 @@ export interface BatchFlags extends Omit<BatchSettings, 'maxFailures'> {
   readonly 'max-wait'?: string | undefined;
 }
 
+type BatchKeys = Pick<JobDocument, 'array' | 'max_failures' | 'nodes' | 'preemptible' | 'priority' | 'wait'>;
+
 /** Returns the keys that the flags set. Throws BAD_INPUT that names the flag. */
-export function parseBatchFlags(flags: BatchFlags): object {
+export function parseBatchFlags(flags: BatchFlags): BatchKeys {
   const { array, 'max-failures': max_failures, 'max-wait': wait, nodes, preemptible, priority } = flags;
   const keys = { array, max_failures, nodes, preemptible, priority, wait };
   const read = readRunRequest(keys);
-  const [error] = isSpecErrors(read) ? read.errors : [];
-  if (error === undefined) return Object.fromEntries(Object.entries(keys).filter(([, value]) => value !== undefined));
+  if (!isSpecErrors(read)) {
+    const seconds = read.settings?.maxLaunchDelaySeconds;
+    return withoutUndefined({ ...keys, wait: seconds === undefined ? undefined : DURATION.format(seconds) });
+  }
+  const [error = { at: [], why: read.message }] = read.errors;
   const key = String(error.at.at(-1));
   throw invalidFlagError(key === 'wait' ? '--max-wait' : `--${key.replace('_', '-')}`, error.why);
 }
@@ -48,8 +56,8 @@ export function rejectJobList(flag: string, job: string): void {
 export async function resolveRunConditions(
   flags: RunConditionFlags,
   session: ServicesSession,
-): Promise<readonly RequestedRunCondition[] | undefined> {
-  const conditions: RequestedRunCondition[] = [];
+): Promise<RunRequest['after']> {
+  const conditions: NonNullable<RunRequest['after']> = [];
   for (const [flag, on] of OUTCOMES)
     for (const { job, run } of (flags[flag] ?? []).map(parseJobRunReference)) {
       rejectJobList(flag, job);
@@ -58,7 +66,7 @@ export async function resolveRunConditions(
         throw new MesoError('NOT_FOUND', `--${flag}: ${job} has no run to wait for`, {
           suggestions: [sh`mesoctl job run ${job} --detach`],
         });
-      conditions.push({ jobId: job, runId: run && findRun(report, run).id, on });
+      conditions.push({ job, run: run && findRun(report, run).id, on });
     }
   return conditions.length === 0 ? undefined : conditions;
 }

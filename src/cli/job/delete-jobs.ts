@@ -32,7 +32,7 @@ export function deleteJobs(names: readonly string[], flags: JobDeleteFlags): Pro
     const isExplicit = ids.length === 1 && cluster.context?.confirm !== 'name';
     if (!isExplicit && !(await confirm(question, options, { console, context: cluster.context }))) return 1;
     for (const id of ids) {
-      await request((signal) => services.deleteJob(id, signal));
+      await request((signal) => services.native.delete({ kind: 'job', name: id }, signal));
       console.printMessage(`${id} is deleted.`);
     }
     if (flags.json) await console.print(`${JSON.stringify(ids.map((id) => ({ id })))}\n`);

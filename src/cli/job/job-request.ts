@@ -1,12 +1,13 @@
-/** Converts the flags of `job run` and `job schedule` into a job definition. */
+/** Applies the flags of `job run` and `job schedule` to the document of a job. */
 import { durationSecondsSchema } from '../../services/api/definition-formats.js';
 import { ROOT_USER } from '../../services/api/definitions.js';
-import { buildAppDefinition } from '../app/app-request.js';
+import { DURATION, type JobDocument } from '../../services/api/documents.js';
+import { applyTaskFlags } from '../app/container-request.js';
+import { setForeignSetting } from '../app/foreign-settings.js';
 import { invalidFlagError } from '../args/bad-flag.js';
-import { parseImageOptions } from '../launch/request/image-request.js';
-import type { TaskRequestInput } from '../launch/request/task-request.js';
+import { parseTaskRequest, type TaskRequestInput } from '../launch/request/task-request.js';
 import { parseVolumeName } from '../launch/request/task-volume.js';
-import { withJobSecrets } from '../secret/secret-edit.js';
+import { DEFAULT_CPUS, DEFAULT_MEM } from '../launch/task-resources.js';
 
 export interface JobInput extends TaskRequestInput {
   /** Number of retries after a failure. */
@@ -14,81 +15,68 @@ export interface JobInput extends TaskRequestInput {
   readonly scope?: string | undefined;
 }
 
-type Json = Readonly<Record<string, unknown>>;
+/** Returns a job that has only the defaults of the flags. */
+export function newJobDocument(name: string): JobDocument {
+  return { kind: 'job', name, cpus: Number(DEFAULT_CPUS), mem: `${DEFAULT_MEM}M` };
+}
 
-/** Resources that `buildJobRunSpec` fills with defaults if no flag sets them. */
-const AMOUNTS = ['cpus', 'mem', 'disk', 'gpus'] as const;
+/** Returns a copy of `before` with the flags applied. Throws BAD_INPUT that names the flag. */
+export function withJobFlags(before: JobDocument, input: JobInput, env: NodeJS.ProcessEnv): JobDocument {
+  const { killAfter, retries, runtime, scope, volumes = [], words } = input;
+  validateFlags(before, input);
+  const timeout = durationSecondsSchema.optional().safeParse(killAfter);
+  if (!timeout.success) throw invalidFlagError('--kill-after', timeout.error.issues[0]?.message ?? 'is invalid');
+  // Flags such as --workdir are valid only with an image, which may be the stored one. So may the command.
+  const image = input.image ?? (typeof before.image === 'object' ? before.image.name : before.image);
+  const command = words.length > 0 ? words : (before.args ?? (before.cmd === undefined ? [] : [before.cmd]));
+  const request = parseTaskRequest(
+    { ...input, name: 'job', image, words: command, volumes: [], killAfter: undefined },
+    { userName: '', env },
+  );
+  const job = structuredClone(before);
+  if (retries !== undefined) job.retries = retries;
+  if (timeout.data !== undefined) job.timeout = DURATION.format(timeout.data);
+  if (input.image !== undefined && (runtime !== undefined || job.metronome !== undefined)) {
+    const run = { ...(job.metronome?.run as object), docker: runtime && {} };
+    job.metronome = { ...job.metronome, run };
+  }
+  if (volumes.length > 0) {
+    job.volumes = undefined;
+    setForeignSetting(job, 'volumes', undefined);
+  }
+  // A job that joins a scope moves to the scope's default network.
+  if (scope && job.scope === undefined) {
+    job.network = undefined;
+    setForeignSetting(job, 'networks', undefined);
+  }
+  applyTaskFlags(job, input, request);
+  return job;
+}
 
-/** Builds the `run` section of a job. Throws BAD_INPUT that names the flag. */
-export function buildJobRunSpec({ killAfter, retries, secrets, ...input }: JobInput, env: NodeJS.ProcessEnv): Json {
-  if (input.volumes?.some((text) => parseVolumeName(text) !== undefined))
+function validateFlags({ host_user = ROOT_USER }: JobDocument, input: JobInput): void {
+  const { dockerParams = [], hostUser = host_user, image, mustPull, networks, runtime, scope, volumes } = input;
+  if (volumes?.some((text) => parseVolumeName(text) !== undefined))
     throw invalidFlagError(
       '--volume',
       'a job cannot have a persistent volume: mount an absolute path of the agent instead',
     );
-  const [timeoutIssue] = durationSecondsSchema.optional().safeParse(killAfter).error?.issues ?? [];
-  if (timeoutIssue !== undefined) throw invalidFlagError('--kill-after', timeoutIssue.message);
-  const app = buildAppDefinition('/job', input, env);
-  const { container, fetch, healthChecks: _checks, id: _id, portDefinitions: _ports, ...run } = app;
-  const { docker, type, volumes } = (container ?? {}) as { docker?: Json; type?: string; volumes?: readonly Json[] };
-  if (type !== 'DOCKER' && (input.dockerParams ?? []).length > 0)
-    throw invalidFlagError('--docker-param', 'requires a container of type DOCKER in a job: add --runtime docker');
-  const built = {
-    ...run,
-    artifacts: fetch,
-    ...(docker === undefined
-      ? {}
-      : type === 'DOCKER'
-        ? { docker }
-        : { ucr: { image: { id: docker.image, forcePull: docker.forcePullImage } } }),
-    ...parseImageOptions(input, docker !== undefined),
-    ...(volumes === undefined ? {} : { volumes }),
-    ...(retries === undefined ? {} : { retries }),
-    ...(killAfter === undefined ? {} : { timeout: killAfter }),
-  };
-  return withJobSecrets(built, secrets);
-}
-
-/**
- * Applies the flags to an existing `run` section from `writeJob`, keeping its other fields. Throws BAD_INPUT that names
- * the flag.
- */
-export function updateJobRunSpec(run: Json, input: JobInput, ownEnv: NodeJS.ProcessEnv): Json {
-  const hasWords = input.words.length > 0;
-  // Flags such as --workdir are valid only with an image, which may be the stored one.
-  const stored = run as { docker?: { image: string }; ucr?: { image: { id: string } }; hostUser?: string };
-  const image = input.image ?? stored.docker?.image ?? stored.ucr?.image.id;
-  if (input.image === undefined && (input.runtime !== undefined || input.mustPull === true))
-    throw invalidFlagError(input.runtime === undefined ? '--pull' : '--runtime', 'requires --image');
-  if (input.runtime === 'docker' && (input.hostUser ?? stored.hostUser ?? ROOT_USER) !== ROOT_USER)
+  if (image === undefined && (runtime !== undefined || mustPull === true))
+    throw invalidFlagError(runtime === undefined ? '--pull' : '--runtime', 'requires --image');
+  if (runtime === 'lxc')
+    throw invalidFlagError('--runtime', 'jobs do not support LXC system containers: use task launch');
+  if (runtime === 'docker' && hostUser !== ROOT_USER)
     throw invalidFlagError(
       '--runtime',
       'Docker Engine requires the host user root: set --host-user root, or omit --runtime',
     );
-  // A stored image keeps its semantics, and Mesos semantics allow no host user.
-  const keepsHostUser =
-    (stored.docker ?? stored.ucr) !== undefined && (input.hostUser ?? input.imageSemantics) === undefined;
-  const { args, cmd, docker, env, hostUser, ucr, ...others } = buildJobRunSpec(
-    { ...input, image, secrets: undefined, words: hasWords ? input.words : ['true'] },
-    ownEnv,
-  );
-  const isDefault = (key: string) => AMOUNTS.some((amount) => amount === key && input[amount] === undefined);
-  const isEmpty = (value: unknown) => value === undefined || (Array.isArray(value) && value.length === 0);
-  const updated = {
-    ...run,
-    // A job that joins a scope moves to the scope's default network.
-    ...(input.scope && run.scope === undefined ? { networks: undefined } : {}),
-    ...(hasWords ? { args, cmd } : {}),
-    ...(keepsHostUser || hostUser === undefined ? {} : { hostUser }),
-    ...(input.image === undefined ? {} : { docker, ucr }),
-    ...Object.fromEntries(Object.entries(others).filter(([key, value]) => !isDefault(key) && !isEmpty(value))),
-    env: { ...(run.env as Json), ...(env as Json | undefined) },
-  };
-  return withJobSecrets(updated, input.secrets, run);
+  if (runtime === undefined && dockerParams.length > 0)
+    throw invalidFlagError('--docker-param', 'requires a container of type DOCKER in a job: add --runtime docker');
+  if (scope && networks?.includes('host'))
+    throw invalidFlagError('--scope', 'requires the bridge network: remove --network host');
 }
 
 /** Returns the arguments for one run of an existing job. A single word with whitespace runs under `/bin/sh`. */
-export function jobRunArgs(words: readonly string[]): readonly string[] {
+export function jobRunArgs(words: readonly string[]): string[] {
   const [first = ''] = words;
-  return words.length === 1 && /\s/.test(first) ? ['/bin/sh', '-c', first] : words;
+  return words.length === 1 && /\s/.test(first) ? ['/bin/sh', '-c', first] : [...words];
 }

@@ -5,20 +5,27 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
+import type { ChangeResponse, RunRequest } from '../../services/api/changes.js';
 import type { Run } from '../../services/api/records/jobs.js';
+import { jobIdFromRunId } from '../../services/api/records/run-id.js';
 import type { JobReport } from '../../services/api/reports.js';
 import { isRunActive, runToRetry } from '../../views/fields/services/job.js';
+import { submitDocuments } from '../../views/operations/submit-documents.js';
+import { documentOfFlags, printWarnings } from '../app/apply-documents.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
-import { withinTimeout } from '../cluster/session.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { parseEnvironment } from '../launch/request/task-request.js';
-import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
+import {
+  type ServicesSession,
+  type ServicesSessionFlags,
+  send,
+  withServicesSession,
+} from '../services/services-session.js';
 import { ServicesWatch } from '../services/services-watch.js';
 import { type BatchFlags, parseBatchFlags, type RunConditionFlags, resolveRunConditions } from './batch-request.js';
 import { jobRunToJson } from './job-json.js';
 import { checkJobId, findRun, parseJobRunReference } from './job-name.js';
-import { buildJobRunSpec, type JobInput, jobRunArgs } from './job-request.js';
-import { requireJobSecrets } from './job-secrets.js';
+import { type JobInput, jobRunArgs, newJobDocument, withJobFlags } from './job-request.js';
 import { MAX_RELAYED_RANKS, type RunOutputOptions, RunWatch } from './run-watch.js';
 import { fetchJob } from './show-job.js';
 
@@ -39,10 +46,8 @@ export function runJob(
   checkJobId(id);
   const settings = parseBatchFlags(flags);
   return withServicesSession(flags, async (session) => {
-    const { cluster, services } = session;
-    const request = <T>(send: (signal: AbortSignal) => Promise<T>) =>
-      withinTimeout(cluster.timeoutMs, 'the response', send);
-    const known = await request((signal) => services.job(id, signal));
+    const { services } = session;
+    const known = await send(session, (signal) => services.job(id, signal));
     const others = given.filter((name) => name !== 'env' && name !== 'env-file');
     if (known !== undefined && others.length > 0) throw new MesoError('BAD_INPUT', `--${others[0]}: ${ENV_ONLY}`);
     if (known === undefined && input.words.length === 0 && input.image === undefined)
@@ -52,18 +57,15 @@ export function runJob(
     if (flags['max-failures'] !== undefined && (flags.array ?? known?.spec.run.array) === undefined)
       throw invalidFlagError('--max-failures', 'applies only to an array: add --array');
     const after = await resolveRunConditions(flags, session);
+    const submit = (request: RunRequest) =>
+      send(session, (signal) => services.native.submitRun({ ...request, after, ...attachmentOf(flags) }, signal));
     return followNewRun(session, flags, async () => {
-      if (known === undefined) {
-        const job = { id, run: { ...buildJobRunSpec(input, process.env), ...settings } };
-        if (input.secrets !== undefined) await requireJobSecrets(job, undefined, session);
-        await request((signal) => services.requireSupportFor({ after }, signal));
-        await request((signal) => services.putJob(id, job, signal));
-      }
-      const how =
-        known === undefined
-          ? {}
-          : { args: input.words.length === 0 ? undefined : jobRunArgs(input.words), env: envOf(input), ...settings };
-      return request((signal) => services.runJob(id, { ...how, after, ...attachmentOf(flags) }, signal));
+      const args = input.words.length === 0 ? undefined : jobRunArgs(input.words);
+      if (known !== undefined) return submit({ job: id, args, env: envOf(input), ...settings });
+      const job = documentOfFlags({ ...withJobFlags(newJobDocument(id), input, process.env), ...settings });
+      const response = await submitDocuments([job], ([document]) => submit({ document }));
+      printWarnings(response, session);
+      return response;
     });
   });
 }
@@ -72,19 +74,15 @@ export function runJob(
 export function retryJob(target: string, flags: JobRunFlags): Promise<number> {
   const { job, run } = parseJobRunReference(target);
   return withServicesSession(flags, async (session) => {
-    const { cluster, services } = session;
     const report = await fetchJob(job, session);
-    const { id, jobId } = run === undefined ? lastFailed(report) : findRun(report, run);
-    return followNewRun(session, flags, () =>
-      withinTimeout(cluster.timeoutMs, 'the response', (signal) =>
-        services.retryRun(jobId, id, signal, attachmentOf(flags)),
-      ),
-    );
+    const { id: name } = run === undefined ? lastFailed(report) : findRun(report, run);
+    const retry = { kind: 'run', name, action: 'retry', ...attachmentOf(flags) } as const;
+    return followNewRun(session, flags, () => send(session, (signal) => session.services.native.act(retry, signal)));
   });
 }
 
-function attachmentOf({ detach }: JobRunFlags): object {
-  return { attached: !detach, attachedRanks: MAX_RELAYED_RANKS };
+function attachmentOf({ detach }: JobRunFlags) {
+  return { attached: !detach, attached_ranks: MAX_RELAYED_RANKS };
 }
 
 function lastFailed(report: JobReport): Run {
@@ -103,13 +101,13 @@ function lastFailed(report: JobReport): Run {
 export async function followNewRun(
   session: ServicesSession,
   flags: JobRunFlags,
-  start: () => Promise<Run>,
+  start: () => Promise<Pick<ChangeResponse, 'name'>>,
 ): Promise<number> {
   const interrupts = new InterruptSignalListener(1);
   let watch: ServicesWatch | undefined;
   try {
     watch = flags.detach ? undefined : await watchRuns(session, interrupts.stage(0));
-    const run = await start();
+    const run = await fetchRun((await start()).name, session);
     if (watch !== undefined) return await new RunWatch(run, session, watch, interrupts, flags).follow(flags);
     if (run.state === 'skipped') session.console.printMessage(`mesoctl: ${run.jobId} was skipped: ${run.message}`);
     await session.console.print(`${flags.json ? JSON.stringify(jobRunToJson(run)) : run.id}\n`);
@@ -118,6 +116,14 @@ export async function followNewRun(
     watch?.close();
     interrupts.close();
   }
+}
+
+async function fetchRun(id: string, session: ServicesSession): Promise<Run> {
+  const jobId = jobIdFromRunId(id);
+  const report = await send(session, (signal) => session.services.jobWithRun({ id, jobId }, signal));
+  const run = report?.runs.find((one) => one.id === id);
+  if (run === undefined) throw new MesoError('NOT_FOUND', `the run ${id} was accepted, but has been deleted since`);
+  return run;
 }
 
 function envOf({ env }: JobInput): Readonly<Record<string, string>> {

@@ -1,26 +1,27 @@
 /** Implements `job schedule`: creates a scheduled job or changes its schedule, and prints the next three run times. */
 
 import { MesoError } from '../../base/error.js';
-import { parseDuration } from '../../base/text/duration.js';
+import { withoutUndefined } from '../../base/json-object.js';
 import { sh } from '../../base/text/shell-word.js';
-import { writeJob } from '../../services/api/definition-formats.js';
 import type { Schedule } from '../../services/api/definitions.js';
+import type { JobDocument, ScheduleKeys } from '../../services/api/documents.js';
 import { dueTimeText } from '../../services/api/messages/due-time.js';
 import { keepsAmbiguousDayFields, nextDue, validateSchedule } from '../../services/api/schedules.js';
 import { isSuspended, scheduleText } from '../../views/fields/services/job.js';
-import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
-import { withinTimeout } from '../cluster/session.js';
-import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
+import { applyDocuments, documentOfFlags, printChanges, printWarnings } from '../app/apply-documents.js';
+import { parseDurationFlag } from '../app/container-request.js';
+import { invalidFlagError } from '../args/bad-flag.js';
+import { type ServicesSessionFlags, send, withServicesSession } from '../services/services-session.js';
 import { type BatchFlags, parseBatchFlags, rejectJobList } from './batch-request.js';
 import { checkJobId } from './job-name.js';
-import { buildJobRunSpec, type JobInput, updateJobRunSpec } from './job-request.js';
-import { requireJobSecrets } from './job-secrets.js';
+import { type JobInput, newJobDocument, withJobFlags } from './job-request.js';
+import { fetchJob } from './show-job.js';
 
 export interface JobScheduleFlags extends ServicesSessionFlags, BatchFlags {
   readonly cron?: string | undefined;
   readonly after?: readonly string[] | undefined;
   readonly timezone?: string | undefined;
-  readonly overlap?: string | undefined;
+  readonly overlap?: ScheduleKeys['overlap'];
   readonly 'catch-up'?: string | undefined;
   readonly json: boolean;
 }
@@ -34,29 +35,21 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
   for (const parent of after ?? []) rejectJobList('after', parent);
   const settings = parseBatchFlags(flags);
   return withServicesSession(flags, async (session) => {
-    const { cluster, console, services } = session;
-    const { timeoutMs } = cluster;
-    const known = await withinTimeout(timeoutMs, 'the response', (signal) => services.job(id, signal));
+    const { console, services } = session;
+    const stored = await send(session, (signal) => services.native.job({ name: id }, signal));
+    const known = stored && (await fetchJob(id, session));
     const hasCommand = input.words.length > 0 || input.image !== undefined;
     if (known === undefined && !hasCommand)
       throw new MesoError('NOT_FOUND', `job "${id}" not found`, {
         suggestions: [sh`mesoctl job schedule ${id} ${cron ? '--cron' : '--after'} ${cron ?? 'JOB'} -- COMMAND`],
       });
-    const stored = known && writeJob(known.spec);
-    const run = stored
-      ? updateJobRunSpec(stored.run as Record<string, unknown>, input, process.env)
-      : buildJobRunSpec(input, process.env);
-    const suspended = known !== undefined && isSuspended(known);
-    const job = {
-      id,
-      ...stored,
-      run: { ...run, ...settings },
-      schedules: cron === undefined ? [] : [scheduleFrom(cron, flags, known?.spec.schedules[0], suspended)],
-      after,
-      suspended: (after && suspended) || undefined,
-    };
-    if (input.secrets !== undefined) await requireJobSecrets(job, known?.spec, session);
-    const report = await withinTimeout(timeoutMs, 'the response', (signal) => services.putJob(id, job, signal));
+    const before = (stored?.definition as JobDocument | undefined) ?? newJobDocument(id);
+    const job = { ...withJobFlags(before, input, process.env), ...settings };
+    setTrigger(job, flags, known !== undefined && isSuspended(known));
+    const response = await applyDocuments([documentOfFlags(job)], { if_version: stored?.version }, session);
+    printWarnings(response, session);
+    printChanges(response.changes, session, { showsSummary: false });
+    const report = await fetchJob(id, session);
     const replaced = after === undefined ? known?.spec.dependencies : known?.spec.schedules;
     if (known !== undefined && replaced?.length)
       console.printMessage(`Removed the previous trigger of ${id}: ${scheduleText(known.spec)}.`);
@@ -84,17 +77,25 @@ function validateTrigger(flags: JobScheduleFlags): void {
   if (invalid !== undefined) throw new MesoError('BAD_INPUT', invalid.message);
 }
 
-function scheduleFrom(cron: string, flags: JobScheduleFlags, before: Schedule | undefined, suspended: boolean): object {
-  const { overlap, timezone } = flags;
-  return {
-    ...(before ?? { id: 'default', enabled: !suspended }),
-    cron,
-    // --cron is required for every change, so repeating the day fields of a Metronome schedule must not change its days.
-    dialect: before !== undefined && keepsAmbiguousDayFields(cron, before) ? before.dialect : undefined,
-    ...(timezone === undefined ? {} : { timezone }),
-    ...(overlap === undefined ? {} : { concurrencyPolicy: overlap.toUpperCase() }),
-    ...(flags['catch-up'] === undefined ? {} : { startingDeadlineSeconds: secondsFrom(flags['catch-up']) }),
-  };
+/** Replaces the schedules and the parents. The first schedule keeps the settings that the flags omit. */
+function setTrigger(job: JobDocument, flags: JobScheduleFlags, isSuspended: boolean): void {
+  const { after, cron, overlap, timezone } = flags;
+  const { schedules, suspended: _, ...metronome } = job.metronome ?? {};
+  const [[own], [foreign]] = [[job.schedule ?? []].flat(), (schedules ?? []) as readonly Schedule[]];
+  Object.assign(job, { after, metronome, schedule: undefined });
+  if (cron === undefined) {
+    job.metronome = { ...metronome, suspended: isSuspended || undefined };
+    return;
+  }
+  const keys = withoutUndefined({ overlap, timezone, catch_up: parseDurationFlag('--catch-up', flags['catch-up']) });
+  if (foreign === undefined) {
+    job.schedule = { ...(typeof own === 'object' ? own : { enabled: !isSuspended }), ...keys, cron };
+    return;
+  }
+  // --cron is required for every change, so repeating the day fields of a Metronome schedule must not change its days.
+  const dialect = keepsAmbiguousDayFields(cron, foreign) ? foreign.dialect : undefined;
+  const concurrencyPolicy = overlap?.toUpperCase() ?? foreign.concurrencyPolicy;
+  job.metronome = { ...metronome, schedules: [{ ...foreign, ...keys, cron, dialect, concurrencyPolicy }] };
 }
 
 function isoOf(at: number): string {
@@ -109,8 +110,4 @@ function timesOf(schedule: Schedule | undefined): readonly number[] {
     times.push(at);
   }
   return times;
-}
-
-function secondsFrom(text: string): number {
-  return unwrapParsedFlag('--catch-up', parseDuration(text)) / 1000;
 }

@@ -34,7 +34,9 @@ export function stopJob(target: string, flags: JobStopFlags): Promise<number> {
     else if (!(await confirmStop(job, runs, flags, change))) return 1;
     for (const { id } of runs) {
       if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
-      await withinTimeout(timeoutMs, 'the response', (signal) => services.stopRun(job, id, signal));
+      await withinTimeout(timeoutMs, 'the response', (signal) =>
+        services.native.act({ kind: 'run', name: id, action: 'stop' }, signal),
+      );
     }
     const after = flags.detach || runs.length === 0 ? runs : await waitForRuns(job, runs, change);
     for (const { id, killedAfterGraceSeconds: grace, state } of after)

@@ -4,12 +4,11 @@ import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { dueTimeText } from '../../services/api/messages/due-time.js';
 import type { JobReport } from '../../services/api/reports.js';
-import type { ScheduleControlAction } from '../../services/api/services-client.js';
 import { isRunActive, isSuspended, scheduleText } from '../../views/fields/services/job.js';
-import { withinTimeout } from '../cluster/session.js';
-import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
+import { type ServicesSessionFlags, send, withServicesSession } from '../services/services-session.js';
 import { jobToJson } from './job-json.js';
 import { findJob } from './job-name.js';
+import { fetchJob } from './show-job.js';
 
 export interface JobSuspendResumeFlags extends ServicesSessionFlags {
   readonly json: boolean;
@@ -17,13 +16,15 @@ export interface JobSuspendResumeFlags extends ServicesSessionFlags {
 
 export function suspendOrResumeJob(
   name: string,
-  step: ScheduleControlAction,
+  step: 'suspend' | 'resume',
   flags: JobSuspendResumeFlags,
 ): Promise<void> {
-  return withServicesSession(flags, async ({ cluster, console, services }) => {
-    const report = await withinTimeout(cluster.timeoutMs, 'the response', async (signal) =>
-      services.switchJob(findJob(await services.jobs(signal), name).spec.id, step, signal),
-    );
+  return withServicesSession(flags, async (session) => {
+    const { console, services } = session;
+    const { id } = findJob(await send(session, (signal) => services.jobs(signal)), name).spec;
+    const action = step === 'suspend' ? 'pause' : step;
+    await send(session, (signal) => services.native.act({ kind: 'job', name: id, action }, signal));
+    const report = await fetchJob(id, session);
     console.printMessage(describeSwitch(report));
     if (flags.json) await console.print(`${JSON.stringify(jobToJson(report))}\n`);
   });

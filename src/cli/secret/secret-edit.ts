@@ -1,115 +1,51 @@
-/**
- * Applies the secret and file flags to the JSON of an app or of a job's `run`. The result equals that of the short forms in
- * a definition file, so moving from flags to a file restarts nothing. Pure.
- */
-import {
-  type AppSpec,
-  type FileMap,
-  type FileSpec,
-  type SecretDeclarations,
-  secretSourceOf,
-} from '../../services/api/definitions.js';
+/** Applies the secret and file flags to the document of an app or job. Pure. */
+import type { FileMap, FileSpec } from '../../services/api/definitions.js';
+import { foreignSetting, setForeignSetting, type Workload } from '../app/foreign-settings.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import { directoryPrefix } from '../config-files/local-files.js';
 import type { SecretInput } from './secret-input.js';
 
-type Json = Readonly<Record<string, unknown>>;
-type Volumes = readonly { readonly containerPath: string; readonly secret?: string }[];
-
-/** The fields that can refer to secrets, in the layout of a job's `run`. */
-interface SecretFields {
-  readonly env?: AppSpec['env'] | undefined;
-  readonly secrets?: SecretDeclarations | undefined;
-  readonly files?: FileMap | undefined;
-  readonly volumes?: Volumes | undefined;
-  readonly pull_secret?: string | null | undefined;
-}
-
-interface AppFields extends Pick<SecretFields, 'env' | 'files' | 'secrets'> {
-  readonly container?:
-    | {
-        readonly volumes?: Volumes;
-        readonly docker?: { readonly pullConfig?: { readonly secret: string } | undefined } | undefined;
-      }
-    | undefined;
-}
-
-const NO_INPUT: SecretInput = { variables: new Map(), files: [], pullSecret: undefined };
-
-/** Returns `change` with the flags applied. It is a whole app, or a partial update of `existing`. */
-export function withAppSecrets(change: Json, input: SecretInput | undefined, existing: AppFields = {}): Json {
-  if (input === undefined && Object.keys(existing.secrets ?? {}).length === 0) return change;
-  const app: AppFields = { ...existing, ...change };
-  const { container } = app;
-  requireImageForPullSecret(input, container?.docker !== undefined);
-  const {
-    pull_secret: key,
-    volumes,
-    ...fields
-  } = applyInput(fieldsOfApp(app), input ?? NO_INPUT, fieldsOfApp(existing));
-  const docker = container?.docker && { ...container.docker, pullConfig: key === null ? undefined : { secret: key } };
-  const secrets = { ...(key !== null && { [key]: { source: key } }), ...fields.secrets };
-  return { ...change, ...fields, secrets, ...(container && { container: { ...container, docker, volumes } }) };
-}
-
-/** Returns a job's `run` with the flags applied. `existing` is the stored one. */
-export function withJobSecrets(run: Json, input: SecretInput | undefined, existing: SecretFields = {}): Json {
-  if (input === undefined && Object.keys(existing.secrets ?? {}).length === 0) return run;
-  requireImageForPullSecret(input, (run.docker ?? run.ucr) !== undefined);
-  return { ...run, ...applyInput(run, input ?? NO_INPUT, existing) };
-}
-
-export function requireImageForPullSecret(input: SecretInput | undefined, hasImage: boolean): void {
-  if (input?.pullSecret && !hasImage) throw invalidFlagError('--pull-secret', 'requires --image');
-}
-
-function fieldsOfApp({ container, env, files, secrets }: AppFields): SecretFields {
-  return { env, files, secrets, volumes: container?.volumes, pull_secret: container?.docker?.pullConfig?.secret };
-}
-
-function applyInput(fields: SecretFields, input: SecretInput, existing: SecretFields) {
-  const declared = new Map(Object.entries(fields.secrets ?? {}));
-  /** Returns a key that stands for `source`, preferably `current`. A stored key with that name may have another source. */
-  const keyFor = (source: string, current: string | null | undefined): string => {
-    if (current && secretSourceOf({ secrets: fields.secrets ?? {} }, current) === source) return current;
-    let key = source;
-    while ((declared.get(key)?.source ?? source) !== source) key += '+';
-    if (key !== source) declared.set(key, { source });
-    return key;
-  };
-  const env = new Map(Object.entries(fields.env ?? {}));
-  for (const [name, source] of input.variables) {
-    const [current] = keysOf([env.get(name) ?? '']);
-    if (source !== undefined) {
-      const secret = keyFor(source, current);
-      env.set(name, { secret });
-      declared.set(secret, { source });
-    } else if (current !== undefined) env.delete(name);
-  }
+export function applySecretFlags(document: Workload, input: SecretInput): void {
+  const { image } = document;
   const { pullSecret } = input;
-  const edited = {
-    env: Object.fromEntries(env),
-    files: editFiles(fields.files ?? {}, input, keyFor),
-    // A secret volume is Marathon's form of a secret file.
-    volumes: (fields.volumes ?? []).filter(
-      ({ containerPath, secret }) =>
-        secret === undefined ||
-        !input.files.some(({ flag, path }) => flag === '--secret-file' && path === containerPath),
-    ),
-    pull_secret: (pullSecret ? keyFor(pullSecret, fields.pull_secret) : (pullSecret ?? fields.pull_secret)) || null,
-  };
-  const used = new Set(usedKeys(edited));
-  for (const key of usedKeys(existing)) if (!used.has(key)) declared.delete(key);
-  return { ...edited, secrets: Object.fromEntries(declared) };
+  requireImageForPullSecret(input, image !== undefined);
+  const env = new Map(Object.entries(document.env ?? {}));
+  for (const [name, source] of input.variables)
+    if (source !== undefined) env.set(name, { secret: keyFor(document, source) });
+    else if (typeof env.get(name) === 'object') env.delete(name);
+  document.env = Object.fromEntries(env);
+  document.files = editFiles(document, input);
+  if (pullSecret !== undefined && image !== undefined)
+    document.image = {
+      ...(typeof image === 'string' ? { name: image } : image),
+      pull_secret: pullSecret === '' ? undefined : keyFor(document, pullSecret),
+    };
+  // A secret volume is Marathon's form of a secret file.
+  const paths = input.files.filter(({ flag }) => flag === '--secret-file').map(({ path }) => path);
+  const volumes = foreignSetting(document, 'volumes');
+  setForeignSetting(
+    document,
+    'volumes',
+    volumes?.filter((one) => !('secret' in one && paths.includes(one.containerPath))),
+  );
+}
+
+export function requireImageForPullSecret(input: SecretInput, hasImage: boolean): void {
+  if (input.pullSecret && !hasImage) throw invalidFlagError('--pull-secret', 'requires --image');
+}
+
+/** Returns how the document refers to a secret. That is its name, unless Marathon's `secrets` has a key for it or uses that name for another. */
+function keyFor(document: Workload, source: string): string {
+  const declared = foreignSetting(document, 'secrets') ?? {};
+  let key = Object.keys(declared).find((one) => declared[one]?.source === source) ?? source;
+  while (Object.hasOwn(declared, key) && declared[key]?.source !== source) key += '+';
+  if (key !== source) setForeignSetting(document, 'secrets', { ...declared, [key]: { source } });
+  return key;
 }
 
 /** Applies the file flags. A file that is set again keeps its mode, unless the flag has one. */
-function editFiles(
-  before: FileMap,
-  input: SecretInput,
-  keyFor: (source: string, current: string | undefined) => string,
-): FileMap {
-  const files = new Map(Object.entries(before));
+function editFiles(document: Workload, input: SecretInput): FileMap {
+  const files = new Map<string, FileSpec>(Object.entries(document.files ?? {}));
   const replaced = new Map<string, FileSpec>();
   for (const { flag, path } of input.files)
     for (const [own, file] of files) {
@@ -123,16 +59,8 @@ function editFiles(
     for (const [own, file] of entries) {
       // The placeholder in a local directory must not replace a secret file.
       if (own !== path && files.get(own)?.secret !== undefined) continue;
-      const { mode, secret } = replaced.get(`${flag} ${own}`) ?? {};
-      files.set(own, { mode, ...file, secret: file.secret && keyFor(file.secret, secret) });
+      const mode = replaced.get(`${flag} ${own}`)?.mode;
+      files.set(own, { mode, ...file, secret: file.secret && keyFor(document, file.secret) });
     }
   return Object.fromEntries(files);
-}
-
-function usedKeys({ env = {}, files = {}, pull_secret, volumes = [] }: SecretFields): readonly string[] {
-  return keysOf([...Object.values(env), ...Object.values(files), ...volumes, { secret: pull_secret ?? undefined }]);
-}
-
-function keysOf(fields: readonly (string | Pick<FileSpec, 'secret'>)[]): readonly string[] {
-  return fields.flatMap((field) => (typeof field === 'string' ? [] : (field.secret ?? [])));
 }

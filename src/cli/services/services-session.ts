@@ -87,8 +87,22 @@ async function connect(
     printed.add(warning);
   };
   const { access } = cluster;
-  const services = new ServicesClient({ address, access, message, lookUpAddress, waitsForTakeover, onWarning });
+  const listSecrets = (names: string[], signal: AbortSignal) => cluster.client.listSecrets({ names }, { signal });
+  const services = new ServicesClient({
+    address,
+    access,
+    message,
+    lookUpAddress,
+    listSecrets,
+    waitsForTakeover,
+    onWarning,
+  });
   return { services, cluster, console: cluster.console, nowMs: cluster.nowMs };
+}
+
+/** Sends one request within the command's timeout. */
+export function send<T>({ cluster }: ServicesSession, request: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  return withinTimeout(cluster.timeoutMs, 'the response', request);
 }
 
 /** Returns the address of `--services` or MESOCTL_SERVICES, if either is set. */

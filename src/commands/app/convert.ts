@@ -3,22 +3,24 @@ import { composeFlags } from '../../cli/compose/compose-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Prints the definitions that `app deploy` derives from a Compose or Chronos file. */
+/** Prints the definitions that `app deploy` derives from the file of another product. */
 export default class AppConvert extends BaseCommand {
-  static override summary = 'Print a Compose or Chronos file as app and job definitions.';
+  static override summary = 'Print a Compose, Marathon, Metronome or Chronos file as definitions.';
   static override description = [
-    'Prints what "app deploy" would submit, without the values of secrets. The role, the versions of secrets and the',
-    'ports of images come from the cluster, where an agent may have to pull an image. No app or secret is changed.',
-    'Chronos jobs need no cluster, and the flags for Compose do not apply to them.',
+    'Definitions without "kind" become native documents, with the contents of their local files. This needs no cluster.',
+    'A Compose or Chronos file becomes definitions without "kind", which can be converted again. For Compose, the role,',
+    'the versions of secrets and the ports of images come from the cluster, where an agent may have to pull an image.',
+    'No app or secret is changed, and no value of a secret is printed.',
   ].join('\n');
   static override examples = [
-    'mesoctl app convert compose.yaml > shop.yaml',
-    'mesoctl app convert compose.yaml --offline',
+    'mesoctl app convert marathon.json > web.yaml',
+    'mesoctl app convert compose.yaml --offline | mesoctl app convert -',
+    'mesoctl app show web --json | jq .definition | mesoctl app convert -',
   ];
   static override helpExtras = { next: 'mesoctl app deploy FILE', exits: '2 bad file · 5 no services' };
   static override baseFlags = servicesFlags;
   static override args = {
-    file: Args.string({ description: 'Compose file or Chronos jobs; - reads stdin', required: true }),
+    file: Args.string({ description: 'file to convert; - reads stdin', required: true }),
   };
   static override flags = {
     ...composeFlags,

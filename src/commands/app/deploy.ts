@@ -8,9 +8,10 @@ import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.j
 export default class AppDeploy extends BaseCommand {
   static override summary = 'Create or update apps from files, and wait until they are ready.';
   static override description = [
-    'A YAML or JSON file can define multiple apps, pods or groups, using Marathon fields or their short forms.',
-    'First prints what will change and restart. If "instances" is omitted, an app keeps its current count. Ctrl-C',
-    'only stops waiting. --dry-run also prints a diff of the configuration files.',
+    'A YAML or JSON file holds documents of "kind" app, pod or job, such as {kind: app, name: web, image: nginx}.',
+    'Files of Marathon, Metronome and Chronos work too. All documents are accepted, or none. Prints what changes and',
+    'restarts. If "instances" is omitted, an app keeps its current count. Ctrl-C only stops waiting.',
+    '--dry-run also prints a diff of the configuration files, and with --json, the "change" of each app and job.',
     'A file with a top-level "services" is a Compose file. Its services become the apps of one group and scope.',
   ].join('\n');
   static override examples = [

@@ -43,11 +43,21 @@ export const applyRequestSchema = z.strictObject({
   documents: z.array(document).min(1),
   force,
   if_version: ifVersionOrAbsent,
+  allow_missing_secrets: z
+    .boolean()
+    .optional()
+    .describe('Accepts documents whose secrets are not usable yet. Their tasks wait for them.'),
 });
 
 export const planRequestSchema = applyRequestSchema.extend({
   pending_secrets: z
-    .array(z.strictObject({ name, roles: z.array(name) }))
+    .array(
+      z.strictObject({
+        name,
+        roles: z.array(name),
+        version: z.int().min(1).optional().describe('The version that it will get. The default is the next one.'),
+      }),
+    )
     .optional()
     .describe('Secrets that the client will set before it applies the documents.'),
 });
@@ -185,6 +195,7 @@ export type ApplyResponse = z.infer<typeof applyResponseSchema>;
 export type PlanRequest = z.input<typeof planRequestSchema>;
 export type PlanResponse = z.infer<typeof planResponseSchema>;
 export type ActionRequest = z.input<typeof actionRequestSchema>;
+export type RolloutControlAction = 'promote' | 'pause' | 'resume' | 'abort';
 export type RunRequest = z.input<typeof runRequestSchema>;
 /** The object that an action, a deletion or a submission changed. For a retry it is the new run. */
 export type ChangeResponse = z.infer<typeof changeResponseSchema>;

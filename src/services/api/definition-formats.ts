@@ -9,6 +9,7 @@ export { readAppOrPod } from '../spec/apps/read-pod.js';
 export { withInstanceCount } from '../spec/apps/scaled-app.js';
 export { withoutStatusKeys } from '../spec/apps/status-keys.js';
 export { type AppOrJobDefinition, parseDefinitionDocument } from '../spec/files/read-files.js';
+export { toAppRequest, toJobRequest } from '../spec/files/write-files.js';
 export { readRunRequest, writeBatchSettings } from '../spec/jobs/batch-settings.js';
 export { chronosNameToJobId, convertChronosJob, isChronosJob } from '../spec/jobs/chronos-job.js';
 export { jobWarnings } from '../spec/jobs/job-warnings.js';

@@ -4,6 +4,13 @@ import { parseDefinitionDocument } from '../spec/files/read-files.js';
 import type { NativeDocument } from '../spec/native/document-schema.js';
 import type { FieldPath } from '../spec/spec-errors.js';
 
+export { volumeNameOfPath } from '../spec/apps/short-forms.js';
+export type { AppDocument, JobDocument, ScheduleKeys, VolumeKeys } from '../spec/native/document-schema.js';
+export { defaultNetworkOf } from '../spec/native/ports.js';
+export { toNativeDocument } from '../spec/native/print-document.js';
+export { readNativeDocument } from '../spec/native/read-document.js';
+export { valueAt } from '../spec/native/request-draft.js';
+export { DURATION, SIZE } from '../spec/native/units.js';
 export type { NativeDocument };
 
 export interface DocumentError {

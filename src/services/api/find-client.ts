@@ -6,8 +6,8 @@ import type { SchedulerConnectionOptions } from './scheduler-connection.js';
 import { ServicesClient } from './services-client.js';
 
 export interface ServicesLookupOptions {
-  /** Client of the masters, used to look up the scheduler's address. */
-  readonly client: Pick<OperatorClient, 'callExtension'>;
+  /** Client of the masters, used to look up the scheduler's address. Only a caller that applies documents needs `listSecrets`. */
+  readonly client: Pick<OperatorClient, 'callExtension'> & Partial<Pick<OperatorClient, 'listSecrets'>>;
   readonly access?: Access | undefined;
 }
 
@@ -25,5 +25,13 @@ export async function findSchedulerConnection(
   signal: AbortSignal,
 ): Promise<SchedulerConnectionOptions | undefined> {
   const address = await lookUpSchedulerAddress(client, signal);
-  return address && { address, access, lookUpAddress: (again) => lookUpSchedulerAddress(client, again) };
+  const listSecrets = client.listSecrets?.bind(client);
+  return (
+    address && {
+      address,
+      access,
+      lookUpAddress: (again) => lookUpSchedulerAddress(client, again),
+      listSecrets: listSecrets && ((names, again) => listSecrets({ names }, { signal: again })),
+    }
+  );
 }

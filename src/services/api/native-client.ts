@@ -11,6 +11,7 @@ import type {
 } from './changes.js';
 import type { AppResource, JobResource, RunResource } from './resources.js';
 import type { SchedulerConnection, SchedulerRequest } from './scheduler-connection.js';
+import { lacksNativeApi } from './services-error.js';
 import { MAX_WAIT_MS } from './wait-parameter.js';
 
 export const NATIVE_API_PATH = '/mesoctl/v2';
@@ -54,6 +55,29 @@ export interface NativeClient {
   /** Deleting an app cancels its deployment, and deleting a job stops its runs. */
   delete(request: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse>;
   submitRun(request: RunRequest, signal: AbortSignal): Promise<ChangeResponse>;
+}
+
+/**
+ * Returns a client that uses `loadFallback` for each call that reaches a process without `/mesoctl/v2`. It remembers nothing, because during an
+ * upgrade an older or newer scheduler can take over between two calls. A change with an unknown outcome never falls back, because it ends in
+ * OUTCOME_UNKNOWN instead of the 404.
+ */
+export function withFallback(client: NativeClient, loadFallback: () => Promise<NativeClient>): NativeClient {
+  const call = <Result>(send: (client: NativeClient) => Promise<Result>) =>
+    send(client).catch(async (error) => {
+      if (!lacksNativeApi(error)) throw error;
+      return send(await loadFallback());
+    });
+  return {
+    app: (request, signal) => call((one) => one.app(request, signal)),
+    job: (request, signal) => call((one) => one.job(request, signal)),
+    run: (request, signal) => call((one) => one.run(request, signal)),
+    plan: (request, signal) => call((one) => one.plan(request, signal)),
+    apply: (request, signal) => call((one) => one.apply(request, signal)),
+    act: (request, signal) => call((one) => one.act(request, signal)),
+    delete: (request, signal) => call((one) => one.delete(request, signal)),
+    submitRun: (request, signal) => call((one) => one.submitRun(request, signal)),
+  };
 }
 
 export class HttpNativeClient implements NativeClient {
@@ -105,7 +129,7 @@ export class HttpNativeClient implements NativeClient {
     try {
       return await this.#request({ path: `${collection}/${encodeURIComponent(name)}?${query}`, waitMs }, signal);
     } catch (error) {
-      if (error instanceof MesoError && error.code === 'NOT_FOUND') return undefined;
+      if (error instanceof MesoError && error.code === 'NOT_FOUND' && !lacksNativeApi(error)) return undefined;
       throw error;
     }
   }

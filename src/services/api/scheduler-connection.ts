@@ -13,6 +13,7 @@ import {
   sendRequest,
 } from '../../client/http-request.js';
 import { type Address, formatAddress } from '../../net/address.js';
+import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
 import {
   CHANGE_MESSAGE_HEADER,
   encodeChangeMessage,
@@ -35,6 +36,8 @@ export interface SchedulerConnectionOptions {
   readonly lookUpAddress?: ((signal: AbortSignal) => Promise<Address | undefined>) | undefined;
   /** Retry while no scheduler can be reached. A change with an unknown outcome is retried in any case. */
   readonly waitsForTakeover?: boolean | undefined;
+  /** Asks the masters for secrets, with which the client checks a change for a scheduler before 0.3.0. */
+  readonly listSecrets?: ((names: string[], signal: AbortSignal) => Promise<readonly SecretInfo[]>) | undefined;
   /** Receives the scheduler's warnings about a change or its dry run. */
   readonly onWarning?: ((warning: string) => void) | undefined;
 }
@@ -101,6 +104,13 @@ export class SchedulerConnection {
       honoursKeys,
       signal,
       waitMs: request.waitMs,
+    });
+  }
+
+  /** Like `request`, but returns undefined for a 404 response. */
+  requestOptional(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
+    return this.request(request, signal).catch((error) => {
+      if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
     });
   }
 
@@ -224,7 +234,8 @@ export class SchedulerConnection {
 
   #recordResponse({ headers, status }: HttpResponse): void {
     if (status >= 500) this.#markLost();
-    else this.#honoursKeys = STATUS_HEADER in headers;
+    // The 404 for an unknown API comes from the server, which looks up no key.
+    else if (status !== 404 || STATUS_HEADER in headers) this.#honoursKeys = STATUS_HEADER in headers;
   }
 
   #markLost(): void {

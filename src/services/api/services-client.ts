@@ -1,12 +1,12 @@
 /**
- * HTTP client of the services scheduler. It uses Marathon's API for changes and `/mesoctl/v1` for reports. Error
+ * HTTP client of the services scheduler. `native` changes apps and jobs. The other methods use `/mesoctl/v1` and Marathon's groups. Error
  * responses become errors with a suggested fix.
  */
 
 import { MesoError } from '../../base/error.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import type { GroupSettings } from '../spec/apps/read-group.js';
-import { HttpNativeClient, type NativeClient } from './native-client.js';
+import { HttpNativeClient, type NativeClient, withFallback } from './native-client.js';
 import type { Run, RunMember } from './records/jobs.js';
 import type { QueuedRun } from './records/queues.js';
 import type { RoutesReport } from './records/routes.js';
@@ -26,31 +26,10 @@ import type {
 } from './reports.js';
 import { SchedulerConnection, type SchedulerConnectionOptions, type SchedulerRequest } from './scheduler-connection.js';
 
-export interface DeploymentRef {
-  readonly deploymentId: string;
-  readonly version: string;
-}
-
 /** An event from the scheduler's event stream. `type` is a Marathon or mesoctl event name. */
 export interface ServicesStreamEvent {
   readonly type: string;
   readonly body: Readonly<Record<string, unknown>>;
-}
-
-/** An operator action on a rollout in progress. */
-export type RolloutControlAction = 'promote' | 'pause' | 'resume' | 'abort';
-
-/** An operator action on all schedules of a job. */
-export type ScheduleControlAction = 'suspend' | 'resume';
-
-export interface ChangeAppOptions {
-  readonly force: boolean;
-  /** Expected current version of the app. The change is rejected on a mismatch. */
-  readonly version?: string | undefined;
-  /** Keep the current instance count when going back to an earlier version. */
-  readonly keepInstances?: boolean | undefined;
-  /** The change is the whole definition, as for `putApps`. */
-  readonly isWhole?: boolean | undefined;
 }
 
 export interface RunMemberQuery {
@@ -65,19 +44,19 @@ export interface RunMemberQuery {
 const MAX_EVENT_CHARS = 2 ** 24;
 
 export class ServicesClient {
+  readonly native: NativeClient;
   readonly #connection: SchedulerConnection;
 
   constructor(options: SchedulerConnectionOptions) {
     this.#connection = new SchedulerConnection(options);
+    this.native = withFallback(new HttpNativeClient(this.#connection), async () => {
+      const { EarlierScheduler } = await import('../compat/earlier-scheduler.js');
+      return new EarlierScheduler(this.#connection, this, options.listSecrets);
+    });
   }
 
   get address(): string {
     return this.#connection.address;
-  }
-
-  /** Returns the client of the native API. */
-  native(_signal: AbortSignal): Promise<NativeClient> {
-    return Promise.resolve(new HttpNativeClient(this.#connection));
   }
 
   async apps(signal: AbortSignal): Promise<readonly AppReport[]> {
@@ -144,28 +123,12 @@ export class ServicesClient {
     return (await this.#request({ path: `/mesoctl/v1/histories${pathOf(id)}` }, signal)) as AppHistory;
   }
 
-  /** Creates or replaces all `apps` atomically, in one deployment. */
-  putApps(apps: readonly object[], force: boolean, signal: AbortSignal): Promise<DeploymentRef> {
-    return this.#change({ path: `/v2/apps?partialUpdate=false&force=${force}`, method: 'PUT', json: apps }, signal);
-  }
-
-  /** Dry run of `putApps`, or of `changeApp` if `isPartial` is set. Rejects with the same errors. */
-  async checkApps(
-    apps: readonly object[],
-    { force, isPartial = false }: { readonly force: boolean; readonly isPartial?: boolean },
-    signal: AbortSignal,
-  ): Promise<void> {
-    await this.#check(`/mesoctl/v1/dry-run/apps?partialUpdate=${isPartial}&force=${force}`, apps, signal);
-  }
-
   /** Dry run of `putGroup`. Rejects with the same errors. */
   async checkGroup(id: string, note: object, force: boolean, signal: AbortSignal): Promise<void> {
-    await this.#check(`/v2/groups${pathOf(id)}?dryRun=true&force=${force}`, note, signal);
-  }
-
-  /** Dry run of `putJob`. Rejects with the same errors. */
-  async checkJob(id: string, job: object, signal: AbortSignal): Promise<void> {
-    await this.#check(`/mesoctl/v1/dry-run/jobs/${encodeURIComponent(id)}`, job, signal);
+    await this.#requestOptional(`/v2/groups${pathOf(id)}?dryRun=true&force=${force}`, signal, {
+      method: 'PUT',
+      json: note,
+    });
   }
 
   /** Returns the settings of all groups, including groups that have only defaults. */
@@ -174,39 +137,8 @@ export class ServicesClient {
   }
 
   /** Updates a group. Anything that `note` omits, including the group's apps, is unchanged. */
-  putGroup(id: string, note: object, force: boolean, signal: AbortSignal): Promise<DeploymentRef> {
-    return this.#change({ path: `/v2/groups${pathOf(id)}?force=${force}`, method: 'PUT', json: note }, signal);
-  }
-
-  /** Creates an app and returns the deployment id. Rejects with REFUSED if the app id is in use. */
-  async createApp(app: object, signal: AbortSignal): Promise<string> {
-    const { deployments = [] } = (await this.#request({ path: '/v2/apps', json: app }, signal)) as {
-      readonly deployments?: readonly { readonly id: string }[];
-    };
-    return deployments[0]?.id ?? '';
-  }
-
-  /** Updates an app. Fields absent from `change` keep their values, unless `isWhole` is set. */
-  changeApp(
-    id: string,
-    change: object,
-    { force, isWhole, keepInstances, version }: ChangeAppOptions,
-    signal: AbortSignal,
-  ): Promise<DeploymentRef> {
-    const headers = version === undefined ? {} : { 'If-Match': `"${version}"` };
-    const path = `/v2/apps${pathOf(id)}?force=${force}${keepInstances === true ? '&keepInstances=true' : ''}${isWhole === true ? '&partialUpdate=false' : ''}`;
-    return this.#change({ path, method: 'PUT', json: change, headers }, signal);
-  }
-
-  restartApp(id: string, force: boolean, signal: AbortSignal): Promise<DeploymentRef> {
-    return this.#change({ path: `/v2/apps${pathOf(id)}/restart?force=${force}`, json: {} }, signal);
-  }
-
-  /**
-   * Promotes, pauses, resumes or aborts a rollout. Rejects with REFUSED if the app has no rollout in a suitable state.
-   */
-  controlRollout(id: string, action: RolloutControlAction, signal: AbortSignal): Promise<Partial<DeploymentRef>> {
-    return this.#change({ path: `/mesoctl/v1/rollouts${pathOf(id)}`, json: { action } }, signal);
+  async putGroup(id: string, note: object, force: boolean, signal: AbortSignal): Promise<void> {
+    await this.#request({ path: `/v2/groups${pathOf(id)}?force=${force}`, method: 'PUT', json: note }, signal);
   }
 
   /** Returns the tasks of apps and jobs on an agent. Rejects with REFUSED if the scheduler predates this route. */
@@ -239,11 +171,6 @@ export class ServicesClient {
   async defaultUser(signal: AbortSignal): Promise<string> {
     const info = await this.#request({ path: '/v2/info' }, signal);
     return (info as { readonly marathon_config: { readonly mesos_user: string } }).marathon_config.mesos_user;
-  }
-
-  /** Deletes the app, cancelling any deployment that locks it. */
-  deleteApp(id: string, signal: AbortSignal): Promise<DeploymentRef> {
-    return this.#change({ path: `/v2/apps${pathOf(id)}?force=true`, method: 'DELETE' }, signal);
   }
 
   /** Kills the instance and deletes its persistent volumes. */
@@ -314,7 +241,7 @@ export class ServicesClient {
   }
 
   /** Like `job`, but the report may omit all other runs, of which there can be thousands. */
-  async jobWithRun({ id, jobId }: Run, signal: AbortSignal): Promise<JobReport | undefined> {
+  async jobWithRun({ id, jobId }: Pick<Run, 'id' | 'jobId'>, signal: AbortSignal): Promise<JobReport | undefined> {
     const path = `${pathOfJob(jobId)}?run=${encodeURIComponent(id)}`;
     const job = await this.#requestOptional(path, signal);
     return job === undefined ? undefined : toJobReport(job);
@@ -346,48 +273,14 @@ export class ServicesClient {
     return (await this.#requestOptional(`/mesoctl/v1/queue?${query}`, signal)) as ListHead<QueuedRun> | undefined;
   }
 
-  /** Sets the priority of a job and of its active runs. */
+  /** Sets the priority of a job and of its active runs. Rejects with REFUSED if the scheduler predates priorities. */
   async setJobPriority(id: string, priority: number, signal: AbortSignal): Promise<JobReport> {
+    if ((await this.#requestOptional('/mesoctl/v1/features', signal)) === undefined)
+      throw new MesoError(
+        'REFUSED',
+        'the services scheduler runs an earlier release without priorities: upgrade the masters first',
+      );
     return toJobReport(await this.#request({ path: `${pathOfJob(id)}/priority`, json: { priority } }, signal));
-  }
-
-  /** Creates or replaces a job. `basedOn` is the version that the job must have, or null if it must not exist. */
-  async putJob(id: string, job: object, signal: AbortSignal, basedOn?: string | null): Promise<JobReport> {
-    const query =
-      basedOn === undefined ? '' : `?${new URLSearchParams(basedOn === null ? { new: 'true' } : { basedOn })}`;
-    return toJobReport(await this.#request({ path: pathOfJob(id) + query, method: 'PUT', json: job }, signal));
-  }
-
-  /** Starts one run of the job immediately. */
-  async runJob(id: string, options: object, signal: AbortSignal): Promise<Run> {
-    return (await this.#request({ path: `${pathOfJob(id)}/runs`, json: options }, signal)) as Run;
-  }
-
-  /** Resolves once the run is stopping or has already finished. */
-  async stopRun(id: string, runId: string, signal: AbortSignal): Promise<void> {
-    const path = `/v1/jobs/${encodeURIComponent(id)}/runs/${encodeURIComponent(runId)}/actions/stop`;
-    await this.#request({ path, json: {} }, signal);
-  }
-
-  /** Starts a new run with the command and environment of `runId`. Rejects with REFUSED while that run is active. */
-  async retryRun(id: string, runId: string, signal: AbortSignal, options: object = {}): Promise<Run> {
-    const path = `${pathOfJob(id)}/runs/${encodeURIComponent(runId)}/retry`;
-    return (await this.#request({ path, json: options }, signal)) as Run;
-  }
-
-  /**
-   * Suspends or resumes all schedules of a job; active runs continue. Rejects with REFUSED if the job has no schedule.
-   */
-  async switchJob(id: string, step: ScheduleControlAction, signal: AbortSignal): Promise<JobReport> {
-    return toJobReport(await this.#request({ path: `${pathOfJob(id)}/${step}`, json: {} }, signal));
-  }
-
-  /** Deletes the job and stops its active runs. */
-  async deleteJob(id: string, signal: AbortSignal): Promise<void> {
-    await this.#request(
-      { path: `/v1/jobs/${encodeURIComponent(id)}?stopCurrentJobRuns=true`, method: 'DELETE' },
-      signal,
-    );
   }
 
   /**
@@ -421,78 +314,14 @@ export class ServicesClient {
     }
   }
 
-  async #change(request: SchedulerRequest, signal: AbortSignal): Promise<DeploymentRef> {
-    return (await this.#request(request, signal)) as DeploymentRef;
-  }
-
-  /** Sends a dry-run request. Succeeds if the scheduler predates the route. */
-  async #check(path: string, json: object, signal: AbortSignal): Promise<void> {
-    await this.#requestOptional(path, signal, { method: 'PUT', json });
-  }
-
   /** Sends a request, and returns undefined for a 404 response. */
-  async #requestOptional(path: string, signal: AbortSignal, more: Partial<SchedulerRequest> = {}): Promise<unknown> {
-    try {
-      return await this.#request({ ...more, path }, signal);
-    } catch (error) {
-      if (error instanceof MesoError && error.code === 'NOT_FOUND') return undefined;
-      throw error;
-    }
+  #requestOptional(path: string, signal: AbortSignal, more: Partial<SchedulerRequest> = {}): Promise<unknown> {
+    return this.#connection.requestOptional({ ...more, path }, signal);
   }
 
-  /** Rejects with REFUSED if a request body has a key that the scheduler's release would ignore. */
-  async requireSupportFor(json: unknown, signal: AbortSignal): Promise<void> {
-    const key = findNewDefinitionKey(json);
-    if (key !== undefined && (await this.#requestOptional('/mesoctl/v1/features', signal)) === undefined)
-      throw new MesoError(
-        'REFUSED',
-        `the definition uses ${key}, but the scheduler at ${this.address} runs an earlier release: upgrade the masters first`,
-        { suggestions: ['mesoctl upgrade check'] },
-      );
-  }
-
-  async #request(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
-    await this.requireSupportFor(request.json, signal);
+  #request(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
     return this.#connection.request(request, signal);
   }
-}
-
-const BATCH_KEYS = new Set(['after', 'array', 'max_failures', 'nodes', 'priority', 'preemptible', 'wait']);
-
-interface DefinitionJson {
-  readonly files?: object | null;
-  readonly secrets?: object | null;
-  readonly pull_secret?: string | null;
-  readonly rollout?: { readonly onSecretChange?: string } | null;
-  readonly routes?: readonly unknown[] | null;
-  readonly scope?: string | null;
-  readonly run?: { readonly resourceLimits?: object | null } | null;
-  readonly containers?: unknown;
-  readonly schedule?: { readonly start?: string };
-  readonly schedules?: readonly { readonly start?: string }[];
-}
-
-/** Finds a key in a request body that an earlier release does not support. It would drop most of them and run the app anyway. */
-function findNewDefinitionKey(json: unknown): string | undefined {
-  if (typeof json !== 'object' || json === null) return undefined;
-  if (Array.isArray(json)) return json.map(findNewDefinitionKey).find((key) => key !== undefined);
-  const { containers, files, pull_secret, rollout, routes, run, schedule, schedules, scope, secrets }: DefinitionJson =
-    json;
-  if ((routes ?? []).length > 0) return 'routes';
-  if (scope) return 'scope';
-  if ((schedules ?? [schedule]).some((one) => one?.start)) return 'schedule.start';
-  if (run?.resourceLimits) return 'run.resourceLimits';
-  // Apps have had `dependencies` in every release.
-  const batch = Object.entries(json).find(
-    ([key, value]) =>
-      (BATCH_KEYS.has(key) || (run && key === 'dependencies')) && (Array.isArray(value) ? value.length > 0 : value),
-  );
-  if (batch !== undefined) return batch[0];
-  const limit = ['ulimits', 'cap_add', 'cap_drop'].find((key) => key in json);
-  if (limit !== undefined) return limit;
-  if (Object.keys(files ?? {}).length > 0) return 'files';
-  if (Object.keys(secrets ?? {}).length > 0 || pull_secret) return 'secrets';
-  return rollout?.onSecretChange === 'none' ? 'rollout.on_secret_change' : findNewDefinitionKey(run ?? containers);
 }
 
 interface GroupJson extends Omit<GroupSettings, 'enforceRole'> {

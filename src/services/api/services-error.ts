@@ -24,8 +24,10 @@ const CODES: Readonly<Record<number, MesoErrorCode>> = {
 /** Matches the messages that earlier releases send with status 502 or 503 for an unknown outcome. */
 const UNKNOWN_IN_EARLIER_RELEASES = /look at what became of the change|a change may have been made or not/;
 
-/** Placeholder for the app name, which a 409 response does not include. */
-const UNNAMED = 'one of these apps';
+/** An error in the format of `/mesoctl/v2`, which only a scheduler that has that API sends. */
+class NativeApiError extends MesoError {}
+
+type ConflictReason = NonNullable<ErrorResponse['error']['details']['reason']>;
 
 interface ErrorBody extends Partial<ErrorResponse> {
   readonly message?: unknown;
@@ -42,15 +44,15 @@ export async function readServicesError(response: HttpResponse, what: string): P
   if (refused.error?.code !== undefined && status !== 401) {
     const { error } = refused;
     // The connection retries by the status, and decides whether the outcome of a change is unknown.
-    return new MesoError(status >= 500 ? code : error.code, error.message, {
+    return new NativeApiError(status >= 500 ? code : error.code, error.message, {
       details: { status, address: details.address, ...error.details },
       suggestions: status === 403 ? [...error.try, 'mesoctl whoami'] : error.try,
     });
   }
   const [deployment] = refused.deployments ?? [];
   if (status === 409 && deployment !== undefined)
-    return new MesoError('REFUSED', `${UNNAMED} is locked by deployment ${deployment.id}`, {
-      details,
+    return new MesoError('REFUSED', `one of these apps is locked by deployment ${deployment.id}`, {
+      details: { ...details, reason: 'locked' },
       suggestions: [
         'wait for the deployment to finish: mesoctl app list',
         'if the deployment is paused or awaits promotion: mesoctl app promote, resume or abort',
@@ -59,7 +61,7 @@ export async function readServicesError(response: HttpResponse, what: string): P
     });
   if (status === 412)
     return new MesoError('REFUSED', 'the app was modified concurrently; no change was applied', {
-      details,
+      details: { ...details, reason: 'version-mismatch' },
       suggestions: ['run the command again'],
     });
   if (status === 401)
@@ -95,14 +97,13 @@ function formatValidationErrors(details: unknown): string[] {
   });
 }
 
-/** Rethrows `error`, adding the app's name if it is a deployment-lock error. `suggestions` replace the generic ones. */
-export function rethrowWithLockedApp(error: unknown, name: string, suggestions?: readonly string[]): never {
-  throw error instanceof MesoError ? withLockedAppName(error, name, suggestions) : error;
+/** Whether a request to `/mesoctl/v2` reached a scheduler or standby that does not have this API. */
+export function lacksNativeApi(error: unknown): boolean {
+  return error instanceof MesoError && error.details.status === 404 && !(error instanceof NativeApiError);
 }
 
-/** Adds the app's name to a deployment-lock error. Returns other errors unchanged. */
-export function withLockedAppName(error: MesoError, name: string, suggestions = error.suggestions): MesoError {
-  if (!error.message.startsWith(UNNAMED)) return error;
-  const { cause, code, details, message } = error;
-  return new MesoError(code, message.replace(UNNAMED, name), { cause, details, suggestions });
+/** Replaces the suggestions of a conflict that has this `reason`. Returns other errors unchanged. */
+export function withConflictAdvice(error: unknown, reason: ConflictReason, suggestions: readonly string[]): unknown {
+  if (!(error instanceof MesoError) || error.details.reason !== reason) return error;
+  return new MesoError(error.code, error.message, { cause: error, details: error.details, suggestions });
 }

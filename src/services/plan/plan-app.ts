@@ -22,15 +22,15 @@ export function planApp(definition: Definition, state: PlanState): PlannedApp | 
   const report = state.app(definition.id);
   const before = report?.state === 'deleting' ? undefined : report;
   const options = { existing: before?.spec, defaults: state.defaults, enforceRole: state.enforcesRole(definition.id) };
-  const { json, spec } = isNativeDocument(definition.json)
-    ? { json: undefined, spec: readNativeDocument(definition.json, options) as AppSpec | SpecErrors }
+  const spec = isNativeDocument(definition.json)
+    ? (readNativeDocument(definition.json, options) as AppSpec | SpecErrors)
     : readOlderFormat(definition.json, options);
   if (isSpecErrors(spec)) return spec;
   const { hasChanges, text: summary } = describeChange(before, spec);
   const change = hasChanges ? changeOf(before, spec) : 'none';
   const restarts = change === 'retry' ? (before?.outdated ?? 0) > 0 : change === 'restart' && before?.wanted !== 0;
   const warnings = [...fileEncodingWarnings(before?.spec, spec)];
-  return { kind: 'app', definition, json, spec, before, change, restarts, summary, warnings };
+  return { kind: 'app', definition, spec, before, change, restarts, summary, warnings };
 }
 
 function changeOf(before: AppReport | undefined, after: AppSpec): PlannedApp['change'] {
@@ -43,7 +43,7 @@ function changeOf(before: AppReport | undefined, after: AppSpec): PlannedApp['ch
 
 function readOlderFormat(written: Json, options: Omit<ReadAppOptions, 'isPartial'>) {
   const { existing } = options;
-  const read = (json: Json) => ({ json, spec: readAppOrPod(json, { ...options, isPartial: false }) });
+  const read = (json: Json) => readAppOrPod(json, { ...options, isPartial: false });
   if (existing === undefined) return read(written);
   // The API keeps these keys if a request omits them, but a document is the whole definition.
   const retained = (['priority', 'rollout', 'routes', 'scope', 'aliases'] as const).filter(
@@ -58,7 +58,7 @@ function readOlderFormat(written: Json, options: Omit<ReadAppOptions, 'isPartial
   const withoutLabels = withoutShortPortLabels(whole);
   const unlabelled = withoutLabels && read(withoutLabels);
   const staysUnlabelled =
-    unlabelled !== undefined && !isSpecErrors(unlabelled.spec) && canUpdateWithoutRestart(existing, unlabelled.spec);
+    unlabelled !== undefined && !isSpecErrors(unlabelled) && canUpdateWithoutRestart(existing, unlabelled);
   return staysUnlabelled ? unlabelled : read(whole);
 }
 

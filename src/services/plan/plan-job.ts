@@ -32,7 +32,7 @@ export function planJob(definition: Definition, state: PlanState): PlannedJob | 
   // The warnings of a native document were reported when it was read.
   const ofKeys = json === undefined ? [] : jobWarnings(json, spec).map(formatWarning);
   const warnings = [...ofKeys, ...fileEncodingWarnings(before?.spec.run, spec.run)];
-  return { kind: 'job', definition, json, spec, before, change, restarts: false, summary, warnings };
+  return { kind: 'job', definition, spec, before, change, restarts: false, summary, warnings };
 }
 
 /** The API keeps some keys if a request omits them, but a document is the whole definition. */

@@ -21,8 +21,6 @@ export interface PlanState {
 
 interface Planned extends Pick<PlanResponse['changes'][number], 'change' | 'restarts' | 'summary' | 'warnings'> {
   readonly definition: Definition;
-  /** The body for the routes of Marathon or `/mesoctl/v1` that results in `spec`. Undefined for a native document. */
-  readonly json: object | undefined;
 }
 
 export interface PlannedApp extends Planned {

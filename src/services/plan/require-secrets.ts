@@ -40,14 +40,11 @@ export function requireUsableSecrets(
   pending: PlanRequest['pending_secrets'] = [],
 ): void {
   const secrets = new Map(visible.map((secret) => [secret.name, secret]));
-  for (const { name, roles } of pending) {
+  for (const { name, roles, version: given } of pending) {
     const { version: newest = 0, versions = [] } = secrets.get(name) ?? {};
-    secrets.set(name, {
-      name,
-      roles,
-      version: newest + 1,
-      versions: [{ version: newest + 1, created_at: 0 }, ...versions],
-    });
+    // A deleted secret leaves its numbers behind, so only the client may know the next one.
+    const version = given ?? newest + 1;
+    secrets.set(name, { name, roles, version, versions: [{ version, created_at: 0 }, ...versions] });
   }
   const uses = objects.flatMap(usesOf);
   // A fix names the roles of all definitions, because --role replaces the list.

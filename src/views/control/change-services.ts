@@ -1,7 +1,8 @@
 /** Sends a view's app and job changes to the services scheduler. Rejections keep the scheduler's own message. */
 import { MesoError } from '../../base/error.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
-import { withLockedAppName } from '../../services/api/services-error.js';
+import { withConflictAdvice } from '../../services/api/services-error.js';
+import { appDisplayName } from '../fields/services/app-name.js';
 import type { AppChange, JobChange } from '../fields/services/service-rows.js';
 
 /** Applies `change` to an app. Resolves once the scheduler has accepted it. */
@@ -10,39 +11,18 @@ export async function changeApp(
   { app, change }: { readonly app: string; readonly change: AppChange },
   signal: AbortSignal,
 ): Promise<void> {
-  const services = requireServices(client);
-  try {
-    switch (change.action) {
-      case 'scale':
-        await services.changeApp(app, { instances: change.instances }, { force: change.force }, signal);
-        return;
-      case 'restart':
-        await services.restartApp(app, change.force, signal);
-        return;
-      case 'rollback': {
-        const { force, from, version } = change;
-        await services.changeApp(app, { version }, { force, keepInstances: true, version: from }, signal);
-        return;
-      }
-      case 'delete':
-        await services.deleteApp(app, signal);
-        return;
-      default:
-        await services.controlRollout(app, change.action, signal);
-        return;
-    }
-  } catch (error) {
-    throw withoutCliHint(error, app);
-  }
-}
-
-/**
- * Strips the command-line hint from a REFUSED error, because the view offers that option in its confirmation prompt.
- */
-function withoutCliHint(error: unknown, app: string): unknown {
-  if (!(error instanceof MesoError) || error.code !== 'REFUSED') return error;
-  const { cause, details, message } = withLockedAppName(error, app);
-  return new MesoError('REFUSED', message, { cause, details });
+  const { native } = requireServices(client);
+  const target = { kind: 'app', name: appDisplayName(app) } as const;
+  const send = () => {
+    if (change.action === 'delete') return native.delete(target, signal);
+    if (change.action !== 'rollback') return native.act({ ...target, ...change }, signal);
+    const { from, ...rollback } = change;
+    return native.act({ ...target, ...rollback, if_version: from }, signal);
+  };
+  await send().catch((error) => {
+    // The view offers the force option in its confirmation prompt, so the advice for the command line does not apply.
+    throw withConflictAdvice(error, 'locked', []);
+  });
 }
 
 export async function changeJob(
@@ -50,23 +30,20 @@ export async function changeJob(
   { change, job }: { readonly job: string; readonly change: JobChange },
   signal: AbortSignal,
 ): Promise<void> {
-  const services = requireServices(client);
+  const { native } = requireServices(client);
   switch (change.action) {
     case 'run':
-      await services.runJob(job, {}, signal);
+      await native.submitRun({ job }, signal);
       return;
     case 'stop':
-      await services.stopRun(job, change.run, signal);
-      return;
     case 'retry':
-      await services.retryRun(job, change.run, signal);
+      await native.act({ kind: 'run', name: change.run, action: change.action }, signal);
       return;
     case 'delete':
-      await services.deleteJob(job, signal);
+      await native.delete({ kind: 'job', name: job }, signal);
       return;
     default:
-      await services.switchJob(job, change.action, signal);
-      return;
+      await native.act({ kind: 'job', name: job, action: change.action === 'suspend' ? 'pause' : 'resume' }, signal);
   }
 }
 

@@ -9,23 +9,23 @@ import {
   parseDefinitionDocument,
 } from '../../services/api/definition-formats.js';
 import { type FieldError, type FieldPath, formatWarning } from '../../services/api/definitions.js';
+import { valueAt } from '../../services/api/documents.js';
 
-export type LocatedDefinition = AppOrJobDefinition & {
-  /** Prefixes a message with the position of the first of `paths` that the file has, or else of the definition. */
-  readonly locate: (paths: readonly FieldPath[], message: string) => string;
-};
-
-export interface DefinitionWithFile {
-  readonly definition: LocatedDefinition;
-  /** File name for messages. */
-  readonly file: string;
+/** A document for `plan` and `apply`, together with the text or the flags from which it came. */
+export interface SourceDocument {
+  readonly value: Readonly<Record<string, unknown>>;
+  /** Prefixes a message about a path in `value` with its origin, such as a file and line. */
+  readonly locate: (at: FieldPath, message: string) => string;
 }
+
+/** `source` is the document that contains the definition. A group contains several. */
+export type LocatedDefinition = AppOrJobDefinition & { readonly source: SourceDocument };
 
 /** Receives a warning that begins with the file, line and column. */
 export type Warn = (warning: string) => void;
 
 /** Maximum number of validation errors to print. */
-const MAX_REPORTED_ERRORS = 50;
+export const MAX_REPORTED_ERRORS = 50;
 
 /** Replaces each `{from: PATH}` in the `files` of one document. Only commands have one that reads files. */
 interface Inliner {
@@ -51,15 +51,26 @@ export function parseDefinitions(
   for (const written of typeof yaml === 'string' ? parseYamlDocuments(yaml, file) : yaml) {
     const { lines } = written;
     const inliner = createInliner();
-    const textAt = (location: FieldPath) => textOf(nodeAt(written, inliner.writtenPath(location)));
-    const value = plainValue(written, file);
-    const read = parseDefinitionDocument(inliner.inline(value), textAt);
+    const value = inliner.inline(plainValue(written, file));
+    const read = parseDefinitionDocument(value, (at) => {
+      const text = textOf(nodeAt(written, inliner.writtenPath(at)));
+      restoreText(value, at, text);
+      return text;
+    });
     const offsetOf = (at: FieldPath) => nodeAt(written, inliner.writtenPath(at), true)?.range?.[0] ?? 0;
     const locate = (at: FieldPath, why: string) => yamlErrorAtOffset({ file, lines }, offsetOf(at), why);
-    const exists = (at: FieldPath) => nodeAt(written, at) !== nodeAt(written, at.slice(0, -1));
+    const sources = new Map<unknown, SourceDocument>();
     for (const definition of read.definitions) {
-      const firstOf = (paths: readonly FieldPath[]) => paths.map((path) => [...definition.at, ...path]).find(exists);
-      definitions.push({ ...definition, locate: (paths, why) => locate(firstOf(paths) ?? definition.at, why).message });
+      // Each item of a top-level list is a document.
+      const firstKey = definition.at.findIndex((step) => typeof step === 'string');
+      const base = firstKey < 0 ? definition.at : definition.at.slice(0, firstKey);
+      const item = valueAt(value, base) as SourceDocument['value'];
+      const source = sources.get(item) ?? {
+        value: item,
+        locate: (at, why) => locate([...base, ...at], formatWarning({ at, why })).message,
+      };
+      sources.set(item, source);
+      definitions.push({ ...definition, source });
     }
     for (const warning of read.warnings) warn?.(locate(warning.at, formatWarning(warning)).message);
     const found = [
@@ -83,6 +94,14 @@ export function parseDefinitions(
 function nativePathOf(value: unknown, at: FieldPath): FieldPath {
   if (Array.isArray(value)) return nativePathOf(value[Number(at[0])], at.slice(1));
   return isNativeDocument(value) ? at : [];
+}
+
+/** The reader asks for the text of a scalar that has the wrong type, such as `1.10` or `0800` for a string. The scheduler sees only JSON, so it needs that text too. */
+function restoreText(root: unknown, at: FieldPath, text: string | undefined): void {
+  const [parent, key, value] = [valueAt(root, at.slice(0, -1)), at.at(-1), valueAt(root, at)];
+  const isScalarValue = value === null || typeof value === 'number' || typeof value === 'boolean';
+  if (text !== undefined && key !== undefined && isScalarValue && String(value) !== text)
+    Object.defineProperty(parent, key, { value: text });
 }
 
 /** YAML reads `{array: 1,5}` as the array `1` and an empty key `5`, which would silently drop indexes. */

@@ -53,13 +53,10 @@ export class Services {
   async start({ long, mem, role, short }: Work): Promise<void> {
     const both = { cpus: 1, mem, role, user: userInfo().username };
     const job = { id: JOB, run: { ...both, cmd: short, retries: 0 } };
-    await this.#insist('takes the job', (client, signal) => client.putJob(JOB, job, signal));
+    await this.#insist('takes the job', (client, signal) => client.native.apply({ documents: [job] }, signal));
     // Keep the task alive after its script exits, or the app would start a replacement.
     const app = { ...both, id: APP, cmd: `${long}; exec sleep 100000`, portDefinitions: [] };
-    await this.#insist(
-      'takes the app',
-      async (client, signal) => (await client.app(APP, signal)) ?? client.createApp(app, signal),
-    );
+    await this.#insist('takes the app', (client, signal) => client.native.apply({ documents: [app] }, signal));
     this.#following = this.#follow();
   }
 
@@ -87,7 +84,7 @@ export class Services {
   async deleteApp(): Promise<void> {
     await this.#insist('deletes the app', async (client, signal) => {
       if ((await client.app(APP, signal)) === undefined) return true;
-      await client.deleteApp(APP, signal);
+      await client.native.delete({ kind: 'app', name: APP.replace(/^\//, '') }, signal);
       return false;
     });
   }
@@ -109,8 +106,9 @@ export class Services {
         for (const run of runs) this.#runs.set(run.id, run);
         let waiting = runs.filter(({ state }) => state === 'waiting').length;
         for (; waiting < WAITING && this.#state === 'filling'; waiting++) {
-          const run = await client.runJob(JOB, {}, signal);
-          this.#runs.set(run.id, run);
+          const { name: id } = await client.native.submitRun({ job: JOB }, signal);
+          const report = await client.jobWithRun({ id, jobId: JOB }, signal);
+          for (const run of report?.runs ?? []) this.#runs.set(run.id, run);
         }
       });
   }

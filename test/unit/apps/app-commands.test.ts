@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { appToJson } from '../../../src/cli/app/app-json.js';
-import { buildAppDefinition } from '../../../src/cli/app/app-request.js';
 import { appDetailsToJson, describeApp } from '../../../src/cli/app/show-app.js';
 import { selectLogStreams } from '../../../src/cli/task/task-logs.js';
 import { compareApps } from '../../../src/services/api/app-order.js';
@@ -14,6 +13,7 @@ import { findApp, findAppAndInstance, findApps } from '../../../src/views/fields
 import { APP_COLUMNS, toListedApp } from '../../../src/views/fields/services/service-fields.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { reportOf, specOf, VERSION } from './fixtures.js';
+import { specOfAppRun } from './flag-specs.js';
 
 const NOW = Date.parse(VERSION) / 1000 + 60;
 
@@ -77,20 +77,19 @@ describe('description of a definition change', () => {
 });
 
 describe('flags of app run', () => {
-  const app = (input: object) =>
-    buildAppDefinition('/web', { words: ['./serve'], env: [], role: '*', health: {}, ...input }, { HOME: '/root' });
+  const app = (input: object) => specOfAppRun('web', { words: ['./serve'], env: [], role: '*', health: {}, ...input });
 
   test('build a definition that the API accepts', () => {
     const json = app({
       ports: ['http', 'admin:9000'],
       instances: 2,
-      env: ['MODE=fast', 'HOME'],
+      env: ['MODE=fast', 'OWN'],
       uris: ['http://x/a.tgz,cache'],
       volumes: ['/srv:data:ro'],
       health: { http: 'admin/ready', interval: '5s', retries: 2 },
       grace: '20s',
     });
-    expect(json).toEqual({
+    const expected = {
       id: '/web',
       args: ['./serve'],
       instances: 2,
@@ -98,7 +97,7 @@ describe('flags of app run', () => {
       mem: 256,
       disk: 0,
       gpus: 0,
-      env: { MODE: 'fast', HOME: '/root' },
+      env: { MODE: 'fast', OWN: 'mine' },
       fetch: [{ uri: 'http://x/a.tgz', cache: true, destPath: undefined }],
       portDefinitions: [
         { name: 'http', port: 0 },
@@ -108,8 +107,8 @@ describe('flags of app run', () => {
       container: { type: 'MESOS', volumes: [{ containerPath: 'data', hostPath: '/srv', mode: 'RO' }] },
       healthChecks: [{ protocol: 'HTTP', path: '/ready', portIndex: 1, intervalSeconds: 5, maxConsecutiveFailures: 2 }],
       taskKillGracePeriodSeconds: 20,
-    });
-    expect(readApp(json, { isPartial: false })).toMatchObject({ id: '/web', args: ['./serve'] });
+    };
+    expect(json).toEqual(readApp(expected, { isPartial: false }));
   });
 
   test('put an image with a published port on the bridge network', () => {
@@ -118,7 +117,7 @@ describe('flags of app run', () => {
       networks: [{ mode: 'container/bridge' }],
       container: { type: 'MESOS', docker: { image: 'redis:7' }, portMappings: [{ containerPort: 6379, hostPort: 0 }] },
     });
-    expect(readApp(json, { isPartial: false })).toMatchObject({ id: '/web', args: undefined });
+    expect(json.args).toBeUndefined();
   });
 
   test.each<[object, string]>([

@@ -35,7 +35,9 @@ function read(text: string) {
 
 async function plan(text: string, spec?: AppSpec) {
   const [found] = await read(text);
-  return planOf(found?.definition.json, { app: spec && { ...reportOf({}), spec } }) as PlannedApp;
+  return planOf(JSON.parse(JSON.stringify(found?.source.value)), {
+    app: spec && { ...reportOf({}), spec },
+  }) as PlannedApp;
 }
 
 describe('from', () => {
@@ -63,11 +65,7 @@ describe('from', () => {
       pods: [{ id: 'pod', containers: [container] }],
     };
     const found = await read(JSON.stringify([group, { id: 'job', run: { cmd: 'true', files } }]));
-    expect(found.map(({ definition }) => JSON.stringify(definition.json).includes('INLINED'))).toEqual([
-      true,
-      true,
-      true,
-    ]);
+    expect(found.map(({ json }) => JSON.stringify(json).includes('INLINED'))).toEqual([true, true, true]);
   });
 
   test.each<[string, string, () => unknown]>([
@@ -103,7 +101,7 @@ describe('the plan', () => {
     const { spec } = await plan(`${APP}files: {a: {content: x}}`);
     expect(await plan(APP, spec)).toMatchObject({
       summary: expect.stringMatching(/^files -a\. /),
-      json: { files: null },
+      spec: expect.not.objectContaining({ files: expect.anything() }),
     });
   });
 });

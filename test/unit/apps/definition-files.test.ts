@@ -85,7 +85,8 @@ describe('app and job definition files', () => {
 
   test('tolerate CRLF, non-breaking spaces, empty documents and loosely typed values', () => {
     const text = sample('web.yaml');
-    const read = (source: string) => parseDefinitions(source, 'web.yaml').map(({ locate: _, ...data }) => data);
+    const read = (source: string) =>
+      parseDefinitions(source, 'web.yaml').map(({ at, id, json, kind }) => ({ at, id, json, kind }));
     const clean = read(text);
     expect(read(text.replaceAll('\n', '\r\n'))).toEqual(clean);
     expect(read(text.replaceAll(': ', ':\u00A0'))).toEqual(clean);

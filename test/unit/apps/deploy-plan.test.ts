@@ -21,8 +21,8 @@ function longForm(mapping: object = {}) {
 function plan(written: object, stored: object = {}) {
   const [definition] = parseDefinitions(JSON.stringify({ id: 'web', cmd: './serve', ...written }), 'web.json');
   const report = reportOf(longForm({ servicePort: 10_001, ...stored }));
-  const { json, summary: text } = planOf(definition?.json, { app: report });
-  return { text, hasLabels: JSON.stringify(json).includes('mesoctl.port-variables') };
+  const { spec, summary: text } = planOf(definition?.source.value, { app: report });
+  return { text, hasLabels: JSON.stringify(spec).includes('mesoctl.port-variables') };
 }
 
 test('an unchanged file changes nothing, whichever release deployed it', () => {

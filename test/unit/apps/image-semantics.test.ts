@@ -2,10 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { seededRandom } from '../../../src/base/random.js';
-import { parseAppEdit } from '../../../src/cli/app/app-edit.js';
-import { type AppDefinitionInput, buildAppDefinition } from '../../../src/cli/app/app-request.js';
+import type { AppDefinitionInput } from '../../../src/cli/app/app-request.js';
 import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
-import { buildJobRunSpec, updateJobRunSpec } from '../../../src/cli/job/job-request.js';
 import { parseTaskRequest } from '../../../src/cli/launch/request/task-request.js';
 import { newRun } from '../../../src/services/jobs/run.js';
 import { buildRunPlacementDemand } from '../../../src/services/jobs/run-demand.js';
@@ -19,11 +17,12 @@ import type { AgentDockerSupport } from '../../../src/services/spec/images/docke
 import type { JobSpec } from '../../../src/services/spec/job-spec.js';
 import { jobWarnings } from '../../../src/services/spec/jobs/job-warnings.js';
 import { readJob } from '../../../src/services/spec/jobs/read-job.js';
-import { writeJob, writeMetronomeJob } from '../../../src/services/spec/jobs/write-job.js';
+import { writeMetronomeJob } from '../../../src/services/spec/jobs/write-job.js';
 import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
 import { parseDockerSemantics } from '../../../src/wire/docker-semantics.js';
 import { VERSION } from './fixtures.js';
+import { specOfAppRun, specOfAppSet, specOfJobFlags } from './flag-specs.js';
 
 const defaults = { chooseHostUser: () => 'root' };
 const INPUT = { words: [], env: [], role: '*', image: 'db:1' };
@@ -60,20 +59,11 @@ const app = (json: object, existing?: AppSpec, isPartial = false) =>
   valid(readApp(sent(json), { existing, isPartial, defaults }));
 const job = (json: object, existing?: JobSpec) => valid(readJob(sent(json), defaults, existing?.run));
 const file = (keys: string) => assertPresent(parseDefinitions(`{id: db, ${keys}}`, 'db.yaml')[0], 'it has one').json;
-const run = (input: Partial<AppDefinitionInput> = {}) => app(buildAppDefinition('/db', { ...INPUT, ...input }, {}));
-const set = (spec: AppSpec, input: Partial<AppDefinitionInput>) =>
-  app(parseAppEdit({ words: [], ...input }, {})(spec), spec, true);
+const run = (input: Partial<AppDefinitionInput> = {}) => specOfAppRun('db', { ...INPUT, ...input }, { defaults });
+const set = (spec: AppSpec, input: Partial<AppDefinitionInput>) => specOfAppSet(spec, input, { defaults });
+const runJob = (input: Partial<AppDefinitionInput>) => specOfJobFlags('db', { ...INPUT, ...input }, { defaults });
 const schedule = (spec: JobSpec, input: Partial<AppDefinitionInput>) =>
-  job(
-    {
-      run: updateJobRunSpec(
-        writeJob(spec).run as Record<string, unknown>,
-        { ...INPUT, image: undefined, ...input },
-        {},
-      ),
-    },
-    spec,
-  );
+  specOfJobFlags(spec, { ...INPUT, image: undefined, ...input }, { defaults });
 const fits = (spec: AppSpec, agent: AgentDockerSupport) =>
   agentSuitsProfile(resourceProfileOf(spec), { host: 'a1', attributes: [] }, agent, undefined);
 
@@ -104,7 +94,7 @@ describe('a new definition', () => {
     ['app run --runtime docker', () => run({ words: args, runtime: 'docker' })],
     ['an app file', () => app(file('image: db, args: [echo, hi]'))],
     ["Marathon's type DOCKER", () => app({ container: DOCKER, args })],
-    ['job run', () => job({ run: buildJobRunSpec({ ...INPUT, words: args }, {}) })],
+    ['job run', () => runJob({ words: args })],
     ["Metronome's docker", () => job({ run: { docker: DOCKER.docker, args } })],
   ])('from %s has Docker semantics with either containerizer, and its arguments replace CMD', (_, define) => {
     for (const hasEngine of [false, true])
@@ -123,7 +113,7 @@ describe('a new definition', () => {
     ['app set', () => set(run(), FLAGS)],
     ['an app file', () => app(file(KEYS))],
     ["a round trip through Marathon's API", () => app(serializeApp(run(FLAGS)), run(FLAGS))],
-    ['job run', () => job({ run: buildJobRunSpec({ ...INPUT, ...FLAGS }, {}) })],
+    ['job run', () => runJob({ ...FLAGS })],
     ['job schedule', () => schedule(job(file('run: {image: db}')), FLAGS)],
     ['a job file whose image is then changed', () => schedule(job(file(`run: {${KEYS}}`)), { image: 'db:2' })],
   ])('passes on the options of %s', (_, define) => {
@@ -177,18 +167,12 @@ describe('a new definition', () => {
     ['--stop-signal: "QUIET" is not a signal', () => run({ stopSignal: 'QUIET' })],
     ['A number without a unit is MB', () => run({ shmSize: '67108864' })],
     ['the first persistent volume cannot be added', () => set(run(), { volumes: ['data:/data'] })],
-    [
-      'requires a container of type DOCKER in a job',
-      () => buildJobRunSpec({ ...INPUT, dockerParams: ['init=true'] }, {}),
-    ],
-    [
-      'mount an absolute path of the agent',
-      () => buildJobRunSpec({ ...INPUT, ...NO_IMAGE, volumes: ['data:/data'] }, {}),
-    ],
+    ['requires a container of type DOCKER in a job', () => runJob({ dockerParams: ['init=true'] })],
+    ['mount an absolute path of the agent', () => runJob({ ...NO_IMAGE, volumes: ['data:/data'] })],
     ['scale it to 0 first', () => set(run(NO_IMAGE), { volumes: ['data:data'] })],
     ['--volume-size', () => run({ volumeSize: '1G' })],
     ['applies only to an image', () => file('cmd: serve, workdir: /srv')],
-    ['a job cannot have a persistent volume', () => buildJobRunSpec({ ...INPUT, volumes: ['data:/data'] }, {})],
+    ['a job cannot have a persistent volume', () => runJob({ volumes: ['data:/data'] })],
   ])('is refused with: %s', (message, define) => {
     expect(define).toThrow(message);
   });
@@ -274,19 +258,19 @@ describe('--runtime docker', () => {
   const input = { ...INPUT, runtime: 'docker' } as const;
 
   test('asks for host user root, so that an account without root is refused', () => {
-    expect([buildAppDefinition('/db', input, {}).hostUser, buildJobRunSpec(input, {}).hostUser]).toEqual([
-      'root',
-      'root',
-    ]);
+    const options = { defaults: { chooseHostUser: () => 'ann' } };
+    const specs = [specOfAppRun('db', input, options), specOfJobFlags('db', input, options).run];
+    expect(specs.map(({ hostUser }) => hostUser)).toEqual(['root', 'root']);
   });
 
   test('sets no host user with Mesos semantics', () => {
-    expect(buildAppDefinition('/db', { ...input, imageSemantics: 'mesos' }, {}).hostUser).toBeUndefined();
-    expect(updateJobRunSpec({ docker: DOCKER.docker }, input, {}).hostUser).toBeUndefined();
+    expect(run({ ...input, imageSemantics: 'mesos' }).hostUser).toBeUndefined();
+    const stored = job({ run: { docker: DOCKER.docker, imageSemantics: 'mesos' } });
+    expect(schedule(stored, input).run.hostUser).toBeUndefined();
   });
 
   test('is refused for a stored job with another host user', () => {
-    expect(() => updateJobRunSpec({ docker: DOCKER.docker, hostUser: 'ann' }, input, {})).toThrow('--host-user root');
+    expect(() => schedule(job({ run: { docker: DOCKER.docker, hostUser: 'ann' } }), input)).toThrow('--host-user root');
   });
 });
 

@@ -5,6 +5,7 @@ import { seededRandom } from '../../../src/base/random.js';
 import type { ChangeSession } from '../../../src/cli/app/change-session.js';
 import { type AwaitedChange, waitForChanges } from '../../../src/cli/app/rollout/wait-for-changes.js';
 import { InterruptSignalListener } from '../../../src/cli/input/interrupts.js';
+import type { AppReadRequest } from '../../../src/services/api/native-client.js';
 import { ServicesClient } from '../../../src/services/api/services-client.js';
 import { JobScheduler } from '../../../src/services/jobs/job-scheduler.js';
 import { RequestDispatcher } from '../../../src/services/shell/request-dispatcher.js';
@@ -128,14 +129,12 @@ export async function startVerdictFixture() {
       let [holds, hasEnded] = [0, false];
       const counting = {
         app: services.app.bind(services),
-        async native(signal: AbortSignal) {
-          const native = await services.native(signal);
-          const app: typeof native.app = (request) => {
+        native: {
+          app(request: AppReadRequest, signal: AbortSignal) {
             if (request.waitMs !== 0) holds++;
-            if (leader.isSchedulerActive) return native.app(request, signal);
+            if (leader.isSchedulerActive) return services.native.app(request, signal);
             return Promise.reject(new MesoError('NO_LEADER', 'no scheduler is active'));
-          };
-          return { app };
+          },
         },
       };
       const session = {

@@ -1,6 +1,6 @@
 /** Tests what `app set` sends, which instance `app exec` selects, and the notes of `app import` about Unix users. */
 import { describe, expect, test } from 'vitest';
-import { type AppEditInput, parseAppEdit } from '../../../src/cli/app/app-edit.js';
+import type { AppEditInput } from '../../../src/cli/app/app-edit.js';
 import { chooseInstance } from '../../../src/cli/app/exec-app.js';
 import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
 import { planImport } from '../../../src/cli/import/import-plan.js';
@@ -9,9 +9,10 @@ import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/apps/read-app.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { instanceOf } from '../../harness/fake-services.js';
+import { specOfAppSet } from '../apps/flag-specs.js';
 
-function specOf(json: object, existing?: AppSpec): AppSpec {
-  const spec = readApp(json, { existing, isPartial: existing !== undefined });
+function specOf(json: object): AppSpec {
+  const spec = readApp(json, { isPartial: false });
   if (isSpecErrors(spec)) throw new Error(JSON.stringify(spec.details));
   return spec;
 }
@@ -30,8 +31,7 @@ describe('app set', () => {
       volumes: [{ containerPath: '/data', hostPath: '/srv', mode: 'RO' }],
     },
   });
-  const set = (input: Partial<AppEditInput>, spec = web) =>
-    specOf(parseAppEdit({ words: [], ...input }, { OWN: 'mine' })(spec), spec);
+  const set = (input: Partial<AppEditInput>, spec = web) => specOfAppSet(spec, input);
 
   test.each<[Partial<AppEditInput>, string]>([
     [{ image: 'web:2' }, 'image web:1 -> web:2'],

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { parseAppEdit } from '../../../src/cli/app/app-edit.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import { formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
 import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
@@ -10,6 +9,7 @@ import { appRow } from '../../../src/views/fields/services/app-rows.js';
 import { unmountedVolumeWarnings } from '../../../src/views/fields/services/app-volumes.js';
 import { appChangePrompt } from '../../../src/views/fields/services/change-prompts.js';
 import { residentSpec } from '../../sim/services/resident-simulation.js';
+import { specOfAppSet } from '../apps/flag-specs.js';
 
 const ID = 'db.instance-7f3a0000-1';
 const VERSION = '2026-01-02T10:00:00.000Z';
@@ -84,7 +84,7 @@ it('explains that an instance waits for an unfinished import', () => {
 it('grows and adds volumes with the flags of app set', () => {
   const diffOf = (volumes: Record<string, number>, flags: object) => {
     const spec = residentSpec('/db', {}, { volumes });
-    return formatAppSpecDiff(spec, { ...spec, ...parseAppEdit({ words: [], ...flags }, {})(spec) });
+    return formatAppSpecDiff(spec, specOfAppSet(spec, flags));
   };
   expect(diffOf({ data: 100 }, { volumeSize: '2G' })).toBe('volume data 100 -> 2048');
   expect(diffOf({ data: 100, log: 10 }, { volumeSize: '20', volumes: ['log:log'] })).toBe('volume log 10 -> 20');

@@ -22,8 +22,7 @@ async function importDocuments(...documents: readonly object[]): Promise<string>
     apps: none,
     jobs: none,
     groups: none,
-    putApps: none,
-    putJob: none,
+    native: { plan: none, apply: none },
     defaultUser: async () => 'nobody',
     accountDefaults: async () => ({}),
   };

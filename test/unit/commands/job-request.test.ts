@@ -1,9 +1,9 @@
 /** Tests how `job schedule` updates an existing job. */
 import { expect, test } from 'vitest';
-import { type JobInput, updateJobRunSpec } from '../../../src/cli/job/job-request.js';
+import type { JobInput } from '../../../src/cli/job/job-request.js';
 import type { JobSpec } from '../../../src/services/spec/job-spec.js';
 import { readJob } from '../../../src/services/spec/jobs/read-job.js';
-import { writeJob } from '../../../src/services/spec/jobs/write-job.js';
+import { specOfJobFlags } from '../apps/flag-specs.js';
 
 const before = readJob({
   id: 'report',
@@ -20,12 +20,7 @@ const before = readJob({
 }) as JobSpec;
 
 function after(input: Partial<JobInput>) {
-  const run = updateJobRunSpec(
-    writeJob(before).run as Record<string, unknown>,
-    { words: [], env: [], role: '*', ...input },
-    {},
-  );
-  return (readJob(JSON.parse(JSON.stringify({ id: 'report', run }))) as JobSpec).run;
+  return specOfJobFlags(before, { words: [], env: [], role: '*', ...input }).run;
 }
 
 test('job schedule keeps the fields that are not specified', () => {

@@ -1,9 +1,7 @@
 /** The value of `secret set`, the flags that give secrets to apps, jobs and tasks, and the check before a deployment. */
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { type AppEditInput, parseAppEdit } from '../../../src/cli/app/app-edit.js';
-import { buildAppDefinition } from '../../../src/cli/app/app-request.js';
-import { buildJobRunSpec, updateJobRunSpec } from '../../../src/cli/job/job-request.js';
+import type { AppEditInput } from '../../../src/cli/app/app-edit.js';
 import { withTaskSecrets } from '../../../src/cli/launch/request/secret-request.js';
 import { parseTaskRequest } from '../../../src/cli/launch/request/task-request.js';
 import { buildLaunchSpec } from '../../../src/cli/launch/requested-launch.js';
@@ -13,11 +11,10 @@ import type { PlannedApp } from '../../../src/services/plan/plan-state.js';
 import { requireUsableSecrets } from '../../../src/services/plan/require-secrets.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/apps/read-app.js';
-import { readJob } from '../../../src/services/spec/jobs/read-job.js';
-import { writeJob } from '../../../src/services/spec/jobs/write-job.js';
 import { secretReferencesOf } from '../../../src/services/spec/secrets/secret-references.js';
 import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
+import { specOfAppRun, specOfAppSet, specOfJobFlags } from '../apps/flag-specs.js';
 import { planOf } from '../apps/plan-fixture.js';
 import { FakeConsole } from './support/fake-console.js';
 
@@ -74,9 +71,8 @@ describe('the secret flags', () => {
     return spec;
   };
   const app = (json: object) => valid(readApp(json, { isPartial: false }));
-  const run = (flags: TaskSecretFlags) => app(buildAppDefinition('/web', inputOf(flags), {}));
-  const set = (existing: AppSpec, flags: Omit<AppEditInput, 'words'>) =>
-    valid(readApp(parseAppEdit({ words: [], ...flags }, {})(existing), { existing, isPartial: true }));
+  const run = (flags: TaskSecretFlags) => specOfAppRun('web', inputOf(flags));
+  const set = specOfAppSet;
 
   test('give an app the same fields as the short forms of a file', () => {
     const { env, files, secrets, container } = run(SET);
@@ -119,17 +115,17 @@ describe('the secret flags', () => {
     expect(secretReferencesOf(after).map(({ source }) => source)).toEqual(['shop/db', 'db', 'db']);
   });
 
+  test('do not mistake a key for a name if the document keeps its declarations, one of which is unused', () => {
+    const secrets = { db: { source: 'shop/db' }, unused: { source: 'other' } };
+    const existing = app({ id: 'web', cmd: 'true', env: { A: { secret: 'db' } }, secrets });
+    const after = set(existing, { secret: ['B=db', 'C=shop/db'] });
+    expect(secretReferencesOf(after).map(({ source }) => source)).toEqual(['shop/db', 'db', 'shop/db']);
+  });
+
   test('add, keep and remove secrets of a job', () => {
-    const create = (flags: TaskSecretFlags) => valid(readJob({ id: 'job', run: buildJobRunSpec(inputOf(flags), {}) }));
+    const create = (flags: TaskSecretFlags) => specOfJobFlags('job', inputOf(flags));
     const job = create(SET);
-    const update = (flags: TaskSecretFlags) =>
-      valid(
-        readJob(
-          { id: 'job', run: updateJobRunSpec(writeJob(job).run as Record<string, unknown>, inputOf(flags), {}) },
-          {},
-          job.run,
-        ),
-      );
+    const update = (flags: TaskSecretFlags) => specOfJobFlags(job, inputOf(flags));
     expect(secretReferencesOf(job.run).map(({ source }) => source)).toEqual(['a', 'b@2', 'c']);
     expect(update({})).toEqual(job);
     expect(update(REMOVE)).toEqual(create({}));

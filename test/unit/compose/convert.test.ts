@@ -6,6 +6,7 @@ import { readDefinitionSources } from '../../../src/cli/app/definition-files.js'
 import { ComposeFile } from '../../../src/cli/compose/compose-file.js';
 import { inspectCluster } from '../../../src/cli/compose/inspect-cluster.js';
 import type { ServicesSession } from '../../../src/cli/services/services-session.js';
+import { readDocument } from '../../../src/services/plan/read-documents.js';
 import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
 import { type ConvertOptions, convertFile, type Files, writeProject } from './compose-directory.js';
 
@@ -125,7 +126,8 @@ test.each<[string, object]>([
   const { documents, services, warnings } = await web(keys);
   expect(documents.web).toMatchObject(expected);
   expect(warnings).toEqual([]);
-  expect(parseDefinitions(stringify(documents.web), 'web.yaml')[0]?.json).toEqual(services[0]?.definition.json);
+  const [printed] = parseDefinitions(stringify(documents.web), 'web.yaml');
+  expect(printed?.json).toEqual(readDocument(services[0]?.source.value ?? {}, []).definitions[0]?.json);
 });
 
 test.each([

@@ -60,9 +60,9 @@ describe('a change whose write is not confirmed', () => {
       let { address } = old;
       const client = new ServicesClient({ address, lookUpAddress: async () => address });
       const { signal } = new AbortController();
-      const { answer, next } = await takeOverDuring(store, old, () => client.runJob('pay', {}, signal));
+      const { answer, next } = await takeOverDuring(store, old, () => client.native.submitRun({ job: 'pay' }, signal));
       address = next.address;
-      const { id } = await answer;
+      const { name: id } = await answer;
       expect(next.services.jobs.runsOf('pay').map((run) => run.id)).toEqual([id]);
     },
   );
@@ -89,7 +89,7 @@ describe('a change whose write is not confirmed', () => {
     const old = await startScheduler(store);
     let { address } = old;
     const { signal } = new AbortController();
-    const client = await new ServicesClient({ address, lookUpAddress: async () => address }).native(signal);
+    const client = new ServicesClient({ address, lookUpAddress: async () => address }).native;
     const document = { kind: 'job', cmd: 'true' };
     const { answer, next } = await takeOverDuring(store, old, () => client.submitRun({ document }, signal));
     address = next.address;

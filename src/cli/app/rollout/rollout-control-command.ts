@@ -1,5 +1,5 @@
 /** Base class of `app promote`, `pause`, `resume` and `abort`, which differ only in their step and help text. */
-import type { RolloutControlAction } from '../../../services/api/services-client.js';
+import type { RolloutControlAction } from '../../../services/api/changes.js';
 import { BaseCommand } from '../../base-command.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../services/services-flags.js';
 

@@ -245,7 +245,7 @@ class ChangeWait {
 
   #read(name: string, version: string | undefined, waitMs: number): Promise<AppResource | undefined> {
     const { services } = this.change.session;
-    const read = async (signal: AbortSignal) => (await services.native(signal)).app({ name, version, waitMs }, signal);
+    const read = (signal: AbortSignal) => services.native.app({ name, version, waitMs }, signal);
     return this.#withRetries(read, this.#signal);
   }
 

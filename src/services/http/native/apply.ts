@@ -69,7 +69,7 @@ async function prepare<Entry>(request: ApiRequest, body: PlanRequest, describe: 
   const plan = planner.finish(body.if_version);
   const entries: Entry[] = [];
   await forEachInTimeSlices(plan.objects, (planned) => entries.push(describe(planned)));
-  await checkSecrets(request, plan, body.pending_secrets);
+  if (body.allow_missing_secrets !== true) await checkSecrets(request, plan, body.pending_secrets);
   return { change: changeOf(request, plan, body.force === true), entries, plan };
 }
 

@@ -18,7 +18,8 @@ import { selectLine, YamlInput } from './editor/yaml-input.js';
 import './editor/editor.css';
 
 const TEMPLATES: Readonly<Record<DefinitionKind, string>> = {
-  app: `id: hello
+  app: `kind: app
+name: hello
 cmd: while true; do date; sleep 10; done
 instances: 1
 cpus: 0.1
@@ -31,12 +32,12 @@ mem: 64M
 #   MODE: production
 #   DB_PASSWORD: { secret: db-password }
 `,
-  job: `id: report
-schedule: { cron: "0 3 * * *" }
-run:
-  cmd: date
-  cpus: 0.1
-  mem: 64
+  job: `kind: job
+name: report
+schedule: "0 3 * * *"
+cmd: date
+cpus: 0.1
+mem: 64M
 `,
 };
 

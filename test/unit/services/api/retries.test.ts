@@ -45,7 +45,7 @@ test('retries a change with the same idempotency key until it succeeds', async (
     respondWith(503),
     respondWith(201, '', CURRENT),
   );
-  expect(await new ServicesClient({ address }).runJob('pay', {}, NEVER)).toMatchObject({ id: 'run-1' });
+  expect(await new ServicesClient({ address }).native.submitRun({ job: 'pay' }, NEVER)).toMatchObject({ id: 'run-1' });
   expect([keys.length, new Set(keys).size, typeof keys[0]]).toEqual([4, 1, 'string']);
 });
 
@@ -60,7 +60,7 @@ test.each([
   ['its 502', respondWith(502, 'The connection to whoever schedules was lost: a change may have been made or not')],
 ])('does not repeat a change at a release that ignores keys, and reports %s as unknown', async (_, answer) => {
   const { address, keys } = await scheduler(EARLIER, answer);
-  const run = new ServicesClient({ address, waitsForTakeover: true }).runJob('pay', {}, NEVER);
+  const run = new ServicesClient({ address, waitsForTakeover: true }).native.submitRun({ job: 'pay' }, NEVER);
   await expect(run).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN', suggestions: ['mesoctl job list'] });
   expect(keys.length).toBe(1);
 });
@@ -68,16 +68,17 @@ test.each([
 test('does not repeat a change at a successor that ignores keys', async () => {
   const [old, next] = [await scheduler(CURRENT, respondWith(504)), await scheduler(EARLIER, respondWith(201))];
   const client = new ServicesClient({ address: old.address, lookUpAddress: async () => next.address });
-  await expect(client.runJob('pay', {}, NEVER)).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+  await expect(client.native.submitRun({ job: 'pay' }, NEVER)).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
   expect(next.keys).toEqual([]);
 });
 
 test.each([
   ['OUTCOME_UNKNOWN', respondWith(401)],
+  ['OUTCOME_UNKNOWN', respondWith(404)],
   ['REFUSED', respondWith(409, '', CURRENT)],
 ])('reports a refusal after an unknown outcome only if the key was looked up: %s', async (code, refusal) => {
   const { address } = await scheduler(CURRENT, respondWith(504), refusal);
-  await expect(new ServicesClient({ address }).runJob('pay', {}, NEVER)).rejects.toMatchObject({ code });
+  await expect(new ServicesClient({ address }).native.submitRun({ job: 'pay' }, NEVER)).rejects.toMatchObject({ code });
 });
 
 test.each([
@@ -86,7 +87,7 @@ test.each([
 ])('reports a deadline that passes %s as an unknown outcome', async (_, before) => {
   const late = new AbortController();
   const { address } = await scheduler(CURRENT, ...before, () => late.abort(new MesoError('TIMEOUT', 'too late')));
-  const run = new ServicesClient({ address }).runJob('pay', {}, late.signal);
+  const run = new ServicesClient({ address }).native.submitRun({ job: 'pay' }, late.signal);
   await expect(run).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
 });
 
@@ -100,7 +101,7 @@ test.each([
     lookUpAddress: async () => next.address,
     waitsForTakeover: true,
   });
-  expect(await client.job('pay', NEVER)).toMatchObject({ id: 'run-1' });
+  expect(await client.history('/pay', NEVER)).toMatchObject({ id: 'run-1' });
 });
 
 test('opens the stream of events at the successor of a scheduler that is cut off', async () => {

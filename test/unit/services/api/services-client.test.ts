@@ -28,20 +28,3 @@ test('switches to the new scheduler, and queries the masters only while requests
     seen.push(await client.frameworkId(new AbortController().signal).catch(({ code }) => code));
   expect(seen).toEqual(['NO_LEADER', 'NO_LEADER', 'NO_LEADER', 'NO_LEADER', 'next', 'next']);
 });
-
-test('does not send files to a scheduler of an earlier release, which would ignore them', async () => {
-  const methods: unknown[] = [];
-  const server = createServer((request, response) => {
-    methods.push(request.method);
-    response.writeHead(request.method === 'GET' ? 404 : 200).end('{}');
-  });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => void server.close());
-  const client = new ServicesClient({ address: { host: '127.0.0.1', port: (server.address() as AddressInfo).port } });
-  const { signal } = new AbortController();
-  const files = { a: { content: '' } };
-  await expect(client.putApps([{}, { containers: [{ files }] }], false, signal)).rejects.toThrow('earlier release');
-  await expect(client.checkJob('report', { run: { files } }, signal)).rejects.toThrow('earlier release');
-  await client.putApps([{ files: null }], false, signal);
-  expect(methods).toEqual(['GET', 'GET', 'PUT']);
-});

@@ -1,9 +1,8 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import type { Run } from '../../../../src/services/api/records/jobs.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import type { RunSpec } from '../../../../src/services/spec/job-spec.js';
 import { QUEUED_GANG } from '../../../harness/batch-reports.js';
-import { FakeServices as SchedulerWithoutFeatures } from '../../../harness/fake-services.js';
 import { jobSpec } from '../../../sim/services/job-simulation.js';
 import { FakeMaster } from './fake-master.js';
 import { startPort, type TestPort } from './fixture.js';
@@ -61,25 +60,4 @@ it.each([
   addRun(port, 'train.1', run);
   await port.ask('POST', '/mesoctl/v1/jobs/train/runs', { attached: true, attachedRanks });
   expect(port.services.jobsAsked).toMatchObject([{ isAttached }]);
-});
-
-it('sends no batch key to a scheduler that would ignore it', async () => {
-  const old = await SchedulerWithoutFeatures.start();
-  onTestFinished(() => old.close());
-  const client = new ServicesClient({ address: { host: '127.0.0.1', port: Number(old.address.split(':')[1]) } });
-  const keys = {
-    array: '1-2',
-    max_failures: 1,
-    nodes: 2,
-    priority: 9,
-    preemptible: true,
-    wait: '1h',
-    after: [{ jobId: 'a' }],
-  };
-  for (const [key, value] of Object.entries(keys))
-    await expect(client.runJob('b', { [key]: value }, signal)).rejects.toThrow('earlier release');
-  await expect(client.setJobPriority('b', 80, signal)).rejects.toThrow('earlier release');
-  expect(old.changes).toEqual([]);
-  await client.runJob('b', { after: undefined, attached: true }, signal);
-  expect(old.changes).toHaveLength(1);
 });

@@ -1,23 +1,22 @@
 /** Tests `routes`, `scope`, `aliases` and VIP labels in requests, files and flags. */
 import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
-import { type AppEditInput, parseAppEdit } from '../../../../src/cli/app/app-edit.js';
-import { type AppDefinitionInput, buildAppDefinition } from '../../../../src/cli/app/app-request.js';
-import { buildJobRunSpec, updateJobRunSpec } from '../../../../src/cli/job/job-request.js';
+import type { AppDefinitionInput } from '../../../../src/cli/app/app-request.js';
 import { drainSecondsOf } from '../../../../src/services/core/decisions/draining.js';
-import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type { ReadAppOptions } from '../../../../src/services/spec/apps/read-app.js';
 import { readAppOrPod } from '../../../../src/services/spec/apps/read-pod.js';
 import { writePod } from '../../../../src/services/spec/apps/write-pod.js';
 import type { JobSpec } from '../../../../src/services/spec/job-spec.js';
 import { readJob } from '../../../../src/services/spec/jobs/read-job.js';
-import { writeJob, writeMetronomeJob } from '../../../../src/services/spec/jobs/write-job.js';
+import { writeMetronomeJob } from '../../../../src/services/spec/jobs/write-job.js';
 import { routesOf } from '../../../../src/services/spec/network/routes.js';
+import { keepServicePorts } from '../../../../src/services/spec/network/service-ports.js';
 import { vipsOf } from '../../../../src/services/spec/network/vips.js';
 import { newFeaturesOfApp, newFeaturesOfJob } from '../../../../src/services/spec/rules/definition-features.js';
 import { isSpecErrors, type SpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { parseDefinitions } from '../../../../src/views/operations/parse-definitions.js';
 import { reportOf } from '../../apps/fixtures.js';
+import { specOfAppRun, specOfAppSet, specOfJobFlags } from '../../apps/flag-specs.js';
 import { planOf } from '../../apps/plan-fixture.js';
 import { startSimulatedPort } from '../http/simulated-port.js';
 
@@ -152,13 +151,12 @@ describe('a scope', () => {
 
   it("is set and removed by a job's flags, and is hidden from Metronome's clients", () => {
     const job = (json: object, before?: JobSpec) => valid(readJob(sent({ id: 'j', ...json }), {}, before?.run));
-    const set = (spec: JobSpec, scope: string) =>
-      job({ run: updateJobRunSpec(sent(writeJob(spec)).run, { ...INPUT, scope }, {}) }, spec);
-    const spec = job({ run: buildJobRunSpec({ ...INPUT, scope: 'shop' }, {}) });
+    const set = (spec: JobSpec | string, scope?: string) => specOfJobFlags(spec, { ...INPUT, scope });
+    const spec = set('j', 'shop');
     expect([spec.run.scope, spec.run.networks, newFeaturesOfJob(spec)]).toEqual(['shop', BRIDGE, ['scope']]);
     expect(JSON.stringify(writeMetronomeJob(spec))).not.toContain('shop');
     expect(job(writeMetronomeJob(spec), spec)).toEqual(spec);
-    expect(set(job({ run: buildJobRunSpec(INPUT, {}) }), 'shop')).toEqual(spec);
+    expect(set(set('j'), 'shop')).toEqual(spec);
     expect(set(spec, '').run.scope).toBeUndefined();
   });
 });
@@ -205,9 +203,8 @@ it('describes a deployment, in which an omitted key is removed', () => {
 });
 
 describe('flags', () => {
-  const run = (input: Partial<AppDefinitionInput>) => read(buildAppDefinition('/web', { ...INPUT, ...input }, {}));
-  const set = (existing: AppSpec, input: Partial<AppEditInput>) =>
-    read(parseAppEdit({ words: [], ...input }, {})(existing), { existing, isPartial: true });
+  const run = (input: Partial<AppDefinitionInput>) => specOfAppRun('web', { ...INPUT, ...input });
+  const set = specOfAppSet;
 
   it('app run sets routes, a scope and aliases', () => {
     const input = { ports: ['http:80'], route: ['http://a.test', 'tcp://:81'], scope: 'shop', alias: ['My_Db.local'] };
@@ -228,7 +225,7 @@ describe('flags', () => {
       app({ scope: 'shop', aliases: ['b'] }),
     );
     expect(set(spec, { scope: '' })).toEqual({ ...spec, scope: undefined, aliases: undefined });
-    expect(set(app({}), { scope: 'shop' })).toEqual(app({ scope: 'shop' }));
+    expect(set(app({}), { scope: 'shop' })).toEqual(keepServicePorts(app({ scope: 'shop' }), app({})));
   });
 });
 

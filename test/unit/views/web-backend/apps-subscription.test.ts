@@ -9,7 +9,7 @@ import { createClusterModel } from '../../../../src/views/model/stream-model.js'
 import { handleBrowserRequest } from '../../../../src/views/web-backend/requests.js';
 import { createSubscription } from '../../../../src/views/web-backend/subscriptions/create-subscription.js';
 import type { BrowserClientContext } from '../../../../src/views/web-backend/subscriptions/subscription.js';
-import { FakeServices, fillServices } from '../../../harness/fake-services.js';
+import { FakeServices, fillServices, LOCKED } from '../../../harness/fake-services.js';
 
 const SOON = { timeout: 60_000 };
 const cleanups: (() => unknown)[] = [];
@@ -88,11 +88,11 @@ test('a change that a deployment blocks fails with an error that names the app',
   const { signal } = new AbortController();
   await expect(handleBrowserRequest(context, restart, signal)).rejects.toMatchObject({ code: 'NO_LEADER' });
   cluster.value = services.address;
-  services.refusal = { status: 409, body: { message: 'App is locked', deployments: [{ id: 'd-1' }] } };
+  services.refusal = LOCKED;
   await expect(handleBrowserRequest(context, restart, signal)).rejects.toMatchObject({
-    message: '/shop/web is locked by deployment d-1',
+    message: 'shop/web is locked by deployment d-1',
     suggestions: [],
   });
   await handleBrowserRequest(context, { ask: 'changeJob', job: 'report', change: { action: 'delete' } }, signal);
-  expect(services.changes.at(-1)).toBe('DELETE /v1/jobs/report?stopCurrentJobRuns=true');
+  expect(services.changes.at(-1)).toBe('DELETE /mesoctl/v2/jobs/report?');
 });

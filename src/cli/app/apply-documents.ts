@@ -1,0 +1,116 @@
+/** Has the scheduler plan or apply documents, prints its account of the changes, and waits for them. */
+
+import { sh } from '../../base/text/shell-word.js';
+import type {
+  ApplyRequest,
+  ApplyResponse,
+  ChangeResponse,
+  PlanRequest,
+  PlanResponse,
+} from '../../services/api/changes.js';
+import { absoluteId, formatWarning } from '../../services/api/definitions.js';
+import type { SourceDocument } from '../../views/operations/parse-definitions.js';
+import { submitDocuments } from '../../views/operations/submit-documents.js';
+import { replaceControlChars } from '../../views/text/width.js';
+import { InterruptSignalListener } from '../input/interrupts.js';
+import { formatAppUrls } from '../route/route-messages.js';
+import { type ServicesSession, type ServicesSessionFlags, send } from '../services/services-session.js';
+import { appToJson, type Change, changeToJson } from './app-json.js';
+import { waitForChanges } from './rollout/wait-for-changes.js';
+
+export interface AppDeployFlags extends ServicesSessionFlags {
+  readonly detach: boolean;
+  readonly force: boolean;
+  readonly 'dry-run': boolean;
+  readonly json: boolean;
+}
+
+export type AppliedChange = ApplyResponse['changes'][number];
+
+/** Returns a document that flags have built or edited. Messages about it name the key. */
+export function documentOfFlags(value: SourceDocument['value']): SourceDocument {
+  return { value, locate: (at, why) => formatWarning({ at, why }) };
+}
+
+export function planDocuments(
+  sources: readonly SourceDocument[],
+  options: Omit<PlanRequest, 'documents'>,
+  session: ServicesSession,
+): Promise<PlanResponse> {
+  return submitDocuments(sources, (documents) =>
+    send(session, (signal) => session.services.native.plan({ ...options, documents }, signal)),
+  );
+}
+
+export function applyDocuments(
+  sources: readonly SourceDocument[],
+  options: Omit<ApplyRequest, 'documents'>,
+  session: ServicesSession,
+): Promise<ApplyResponse> {
+  return submitDocuments(sources, (documents) =>
+    send(session, (signal) => session.services.native.apply({ ...options, documents }, signal)),
+  );
+}
+
+/** The connection prints the warnings that have no path. */
+export function printWarnings({ warnings = [] }: Pick<ChangeResponse, 'warnings'>, { console }: ServicesSession): void {
+  for (const { message, path } of warnings)
+    if (path !== undefined) console.printMessage(`warning: ${replaceControlChars(message)}`);
+}
+
+export function printChanges(
+  changes: readonly Change[],
+  { console }: ServicesSession,
+  { showsSummary = true, showsDiff = false } = {},
+): void {
+  for (const { files = [], name, summary, warnings } of changes) {
+    if (showsSummary) console.printMessage(`${name}: ${summary}`);
+    for (const warning of warnings) console.printMessage(`${name}: warning: ${replaceControlChars(warning)}`);
+    if (showsDiff) for (const line of files.flatMap(({ diff }) => diff)) console.printMessage(line);
+  }
+}
+
+/** Calls `apply`, waits for the apps unless `detach` is set, and returns the exit status. */
+export async function applyAndWait(
+  session: ServicesSession,
+  { detach }: Pick<AppDeployFlags, 'detach'>,
+  apply: () => Promise<readonly AppliedChange[]>,
+): Promise<number> {
+  const interrupts = new InterruptSignalListener(1);
+  const { cluster, console } = session;
+  try {
+    // Unchanged apps are awaited too, so that repeating an interrupted or failed command does not report success.
+    const apps = (await apply()).filter(({ kind }) => kind === 'app');
+    const sent = apps.find(({ change }) => change !== 'none')?.deployment;
+    if (detach && sent !== undefined) console.printMessage(`Accepted as deployment ${sent}. See: mesoctl app list`);
+    return await waitForChanges({ session, interrupts, timeoutMs: cluster.timeoutMs }, detach ? [] : apps, {
+      onSettled({ change: { change, name }, isPaused, report, span }) {
+        if (isPaused) return;
+        const next =
+          change === 'create' || report.versions.length === 1
+            ? `Logs: ${sh`mesoctl app logs -f ${name}`}`
+            : `Roll back: ${sh`mesoctl app rollback ${name}`}`;
+        console.printMessage(`${name}: done, ${report.ready} of ${report.wanted} ready (${span}). ${next}`);
+        for (const line of formatAppUrls(report)) console.printMessage(line);
+      },
+    });
+  } finally {
+    interrupts.close();
+  }
+}
+
+/** With `--json`, prints each app with its change. A dry run also lists the jobs, and the apps that do not exist yet. */
+export async function printRecords(changes: readonly Change[], session: ServicesSession, flags: AppDeployFlags) {
+  if (!flags.json) return;
+  const byId = new Map(
+    changes.map((change) => [change.kind === 'app' ? absoluteId(change.name) : change.name, change]),
+  );
+  const apps = await send(session, (signal) => session.services.apps(signal));
+  const records = apps.flatMap((app) => {
+    const change = byId.get(app.id);
+    byId.delete(app.id);
+    return change === undefined ? [] : { ...appToJson(app), ...changeToJson(change) };
+  });
+  const others = flags['dry-run'] ? [...byId].map(([id, change]) => ({ id, ...changeToJson(change) })) : [];
+  await session.console.print(`${JSON.stringify([...records, ...others])}\n`);
+}

@@ -1,0 +1,44 @@
+/** Reads and writes the settings of a document that have no native key, and that flags can still affect. Pure. */
+import type { AppVolume, RouteSpec, SecretDeclarations } from '../../services/api/definitions.js';
+import type { AppDocument, JobDocument } from '../../services/api/documents.js';
+import type { Parameter } from '../../wire/gen/mesos.js';
+
+/** A document with one container. The flags' functions modify their own copy of it. */
+export type Workload = AppDocument | JobDocument;
+
+interface ForeignSettings {
+  readonly imageSemantics: 'docker' | 'mesos';
+  readonly parameters: readonly Parameter[];
+  readonly volumes: readonly AppVolume[];
+  readonly networks: readonly object[];
+  readonly secrets: SecretDeclarations;
+  readonly routes: readonly RouteSpec[];
+}
+
+type Key = keyof ForeignSettings;
+type Section = Record<string, unknown>;
+
+export function foreignSetting<K extends Key>(document: Workload, key: K): ForeignSettings[K] | undefined {
+  const section = pathOf(document, key).reduce<Section | undefined>(
+    (parent, step) => parent?.[step] as never,
+    document,
+  );
+  return section?.[key] as ForeignSettings[K] | undefined;
+}
+
+/** An empty list or undefined creates no section, because the mere presence of some sections has a meaning. */
+export function setForeignSetting<K extends Key>(document: Workload, key: K, value: ForeignSettings[K] | undefined) {
+  if (Object.keys(value ?? {}).length === 0 && foreignSetting(document, key) === undefined) return;
+  let section: Section = document;
+  for (const step of pathOf(document, key)) {
+    section[step] ??= {};
+    section = section[step] as Section;
+  }
+  section[key] = value;
+}
+
+function pathOf({ kind }: Workload, key: Key): readonly string[] {
+  const container = kind === 'job' ? ['metronome', 'run'] : ['marathon', 'container'];
+  if (key === 'parameters') return [...container, 'docker'];
+  return kind === 'job' || key === 'volumes' ? container : ['marathon'];
+}

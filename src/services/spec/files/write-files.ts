@@ -1,0 +1,51 @@
+/** Writes a whole definition in the older format, which is both a document without `kind` and a request to Marathon's or the `/mesoctl/v1` routes. Pure. */
+import type { AppSpec } from '../app-spec.js';
+import { serializeApp } from '../apps/write-app.js';
+import { writePod } from '../apps/write-pod.js';
+import { imageOptionsOfParameters } from '../images/image-options.js';
+import type { ImageWorkload } from '../images/image-semantics.js';
+import type { JobSpec } from '../job-spec.js';
+import { writeJob } from '../jobs/write-job.js';
+import { buildInstanceCountRequest, instanceCountOf } from '../rules/instance-count.js';
+
+/** The keys of an app or a job's `run` that keep their stored values unless a request sets them, if only to null. */
+const RETAINED_APP_KEYS = ['priority', 'rollout', 'routes', 'scope', 'aliases', 'files'] as const;
+const RETAINED_RUN_KEYS = 'files pull_secret resourceLimits scope array max_failures nodes priority preemptible'.split(
+  ' ',
+);
+
+export function toAppRequest(spec: AppSpec, before?: AppSpec): Record<string, unknown> {
+  const app =
+    spec.pod === undefined
+      ? { ...serializeApp(spec), labels: spec.labels, check: spec.check, ...imageSettingsOf(spec) }
+      : { ...writePod(spec), containers: spec.pod.containers, dependencies: spec.dependencies, scaling: undefined };
+  return {
+    ...app,
+    ...buildInstanceCountRequest(instanceCountOf(spec), before ?? spec),
+    ...Object.fromEntries(RETAINED_APP_KEYS.map((key) => [key, spec[key] ?? null])),
+  };
+}
+
+export function toJobRequest(spec: JobSpec): Record<string, unknown> {
+  const { container, retries, role } = spec.run;
+  const job = writeJob(spec);
+  const written = job.run as Readonly<Record<string, unknown>>;
+  const image = container?.type === 'MESOS' ? container.docker : undefined;
+  const run = {
+    ...written,
+    ...Object.fromEntries(RETAINED_RUN_KEYS.map((key) => [key, written[key] ?? null])),
+    ...{ retries, role, ...imageSettingsOf(spec.run), ...jobImageOptionsOf(spec) },
+    // With `ucr`, the scheduler would keep the image options that the definition omits.
+    ...(image?.forcePullImage === false && { image: image.image, ucr: undefined }),
+  };
+  return { ...job, run, schedules: spec.schedules, suspended: spec.suspended === true };
+}
+
+/** A job has Docker parameters only for Docker Engine. For any other image they are keys of `run`. */
+export function jobImageOptionsOf({ run: { container } }: JobSpec) {
+  return imageOptionsOfParameters(container?.type === 'MESOS' ? (container.docker?.parameters ?? []) : []);
+}
+
+function imageSettingsOf({ container, hostUser, imageSemantics }: ImageWorkload): object {
+  return container?.docker === undefined ? {} : { imageSemantics: imageSemantics ?? 'mesos', hostUser };
+}

@@ -1,0 +1,35 @@
+/** Sends documents to the scheduler, and restates its errors and warnings in terms of the text or the flags from which they came. */
+import { MesoError } from '../../base/error.js';
+import type { ChangeResponse, ErrorResponse } from '../../services/api/changes.js';
+import type { FieldPath } from '../../services/api/definitions.js';
+import { MAX_REPORTED_ERRORS, type SourceDocument } from './parse-definitions.js';
+
+/** `send` receives the values of `sources`, in their order. */
+export async function submitDocuments<Response extends Pick<ChangeResponse, 'warnings'>>(
+  sources: readonly SourceDocument[],
+  send: (documents: SourceDocument['value'][]) => Promise<Response>,
+): Promise<Response> {
+  const response = await send(sources.map(({ value }) => value)).catch((error) => {
+    throw locateError(error, sources);
+  });
+  const warnings = response.warnings?.map(({ message, path }) => ({ path, message: locate(sources, path, message) }));
+  return { ...response, warnings };
+}
+
+function locateError(error: unknown, sources: readonly SourceDocument[]): unknown {
+  if (!(error instanceof MesoError)) return error;
+  const { fields = [] } = error.details as ErrorResponse['error']['details'];
+  if (fields.length === 0) return error;
+  const lines = [...new Set(fields.map(({ message, path }) => locate(sources, path, message)))];
+  const omitted = lines.splice(MAX_REPORTED_ERRORS).length;
+  if (omitted > 0) lines.push(`and ${omitted} more`);
+  if (error.code === 'NOT_FOUND') lines.push('Nothing was changed.');
+  return new MesoError(error.code, lines.join('\n'), error);
+}
+
+/** A request has either `documents` or one `document`. */
+function locate(sources: readonly SourceDocument[], [key, ...rest]: FieldPath = [], message = ''): string {
+  const [index, ...at] = key === 'document' ? [0, ...rest] : rest;
+  const source = key === 'document' || key === 'documents' ? sources[Number(index)] : undefined;
+  return source?.locate(at, message) ?? (key === undefined ? message : `${[key, ...rest].join('.')}: ${message}`);
+}
