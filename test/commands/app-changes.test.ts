@@ -145,3 +145,45 @@ test('why app explains that an instance on an agent with planned maintenance can
   expect(explanation).toContain('Next:  Free resources on an agent without scheduled maintenance');
   expect(explanation).not.toContain('REVIVE');
 });
+
+test.concurrent('the JSON of a dry run has the plan, also for jobs and for apps that do not exist yet', async () => {
+  const path = join(cluster.scratchDir, 'planned.yaml');
+  const deploy = async (content: string, more: string, ...flags: string[]) => {
+    writeFileSync(path, `{kind: app, name: planned, cmd: x, instances: 0, files: {a: {content: ${content}}}}\n${more}`);
+    const { status, stderr, stdout } = await app('deploy', path, '--json', ...flags);
+    expect(status, stderr).toBe(0);
+    expect(schemaErrors('app-deploy', JSON.parse(stdout))).toEqual([]);
+    return JSON.parse(stdout);
+  };
+  expect(await deploy('one', '')).toMatchObject([{ id: '/planned', wanted: 0, change: 'create' }]);
+  expect(await deploy('one', '', '--dry-run')).toMatchObject([{ id: '/planned', change: 'none', changed_files: [] }]);
+  const more = '---\n{kind: app, name: unborn, cmd: x}\n---\n{kind: job, name: planned, cmd: x}';
+  const records = await deploy('two', more, '--dry-run');
+  expect(records).toMatchObject([
+    { id: '/planned', wanted: 0, change: 'restart', changed_keys: ['files'], changed_files: [{ path: 'a' }] },
+    { id: '/unborn', kind: 'app', change: 'create' },
+    { id: 'planned', kind: 'job', change: 'create' },
+  ]);
+  expect(schemaErrors('app-change', records[0])).toEqual([]);
+});
+
+test.concurrent('app convert turns a file without kind into native documents that change nothing', async () => {
+  const [older, native] = [join(cluster.scratchDir, 'older.json'), join(cluster.scratchDir, 'native.yaml')];
+  const web = { id: 'old/web', cmd: 'x', mem: 64, portDefinitions: [{ port: 10_123 }] };
+  const write = (more: object) =>
+    writeFileSync(
+      older,
+      JSON.stringify([
+        { ...web, ...more },
+        { id: 'old.report', run: { cmd: 'x' } },
+      ]),
+    );
+  write({ instances: 0 });
+  expect((await app('deploy', older)).status).toBe(0);
+  write({});
+  const { stderr, stdout } = await app('convert', older);
+  expect(stdout).toMatch(/^kind: app\nname: old\/web\n.*mem: 64M\n.*---\nkind: job\nname: old\/report\n/s);
+  expect(stderr).toContain('/old/web: the document has no service ports');
+  writeFileSync(native, stdout);
+  expect((await app('deploy', native, '--dry-run')).stderr).toBe('old/web: no changes.\nold.report: no changes.\n');
+});

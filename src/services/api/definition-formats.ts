@@ -3,20 +3,20 @@
  * must not import it statically.
  */
 
-export { type ReadAppOptions, readApp } from '../spec/apps/read-app.js';
+export { readApp } from '../spec/apps/read-app.js';
 export type { GroupSettings } from '../spec/apps/read-group.js';
 export { readAppOrPod } from '../spec/apps/read-pod.js';
 export { withInstanceCount } from '../spec/apps/scaled-app.js';
 export { withoutStatusKeys } from '../spec/apps/status-keys.js';
 export { type AppOrJobDefinition, parseDefinitionDocument } from '../spec/files/read-files.js';
 export { toAppRequest, toJobRequest } from '../spec/files/write-files.js';
-export { readRunRequest, writeBatchSettings } from '../spec/jobs/batch-settings.js';
+export { readRunRequest } from '../spec/jobs/batch-settings.js';
 export { chronosNameToJobId, convertChronosJob, isChronosJob } from '../spec/jobs/chronos-job.js';
 export { jobWarnings } from '../spec/jobs/job-warnings.js';
 export { withMetronomeDefaults } from '../spec/jobs/metronome-job.js';
 export { normalizeJobDefinition } from '../spec/jobs/normalize-job.js';
 export { readJob } from '../spec/jobs/read-job.js';
-export { preserveJobExtensions, writeJob } from '../spec/jobs/write-job.js';
+export { writeJob } from '../spec/jobs/write-job.js';
 export { isNativeDocument } from '../spec/native/parse-document.js';
 export { appSchemas } from '../spec/schemas/app-schema.js';
 export { durationSecondsSchema } from '../spec/schemas/file-schemas.js';

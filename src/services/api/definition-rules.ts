@@ -3,7 +3,6 @@
  * should pay for loading it.
  */
 
-export { withoutShortPortLabels } from '../spec/apps/short-forms.js';
 export { serializeApp } from '../spec/apps/write-app.js';
 export { writePod } from '../spec/apps/write-pod.js';
 export { parseArrayIndexes } from '../spec/array-indexes.js';
@@ -18,7 +17,7 @@ export {
 export { hostPatternsOf, matchRequest, wildcardOf } from '../spec/network/match-request.js';
 export { RouteOwners } from '../spec/network/route-owners.js';
 export { isServiceName } from '../spec/network/scope.js';
-export { keepServicePorts, servicePortsOf } from '../spec/network/service-ports.js';
+export { servicePortsOf } from '../spec/network/service-ports.js';
 export { DEFINITION_FEATURE_LEVEL } from '../spec/rules/definition-features.js';
 export { validateFileMap } from '../spec/rules/file-rules.js';
 export { DEFAULT_RESIDENT_ROLE } from '../spec/rules/resident-rules.js';

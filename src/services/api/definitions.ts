@@ -39,12 +39,11 @@ export { type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js
 export {
   type BatchSettings,
   type JobSpec,
-  type RequestedRunCondition,
   type Schedule,
   UNLIMITED_RETRIES,
   UNLIMITED_WAIT_SECONDS,
 } from '../spec/job-spec.js';
-export { cycleMessage, hasChildrenMessage, parentsFirst, unknownParentMessage } from '../spec/jobs/dependency-graph.js';
+export { cycleMessage, hasChildrenMessage, parentsFirst } from '../spec/jobs/dependency-graph.js';
 export {
   formatRoute,
   type HttpAddress,
@@ -57,8 +56,8 @@ export {
 } from '../spec/network/routes.js';
 export type { PodSpec } from '../spec/pod-spec.js';
 export { MAX_PRIORITY, MIN_PRIORITY, priorityOf } from '../spec/priority.js';
-export { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../spec/rules/instance-count.js';
-export { maxLatenessMs, nextJobDueTime } from '../spec/schedule/job-due-time.js';
+export { type InstanceCount, instanceCountOf } from '../spec/rules/instance-count.js';
+export { maxLatenessMs } from '../spec/schedule/job-due-time.js';
 export {
   defaultModeOf,
   fileBytesOf,
@@ -69,7 +68,6 @@ export {
   withoutContent,
 } from '../spec/secrets/file-map.js';
 export {
-  type SecretField,
   type SpecWithSecrets,
   secretReferencesOf,
   secretSourceOf,

@@ -4,4 +4,3 @@
 
 export { keepsAmbiguousDayFields } from '../spec/schedule/cron-dialect.js';
 export { nextDue, validateSchedule } from '../spec/schedule/next-due.js';
-export { readSchedules } from '../spec/schedule/read-schedules.js';
