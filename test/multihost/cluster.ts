@@ -3,7 +3,7 @@
  * docs/security.md. The test process is a seventh host. It needs a tier with `hasPrivateNetwork`.
  *
  * - Each agent has the attribute `node:NAME` and the image IMAGE. It was given only the master `joinedAt`.
- * - The agents and the test process resolve names through a dnsmasq on loopback, as in docs/services.md.
+ * - The agents and the test process resolve names through a dnsmasq on loopback, as in docs/discovery.md.
  * - Every name below `.test` resolves to the test process, where an ingress can run.
  * - The users `ann` (role a), `bob` (role b) and `admin` have logged in at `joinedAt`.
  */

@@ -25,7 +25,7 @@ const READY_FILE = 'ready.json';
 const PLACEHOLDERS = [
   { name: 'AGENT_TOKEN', command: '--join agent', value: /mcj_\S+/ },
   { name: 'MASTER_TOKEN', command: '--join master', value: /mcj_\S+/ },
-  { name: 'ADDRESS', command: 'app show web', value: /[\w.]+:3[12]\d{3}\b/ },
+  ...['web', 'status'].map((app) => ({ name: 'ADDRESS', command: `app show ${app}`, value: /[\w.]+:3[12]\d{3}\b/ })),
 ];
 
 /** The commands that a reader repeats, and the output to wait for. */

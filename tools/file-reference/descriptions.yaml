@@ -7,12 +7,12 @@
 id: The ID, a path such as `/shop/web`. Inside a group, it can be relative to the group.
 cmd: A command line that runs in `/bin/sh`. It excludes `args`.
 args: The program and its arguments, without a shell. With an image, they replace its CMD.
-user: The user that runs the command. With [Docker semantics](docs/services.md#images), it is a user of the image.
+user: The user that runs the command. With [Docker semantics](docs/apps.md#images), it is a user of the image.
 hostUser: The user on the agent that runs a container with Docker semantics.
 env: &env Environment variables.
 environment: *env
 labels: Metadata for other programs.
-role: The [role](docs/services.md#roles) whose resources and quota the tasks use.
+role: The [role](docs/apps.md#roles) whose resources and quota the tasks use.
 dependencies: IDs of the apps, pods or groups that are deployed first.
 executor: The command of a custom executor.
 tty: Gives the command a pseudo-terminal.
@@ -27,13 +27,13 @@ destPath: The file's path in the sandbox.
 # Secrets and files
 secret: A key of `secrets`, or the name of a secret. `NAME@3` selects version 3.
 volumes.secret: Mounts this secret as one read-only file. It is a key of `secrets`, or the name of a secret.
-secrets: Declares keys for [secrets](docs/services.md#secrets-and-configuration-files). A file can also use a secret's name directly.
+secrets: Declares keys for [secrets](docs/secrets.md#using-secrets-and-files). A file can also use a secret's name directly.
 secrets.source: The name of the secret.
 pull_secret: The secret with the registry credentials, in the format of Docker's `config.json`.
 pod.pull_secret: The secret with the registry credentials for each image that has no `pullConfig`.
 pullConfig: The long form of `pull_secret`.
-files: Read-only [files](docs/services.md#secrets-and-configuration-files) by path. A relative path is in the sandbox, and an absolute path needs an image.
-pod.files: Read-only [files](docs/services.md#secrets-and-configuration-files) that every container gets, by path.
+files: Read-only [files](docs/secrets.md#using-secrets-and-files) by path. A relative path is in the sandbox, and an absolute path needs an image.
+pod.files: Read-only [files](docs/secrets.md#using-secrets-and-files) that every container gets, by path.
 files.from: A local file or directory, relative to the definition file. The command reads it.
 files.content: The content of the file.
 files.encoding: Marks `content` as encoded binary data.
@@ -41,7 +41,7 @@ files.mode: Octal permission bits with a leading zero. The default is `0400` for
 
 # Resources and placement
 priority: From 1 to 100. Within a role, waiting work with a higher priority starts first. The default is 50. A change restarts nothing, and running tasks keep their old priority for preemption.
-instances: The number of instances, or `all` for [one on each agent](docs/services.md#one-instance-on-each-agent). If you omit it, an existing app keeps its count.
+instances: The number of instances, or `all` for [one on each agent](docs/apps.md#one-instance-on-each-agent). If you omit it, an existing app keeps its count.
 allAgents: "The stored form of `instances: all`, which `app show --json` prints."
 cpus: The number of CPUs, which can be fractional.
 mem: Memory, in MB or with a unit, such as `256M`.
@@ -51,7 +51,7 @@ resourceLimits: Limits up to which a task can exceed its `cpus` and `mem`.
 resourceLimits.cpus: The CPU limit.
 resourceLimits.mem: The memory limit in MB.
 acceptedResourceRoles: Restricts tasks to unreserved resources (`*`), or to those reserved for the role.
-spread: Agent attributes over whose values the instances are [spread evenly](docs/services.md#placement-constraints).
+spread: Agent attributes over whose values the instances are [spread evenly](docs/apps.md#placement).
 unique: Agent attributes, or `hostname`, whose value no two instances can share.
 where: Attribute values that an agent must have.
 app.constraints: &constraints Placement constraints as `[field, operator, value]`, with the operator `UNIQUE`, `CLUSTER`, `GROUP_BY`, `MAX_PER`, `LIKE`, `UNLIKE` or `IS`.
@@ -65,8 +65,8 @@ operator: An operator, as in the `constraints` of an app.
 constraints.value: The operator's argument.
 
 # Images
-image: &image A container [image](docs/services.md#images), such as `nginx:1.27`.
-imageSemantics: Selects whether the image runs as under Docker or [as under Mesos](docs/services.md#mesos-semantics).
+image: &image A container [image](docs/apps.md#images), such as `nginx:1.27`.
+imageSemantics: Selects whether the image runs as under Docker or [as under Mesos](docs/from-marathon.md#image-semantics).
 entrypoint: Replaces the image's ENTRYPOINT, and discards its CMD.
 workdir: Replaces the image's WORKDIR.
 stop_signal: Replaces the image's STOPSIGNAL.
@@ -75,7 +75,7 @@ hostname: The container's host name.
 ulimits: "Resource limits of the container's processes, such as `{nofile: 4096}`. -1 means unlimited."
 soft: The limit that applies at the start.
 hard: The value up to which a process can raise its limit.
-cap_add: "[Capabilities](docs/services.md#capabilities) to add to the default set, or `ALL`."
+cap_add: "[Capabilities](docs/apps.md#capabilities) to add to the default set, or `ALL`."
 cap_drop: Capabilities to remove from the default set, or `ALL`.
 init: Runs an init process as process 1 of the image.
 run.groups: Additional groups of the image's user.
@@ -97,7 +97,7 @@ ipcInfo.mode: Selects a private namespace or that of the parent. Pods support on
 shmSize: The size of `/dev/shm` in MB.
 
 # Networks and ports
-app.ports: "[Named ports](docs/services.md#ports), such as `{http: 8000}`. Without an image, 0 means any free host port. The list form is deprecated."
+app.ports: "[Named ports](docs/apps.md#ports), such as `{http: 8000}`. Without an image, 0 means any free host port. The list form is deprecated."
 networks: The [networks](docs/containers.md#networks) to join.
 networks.mode: Selects a named CNI network, the agent's bridge or the host network.
 networks.name: The network's name. Mode `container` requires it.
@@ -125,7 +125,7 @@ scope: Apps and jobs with the same role and scope reach the apps by name. It sel
 aliases: Up to 20 further host names of the app in its scope. A change restarts nothing.
 
 # Volumes
-app.volumes: "[Persistent volumes](docs/services.md#persistent-volumes) and their sizes, such as `{/data: 10G}`."
+app.volumes: "[Persistent volumes](docs/volumes.md#persistent-volumes) and their sizes, such as `{/data: 10G}`."
 container.volumes: Volumes. Each has one of `hostPath`, `persistent` and `external`.
 containerPath: &mount The mount point. A relative path is in the sandbox.
 mountPath: *mount
@@ -159,7 +159,7 @@ gracePeriodSeconds: *grace
 failures: &failures The number of consecutive failures after which the task is killed. 0 never kills it.
 maxConsecutiveFailures: *failures
 healthChecks: The long form of `health`.
-healthChecks.protocol: The agent runs `COMMAND` and `MESOS_*` checks. The scheduler [runs the others](docs/services.md#where-health-checks-probe).
+healthChecks.protocol: The agent runs `COMMAND` and `MESOS_*` checks. The scheduler [runs the others](docs/apps.md#where-health-checks-probe).
 healthCheck: A health check that the agent runs, with one of `http`, `tcp` and `exec`.
 check: A check whose result is only reported, with one of `http`, `tcp` and `exec`.
 http: Sends an HTTP request.
@@ -182,7 +182,7 @@ httpStatusCodesForReady: The response codes that mean ready.
 preserveLastResponse: Shows the body of the last response in the API.
 
 # Updates and failures
-rollout: Settings of [rolling updates](docs/services.md#rolling-updates).
+rollout: Settings of [rolling updates](docs/deployments.md#rolling-updates).
 canary: The number of new instances that start first and wait for promotion.
 auto_promote: Continues automatically when the canaries are ready.
 autoPromote: The API's name for `auto_promote`.
@@ -196,7 +196,7 @@ drain: The time between an instance's removal from service discovery and its sto
 drainSeconds: The API's name for `drain`.
 on_secret_change: Selects whether a new version of a secret replaces the instances. The default is `restart`.
 onSecretChange: The API's name for `on_secret_change`.
-upgradeStrategy: &upgrade Capacity limits during an update. Persistent volumes [change the defaults](docs/services.md#restrictions).
+upgradeStrategy: &upgrade Capacity limits during an update. Persistent volumes [change the defaults](docs/volumes.md#restrictions).
 upgrade: *upgrade
 minimumHealthCapacity: The fraction of the instances that stays ready.
 maximumOverCapacity: The fraction of additional instances that can run.
@@ -208,7 +208,7 @@ backoff.backoff: *backoff
 backoffFactor: The factor by which each failure increases the delay.
 maxLaunchDelaySeconds: &maxDelay The maximum delay before a restart, in seconds.
 backoff.maxLaunchDelay: *maxDelay
-unreachableStrategy: The handling of instances on an [unreachable agent](docs/services.md#unreachable-agents). `disabled` waits indefinitely.
+unreachableStrategy: The handling of instances on an [unreachable agent](docs/apps.md#unreachable-agents). `disabled` waits indefinitely.
 inactiveAfterSeconds: The time until a replacement starts.
 expungeAfterSeconds: The time until the instance is removed. If it returns later, it is killed.
 
@@ -228,7 +228,7 @@ volumeMounts.name: The name of an entry in the pod's `volumes`.
 readOnly: Mounts the volume read-only.
 lifecycle: Settings for stopping the container.
 killGracePeriodSeconds: The time between SIGTERM and SIGKILL.
-pod.volumes: "[Volumes](docs/services.md#pod-volumes) that the containers can share. One with only a name is ephemeral."
+pod.volumes: "[Volumes](docs/pods.md#pod-volumes) that the containers can share. One with only a name is ephemeral."
 volumes.name: The name that `volumeMounts` uses.
 scaling: The long form of `instances`.
 scaling.kind: The scaling policy.
@@ -241,7 +241,7 @@ legacySharedCgroups: Applies the resource limits to the whole pod instead of eac
 job.id: The ID, such as `report` or `team.report`.
 description: Free text.
 run: The task that each run starts.
-ucr: An image with [Mesos semantics](docs/services.md#mesos-semantics), in Metronome's syntax.
+ucr: An image with [Mesos semantics](docs/from-marathon.md#image-semantics), in Metronome's syntax.
 ucr.image: The image and its options.
 run.volumes: Paths of the agent to mount.
 retries: The number of further attempts after a failure.
@@ -260,7 +260,7 @@ after: IDs of up to 100 parent jobs. The job runs each time all of them have suc
 job.dependencies: Metronome's form of `after`.
 dependencies.id: The ID of a parent job.
 suspended: "`true` keeps the parents from starting the job."
-schedule: The job's [schedule](docs/services.md#schedules).
+schedule: The job's [schedule](docs/jobs.md#schedules).
 schedules: Several schedules. It excludes `schedule`.
 schedule.id: &scheduleId The schedule's ID within the job.
 schedules.id: *scheduleId

@@ -1,6 +1,6 @@
-/** The published JSON Schema must agree with the parser of `app deploy`. */
+/** The published JSON Schema and the examples in the manual must agree with the parser of `app deploy`. */
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { Ajv } from 'ajv';
 import { describe, expect, it } from 'vitest';
 import { type Document, isScalar, parseAllDocuments, parseDocument } from 'yaml';
@@ -20,25 +20,28 @@ function acceptance(document: Document) {
   return { parser: result.errors.length === 0, schema: matchesSchema(document.toJS()) };
 }
 
+describe('the definitions in the manual', () => {
+  const pages = readdirSync(new URL('../../../docs', import.meta.url)).filter((name) => name.endsWith('.md'));
+  const examples = ['../README.md', ...pages].flatMap((page) =>
+    [...readDoc(page).matchAll(/^```yaml\n(.*?)^```/gms)]
+      .flatMap(([, text = '']) => [...parseAllDocuments(text)])
+      .filter((document) => document.has('kind') || document.has('id'))
+      .map((document) => ({ page, name: document.get('name') ?? document.get('id'), document })),
+  );
+
+  it.each(['tutorial.md', 'definition-files.md'])('include an app, a pod and a job in %s', (name) => {
+    const kinds = examples.filter(({ page }) => page === name).map(({ document }) => document.get('kind'));
+    expect(new Set(kinds)).toEqual(new Set(['app', 'pod', 'job']));
+  });
+
+  it.each(examples)('are native and valid: $name in $page', ({ document }) => {
+    expect(document.errors).toEqual([]);
+    expect(document.has('kind')).toBe(true);
+    expect(acceptance(document)).toEqual({ parser: true, schema: true });
+  });
+});
+
 describe('the JSON Schema of definition files', () => {
-  it('accepts every example in the guide', () => {
-    const blocks = [...readDoc('services.md').matchAll(/```yaml\n(id:.*?)```/gs)];
-    const documents = blocks.flatMap(([, text = '']) => parseAllDocuments(text));
-    expect(documents.length).toBeGreaterThan(3);
-    for (const document of documents)
-      expect(acceptance(document), String(document)).toEqual({ parser: true, schema: true });
-  });
-
-  it('accepts the example of each kind in the reference, and the one on the migration page', () => {
-    const blocks = ['definition-files.md', 'marathon-files.md'].flatMap((name) => [
-      ...readDoc(name).matchAll(/```yaml\n(.*?)```/gs),
-    ]);
-    const documents = blocks.map(([, text = '']) => parseDocument(text));
-    expect(documents.map((document) => document.get('kind'))).toEqual(['app', 'pod', 'job', 'app']);
-    for (const document of documents)
-      expect(acceptance(document), String(document)).toEqual({ parser: true, schema: true });
-  });
-
   it.each([
     '{kind: app, name: a, cmd: x, env: {PORT: 8080, DEBUG: true}, x-owner: me}',
     '[{kind: job, name: j, cmd: x, schedule: "@daily"}, {id: a, cmd: x}]',

@@ -62,7 +62,7 @@ const image = fields({
 });
 
 const volume = fields({
-  size: key(size, 'Creates a [persistent volume](docs/services.md#persistent-volumes) for each instance. Not in jobs.'),
+  size: key(size, 'Creates a [persistent volume](docs/volumes.md#persistent-volumes) for each instance. Not in jobs.'),
   name: key(
     nonEmptyText,
     "Identifies the volume, and defaults to its path with `-` for `/`. A pod's containers share a volume of the same name, which is temporary unless it has a `size`.",

@@ -69,7 +69,7 @@ export const APP_KEYS: readonly KeyRow[] = [
     taskKillGracePeriodSeconds: 7,
     id: different(
       '/other',
-      'At most 200 characters. Of two apps with the same [DNS name](docs/services.md#ids), only the first is published.',
+      'At most 200 characters. Of two apps with the same [DNS name](docs/discovery.md#dns), only the first is published.',
     ),
     cpus: CPUS,
     user: different(
@@ -192,7 +192,7 @@ export const APP_KEYS: readonly KeyRow[] = [
     ipProtocol: 'IPv6',
     ...HEALTH_TIMES,
     portIndex: supported(1, 'Responses always show the default, 0.'),
-    port: different(80, 'On a bridge it is [a port of the container](docs/services.md#where-health-checks-probe).'),
+    port: different(80, 'On a bridge it is [a port of the container](docs/apps.md#where-health-checks-probe).'),
     ignoreHttp1xx: ignored(true, AS_IN_MARATHON),
   }),
   ...keys({ ...PORTS, check: { http: {} } }, 'check.', {

@@ -67,7 +67,7 @@ export const REFUSED_VALUES = [
     { ...APP, healthChecks: [{ protocol: 'MESOS_TCP' }, { protocol: 'MESOS_TCP' }] },
     'Equal checks are not merged. Remove one.',
   ),
-  refusal('more than 100,000 instances', { ...APP, instances: 100_001 }, 'See the [limits](docs/services.md#bounds).'),
+  refusal('more than 100,000 instances', { ...APP, instances: 100_001 }, 'See the [limits](docs/services.md#limits).'),
   refusal('a pod container without exec or image', podOf({ exec: null }), NEVER_STARTS),
   refusal(
     'a pod check whose timeout is not below its interval',

@@ -28,11 +28,11 @@ export const VERSION = '2026-01-02T10:00:00.000Z';
 export const SECRETS = { secrets: { s: { source: '/s' } } };
 export const SECRET = supported('s', undefined, SECRETS);
 export const PLAIN_HTTP = 'Mesos runs such a check over HTTP only.';
-export const extension = (value: unknown) => supported(value, 'An [extension](docs/services.md#files) of mesoctl.');
+export const extension = (value: unknown) => supported(value, 'An [extension](docs/marathon-files.md) of mesoctl.');
 
 export const ALL_AGENTS = supported(
   true,
-  'An extension of mesoctl, the same as `"instances": "all"`: [one instance on each agent](docs/services.md#one-instance-on-each-agent).',
+  'An extension of mesoctl, the same as `"instances": "all"`: [one instance on each agent](docs/apps.md#one-instance-on-each-agent).',
 );
 export const CPUS = different(
   0,
@@ -121,7 +121,7 @@ export function routeKeys(base: Json): KeyRow[] {
 
 export function secretSourceKeys(base: Json, envKey: string): KeyRow[] {
   const note =
-    'It names a [secret of the cluster](docs/services.md#secrets-and-configuration-files). An invalid name is refused. Tasks wait for a missing secret.';
+    'It names a [secret of the cluster](docs/secrets.md#using-secrets-and-files). An invalid name is refused. Tasks wait for a missing secret.';
   return keys({ ...base, [envKey]: { A: { secret: 'X' } }, secrets: { X: { source: '/a' } } }, 'secrets.*.', {
     source: different('/b', note),
   });
