@@ -97,7 +97,11 @@ const health = fields({
   port: key(z.union([port.min(1), portName]), 'The name or number of the port. The default is the first port.'),
   interval: key(duration, 'The time between checks.', '10s'),
   timeout: key(duration, 'The time limit of one check. In a pod it must be less than `interval`.', '20s'),
-  failures: key(count, 'The number of consecutive failures that kill the task. 0 means never.', 3),
+  failures: key(
+    count,
+    'The limit of consecutive failures, which [replaces the instance](docs/apps.md#health-checks). 0 means no limit.',
+    3,
+  ),
   grace: key(duration, 'The time after the start in which failures before the first success do not count.', '5m'),
 });
 

@@ -93,7 +93,7 @@ export const VARIABLES: readonly Row[] = [
   variables('PORT0, PORT_*', 'Apps: the host port by index, number and name. Without a host port, the container port.'),
   variables(
     'PORT, PORTS',
-    'Apps: host ports, then container ports that were picked at launch. An app that an earlier release stored with a mapping without a host port lists that, too.',
+    'Apps: host ports, then container ports that were picked at launch. An app that a release before 0.2.0+142d5a1 stored with a mapping without a host port lists that, too.',
   ),
   variables(
     'MARATHON_CONTAINER_ID, MARATHON_CONTAINER_RESOURCE_*, ENDPOINT_*, EP_HOST_*, EP_CONTAINER_*, MESOS_CONTAINER_IP',

@@ -128,7 +128,7 @@ const RESPONSE_FIELDS: readonly Row[] = [
   different('task.ipAddresses', 'Empty for a terminated task.'),
   different('task.servicePorts', 'Filled on every route. Marathon fills it only in `GET /v2/tasks`.'),
   different('group.enforceRole', 'Absent if false, because python3-marathon fails on the key.'),
-  different('group.pods', "Each pod's status also has the keys of its definition, as in earlier releases of mesoctl."),
+  different('group.pods', "Each pod's status also has the keys of its definition, as in mesoctl 0.2."),
 ];
 
 export const EVENTS: readonly Row[] = [
