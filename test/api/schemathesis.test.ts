@@ -28,6 +28,7 @@ const DOCUMENTS = [
   { kind: 'app', name: 'shop/web', cmd: 'true', instances: 2, ports: { http: 8000 }, health: { http: '/' } },
   { kind: 'app', name: 'db', cmd: 'true', role: 'db', volumes: { data: '1G' } },
   { kind: 'pod', name: 'pod', containers: { one: { cmd: 'true' }, two: { cmd: 'true' } } },
+  { kind: 'pod', name: 'kept', containers: { main: { cmd: 'true' } } },
   { kind: 'job', name: 'shop/report', cmd: 'true', schedule: '0 3 * * *' },
   { kind: 'job', name: 'array', cmd: 'true', array: '0-9' },
 ];
@@ -44,8 +45,8 @@ test('Schemathesis finds no server error and no response outside the description
   await call('apply', { documents: DOCUMENTS });
   const jobs = ['shop/report', 'array'];
   const runs = await Promise.all(jobs.map(async (job) => (await call('runs', { job })).name));
-  const logs = (await call('apps/pod')).tasks.map(({ id }: { id: string }) => id);
-  const names = { apps: ['shop/web', 'db', 'pod'], jobs, runs, logs: [...logs, `${runs[0]}.1`] };
+  const logs = (await call('apps/kept')).tasks.map(({ id }: { id: string }) => id);
+  const names = { apps: ['shop/web', 'db', 'pod', 'kept'], jobs, runs, logs: [...logs, `${runs[0]}.1`] };
   const statusFile = join(cluster.scratchDir, 'statuses');
   const { all, exitCode } = await execa(
     join(programs, 'schemathesis'),
@@ -72,8 +73,12 @@ test('Schemathesis finds no server error and no response outside the description
   const counts = new Map<string, number>();
   for (const line of readFileSync(statusFile, 'utf8').trim().split('\n').sort())
     counts.set(line, (counts.get(line) ?? 0) + 1);
-  console.log(all, counts);
+  console.log(all, [...counts].filter(([line]) => !line.endsWith(' 405')).join('\n'));
   // The run proves little unless generated requests get past validation.
-  const successes = ['POST /mesoctl/v2/apply 200', 'GET /mesoctl/v2/apps/{name} 200'];
+  const successes = [
+    'POST /mesoctl/v2/apply 200',
+    'GET /mesoctl/v2/apps/{name} 200',
+    'GET /mesoctl/v2/logs/{task} 200',
+  ];
   expect([...counts.keys()]).toEqual(expect.arrayContaining(successes));
 });

@@ -13,6 +13,7 @@ import schemathesis
 NAMES = json.loads(os.environ["EXISTING_NAMES"])
 STATUS_FILE = os.environ["STATUS_FILE"]
 MAX_WAIT = "20ms"
+KEPT_POD = "kept"
 KINDS = ("app", "pod", "job")
 
 
@@ -76,6 +77,11 @@ def before_call(context, case, kwargs):
         steer(case)
         if "Idempotency-Key" in (case.headers or {}):
             case.headers["Idempotency-Key"] = str(number)
+    # Schemathesis also takes names from responses. The pod whose logs it reads has to keep its tasks.
+    if case.method.upper() != "GET":
+        for part in (case.path_parameters, case.body):
+            if isinstance(part, dict) and part.get("name") == KEPT_POD:
+                part["name"] = "db"
 
 
 @schemathesis.hook
