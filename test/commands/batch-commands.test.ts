@@ -95,6 +95,7 @@ test.each([
 test('job run --after creates no job on a scheduler of an earlier release', async () => {
   const old = await FakeServices.start();
   onTestFinished(() => old.close());
+  old.hasNativeApi = false;
   old.jobs.set('clean', jobOf('clean', 'succeeded', 0));
   const { status, stderr } = await mesoctl(`job run new -d --after clean --services ${old.address}`, 'true');
   expect([status, stderr, old.changes]).toEqual([6, expect.stringContaining('earlier release'), []]);

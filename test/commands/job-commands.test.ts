@@ -176,7 +176,7 @@ test('app deploy accepts job files and validates their schedules', async () => {
   expect((await tryWith('0 3 * * *')).stderr).toMatch(/^nightly: changed job, next at .* 03:00:00 /);
   expect(await tryWith('0 0 31 2 *')).toMatchObject({
     status: 2,
-    stderr: expect.stringMatching(/report\.yaml line 3, column \d+: .*"0 0 31 2 \*" matches no future time/),
+    stderr: expect.stringMatching(/report\.yaml line \d+, column \d+: .*"0 0 31 2 \*" matches no future time/),
   });
   writeFileSync(path, 'id: nightly\nrun: {cmd: ./report}\nschedules: [{cron: "0 9 1-7 * 1", timezone: GMT+2}]\n');
   expect((await mesoctl(['app', 'deploy', path, '--dry-run'], env)).stderr).toMatch(

@@ -212,7 +212,7 @@ rollout: {on_failure: rollback, min_healthy: 0, drain: 0}
 {id: report, run: {cmd: "true"}}`,
     );
     const refusal = 'no secret shop/db for role *. Create it: mesoctl secret set shop/db\n';
-    expect(await run(`app deploy ${file}`)).toEqual(failure(3, `web.yaml line 2, column 7: ${refusal}`));
+    expect(await run(`app deploy ${file}`)).toEqual(failure(3, `web.yaml line 2, column 7: env.PASSWORD: ${refusal}`));
     for (const command of ['app run', 'job run'])
       expect(await run(`${command} x --secret A=shop/db -- true`)).toEqual(failure(3, refusal));
     expect([...(await services.apps(deadline())), ...(await services.jobs(deadline()))]).toEqual([]);

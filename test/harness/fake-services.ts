@@ -33,6 +33,8 @@ export class FakeServices {
   readonly responses = new Map<string, object>();
   /** The mutating requests so far, formatted like `POST /mesoctl/v2/runs {"job":"report"}`. */
   readonly changes: string[] = [];
+  /** False imitates the scheduler of release 30911955, which has neither `/mesoctl/v2` nor a list of features. */
+  hasNativeApi = true;
   /** If set, the error response to the next mutating request. */
   refusal: { readonly status: number; readonly body: object } | undefined;
   readonly #server = createServer((request, response) => void this.#answer(request, response));
@@ -58,7 +60,8 @@ export class FakeServices {
     for await (const chunk of request as AsyncIterable<Buffer>) chunks.push(chunk);
     const say = (status: number, body: object) =>
       response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(body));
-    if (method !== 'GET') {
+    if (!this.hasNativeApi && url.startsWith('/mesoctl/v2/')) say(404, { message: 'No endpoint' });
+    else if (method !== 'GET') {
       const { refusal } = this;
       this.refusal = undefined;
       this.changes.push(`${method} ${url} ${Buffer.concat(chunks).toString()}`.trim());

@@ -4,7 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { PlanResponse } from '../../services/api/changes.js';
-import { type AppSpec, hasPersistentVolumes, routesOf } from '../../services/api/definitions.js';
+import { type AppSpec, absoluteId, hasPersistentVolumes, routesOf } from '../../services/api/definitions.js';
 import type { AppDocument } from '../../services/api/documents.js';
 import { withVersionNumbers } from '../../services/api/records/app-versions.js';
 import { isRunFinished, type Run } from '../../services/api/records/jobs.js';
@@ -134,7 +134,7 @@ async function planProject(
     throw file.locateRejection(error);
   });
   const changes = services.flatMap(({ service }) =>
-    planned.filter(({ kind, name }) => kind === service.kind && name === appDisplayName(service.id)),
+    planned.filter(({ kind, name }) => service.id === (kind === 'app' ? absoluteId(name) : name)),
   );
   return { project, secrets, stages, changes, existing: all, removed };
 }

@@ -54,7 +54,8 @@ describe('a scheduler without the native API', () => {
     for (const release of ['current', '142d5a1c5'] as const) {
       const { apply, native } = await start(release);
       const { changes } = await apply(documents, { allow_missing_secrets: true });
-      const resources = await Promise.all(changes.map(({ kind, name }) => native[kind]({ name }, signal)));
+      const resources = [];
+      for (const { kind, name } of changes) resources.push(await native[kind]({ name }, signal));
       expect(resources.map((one) => one?.version)).toEqual(changes.map(({ version }) => version));
       printed.push(resources.map((one) => one?.definition));
     }
