@@ -6,6 +6,7 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import type { AppDocument, PodDocument } from '../../spec/native/document-schema.js';
+import { printNetwork } from '../../spec/native/ports.js';
 import { toNativeDocument } from '../../spec/native/print-document.js';
 import { formatRoute } from '../../spec/network/routes.js';
 import { keepServicePorts } from '../../spec/network/service-ports.js';
@@ -92,6 +93,8 @@ function comparedFieldsOf(spec: AppSpec): Readonly<Record<string, unknown>> {
     instances: undefined,
     ...(pod === undefined && { cpus, mem, disk, gpus }),
     ...keys,
+    // The document omits the default network, which depends on other keys.
+    network: printNetwork(spec.networks),
     ...(pod === undefined && { mem, disk }),
     role,
     routes: toMap(spec.routes?.map(formatRoute)),
