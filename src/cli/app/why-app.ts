@@ -4,17 +4,11 @@ import type { AppReport } from '../../services/api/reports.js';
 import { explainApp } from '../../views/explain/explain-app.js';
 import { findApp } from '../../views/fields/services/app-name.js';
 import { withinTimeout } from '../cluster/session.js';
-import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
-import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
+import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
+import { withServicesSession } from '../services/services-session.js';
 import { describeCheckOutput } from '../task/check-output.js';
 import { formatWhyExplanation, whyExplanationToJson } from '../why/why-output.js';
-import { parseWhySubject, rejectInapplicableTaskFlags, type TaskFlags } from '../why/why-request.js';
-
-export interface WhyAppFlags extends ServicesSessionFlags {
-  readonly json: boolean;
-  readonly output?: Exclude<OutputFormat, 'wide'> | undefined;
-  readonly agents: boolean;
-}
+import { parseWhySubject, rejectInapplicableTaskFlags, type TaskFlags, type WhyAppFlags } from '../why/why-request.js';
 
 /** Throws BAD_INPUT for flags that describe a task, because an app defines its own requirements. */
 export function runWhyApp(name: string | undefined, flags: WhyAppFlags & TaskFlags): Promise<void> {

@@ -1,12 +1,11 @@
 /** Implements `why job`: explains the outcome of the last run, or what the run is waiting for. */
 
 import { explainJob } from '../../views/explain/explain-job.js';
-import type { WhyAppFlags } from '../app/why-app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
 import { withServicesSession } from '../services/services-session.js';
 import { formatWhyExplanation, whyExplanationToJson } from '../why/why-output.js';
-import { parseWhySubject, rejectInapplicableTaskFlags, type TaskFlags } from '../why/why-request.js';
+import { parseWhySubject, rejectInapplicableTaskFlags, type TaskFlags, type WhyAppFlags } from '../why/why-request.js';
 import { fetchJobOrRun } from './show-job.js';
 
 /** Runs `why job`. Throws BAD_INPUT if given flags that describe a task. */

@@ -1,12 +1,11 @@
 /** Implements `why route`. */
 
 import { explainApp } from '../../views/explain/explain-app.js';
-import type { WhyAppFlags } from '../app/why-app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
 import { withServicesSession } from '../services/services-session.js';
 import { formatWhyExplanation, whyExplanationToJson } from '../why/why-output.js';
-import { rejectInapplicableTaskFlags, type TaskFlags } from '../why/why-request.js';
+import { rejectInapplicableTaskFlags, type TaskFlags, type WhyAppFlags } from '../why/why-request.js';
 import { explainRoute, parseRequest } from './explain-route.js';
 
 export function runWhyRoute(target: string | undefined, flags: WhyAppFlags & TaskFlags): Promise<void> {

@@ -9,6 +9,8 @@ import type * as extension from '../../wire/gen/mesoctl-api.js';
 import { validateRole } from '../../wire/validation/roles.js';
 import { unwrapParsedFlag } from '../args/bad-flag.js';
 import { buildScalarResource, parseCpus } from '../launch/task-resources.js';
+import type { OutputFormat } from '../output/output-format.js';
+import type { ServicesSessionFlags } from '../services/services-session.js';
 
 export type WhySubjectKind = 'task' | 'framework' | 'role' | 'agent';
 /** All subject kinds, including apps, jobs and routes, which the master does not know. */
@@ -101,4 +103,11 @@ function parseCount(text: string): number | Rejection {
 /** Splits a list such as `rack=b2,zone=eu-1`. A comma that is not followed by a constraint belongs to the value. */
 function splitConstraints(text: string): readonly string[] {
   return text.replace(/,\s*$/, '').split(/,(?=\s*[\w.-]+\s*(?:!=|=|~))/);
+}
+
+/** The flags of `why` for an app, a job or a route. */
+export interface WhyAppFlags extends ServicesSessionFlags {
+  readonly json: boolean;
+  readonly output?: Exclude<OutputFormat, 'wide'> | undefined;
+  readonly agents: boolean;
 }

@@ -26,7 +26,7 @@ export default class SecretDelete extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SecretDelete);
-    const { deleteSecret } = await import('../../cli/secret/change-secret.js');
+    const { deleteSecret } = await import('../../cli/secret-store/change-secret.js');
     process.exitCode = await deleteSecret(args.secret, flags);
   }
 }

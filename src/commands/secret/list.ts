@@ -17,7 +17,7 @@ export default class SecretList extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SecretList);
-    const { listSecrets } = await import('../../cli/secret/read-secrets.js');
+    const { listSecrets } = await import('../../cli/secret-store/read-secrets.js');
     await listSecrets(args.prefix, flags);
   }
 }

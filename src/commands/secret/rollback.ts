@@ -23,7 +23,7 @@ export default class SecretRollback extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SecretRollback);
-    const { rollBackSecret } = await import('../../cli/secret/change-secret.js');
+    const { rollBackSecret } = await import('../../cli/secret-store/change-secret.js');
     process.exitCode = await rollBackSecret(args.secret, args.version, flags);
   }
 }

@@ -1,7 +1,7 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 import { newVersionFlags, secretArgs } from '../../cli/secret/secret-flags.js';
-import { hideArgumentsInError } from '../../cli/secret/value-argument.js';
+import { hideArgumentsInError } from '../../cli/secret-store/value-argument.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Creates a secret, or changes its value or roles. */
@@ -51,7 +51,7 @@ export default class SecretSet extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SecretSet);
-    const { setSecret } = await import('../../cli/secret/change-secret.js');
+    const { setSecret } = await import('../../cli/secret-store/change-secret.js');
     process.exitCode = await setSecret(args.secret, flags);
   }
 

@@ -22,7 +22,7 @@ export default class SecretShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SecretShow);
-    const { showSecret } = await import('../../cli/secret/read-secrets.js');
+    const { showSecret } = await import('../../cli/secret-store/read-secrets.js');
     await showSecret(args.secret, flags);
   }
 }

@@ -6,7 +6,7 @@ import { withTaskSecrets } from '../../../src/cli/launch/request/secret-request.
 import { parseTaskRequest } from '../../../src/cli/launch/request/task-request.js';
 import { buildLaunchSpec } from '../../../src/cli/launch/requested-launch.js';
 import { loadSecretInput, type TaskSecretFlags } from '../../../src/cli/secret/secret-input.js';
-import { readSecretValue, type SecretValueFlags } from '../../../src/cli/secret/secret-value.js';
+import { readSecretValue, type SecretValueFlags } from '../../../src/cli/secret-store/secret-value.js';
 import type { PlannedApp } from '../../../src/services/plan/plan-state.js';
 import { requireUsableSecrets } from '../../../src/services/plan/require-secrets.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
