@@ -1,6 +1,7 @@
 /** Parses hand-written or pasted YAML and JSON, and reports errors with their line and column. */
 
 import { MesoError } from '../error.js';
+import { withPosition } from './source-position.js';
 import {
   type Document,
   isPair,
@@ -107,6 +108,6 @@ export function yamlErrorAtOffset(
   why: string,
 ): MesoError {
   const { col: column, line } = lines.linePos(offset);
-  const location = line === 0 ? '' : ` line ${line}, column ${column}`;
-  return new MesoError('BAD_INPUT', `${file}${location}: ${why}`, { details: { file, line, column } });
+  const details = { file, line, column };
+  return new MesoError('BAD_INPUT', withPosition(why, details), { details });
 }

@@ -1,6 +1,8 @@
 /** The page that creates or edits an app or job as YAML. A change can be applied only after its plan has been shown. */
+
 import { type ReactNode, useEffect, useRef, useState } from 'react';
 import { diffLines } from '../../../base/text/line-diff.js';
+import { splitPosition } from '../../../base/text/source-position.js';
 import { ConfirmButton } from '../components/confirm-button.js';
 import { EmptyState, LoadingSkeleton } from '../components/empty-state.js';
 import { Panel } from '../components/panel.js';
@@ -40,9 +42,6 @@ cpus: 0.1
 mem: 64M
 `,
 };
-
-/** Matches the position with which a message of the definition reader begins. */
-const POSITION = /^\S+ line (\d+), column \d+: /;
 
 type Review = DeployResult | { readonly outcome: 'failed'; readonly errors: readonly string[] };
 
@@ -154,7 +153,7 @@ function EditorForm({ kind, id, onReset }: EditorProps & { readonly onReset: () 
         <YamlInput
           ref={input}
           text={text}
-          errorLines={errors.flatMap((error) => lineOf(error) ?? [])}
+          errorLines={errors.flatMap((error) => splitPosition(error)?.line ?? [])}
           isReadOnly={isBusy}
           onChange={edit}
           onSubmit={() => void submit()}
@@ -269,23 +268,19 @@ interface MessagesProps {
 
 function Messages({ severity, texts, onLine }: MessagesProps) {
   return texts.map((text) => {
-    const line = lineOf(text);
+    const located = splitPosition(text);
     return (
       <p key={text} className="editor-message">
         <SeverityGlyph severity={severity} />
         <span>
-          {line !== undefined && (
-            <button type="button" onClick={() => onLine(line)}>
-              Line {line}
+          {located !== undefined && (
+            <button type="button" onClick={() => onLine(located.line)}>
+              Line {located.line}
             </button>
           )}
-          {text.replace(POSITION, ': ')}
+          {located === undefined ? text : `: ${located.rest}`}
         </span>
       </p>
     );
   });
-}
-
-function lineOf(message: string): number | undefined {
-  return Number(POSITION.exec(message)?.[1]) || undefined;
 }
