@@ -40,36 +40,15 @@ function orderOf([core, order]) {
   ];
 }
 
-// The folders of a module, in dependency order: a folder may import those before it.
-const modules = {
+// The layers within a folder, lowest first: each may import only those before it. "." stands for the folder's own files.
+// Where it is not listed, every layer may import them. Nothing may import a folder that is not listed.
+const folderLayers = {
+  cli: [
+    'args output context cluster input account list master errors daemon services config-files image show sandbox completion',
+    'task secret launch ingress why route app job compose deploy secret-store agent dev emulate events framework import',
+    'maintenance migrate offer proxy quota security simulate single-executable store top upgrade volume',
+  ].join(' '),
   daemon: 'config metrics lifecycle libprocess link http auth master agent emulator dev',
-};
-
-function folderOrderOf([module, order]) {
-  const folders = order.trim().split(/\s+/);
-  const anyOf = (names) => `^src/${module}/(${names.join('|')})/`;
-  const from = `^src/${module}/[^/]+/`;
-  return [
-    {
-      name: `order-${module}`,
-      comment: `Add the new folder of src/${module} to its order in .dependency-cruiser.cjs.`,
-      severity: 'error',
-      from: { path: from, pathNot: anyOf(folders) },
-      to: {},
-    },
-    ...folders.map((name, i) => ({
-      name: `order-${module}-${name}`,
-      comment: `in src/${module} ${name} may import ${folders.slice(0, i).join(', ') || 'no other folder'}`,
-      severity: 'error',
-      from: { path: anyOf([name]) },
-      to: { path: `^src/${module}/`, pathNot: anyOf(folders.slice(0, i + 1)) },
-    })),
-  ];
-}
-
-// The layers of src/services, lowest first (see its DESIGN.md). "." stands for a folder's own files. A layer may import
-// those before it, and nothing may import a folder that is not listed.
-const servicesLayers = {
   services: 'spec api plan compat placement core jobs store auth shell dns http .',
   'services/spec': '. schedule images secrets schemas network rules apps jobs native files',
   'services/placement': '. task matching',
@@ -83,8 +62,9 @@ function layersOf([parent, order]) {
   const names = order.split(' ');
   const pathOf = (name) => (name === '.' ? `^src/${parent}/[^/]+$` : `^src/${parent}/${name}/`);
   return names.map((name, i) => {
+    const allowed = [...(names.includes('.') ? [] : ['.']), ...names.slice(0, i + 1)];
     // The client loads compat on demand, which 'api-loads-compat-lazily' enforces.
-    const allowed = [...names.slice(0, i + 1), ...(name === 'api' ? ['compat'] : [])];
+    if (name === 'api') allowed.push('compat');
     return {
       name: `layer-${parent}/${name}`,
       comment: `in src/${parent} ${name} may import ${allowed.join(', ')}`,
@@ -113,8 +93,7 @@ module.exports = {
       to: { path: '^src/', pathNot: [`^src/${layer}/`, ...allowed.map((name) => `^src/${name}/`)] },
     })),
     ...Object.entries(cores).flatMap(orderOf),
-    ...Object.entries(servicesLayers).flatMap(layersOf),
-    ...Object.entries(modules).flatMap(folderOrderOf),
+    ...Object.entries(folderLayers).flatMap(layersOf),
     { name: 'no-tests-in-source', severity: 'error', from: { path: '^src' }, to: { path: '^(test|tools|examples)/' } },
     {
       name: 'core-is-pure',

@@ -12,7 +12,7 @@ import { assertPresent } from '../../src/base/assert.js';
 import { type Access, bearer, type OperatorClient } from '../../src/client/index.js';
 import { registryFile } from '../../src/daemon/master/registry/registry-location.js';
 import { recordCrc } from '../../src/daemon/master/registry/sqlite/row-checksums.js';
-import { findServicesClient } from '../../src/services/api/find-client.js';
+import { findServicesClient } from '../../src/services/api/connection/find-client.js';
 import type { ServicesClient } from '../../src/services/api/services-client.js';
 import { WEBSOCKET_PATH } from '../../src/views/web/protocol.js';
 import { CliRun, CommandHost } from '../e2e/cli-process.js';

@@ -2,7 +2,7 @@
 import { strict as assert } from 'node:assert';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findServicesClient } from '../../src/services/api/find-client.js';
+import { findServicesClient } from '../../src/services/api/connection/find-client.js';
 import type { CommandHost } from '../e2e/cli-process.js';
 import { freePorts } from '../harness/cluster.mjs';
 import { projectRoot, until } from '../harness/process.mjs';

@@ -1,6 +1,6 @@
 /** Converts the flags of `app run`, most of which it shares with `task launch`, into a document. */
 
-import type { InstanceCount } from '../../services/api/definitions.js';
+import type { InstanceCount } from '../../services/api/definition-rules.js';
 import { type AppDocument, SIZE } from '../../services/api/documents.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import type { HealthInput } from '../launch/request/health-request.js';

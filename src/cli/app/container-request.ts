@@ -10,11 +10,11 @@ import { type ImageInput, parseImageOptions } from '../launch/request/image-requ
 import { parseDockerParamFlag } from '../launch/request/runtime-request.js';
 import type { TaskRequest, TaskRequestInput } from '../launch/request/task-request.js';
 import { parseCpus } from '../launch/task-resources.js';
-import { applySecretFlags } from '../secret/secret-edit.js';
 import type { SecretInput } from '../secret/secret-input.js';
 import { commandFromArgs } from '../task/command-args.js';
 import { foreignSetting, setForeignSetting, type Workload } from './foreign-settings.js';
 import { applyNetworkFlags, type NetworkInput, preservingNetwork } from './network-request.js';
+import { applySecretFlags } from './secret-request.js';
 import { applyVolumeFlags, type VolumeInput } from './volume-request.js';
 
 export interface ContainerInput extends ImageInput, NetworkInput, VolumeInput {

@@ -2,7 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import { absoluteId, validateAppId } from '../../services/api/definitions.js';
+import { absoluteId, declaredPortsOf, validateAppId } from '../../services/api/definitions.js';
 import { checkDocuments } from '../../services/api/documents.js';
 import type { AppReport } from '../../services/api/reports.js';
 import { withConflictAdvice } from '../../services/api/services-error.js';
@@ -68,7 +68,7 @@ async function run(id: string, app: SourceDocument, change: ChangeSession, flags
 function addressLines({ addresses, routes = [], spec }: AppReport): string {
   const urls = routes.flatMap((route) => route.urls);
   if (urls.length > 0) return `${urls.join('\n')}\n`;
-  const [port] = spec.container?.portMappings ?? spec.portDefinitions;
+  const [port] = declaredPortsOf(spec);
   const scheme = port?.name === 'http' || port?.name === 'https' ? `${port.name}://` : '';
   return addresses.map((address) => `${scheme}${address}\n`).join('');
 }

@@ -5,7 +5,7 @@
  */
 import { MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { findServicesClient } from '../../services/api/find-client.js';
+import { findServicesClient } from '../../services/api/connection/find-client.js';
 import { fetchEvictedTask, type ServicesRecords } from '../../views/control/evicted-task.js';
 import { isServicesTaskId } from '../../views/fields/entities/task-owner.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';

@@ -13,7 +13,7 @@ import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
 import { Semaphore } from '../../base/system/semaphore.js';
-import { type FollowRoutesOptions, followRoutes } from '../../services/api/follow-routes.js';
+import { type FollowRoutesOptions, followRoutes } from '../../services/api/connection/follow-routes.js';
 import type { IngressInfo } from '../../services/api/records/routes.js';
 import { CertificateDirectory } from './certificate-directory.js';
 import { ExtraConfig } from './extra-config.js';

@@ -1,7 +1,7 @@
 /** Implements `mesoctl ingress start`. */
 import { OperatorClient } from '../../client/operator-client.js';
 import { onTerminationSignal } from '../../daemon/lifecycle/signals.js';
-import { lookUpSchedulerAddress } from '../../services/api/find-services.js';
+import { lookUpSchedulerAddress } from '../../services/api/connection/find-services.js';
 import { withinTimeout } from '../cluster/session.js';
 import type { ClusterFlags } from '../context/choose-cluster.js';
 import { resolveClusterAccess } from '../context/resolve-cluster.js';

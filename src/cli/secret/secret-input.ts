@@ -79,3 +79,7 @@ function loadFileEdit(flag: FileEdit['flag'], path: string, value: string | unde
   if (isRejection(entries)) throw invalidFlagFileError(flag, source, entries.message);
   return { flag, path, entries: entries.map(([below, file]) => [below, { ...file, ...mode }]) };
 }
+
+export function requireImageForPullSecret(input: SecretInput, hasImage: boolean): void {
+  if (input.pullSecret && !hasImage) throw invalidFlagError('--pull-secret', 'requires --image');
+}

@@ -1,7 +1,7 @@
 /** Names of apps and jobs, for completion. */
 import type { Access } from '../../client/access.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { waitForSchedulerAddress } from '../../services/api/find-services.js';
+import { waitForSchedulerAddress } from '../../services/api/connection/find-services.js';
 import { ServicesClient } from '../../services/api/services-client.js';
 
 interface Named {

@@ -3,7 +3,11 @@ import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { type Address, parseAddresses } from '../../net/address.js';
-import { hasScheduler, lookUpSchedulerAddress, waitForSchedulerAddress } from '../../services/api/find-services.js';
+import {
+  hasScheduler,
+  lookUpSchedulerAddress,
+  waitForSchedulerAddress,
+} from '../../services/api/connection/find-services.js';
 import { MAX_MESSAGE_CHARS } from '../../services/api/headers.js';
 import { ServicesClient } from '../../services/api/services-client.js';
 import { invalidFlagError } from '../args/bad-flag.js';

@@ -2,7 +2,7 @@
 import { MesoError } from '../../base/error.js';
 import { AgentVersionGroups } from '../../base/release-groups.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { findServicesClient, type ServicesLookupOptions } from '../../services/api/find-client.js';
+import { findServicesClient, type ServicesLookupOptions } from '../../services/api/connection/find-client.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../cluster/resolve-reference.js';
 import { withinTimeout } from '../cluster/session.js';

@@ -42,7 +42,7 @@ export default class AppDeploy extends BaseCommand {
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(AppDeploy);
-    const { deployFiles } = await import('../../cli/app/deploy-files.js');
+    const { deployFiles } = await import('../../cli/deploy/deploy-files.js');
     process.exitCode = await deployFiles(argv.map(String), flags);
   }
 }

@@ -20,5 +20,6 @@ export { isServiceName } from '../spec/network/scope.js';
 export { servicePortsOf } from '../spec/network/service-ports.js';
 export { DEFINITION_FEATURE_LEVEL } from '../spec/rules/definition-features.js';
 export { validateFileMap } from '../spec/rules/file-rules.js';
+export { type InstanceCount, instanceCountOf } from '../spec/rules/instance-count.js';
 export { DEFAULT_RESIDENT_ROLE } from '../spec/rules/resident-rules.js';
 export { buildFileModeLabels, buildFileVolumes, buildSecretReference } from '../spec/secrets/secret-volumes.js';

@@ -10,15 +10,13 @@ export {
   INVALID_JOB_ID_MESSAGE,
   isWithinGroup,
   parentGroupId,
-  segmentsOf,
   validateAppId,
 } from '../spec/app-id.js';
 export type { AppSpec, AppVolume, HealthCheck, RouteSpec } from '../spec/app-spec.js';
 export {
   DOCKER_STOP_GRACE_SECONDS,
+  declaredPortsOf,
   effectiveKillGraceSeconds,
-  effectiveRolloutPolicy,
-  effectiveUnreachableStrategy,
   hasDockerSemantics,
   hasPersistentVolumes,
   isBridge,
@@ -29,12 +27,8 @@ export {
   volumeMountPathOf,
 } from '../spec/app-traits.js';
 export type { FileMap, FileSpec, SecretDeclarations } from '../spec/common-spec.js';
-export { isDeepEqual, needsNewTasks } from '../spec/configuration.js';
-export {
-  describeDockerEngineRequirement,
-  dockerEngineOnlyFields,
-  needsDockerSemantics,
-} from '../spec/images/docker-requirements.js';
+export { isDeepEqual } from '../spec/configuration.js';
+export { describeDockerEngineRequirement, dockerEngineOnlyFields } from '../spec/images/docker-requirements.js';
 export { type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
 export {
   type BatchSettings,
@@ -56,22 +50,8 @@ export {
 } from '../spec/network/routes.js';
 export type { PodSpec } from '../spec/pod-spec.js';
 export { MAX_PRIORITY, MIN_PRIORITY, priorityOf } from '../spec/priority.js';
-export { type InstanceCount, instanceCountOf } from '../spec/rules/instance-count.js';
 export { maxLatenessMs } from '../spec/schedule/job-due-time.js';
-export {
-  defaultModeOf,
-  fileBytesOf,
-  hasFiles,
-  MAX_FILE_CONTENT_BYTES,
-  MAX_FILES,
-  mapFiles,
-  withoutContent,
-} from '../spec/secrets/file-map.js';
-export {
-  type SpecWithSecrets,
-  secretReferencesOf,
-  secretSourceOf,
-  usesSecretsOrFiles,
-} from '../spec/secrets/secret-references.js';
+export { hasFiles, MAX_FILE_CONTENT_BYTES, MAX_FILES, mapFiles, withoutContent } from '../spec/secrets/file-map.js';
+export { type SpecWithSecrets, secretReferencesOf, secretSourceOf } from '../spec/secrets/secret-references.js';
 export { type FieldError, type FieldPath, isSpecErrors, SpecErrors } from '../spec/spec-errors.js';
 export { formatWarning, isEmpty, type OnWarnings, withoutEmpty } from '../spec/warnings.js';

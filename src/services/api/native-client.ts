@@ -9,8 +9,8 @@ import type {
   PlanResponse,
   RunRequest,
 } from './changes.js';
+import type { SchedulerConnection, SchedulerRequest } from './connection/scheduler-connection.js';
 import type { AppResource, JobResource, RunResource } from './resources.js';
-import type { SchedulerConnection, SchedulerRequest } from './scheduler-connection.js';
 import { lacksNativeApi } from './services-error.js';
 import { MAX_WAIT_MS } from './wait-parameter.js';
 

@@ -6,6 +6,11 @@
 import { MesoError } from '../../base/error.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import type { GroupSettings } from '../spec/apps/read-group.js';
+import {
+  SchedulerConnection,
+  type SchedulerConnectionOptions,
+  type SchedulerRequest,
+} from './connection/scheduler-connection.js';
 import { HttpNativeClient, type NativeClient, withFallback } from './native-client.js';
 import type { Run, RunMember } from './records/jobs.js';
 import type { QueuedRun } from './records/queues.js';
@@ -24,7 +29,6 @@ import type {
   UsedFeaturesReport,
   VolumesReport,
 } from './reports.js';
-import { SchedulerConnection, type SchedulerConnectionOptions, type SchedulerRequest } from './scheduler-connection.js';
 
 /** An event from the scheduler's event stream. `type` is a Marathon or mesoctl event name. */
 export interface ServicesStreamEvent {

@@ -14,12 +14,16 @@ import type {
   PlanResponse,
   RunRequest,
 } from '../api/changes.js';
+import type {
+  SchedulerConnection,
+  SchedulerConnectionOptions,
+  SchedulerRequest,
+} from '../api/connection/scheduler-connection.js';
 import type { AppReadRequest, DeleteRequest, NativeClient, ReadRequest } from '../api/native-client.js';
 import type { Job, Run, RunMember } from '../api/records/jobs.js';
 import { jobIdFromRunId } from '../api/records/run-id.js';
 import type { AppReport, JobReport } from '../api/reports.js';
 import type { AppResource, JobResource, RunResource } from '../api/resources.js';
-import type { SchedulerConnection, SchedulerConnectionOptions, SchedulerRequest } from '../api/scheduler-connection.js';
 import type { Verdict } from '../api/verdict.js';
 import { describeObject, describePlannedObject, describeWarnings } from '../plan/describe-plan.js';
 import type { PlannedApp, PlannedJob, PlannedObject } from '../plan/plan-state.js';

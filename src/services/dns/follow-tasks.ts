@@ -8,7 +8,7 @@ import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
 import type { Access } from '../../client/access.js';
 import type { Address } from '../../net/address.js';
-import { readFeed } from '../api/read-feed.js';
+import { readFeed } from '../api/connection/read-feed.js';
 import type { ActiveScheduler } from '../shell/services.js';
 import type { HostResolver } from './host-resolver.js';
 import { type DnsFeedBatch, streamDnsTaskChanges } from './task-feed.js';

@@ -17,7 +17,7 @@ import { SchedulerClient, type SchedulerClientOptions } from '../../client/sched
 import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import { sameList } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { SERVICES_FRAMEWORK_NAME } from '../api/find-services.js';
+import { SERVICES_FRAMEWORK_NAME } from '../api/connection/find-services.js';
 import type { ServicesEvent } from '../core/protocol/protocol.js';
 import { FRAMEWORK_ID_PREFIX } from '../placement/reserved-resources.js';
 import type { ShellEffect } from './event-loop.js';

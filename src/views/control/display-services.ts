@@ -3,11 +3,11 @@
  * puts their display names into its reports.
  */
 
-import { findSchedulerConnection, type ServicesLookupOptions } from '../../services/api/find-client.js';
+import { findSchedulerConnection, type ServicesLookupOptions } from '../../services/api/connection/find-client.js';
+import type { SchedulerConnectionOptions } from '../../services/api/connection/scheduler-connection.js';
 import type { Run, RunMember } from '../../services/api/records/jobs.js';
 import type { ServiceProblem } from '../../services/api/records/problems.js';
 import type { AppListPage, AppReport, JobReport, ProblemsReport } from '../../services/api/reports.js';
-import type { SchedulerConnectionOptions } from '../../services/api/scheduler-connection.js';
 import { type RunMemberQuery, ServicesClient } from '../../services/api/services-client.js';
 import type { DisplayedHost } from '../fields/services/app-name.js';
 import type { AgentNameLookup } from '../model/agent-display-names.js';

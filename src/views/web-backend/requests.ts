@@ -6,7 +6,7 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { formatBytes } from '../../base/text/format.js';
-import { findServicesClient } from '../../services/api/find-client.js';
+import { findServicesClient } from '../../services/api/connection/find-client.js';
 import * as master from '../../wire/gen/master.js';
 import * as api from '../../wire/gen/mesoctl-api.js';
 import { decodeJsonValue, encodeJson } from '../../wire/json/json.js';

@@ -4,7 +4,7 @@
 import { userInfo } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { OperatorClient } from '../../../src/client/operator-client.js';
-import { waitForSchedulerAddress } from '../../../src/services/api/find-services.js';
+import { waitForSchedulerAddress } from '../../../src/services/api/connection/find-services.js';
 import type { Run } from '../../../src/services/api/records/jobs.js';
 import { ServicesClient } from '../../../src/services/api/services-client.js';
 import type { Daemon } from '../../harness/cluster.mjs';

@@ -21,6 +21,7 @@ const ALLOWED: readonly Import[] = [
   ['cli/services/run-services', 'value', 'services/main'],
   ['services/api/facade', 'value', 'services/spec/app'],
   ['services/api/client', 'lazy', 'services/compat/earlier'],
+  ['cli/job/flags', 'value', 'cli/oclif'],
   ['daemon/master/start', 'value', 'daemon/auth/keys'],
 ];
 
@@ -29,10 +30,11 @@ const FORBIDDEN: readonly (readonly [rule: string, ...Import])[] = [
   ['clients-use-the-api', 'cli/app/typed', 'type', 'services/core/model'],
   ['clients-use-the-api', 'commands/app/show', 'lazy', 'services/core/model'],
   ['clients-use-the-api', 'views/fields/app', 'value', 'services/spec/app'],
-  ['api-knows-no-scheduler', 'services/api/hidden', 'type', 'services/core/model'],
+  ['layer-services/api', 'services/api/hidden', 'type', 'services/core/model'],
   ['api-loads-compat-lazily', 'services/api/eager', 'value', 'services/compat/earlier'],
-  ['order-daemon-auth', 'daemon/auth/accounts', 'value', 'daemon/master/registry'],
-  ['order-daemon', 'daemon/unlisted/file', 'value', 'daemon/auth/keys'],
+  ['layer-daemon/auth', 'daemon/auth/accounts', 'value', 'daemon/master/registry'],
+  ['layer-daemon/master', 'daemon/master/new', 'value', 'daemon/unlisted/file'],
+  ['layer-cli/app', 'cli/app/deploy', 'lazy', 'cli/compose/project'],
 ];
 
 function checkImports(imports: readonly Import[]) {

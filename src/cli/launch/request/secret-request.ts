@@ -8,8 +8,7 @@ import {
 } from '../../../services/api/definition-rules.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { invalidFlagError } from '../../args/bad-flag.js';
-import { requireImageForPullSecret } from '../../secret/secret-edit.js';
-import type { SecretInput } from '../../secret/secret-input.js';
+import { requireImageForPullSecret, type SecretInput } from '../../secret/secret-input.js';
 import type { TaskRequest } from './task-request.js';
 
 /** Returns the request with the secrets and files. Throws BAD_INPUT naming the invalid flag. */

@@ -1,5 +1,5 @@
 /** Finds the app or job that a task belongs to. Pure. */
-import { SERVICES_FRAMEWORK_NAME } from '../../../services/api/find-services.js';
+import { SERVICES_FRAMEWORK_NAME } from '../../../services/api/connection/find-services.js';
 import { appIdFromInstanceId, parseTaskId } from '../../../services/api/records/instance-id.js';
 import { jobIdFromRunId, runIdFromTaskId } from '../../../services/api/records/run-id.js';
 import type { Framework } from '../../../wire/gen/mesoctl-api.js';

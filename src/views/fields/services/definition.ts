@@ -2,11 +2,15 @@
 
 import { stringify } from '../../../base/text/yaml.js';
 import { readApp, writeJob } from '../../../services/api/definition-formats.js';
-import { imageOptionsOfParameters, serializeApp, writePod } from '../../../services/api/definition-rules.js';
+import {
+  imageOptionsOfParameters,
+  instanceCountOf,
+  serializeApp,
+  writePod,
+} from '../../../services/api/definition-rules.js';
 import {
   type AppSpec,
   type ImageWorkload,
-  instanceCountOf,
   isDeepEqual,
   isSpecErrors,
   type JobSpec,

@@ -1,6 +1,6 @@
 /** Requests and polled lists with the credentials of a browser's user, and with a deadline. */
 import { withinTimeout } from '../../../client/within-timeout.js';
-import { findServicesClient } from '../../../services/api/find-client.js';
+import { findServicesClient } from '../../../services/api/connection/find-client.js';
 import type { ServicesClient } from '../../../services/api/services-client.js';
 import { deepEqualIgnoringUndefined } from '../../model/same-value.js';
 import type { ListPayload, ListRow, OperationSubscriptionRequest } from '../../web/operations-protocol.js';

@@ -2,7 +2,7 @@
 import { MesoError } from '../../../base/error.js';
 import { withinTimeout } from '../../../client/within-timeout.js';
 import { parseSecretName } from '../../../security/secrets/secret-rules.js';
-import { findServicesClient } from '../../../services/api/find-client.js';
+import { findServicesClient } from '../../../services/api/connection/find-client.js';
 import type { SecretUse } from '../../../services/api/reports.js';
 import type { ListSecrets, SetSecret } from '../../../wire/gen/mesoctl-secrets.js';
 import {

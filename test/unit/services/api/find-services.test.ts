@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { waitForSchedulerAddress } from '../../../../src/services/api/find-services.js';
+import { waitForSchedulerAddress } from '../../../../src/services/api/connection/find-services.js';
 import type * as extension from '../../../../src/wire/gen/mesoctl-api.js';
 
 const holding = (answer: Omit<extension.Response, 'type'>) => ({

@@ -3,8 +3,8 @@ import type { ServerResponse } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
 import { systemClock } from '../../../../src/base/system/clock.js';
+import { SchedulerConnection } from '../../../../src/services/api/connection/scheduler-connection.js';
 import { HttpNativeClient } from '../../../../src/services/api/native-client.js';
-import { SchedulerConnection } from '../../../../src/services/api/scheduler-connection.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import { FakeMaster } from '../../client/fake-master.js';
 

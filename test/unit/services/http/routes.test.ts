@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../../src/base/system/clock.js';
 import { createApprover } from '../../../../src/security/rules/create-approver.js';
-import { type FollowRoutesOptions, followRoutes } from '../../../../src/services/api/follow-routes.js';
+import { type FollowRoutesOptions, followRoutes } from '../../../../src/services/api/connection/follow-routes.js';
 import { routeFeedOf } from '../../../../src/services/http/extension/route-feed.js';
 import { startPort } from './fixture.js';
 import { POD, startSimulatedPort, WEB } from './simulated-port.js';

@@ -4,14 +4,14 @@
  * Invariant: only complete tables are yielded, so a lost connection never removes a route.
  */
 import { randomUUID } from 'node:crypto';
-import { MesoError } from '../../base/error.js';
-import { systemClock } from '../../base/system/clock.js';
-import { deferred } from '../../base/system/deferred.js';
-import { pause } from '../../base/system/pause.js';
-import type { Access } from '../../client/access.js';
-import type { Address } from '../../net/address.js';
+import { MesoError } from '../../../base/error.js';
+import { systemClock } from '../../../base/system/clock.js';
+import { deferred } from '../../../base/system/deferred.js';
+import { pause } from '../../../base/system/pause.js';
+import type { Access } from '../../../client/access.js';
+import type { Address } from '../../../net/address.js';
+import { compareRoutes, type IngressInfo, type Route, type RouteFeedLine, STREAM_LEASE_MS } from '../records/routes.js';
 import { type FeedRequest, readFeed, sendFeedRequest } from './read-feed.js';
-import { compareRoutes, type IngressInfo, type Route, type RouteFeedLine, STREAM_LEASE_MS } from './records/routes.js';
 
 export interface FollowRoutesOptions {
   /** Returns the active scheduler's address, or undefined if there is none. Called before each connection. */

@@ -1,9 +1,6 @@
 /** Implements `app deploy`. It loads the Compose converter only for a Compose file. */
 import type { ApplyResponse, PlanResponse } from '../../services/api/changes.js';
-import { invalidFlagError } from '../args/bad-flag.js';
-import type { ComposeDeployFlags } from '../compose/deploy-project.js';
-import { withServicesSession } from '../services/services-session.js';
-import type { Change } from './app-json.js';
+import type { Change } from '../app/app-json.js';
 import {
   applyAndWait,
   applyDocuments,
@@ -11,8 +8,11 @@ import {
   printChanges,
   printRecords,
   printWarnings,
-} from './apply-documents.js';
-import { definitionsOf, isComposeSource, readDefinitionSources } from './definition-files.js';
+} from '../app/apply-documents.js';
+import { definitionsOf, isComposeSource, readDefinitionSources } from '../app/definition-files.js';
+import { invalidFlagError } from '../args/bad-flag.js';
+import type { ComposeDeployFlags } from '../compose/deploy-project.js';
+import { withServicesSession } from '../services/services-session.js';
 
 /** Deploys the files and returns the exit status. */
 export async function deployFiles(paths: readonly string[], flags: ComposeDeployFlags): Promise<number> {

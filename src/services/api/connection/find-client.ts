@@ -1,9 +1,9 @@
 /** Creates a client of the active scheduler for the UIs, which do not treat a missing scheduler as an error. */
-import type { Access } from '../../client/access.js';
-import type { OperatorClient } from '../../client/operator-client.js';
+import type { Access } from '../../../client/access.js';
+import type { OperatorClient } from '../../../client/operator-client.js';
+import { ServicesClient } from '../services-client.js';
 import { lookUpSchedulerAddress } from './find-services.js';
 import type { SchedulerConnectionOptions } from './scheduler-connection.js';
-import { ServicesClient } from './services-client.js';
 
 export interface ServicesLookupOptions {
   /** Client of the masters, used to look up the scheduler's address. Only a caller that applies documents needs `listSecrets`. */

@@ -3,9 +3,9 @@
  * the original and the current scheduler honour idempotency keys. OUTCOME_UNKNOWN is superseded only by a response for
  * which the scheduler looked up the key.
  */
-import { MesoError } from '../../base/error.js';
-import { systemClock } from '../../base/system/clock.js';
-import { pause } from '../../base/system/pause.js';
+import { MesoError } from '../../../base/error.js';
+import { systemClock } from '../../../base/system/clock.js';
+import { pause } from '../../../base/system/pause.js';
 
 export interface RetryableRequest<T> {
   send(): Promise<T>;

@@ -1,10 +1,10 @@
 /** Finds the active services scheduler. Its address is the value of the `scheduler` lease. */
-import { MesoError } from '../../base/error.js';
-import { isRejection } from '../../base/rejection.js';
-import { pause } from '../../base/system/pause.js';
-import type { OperatorClient } from '../../client/operator-client.js';
-import { type Address, parseAddresses } from '../../net/address.js';
-import { SERVICES_NAMESPACE } from '../../wire/validation/store-call.js';
+import { MesoError } from '../../../base/error.js';
+import { isRejection } from '../../../base/rejection.js';
+import { pause } from '../../../base/system/pause.js';
+import type { OperatorClient } from '../../../client/operator-client.js';
+import { type Address, parseAddresses } from '../../../net/address.js';
+import { SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 
 const LEASE = { namespace: SERVICES_NAMESPACE, name: 'scheduler' };
 /** The framework name. Dashboards and Mesos-DNS names depend on it. */

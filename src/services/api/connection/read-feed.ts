@@ -1,10 +1,10 @@
 /** Reads one of the scheduler's feeds (`http/extension/feed-streams.ts`): a JSON value per line, and at least one line per second. */
 import { addAbortSignal } from 'node:stream';
-import { MesoError } from '../../base/error.js';
-import { type Access, accessForRole } from '../../client/access.js';
-import { type HttpResponse, sendRequest } from '../../client/http-request.js';
-import type { Address } from '../../net/address.js';
-import { readServicesError } from './services-error.js';
+import { MesoError } from '../../../base/error.js';
+import { type Access, accessForRole } from '../../../client/access.js';
+import { type HttpResponse, sendRequest } from '../../../client/http-request.js';
+import type { Address } from '../../../net/address.js';
+import { readServicesError } from '../services-error.js';
 
 export interface FeedRequest {
   /** The feed's name in error messages. */

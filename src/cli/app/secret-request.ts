@@ -1,9 +1,8 @@
 /** Applies the secret and file flags to the document of an app or job. Pure. */
 import type { FileMap, FileSpec } from '../../services/api/definitions.js';
-import { foreignSetting, setForeignSetting, type Workload } from '../app/foreign-settings.js';
-import { invalidFlagError } from '../args/bad-flag.js';
 import { directoryPrefix } from '../config-files/local-files.js';
-import type { SecretInput } from './secret-input.js';
+import { requireImageForPullSecret, type SecretInput } from '../secret/secret-input.js';
+import { foreignSetting, setForeignSetting, type Workload } from './foreign-settings.js';
 
 export function applySecretFlags(document: Workload, input: SecretInput): void {
   const { image } = document;
@@ -28,10 +27,6 @@ export function applySecretFlags(document: Workload, input: SecretInput): void {
     'volumes',
     volumes?.filter((one) => !('secret' in one && paths.includes(one.containerPath))),
   );
-}
-
-export function requireImageForPullSecret(input: SecretInput, hasImage: boolean): void {
-  if (input.pullSecret && !hasImage) throw invalidFlagError('--pull-secret', 'requires --image');
 }
 
 /** Returns how the document refers to a secret. That is its name, unless Marathon's `secrets` has a key for it or uses that name for another. */

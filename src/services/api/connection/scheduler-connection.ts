@@ -1,28 +1,28 @@
 /**
  * Sends HTTP requests to the active scheduler. Follows failovers, and retries a change with the same idempotency key.
  */
-import { MesoError } from '../../base/error.js';
-import { pause } from '../../base/system/pause.js';
-import { randomUuid } from '../../base/system/random.js';
-import { type Access, accessForRole } from '../../client/access.js';
+import { MesoError } from '../../../base/error.js';
+import { pause } from '../../../base/system/pause.js';
+import { randomUuid } from '../../../base/system/random.js';
+import { type Access, accessForRole } from '../../../client/access.js';
 import {
   ConnectionFailure,
   type HttpRequest,
   type HttpResponse,
   readBody,
   sendRequest,
-} from '../../client/http-request.js';
-import { type Address, formatAddress } from '../../net/address.js';
-import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
+} from '../../../client/http-request.js';
+import { type Address, formatAddress } from '../../../net/address.js';
+import type { SecretInfo } from '../../../wire/gen/mesoctl-secrets.js';
 import {
   CHANGE_MESSAGE_HEADER,
   encodeChangeMessage,
   IDEMPOTENCY_KEY_HEADER,
   IDEMPOTENCY_STATUS_HEADER,
   parseChangeWarnings,
-} from './headers.js';
+} from '../headers.js';
+import { isOutcomeUnknown, readServicesError } from '../services-error.js';
 import { isTimeout, type RetryableRequest, withRetries } from './retries.js';
-import { isOutcomeUnknown, readServicesError } from './services-error.js';
 
 export interface SchedulerConnectionOptions {
   readonly address: Address;
