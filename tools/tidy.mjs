@@ -1,5 +1,5 @@
-// Checks project rules that no linter covers: unfinished-work markers, focused tests, file length, a DESIGN.md per
-// source folder, broken references, and registry URLs in the lock file.
+// Checks project rules that no linter covers: unfinished-work markers, focused tests, decisions by message text, file
+// length, a DESIGN.md per source folder, broken references, and registry URLs in the lock file.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -26,7 +26,41 @@ function patternOf(glob) {
   return glob.replaceAll('.', '\\.').replaceAll('**/', '(.+/)?').replaceAll('*', '[^/]*');
 }
 
+/** The files that may classify a message, because its source gives nothing but text. Each names that source. */
+const MESSAGE_ADAPTERS = {
+  'src/base/error.ts': 'OpenSSL',
+  'src/base/text/source-position.ts': 'the position at the start of a message about a file',
+  'src/cli/ingress/traefik-process.ts': 'Traefik',
+  'src/cli/machine-needs.ts': "Node's module loader and the dynamic linker",
+  'src/client/response-error.ts': 'error responses and ERROR events of the Mesos APIs',
+  'src/client/task-exit.ts': 'the exit status in a Mesos task status',
+  'src/net/trust.ts': 'OpenSSL',
+  'src/runtime/docker/engine/docker-messages.ts': 'Docker',
+  'src/runtime/network/cni/cni-network.ts': 'the portmap plugin',
+  'src/runtime/provision/registry/transport.ts': 'OpenSSL',
+  'src/runtime/util/system-error.ts': "Node's system errors",
+  'src/services/api/services-error.ts': 'schedulers before 0.3.0',
+  'src/wire/download-progress.ts': 'the download progress in a Mesos task status',
+  'src/wire/json/json-parse.ts': "V8's JSON parser",
+};
+
+/** Matches a test of a message against a literal, a constant or a pattern. Comparing two messages is allowed. */
+const MESSAGE = String.raw`(?:\b\w*[mM]essage\b(?!\()|getErrorMessage\(\w+\))`;
+const MESSAGE_TEST = new RegExp(
+  [
+    String.raw`${MESSAGE}\??\.(?:includes|startsWith|endsWith|match|matchAll|search)\((?:['"\x60/]|[A-Z_]{3})`,
+    String.raw`\.(?:test|exec)\([^()]*${MESSAGE}`,
+    String.raw`(?<!typeof [\w.?]*)${MESSAGE} [!=]== '[^']`,
+  ].join('|'),
+);
+
 const RULES = [
+  {
+    in: /^src\/.*\.tsx?$/,
+    except: MESSAGE_ADAPTERS,
+    pattern: MESSAGE_TEST,
+    say: 'decision by message text: add a code or a detail where the message is created',
+  },
   {
     in: /^src\//,
     pattern: /\b(TODO|FIXME|XXX|HACK|not implemented|unimplemented yet)\b/i,
@@ -56,7 +90,7 @@ for (const path of files) {
   texts.set(name, text);
   const lines = text.split('\n');
   for (const rule of RULES) {
-    if (!rule.in.test(name)) continue;
+    if (!rule.in.test(name) || rule.except?.[name] !== undefined) continue;
     lines.forEach((line, index) => {
       if (rule.pattern.test(line)) problems.push(`${name}:${index + 1}: ${rule.say}`);
     });
