@@ -9,8 +9,8 @@ import { type BatchSettings, isSpecErrors } from '../../services/api/definitions
 import { DURATION, type JobDocument } from '../../services/api/documents.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import type { ServicesSession } from '../services/services-session.js';
-import { findRun, parseJobRunReference } from './job-name.js';
-import { fetchJob } from './show-job.js';
+import { findRun } from './job-name.js';
+import { fetchJobOf } from './show-job.js';
 
 const OUTCOMES = [
   ['after', 'success'],
@@ -59,9 +59,10 @@ export async function resolveRunConditions(
 ): Promise<RunRequest['after']> {
   const conditions: NonNullable<RunRequest['after']> = [];
   for (const [flag, on] of OUTCOMES)
-    for (const { job, run } of (flags[flag] ?? []).map(parseJobRunReference)) {
-      rejectJobList(flag, job);
-      const report = await fetchJob(job, session);
+    for (const target of flags[flag] ?? []) {
+      rejectJobList(flag, target);
+      const { report, run } = await fetchJobOf(target, session);
+      const job = report.spec.id;
       if (report.runs.length === 0)
         throw new MesoError('NOT_FOUND', `--${flag}: ${job} has no run to wait for`, {
           suggestions: [sh`mesoctl job run ${job} --detach`],

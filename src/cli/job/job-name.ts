@@ -1,9 +1,9 @@
-/** Resolves jobs by their exact ID, and runs by an ID prefix or suffix. */
+/** Resolves jobs by their name, with slashes or dots, and runs by an ID prefix or suffix. */
 
 import { MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
-import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE } from '../../services/api/definitions.js';
+import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE, jobIdOfName } from '../../services/api/definitions.js';
 import type { JobReport, RunReport } from '../../services/api/reports.js';
 
 /** Returns the job with the given name. Throws NOT_FOUND if there is none. */
@@ -11,27 +11,34 @@ export function findJob<Found extends { readonly spec: { readonly id: string } }
   jobs: readonly Found[],
   name: string,
 ): Found {
-  const found = jobs.find(({ spec }) => spec.id === name);
+  const found = jobs.find(({ spec }) => spec.id === jobIdOfName(name));
   if (found !== undefined) return found;
   const intended = findNearest(
-    name,
+    jobIdOfName(name),
     jobs.map(({ spec }) => spec.id),
   );
   const guess = intended === undefined ? '' : `. Did you mean "${intended}"?`;
   throw new MesoError('NOT_FOUND', `job "${name}" not found${guess}`, { suggestions: ['mesoctl job list'] });
 }
 
-/** Validates the ID of a job that may be created. A slash would change the API path. Throws BAD_INPUT. */
-export function checkJobId(id: string): void {
-  if (!ID_SEGMENT_PATTERN.test(id)) throw new MesoError('BAD_INPUT', `"${id}": ${INVALID_JOB_ID_MESSAGE}`);
+/** Returns the ID of a job that may be created. Throws BAD_INPUT. */
+export function parseJobName(name: string): string {
+  const id = jobIdOfName(name);
+  if (!ID_SEGMENT_PATTERN.test(id)) throw new MesoError('BAD_INPUT', `"${name}": ${INVALID_JOB_ID_MESSAGE}`);
+  return id;
 }
 
-/** Parses JOB or JOB/RUN. Throws BAD_INPUT. */
-export function parseJobRunReference(target: string): { readonly job: string; readonly run: string | undefined } {
-  const [job = '', run, ...more] = target.split('/');
-  if (job === '' || run === '' || more.length > 0)
+/** Splits JOB or JOB/RUN. A job's name may have slashes too, so the existing jobs decide. Throws BAD_INPUT. */
+export function parseJobRunReference(
+  target: string,
+  jobIds: readonly string[],
+): { readonly job: string; readonly run: string | undefined } {
+  const parts = target.split('/');
+  if (parts.includes(''))
     throw new MesoError('BAD_INPUT', `"${target}" is neither JOB nor JOB/RUN`, { suggestions: ['mesoctl job list'] });
-  return { job, run };
+  const job = parts.slice(0, -1).join('.');
+  const isRun = jobIds.includes(job) && !jobIds.includes(jobIdOfName(target));
+  return isRun ? { job, run: parts.at(-1) } : { job: target, run: undefined };
 }
 
 /** Finds a run by its ID, or by a unique prefix or suffix. Throws NOT_FOUND or AMBIGUOUS. */

@@ -24,10 +24,10 @@ import {
 import { ServicesWatch } from '../services/services-watch.js';
 import { type BatchFlags, parseBatchFlags, type RunConditionFlags, resolveRunConditions } from './batch-request.js';
 import { jobRunToJson } from './job-json.js';
-import { checkJobId, findRun, parseJobRunReference } from './job-name.js';
+import { findRun, parseJobName } from './job-name.js';
 import { type JobInput, jobRunArgs, newJobDocument, withJobFlags } from './job-request.js';
 import { MAX_RELAYED_RANKS, type RunOutputOptions, RunWatch } from './run-watch.js';
-import { fetchJob } from './show-job.js';
+import { fetchJobOf } from './show-job.js';
 
 export interface JobRunFlags extends ServicesSessionFlags, RunOutputOptions {
   readonly detach: boolean;
@@ -38,17 +38,17 @@ const ENV_ONLY = 'cannot change an existing job: use job schedule or app deploy'
 
 /** Runs the job and returns the exit status. `given` has the names of the task flags that the user set. */
 export function runJob(
-  id: string,
+  name: string,
   input: JobInput,
   given: readonly string[],
   flags: JobRunFlags & BatchFlags & RunConditionFlags,
 ): Promise<number> {
-  checkJobId(id);
+  const id = parseJobName(name);
   const settings = parseBatchFlags(flags);
   return withServicesSession(flags, async (session) => {
     const { services } = session;
     const known = await send(session, (signal) => services.job(id, signal));
-    const others = given.filter((name) => name !== 'env' && name !== 'env-file');
+    const others = given.filter((flag) => flag !== 'env' && flag !== 'env-file');
     if (known !== undefined && others.length > 0) throw new MesoError('BAD_INPUT', `--${others[0]}: ${ENV_ONLY}`);
     if (known === undefined && input.words.length === 0 && input.image === undefined)
       throw new MesoError('NOT_FOUND', `job "${id}" not found`, {
@@ -72,9 +72,8 @@ export function runJob(
 
 /** Retries `target`, which is JOB/RUN, or JOB for its last run. Returns the exit status. */
 export function retryJob(target: string, flags: JobRunFlags): Promise<number> {
-  const { job, run } = parseJobRunReference(target);
   return withServicesSession(flags, async (session) => {
-    const report = await fetchJob(job, session);
+    const { report, run } = await fetchJobOf(target, session);
     const { id: name } = run === undefined ? lastFailed(report) : findRun(report, run);
     const retry = { kind: 'run', name, action: 'retry', ...attachmentOf(flags) } as const;
     return followNewRun(session, flags, () => send(session, (signal) => session.services.native.act(retry, signal)));

@@ -13,7 +13,7 @@ import { parseDurationFlag } from '../app/container-request.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import { type ServicesSessionFlags, send, withServicesSession } from '../services/services-session.js';
 import { type BatchFlags, parseBatchFlags, rejectJobList } from './batch-request.js';
-import { checkJobId } from './job-name.js';
+import { parseJobName } from './job-name.js';
 import { type JobInput, newJobDocument, withJobFlags } from './job-request.js';
 import { fetchJob } from './show-job.js';
 
@@ -28,8 +28,8 @@ export interface JobScheduleFlags extends ServicesSessionFlags, BatchFlags {
 
 const TIMES_SHOWN = 3;
 
-export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags): Promise<void> {
-  checkJobId(id);
+export function scheduleJob(name: string, input: JobInput, flags: JobScheduleFlags): Promise<void> {
+  const id = parseJobName(name);
   validateTrigger(flags);
   const { after, cron } = flags;
   for (const parent of after ?? []) rejectJobList('after', parent);

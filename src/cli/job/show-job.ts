@@ -55,20 +55,30 @@ export function showJob(name: string, flags: AppShowFlags): Promise<void> {
   });
 }
 
-/** Fetches a job with all its runs. Throws NOT_FOUND. */
-export async function fetchJob(name: string, { cluster, services }: ServicesSession): Promise<JobReport> {
+/** Fetches a job with all its runs. `run` is set if `target` is JOB/RUN. Throws NOT_FOUND. */
+export function fetchJobOf(
+  target: string,
+  { cluster, services }: ServicesSession,
+): Promise<{ readonly report: JobReport; readonly run: string | undefined }> {
   return withinTimeout(cluster.timeoutMs, 'the job', async (signal) => {
-    const { spec } = findJob(await services.jobs(signal), name);
-    const report = await services.job(spec.id, signal);
-    if (report === undefined) throw new MesoError('NOT_FOUND', `job "${name}" no longer exists`);
-    return report;
+    const jobs = await services.jobs(signal);
+    const { job, run } = parseJobRunReference(
+      target,
+      jobs.map(({ spec }) => spec.id),
+    );
+    const report = await services.job(findJob(jobs, job).spec.id, signal);
+    if (report === undefined) throw new MesoError('NOT_FOUND', `job "${job}" no longer exists`);
+    return { report, run };
   });
+}
+
+export async function fetchJob(id: string, session: ServicesSession): Promise<JobReport> {
+  return (await fetchJobOf(id, session)).report;
 }
 
 /** Fetches JOB with all its runs, or JOB/RUN with only that run. Throws NOT_FOUND. */
 export async function fetchJobOrRun(target: string, session: ServicesSession): Promise<JobReport> {
-  const { job, run } = parseJobRunReference(target);
-  const report = await fetchJob(job, session);
+  const { report, run } = await fetchJobOf(target, session);
   if (run === undefined) return report;
   const found = findRun(report, run);
   return { ...report, runs: [found], verdict: found.verdict };

@@ -13,9 +13,9 @@ import { confirm } from '../input/confirm.js';
 import type { ServicesWatch } from '../services/services-watch.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
 import { jobRunToJson } from './job-json.js';
-import { findRun, parseJobRunReference } from './job-name.js';
+import { findRun } from './job-name.js';
 import { watchRuns } from './run-job.js';
-import { fetchJob } from './show-job.js';
+import { fetchJobOf } from './show-job.js';
 
 export interface JobStopFlags extends JobDeleteFlags {
   readonly detach: boolean;
@@ -23,11 +23,11 @@ export interface JobStopFlags extends JobDeleteFlags {
 
 /** Stops `target`, which is JOB/RUN, or JOB for all its active runs. Returns the exit status. */
 export function stopJob(target: string, flags: JobStopFlags): Promise<number> {
-  const { job, run } = parseJobRunReference(target);
   return withChangeSession(flags, async (change) => {
     const { interrupts, session, timeoutMs } = change;
     const { console, services } = session;
-    const report = await fetchJob(job, session);
+    const { report, run } = await fetchJobOf(target, session);
+    const job = report.spec.id;
     const runs = (run === undefined ? report.runs : [findRun(report, run)]).filter(isRunActive);
     if (runs.length === 0)
       console.printMessage(run === undefined ? `${job} has no active runs.` : `${target} has already finished.`);

@@ -9,6 +9,7 @@ export {
   ID_SEGMENT_PATTERN,
   INVALID_JOB_ID_MESSAGE,
   isWithinGroup,
+  jobIdOfName,
   parentGroupId,
   validateAppId,
 } from '../spec/app-id.js';

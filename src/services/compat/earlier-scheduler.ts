@@ -33,13 +33,12 @@ import { requireUsableSecrets, secretNamesOf } from '../plan/require-secrets.js'
 import { toAppResource, toJobResource, toRunResource } from '../plan/to-resource.js';
 import { verdictOf } from '../plan/verdict.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
-import { absoluteId, segmentsOf } from '../spec/app-id.js';
+import { absoluteId, jobIdOfName, segmentsOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { jobImageOptionsOf, toAppRequest, toJobRequest } from '../spec/files/write-files.js';
 import { definedImageOptionKeys } from '../spec/images/image-options.js';
 import { ROOT_USER } from '../spec/images/image-semantics.js';
 import type { JobSpec } from '../spec/job-spec.js';
-import { jobIdOfName } from '../spec/native/expand-document.js';
 import { newFeaturesOfApp, newFeaturesOfJob } from '../spec/rules/definition-features.js';
 import { buildInstanceCountRequest } from '../spec/rules/instance-count.js';
 

@@ -60,3 +60,8 @@ export function instanceIdPrefix(id: string): string {
 export function taskNameOf(id: string): string {
   return segmentsOf(id).reverse().join('.');
 }
+
+/** Returns the stored id of a job: `shop.migrate` for `shop/migrate`. */
+export function jobIdOfName(name: string): string {
+  return name.replace(/^\//, '').replaceAll('/', '.');
+}

@@ -1,6 +1,6 @@
 /** Tests how references to job runs are resolved. */
 import { expect, test } from 'vitest';
-import { checkJobId, findRun, parseJobRunReference } from '../../../src/cli/job/job-name.js';
+import { findRun, parseJobName, parseJobRunReference } from '../../../src/cli/job/job-name.js';
 import type { JobReport } from '../../../src/services/api/reports.js';
 
 const IDS = ['report.20260103T020000Z-k3x9ab', 'report.20260103T020000Z', 'report.20260102T020000Z'];
@@ -21,10 +21,24 @@ test('rejects a reference that matches several runs or none', () => {
   expect(() => findRun(report, '2025')).toThrow('report has no run 2025');
 });
 
-test.each(['report/', '/run', 'report/a/b'])('%s is refused: an empty variable must not mean all runs', (target) => {
-  expect(() => parseJobRunReference(target)).toThrow('is neither JOB nor JOB/RUN');
+test.each(['report/', '/run', 'report//b'])('%s is refused: an empty variable must not mean all runs', (target) => {
+  expect(() => parseJobRunReference(target, ['report'])).toThrow('is neither JOB nor JOB/RUN');
 });
 
-test.each(['', 'shop/report', 'Report'])('rejects "%s" as a job id', (id) => {
-  expect(() => checkJobId(id)).toThrow('a job id must consist of a-z');
+test.each([
+  ['shop/report', 'shop/report', undefined],
+  ['shop/k3x9ab', 'shop', 'k3x9ab'],
+  ['shop/report/k3x9ab', 'shop.report', 'k3x9ab'],
+  ['shop.report/k3x9ab', 'shop.report', 'k3x9ab'],
+  ['blog/report', 'blog/report', undefined],
+])('%s names the job %s and the run %s', (target, job, run) => {
+  expect(parseJobRunReference(target, ['shop', 'shop.report'])).toEqual({ job, run });
+});
+
+test.each(['', 'shop/', 'Report'])('rejects "%s" as a job id', (name) => {
+  expect(() => parseJobName(name)).toThrow('a job id must consist of a-z');
+});
+
+test('accepts both spellings of a name', () => {
+  expect(['shop/report', 'shop.report'].map(parseJobName)).toEqual(['shop.report', 'shop.report']);
 });

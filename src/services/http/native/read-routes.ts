@@ -14,8 +14,7 @@ import {
   toVolumeResource,
 } from '../../plan/to-resource.js';
 import { verdictOf } from '../../plan/verdict.js';
-import { absoluteId } from '../../spec/app-id.js';
-import { jobIdOfName } from '../../spec/native/expand-document.js';
+import { absoluteId, jobIdOfName } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { buildAppReport, buildInstanceReports } from '../extension/apps.js';
 import { buildJobReport, buildRunReport, pageOfMembers } from '../extension/jobs.js';

@@ -2,7 +2,9 @@
  * Expands a native document to the request that the readers of apps, pods and jobs accept. Those readers keep some settings that a request omits. A
  * document is the whole definition, so it resets them with null. Pure.
  */
+
 import { withoutUndefined } from '../../../base/json-object.js';
+import { jobIdOfName } from '../app-id.js';
 import type { AppNetwork, AppSpec } from '../app-spec.js';
 import { isSingleInstance } from '../app-traits.js';
 import { defaultStrategy } from '../apps/complete-app.js';
@@ -38,11 +40,6 @@ export const NO_HEALTH_CHECK = { key: 'no-healthcheck', value: 'true' };
 export function expandDocument(document: NativeDocument, draft: RequestDraft): Json {
   if (document.kind === 'job') return expandJob(document, draft);
   return withDeclaredSecrets(document.kind === 'app' ? expandApp(document, draft) : expandPod(document, draft));
-}
-
-/** Returns the stored id of a job: `shop.migrate` for `shop/migrate`. */
-export function jobIdOfName(name: string): string {
-  return name.replace(/^\//, '').replaceAll('/', '.');
 }
 
 function expandApp(app: AppDocument, draft: RequestDraft): Json {

@@ -3,7 +3,7 @@
 import { isJsonObject } from '../../../base/json-object.js';
 import { validateRole } from '../../../wire/validation/roles.js';
 import type { CallerDefaults } from '../account-defaults.js';
-import { absoluteId } from '../app-id.js';
+import { absoluteId, jobIdOfName } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { readAppOrPod } from '../apps/read-pod.js';
 import { isDeepEqual } from '../configuration.js';
@@ -18,7 +18,7 @@ import { readSchedules } from '../schedule/read-schedules.js';
 import { type FieldError, isSpecErrors, SpecErrors } from '../spec-errors.js';
 import type { OnWarnings } from '../warnings.js';
 import type { NativeDocument } from './document-schema.js';
-import { expandDocument, jobIdOfName } from './expand-document.js';
+import { expandDocument } from './expand-document.js';
 import { parseDocument, type TextAt } from './parse-document.js';
 import { toNativeDocument } from './print-document.js';
 import { type Json, RequestDraft } from './request-draft.js';
