@@ -7,6 +7,7 @@ import { vi } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import type { ProbeResult, ProbeTarget } from '../../../../src/services/core/protocol/protocol.js';
 import { buildScope } from '../../../../src/services/core/read/build-scope.js';
+import { DEFAULT_STABILITY_PERIOD_MS } from '../../../../src/services/plan/failure-streak.js';
 import { Prober } from '../../../../src/services/shell/prober.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type { GroupSettings } from '../../../../src/services/spec/apps/read-group.js';
@@ -143,7 +144,11 @@ export const SCENARIOS: Readonly<Record<string, (spec: AppSpec) => unknown>> = {
   'secret change': (spec) => {
     const timeline = new Timeline();
     timeline.world.secrets.set('s', 'old');
-    timeline.deploy([spec]).run(4).world.secrets.set('s', 'new');
+    // An update of a secret waits for the end of the stability period.
+    timeline
+      .deploy([spec])
+      .run(4 + DEFAULT_STABILITY_PERIOD_MS / 1_000)
+      .world.secrets.set('s', 'new');
     return timeline.run(4).events;
   },
   // A service port has no effect on the task. It is only assigned, and published for load balancers.
