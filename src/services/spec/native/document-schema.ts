@@ -96,7 +96,11 @@ const health = fields({
   cmd: key(nonEmptyText, 'Runs this shell command in the container, and passes if it exits with 0.'),
   port: key(z.union([port.min(1), portName]), 'The name or number of the port. The default is the first port.'),
   interval: key(duration, 'The time between checks.', '10s'),
-  timeout: key(duration, 'The time limit of one check. In a pod it must be less than `interval`.', '20s'),
+  timeout: key(
+    duration,
+    'The time limit of one check. In a pod it must be less than `interval`, or 1s, and the default is shortened to fit.',
+    '20s',
+  ),
   failures: key(
     count,
     'The limit of consecutive failures, which [replaces the instance](docs/apps.md#health-checks). 0 means no limit.',

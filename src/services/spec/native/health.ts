@@ -55,7 +55,7 @@ export function expandPodHealth(
   });
 }
 
-/** In a pod, the timeout must be less than the interval. */
+/** In a pod, the timeout must be less than the interval, unless both are 1 s. */
 function defaultPodTimeout(interval = DEFAULTS.interval): number {
   return Math.max(1, Math.min(DEFAULTS.timeout, interval - 1));
 }

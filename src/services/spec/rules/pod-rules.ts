@@ -199,7 +199,9 @@ function* validateCheck(check: PodCheck | undefined, { endpoints }: PodContainer
       yield { at: [...at, kind, 'endpoint'], why: `the container has no endpoint named "${wanted}"` };
   }
   yield* validateCommand(check.exec?.command, [...at, 'exec', 'command']);
-  if (check.timeoutSeconds >= check.intervalSeconds)
+  // Unlike Marathon, allow the shortest timeout with the shortest interval. The only smaller one, 0, means no limit.
+  const isShortest = check.timeoutSeconds === 1 && check.intervalSeconds === 1;
+  if (check.timeoutSeconds >= check.intervalSeconds && !isShortest)
     yield {
       at: [...at, 'timeoutSeconds'],
       why: `must be less than "intervalSeconds", but is ${check.timeoutSeconds}`,

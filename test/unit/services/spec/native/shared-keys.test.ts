@@ -136,6 +136,7 @@ const ROWS: readonly Row[] = [
     'job',
     { ports: { a: 1, b: 2 } },
   ],
+  ['health', { cmd: 'ok', interval: '1s' }, ({ task }) => task.health_check?.interval_seconds, 1, 'job'],
   ['tty', true, ({ task }) => task.container?.tty_info, {}, 'job'],
   ['workdir', '/w', hasLabel(/workdir.*\/w/), true, 'pod'],
   ['groups', ['audio'], hasLabel(/group-add.*audio/), true, 'pod'],
