@@ -96,6 +96,20 @@ describe('receipts', () => {
     expect([receipts.find('k98'), receipts.find('k99')]).toEqual([undefined, receipt('k99')]);
   });
 
+  test.each([
+    ['bytes', 2_000, 100],
+    ['number', 2 ** 30, 10_001],
+  ])('of one owner survive when another exhausts their %s, also after a takeover', (_, budgetBytes, count) => {
+    const own = { ...receipt('own'), owner: 'a' };
+    const stored = [...new IdempotencyReceipts([], 0).add(own, budgetBytes, 0)];
+    const receipts = new IdempotencyReceipts(
+      stored.flatMap(([key, value]) => (value ? { key, value } : [])),
+      0,
+    );
+    for (let at = 0; at < count; at++) receipts.add({ ...receipt(`k${at}`), owner: 'b' }, budgetBytes, at);
+    expect([receipts.find('own'), receipts.find('k0')]).toEqual([own, undefined]);
+  });
+
   test('drop a large body instead of other receipts', () => {
     const receipts = new IdempotencyReceipts([], 0);
     receipts.add(receipt('small'), 2_000, 0);

@@ -26,7 +26,7 @@ export interface DurableRequest {
 
 /** A route handler. Returns undefined if it has sent its own response, such as a stream. */
 type Route = () => Reply | Promise<Reply | undefined> | undefined;
-type RequestIdentity = Pick<IdempotencyReceipt, 'fingerprint' | 'key'>;
+type RequestIdentity = Pick<IdempotencyReceipt, 'fingerprint' | 'key' | 'owner'>;
 
 const BAD_KEY = new ErrorReply(
   400,
@@ -74,7 +74,8 @@ async function runOnce(request: DurableRequest, route: Route, givenKey: string):
   while (running.has(key)) await running.get(key);
   const receipt = services.findReceipt(key);
   if (receipt !== undefined) return receipt.fingerprint === fingerprint ? replay(services, receipt) : REUSED_KEY;
-  const reply = run(request, route, { fingerprint, key });
+  const { roles } = exchange.caller;
+  const reply = run(request, route, { fingerprint, key, owner: roles && digest(roles.toSorted()) });
   const release = () => running.delete(key);
   running.set(key, reply.then(release, release));
   return reply;
