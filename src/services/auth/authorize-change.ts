@@ -39,8 +39,8 @@ export function authorizeAppChanges(
 export function authorizeJobChange(permissions: Permissions, jobs: JobsView, change: JobChange): string | undefined {
   const id = jobIdInChange(change);
   const current = jobs.jobs.get(id)?.spec.run;
-  const run = 'runId' in change ? jobs.runsOf(id).find((one) => one.id === change.runId)?.spec.run : undefined;
-  const existing = [current, run].filter((one) => one !== undefined);
+  const run = 'runId' in change ? jobs.findRun(change.runId) : undefined;
+  const existing = [current, run?.jobId === id ? run.spec.run : undefined].filter((one) => one !== undefined);
   for (const workload of existing) {
     const reason = permissions.whyNotStop(workload);
     if (reason !== undefined) return permissions.maySee(workload) ? reason : forbiddenIdMessage(id);

@@ -45,7 +45,9 @@ export function jobChangeWarnings(changes: readonly JobChange[], view: JobsView,
     before: view.jobs.get(spec.id)?.spec.run,
   }));
   const stored = () => Array.from(view.jobs.values(), ({ spec }) => ({ spec, workload: spec.run }));
-  return [...rootWarnings(changed), ...dnsWarnings(changed, stored, permissions)];
+  // A temporary job has a random name, so each unnamed run is spared the comparison with all jobs.
+  const isTemporary = changes.some((change) => change.type === 'put-job' && change.isTemporary === true);
+  return [...rootWarnings(changed), ...(isTemporary ? [] : dnsWarnings(changed, stored, permissions))];
 }
 
 /** Warns when an image begins to run as the host's root by default. The image's USER is known only to the agent. */

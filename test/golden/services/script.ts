@@ -45,7 +45,6 @@ import type {
 } from '../../../src/services/core/protocol/protocol.js';
 import { appStatusOf } from '../../../src/services/core/read/problems.js';
 import { buildAppReport } from '../../../src/services/http/extension/apps.js';
-import { deploymentsByApp } from '../../../src/services/http/marathon/app-list.js';
 import { verdictOf } from '../../../src/services/plan/verdict.js';
 import type { AppSpec, RolloutSpec } from '../../../src/services/spec/app-spec.js';
 import { withInstanceCount } from '../../../src/services/spec/apps/scaled-app.js';
@@ -195,8 +194,7 @@ export class ServicesScript implements GoldenScript {
     const world = this.#world;
     world.settle();
     const { view } = world.core;
-    const deployments = deploymentsByApp(view).get(id);
-    const app = buildAppReport(view, assertPresent(view.apps.get(id), id), deployments, world.unixMs);
+    const app = buildAppReport(view, assertPresent(view.apps.get(id), id), world.unixMs);
     const version = app.versions.find((one) => String(one.number) === number)?.version;
     const { code, message } = version === undefined ? app.verdict : verdictOf({ kind: 'change', app, version });
     const label = version === undefined ? `${app.state}, ${app.ready} ready` : `v${number}`;

@@ -46,7 +46,7 @@ function startWorld(healthChecks: AppSpec['healthChecks']) {
   const report = (id: string) => {
     const { view } = world.core;
     const app = assertPresent(view.apps.get(id), 'the app exists');
-    return { ...buildAppReport(view, app, [], world.unixMs), instances: buildInstanceReports(view, app, world.unixMs) };
+    return { ...buildAppReport(view, app, world.unixMs), instances: buildInstanceReports(view, app, world.unixMs) };
   };
   const published = () =>
     instances()

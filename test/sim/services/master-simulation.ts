@@ -107,7 +107,7 @@ export class MasterSimulation {
 
   whyApp(id: string): Promise<WhyExplanation> {
     const { view } = this.world.core;
-    const report = buildAppReport(view, assertPresent(view.apps.get(id), 'the app exists'), [], this.world.unixMs);
+    const report = buildAppReport(view, assertPresent(view.apps.get(id), 'the app exists'), this.world.unixMs);
     return explainApp(report, this.#client, new AbortController().signal);
   }
 

@@ -33,7 +33,7 @@ function start() {
     const { view } = world.core;
     const app = assertPresent(view.apps.get('/web'), 'it is deployed');
     const instances = buildInstanceReports(view, app, world.unixMs);
-    return { ...buildAppReport(view, app, [], world.unixMs), instances, endedTasks: view.endedTasksOf('/web') };
+    return { ...buildAppReport(view, app, world.unixMs), instances, endedTasks: view.endedTasksOf('/web') };
   };
   const update = (state: mesos.TaskState, more: Partial<mesos.TaskStatus> = {}) => {
     world.cluster.update(assertPresent(report().instances[0], 'it has one').taskId, state, more);

@@ -56,6 +56,7 @@ function viewOf({
     versionsOf: () => [app],
     awaySinceOf: () => undefined,
     rolloutOf: () => rollout && { to: VERSION, instancesBefore: 0, progressAt: NOW - 1_000, ...rollout },
+    lockOf: () => undefined,
     waitOf: () => wait && { count: 1, since: NOW - 1_000, delayLeftMs: 0, offers: { rejects: [] }, ...wait },
     lastFailureOf: () => (failedAgoMs === undefined ? undefined : failure),
     reservationsOf: () => (obstacle === undefined ? [] : [{ instanceId: 'i0', place: PLACE, obstacle }]),

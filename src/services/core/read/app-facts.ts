@@ -9,7 +9,7 @@ import { findHeldInstance } from '../decisions/restart-blockers.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';
 import { findSecretAwaitedByApp } from './secret-reports.js';
 
-export function appFactsOf(view: ServicesView, app: App, now: number, deployments: readonly string[] = []): AppFacts {
+export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts {
   const { isDeleting, lastConfigChangeAt, spec } = app;
   const instances = [...view.instancesOf(spec.id).values()]
     .filter((instance) => isLiveInstance(spec, instance))
@@ -24,7 +24,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number, deployment
     isDeleting,
     isUnproven: app.isUnproven === true,
     isFirstVersion: (app.number ?? view.versionsOf(spec.id).length) === 1,
-    deployments,
+    deployments: deploymentsOf(view, spec.id),
     instances,
     wanted: desiredInstancesOf(view, spec),
     ready: instances.filter(isReadyInstance).length,
@@ -37,6 +37,12 @@ export function appFactsOf(view: ServicesView, app: App, now: number, deployment
     updateBlocker: spec.allAgents && view.updateBlockerOf(spec.id),
     reservations: view.reservationsOf(spec.id),
   };
+}
+
+/** Returns the deployment that lists the app, even if the app's own step has finished. Reports show it as a list. */
+export function deploymentsOf(view: ServicesView, appId: string): readonly string[] {
+  const lock = view.lockOf(appId);
+  return lock === undefined ? [] : [lock];
 }
 
 export function isReadyInstance({ isReady, phase }: Instance): boolean {

@@ -52,10 +52,9 @@ interface AppSnapshot extends AppFacts {
   readonly verdict: Verdict;
 }
 
-/** Computes an app's status. `deployments` are those that list the app, even if the app's own step has finished. */
-export function appStatusOf(view: ServicesView, app: App, now: number, deployments: readonly string[] = []): AppStatus {
-  const facts = appFactsOf(view, app, now, deployments);
-  const { instances, outdated = 0, rollout } = facts;
+export function appStatusOf(view: ServicesView, app: App, now: number): AppStatus {
+  const facts = appFactsOf(view, app, now);
+  const { deployments, instances, outdated = 0, rollout } = facts;
   const verdict = verdictOf({ kind: 'app', app: facts, now });
   const ready = instances.filter(isReadyInstance);
   if (app.isDeleting) return { verdict, state: 'deleting', ready, outdated: 0, problem: undefined };

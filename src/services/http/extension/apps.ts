@@ -9,7 +9,7 @@ import type { AppHistory, AppListPage, AppReport } from '../../api/reports.js';
 import { reportTargets } from '../../core/decisions/report-targets.js';
 import { findHeldInstance } from '../../core/decisions/restart-blockers.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
-import { asReported } from '../../core/read/app-facts.js';
+import { asReported, deploymentsOf } from '../../core/read/app-facts.js';
 import { appStatusOf } from '../../core/read/problems.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../../core/read/secret-reports.js';
 import { findReachableEndpoint } from '../../placement/task/task-addresses.js';
@@ -17,7 +17,6 @@ import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import { mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import type { ApiRequest } from '../api-request.js';
 import { forEachInTimeSlices, toJsonArrayInTimeSlices } from '../in-slices.js';
-import { deploymentsByApp } from '../marathon/app-list.js';
 import { appNotFoundReply, ErrorReply, jsonReply, type Reply } from '../reply.js';
 import { routeFeedOf } from './route-feed.js';
 
@@ -26,20 +25,18 @@ const MAX_ADDRESSES = 20;
 export async function listApps({ query, permissions, services }: ApiRequest): Promise<Reply> {
   const { view } = services;
   const apps = [...view.apps.values()].filter(({ spec }) => permissions.maySee(spec));
-  const deployments = deploymentsByApp(view);
   const first = query.get('first');
   if (first !== null) {
     if (!/^\d{1,4}$/.test(first)) return new ErrorReply(422, '"first" must be an integer from 0 to 9999');
-    return jsonReply(await firstApps(view, apps, deployments, { first: Number(first), text: query.get('text') ?? '' }));
+    return jsonReply(await firstApps(view, apps, { first: Number(first), text: query.get('text') ?? '' }));
   }
-  const write = (app: App) => [buildAppReport(view, app, deployments.get(app.spec.id))];
+  const write = (app: App) => [buildAppReport(view, app)];
   return { status: 200, body: await toJsonArrayInTimeSlices(apps, write, { before: '{"apps":[', after: ']}' }) };
 }
 
 async function firstApps(
   view: ServicesView,
   apps: readonly App[],
-  deployments: ReadonlyMap<string, readonly string[]>,
   { first, text }: { readonly first: number; readonly text: string },
 ): Promise<AppListPage> {
   const fits = appFilter(text);
@@ -48,14 +45,14 @@ async function firstApps(
   let complete = 0;
   await forEachInTimeSlices(apps, (app) => {
     const { id } = app.spec;
-    const { problem, ready, state } = appStatusOf(view, app, now, deployments.get(id));
+    const { problem, ready, state } = appStatusOf(view, app, now);
     const listed = { id, app, state, problem };
     if (app.isDeleting || ready.length >= desiredInstancesOf(view, app.spec)) complete += 1;
     if (fits(listed)) found.push(listed);
   });
   const page = found.sort(compareApps).slice(0, first);
   return {
-    apps: page.map(({ app, id }) => buildAppReport(view, app, deployments.get(id))),
+    apps: page.map(({ app }) => buildAppReport(view, app)),
     total: apps.length,
     complete,
     fitting: found.length,
@@ -71,7 +68,7 @@ export function showApp({ permissions, services }: ApiRequest, id: string): Repl
   const reservations = view.reservationsOf(id).filter((reservation) => permissions.maySee(reservation));
   const routes = app.spec.routes && routeFeedOf(services).report(permissions, id).routes;
   return jsonReply({
-    ...buildAppReport(view, app, deploymentsByApp(view).get(id), now),
+    ...buildAppReport(view, app, now),
     spec: app.spec,
     instances: buildInstanceReports(view, app, now),
     targets: reportTargets(view, app),
@@ -107,14 +104,9 @@ export function showHistory({ permissions, services: { view } }: ApiRequest, id:
 }
 
 /** Builds an app's report, without file contents. Apps that are being deleted have one too, so users can follow the deletion. */
-export function buildAppReport(
-  view: ServicesView,
-  app: App,
-  deployments: readonly string[] = [],
-  now = Date.now(),
-): AppReport {
+export function buildAppReport(view: ServicesView, app: App, now = Date.now()): AppReport {
   const { id } = app.spec;
-  const { outdated, problem, ready, state, verdict } = appStatusOf(view, app, now, deployments);
+  const { outdated, problem, ready, state, verdict } = appStatusOf(view, app, now);
   const claim = view.scopes.claimsOf(id).find(({ scope }) => scope.name === app.spec.scope);
   return {
     id,
@@ -129,7 +121,7 @@ export function buildAppReport(
     problem,
     by: app.by,
     addresses: ready.flatMap((instance) => addressOf(view, app, instance) ?? []).slice(0, MAX_ADDRESSES),
-    deployments,
+    deployments: deploymentsOf(view, id),
     scope: claim && { name: claim.scope.name, names: claim.names, address: claim.address },
     rollout: view.rolloutOf(id),
     updateBlocker: app.spec.allAgents && view.updateBlockerOf(id),

@@ -17,7 +17,6 @@ import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
 import { routesOf } from '../../spec/network/routes.js';
 import type { ApiRequest } from '../api-request.js';
 import { forEachInTimeSlices } from '../in-slices.js';
-import { deploymentsByApp } from '../marathon/app-list.js';
 import { jsonReply, type Reply } from '../reply.js';
 import { buildAppReport } from './apps.js';
 import { buildJobListEntry } from './jobs.js';
@@ -28,7 +27,6 @@ const MAX_OVERVIEW_ROWS = 12;
 interface AssessedApp extends AppStatus {
   readonly id: string;
   readonly app: App;
-  readonly deployments: readonly string[] | undefined;
 }
 
 interface AssessedJob {
@@ -40,12 +38,10 @@ export async function listProblems(request: ApiRequest): Promise<Reply> {
   const { permissions, query, services } = request;
   const { view } = services;
   const now = Date.now();
-  const deployments = deploymentsByApp(view);
   const apps: AssessedApp[] = [];
   await forEachInTimeSlices(view.apps.values(), (app) => {
     const { id } = app.spec;
-    if (permissions.maySee(app.spec))
-      apps.push({ id, app, deployments: deployments.get(id), ...appStatusOf(view, app, now, deployments.get(id)) });
+    if (permissions.maySee(app.spec)) apps.push({ id, app, ...appStatusOf(view, app, now) });
   });
   const jobs: AssessedJob[] = [];
   await forEachInTimeSlices(services.jobs.jobs.values(), (job) => {
@@ -80,7 +76,7 @@ function buildOverview(
     .flatMap(({ app, id, ready }) => routesOf(app.spec).map(({ key }) => ({ key, app: id, ready: ready.length })));
   return {
     apps: {
-      ...headOf(apps, ({ app, deployments }) => buildAppReport(view, app, deployments)),
+      ...headOf(apps, ({ app }) => buildAppReport(view, app)),
       complete: apps.filter(({ app, ready }) => ready.length >= wantedBy(app)).length,
     },
     deployments: headOf(rolling, ({ app, ready, rollout }) => ({

@@ -3,6 +3,7 @@ import { systemClock } from '../../../base/system/clock.js';
 import type { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../api/records/apps.js';
 import type { ServicesView } from '../../core/model/view.js';
+import { deploymentsOf } from '../../core/read/app-facts.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { type AppJsonCache, textBodyPart } from './app-json-cache.js';
 import type { AppEmbedOptions } from './embed.js';
@@ -46,23 +47,10 @@ export async function serializeAppsById(
   { apps, embed }: Wanted,
 ): Promise<ReadonlyMap<string, readonly BodyPart[]>> {
   const written = new Map<string, readonly BodyPart[]>();
-  const deployments = deploymentsByApp(view);
   const { unixMs } = systemClock.now();
   await forEachInTimeSlices(apps, (app) => {
     const { id } = app.spec;
-    written.set(id, jsonCache.textOf(app, embed, deployments.get(id) ?? [], unixMs));
+    written.set(id, jsonCache.textOf(app, embed, deploymentsOf(view, id), unixMs));
   });
   return written;
-}
-
-/** Ids of the deployments that change each app. */
-export function deploymentsByApp({ deployments }: ServicesView): ReadonlyMap<string, readonly string[]> {
-  const found = new Map<string, string[]>();
-  for (const { affectedApps, id } of deployments.values())
-    for (const app of affectedApps) {
-      const known = found.get(app);
-      if (known === undefined) found.set(app, [id]);
-      else known.push(id);
-    }
-  return found;
 }

@@ -19,7 +19,7 @@ import type { ApiRequest } from '../api-request.js';
 import { readsAllOutput } from '../extension/jobs.js';
 import { collectVolumes } from '../extension/volumes.js';
 import type { Reply } from '../reply.js';
-import { planStateOf } from './apply.js';
+import { planStateOf, resolveLocks } from './apply.js';
 import { describeNewRun } from './runs.js';
 import { jobsChange, outcomeOfApp, requireApp, requireJob, type Submission, submit } from './submit.js';
 
@@ -51,11 +51,11 @@ function prepareAppAction(request: ApiRequest, action: Action<'app'>): Submissio
 function appChangeOf(request: ApiRequest, app: App, action: Action<'app'>): ServicesChange {
   const { id } = app.spec;
   const versions = request.services.view.versionsOf(id).filter(({ spec }) => request.permissions.maySee(spec));
-  const changeTo = (spec: AppSpec, more: object = {}): ServicesChange => ({
-    type: 'apps',
-    apps: [{ id, spec, basedOn: app.version, ...more }],
-    force: 'force' in action && action.force === true,
-  });
+  const changeTo = (spec: AppSpec, more: object = {}): ServicesChange => {
+    const apps = [{ id, spec, basedOn: app.version, ...more }];
+    const isForced = 'force' in action && action.force === true;
+    return { type: 'apps', ...(isForced ? resolveLocks(request, apps, true) : { apps, force: false }) };
+  };
   switch (action.action) {
     case 'scale':
       return changeTo(scaled(request, app, action.instances));

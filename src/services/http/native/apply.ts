@@ -17,7 +17,6 @@ import { segmentsOf } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { buildAppReport } from '../extension/apps.js';
 import { forEachInTimeSlices } from '../in-slices.js';
-import { deploymentsByApp } from '../marathon/app-list.js';
 import type { Reply } from '../reply.js';
 import { type AppsChange, outcomeOfApp, submit } from './submit.js';
 
@@ -74,12 +73,11 @@ async function prepare<Entry>(request: ApiRequest, body: PlanRequest, describe: 
 }
 
 export function planStateOf({ permissions, services: { jobs, view } }: ApiRequest): PlanState {
-  const deployments = deploymentsByApp(view);
   return {
     app(id) {
       const app = view.apps.get(id);
       if (app === undefined || !permissions.maySee(app.spec)) return undefined;
-      return { ...buildAppReport(view, app, deployments.get(id)), spec: app.spec };
+      return { ...buildAppReport(view, app), spec: app.spec };
     },
     job(id) {
       const job = jobs.jobs.get(id);
@@ -146,7 +144,7 @@ function changeOf(request: ApiRequest, { objects }: Plan, force: boolean): AppsC
  * Decides whether the change replaces the deployments that lock its apps. It does so without `force` if all of them are
  * failing. Their other apps continue in the new deployment, which would otherwise leave them half updated.
  */
-function resolveLocks(
+export function resolveLocks(
   request: ApiRequest,
   apps: readonly AppChange[],
   force: boolean,
@@ -155,14 +153,15 @@ function resolveLocks(
   const { view } = services;
   const now = systemClock.now().unixMs;
   const ids = new Set(apps.map(({ id }) => id));
-  const locks = [...view.deployments.values()]
-    .filter(({ affectedApps }) => affectedApps.some((id) => ids.has(id)))
-    .map(({ affectedApps, id }) => ({ id, members: affectedApps.flatMap((one) => view.apps.get(one) ?? []) }));
-  const members = locks.flatMap((lock) => lock.members);
+  const lockIds = new Set(apps.flatMap(({ id }) => view.lockOf(id) ?? []));
+  const locks = Array.from(lockIds, (id) =>
+    (view.deployments.get(id)?.affectedApps ?? []).flatMap((one) => view.apps.get(one) ?? []),
+  );
+  const members = locks.flat();
   const mayChange = ({ spec }: App) => (permissions.whyNotStop(spec) ?? permissions.whyNotRun(spec)) === undefined;
   const supersedes =
     members.every(mayChange) &&
-    locks.every(({ id, members }) => members.some((app) => isFailing(appFactsOf(view, app, now, [id]), now)));
+    locks.every((locked) => locked.some((app) => isFailing(appFactsOf(view, app, now), now)));
   if (locks.length === 0 || !(force || supersedes)) return { apps, force };
   const continuing = members.flatMap((app) => {
     const { spec, version } = app;

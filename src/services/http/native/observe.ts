@@ -42,19 +42,13 @@ export function observe(services: ActiveScheduler, { id, kind }: Subject, change
 function observeApp({ view }: ActiveScheduler, id: string, change: string | undefined): Observation | undefined {
   const app = view.apps.get(id);
   if (app === undefined) return undefined;
-  const [deployments, now] = [deploymentsOf(view, id), Date.now()];
+  const now = Date.now();
   const verdict = verdictOf(
     change === undefined
-      ? { kind: 'app', app: appFactsOf(view, app, now, deployments), now }
-      : { kind: 'change', app: buildAppReport(view, app, deployments, now), version: change },
+      ? { kind: 'app', app: appFactsOf(view, app, now), now }
+      : { kind: 'change', app: buildAppReport(view, app, now), version: change },
   );
   return { version: app.version, owner: ownerOf(app.spec), verdict };
-}
-
-/** Unlike `deploymentsByApp`, it does not visit the other deployments. */
-export function deploymentsOf(view: ActiveScheduler['view'], appId: string): readonly string[] {
-  const lock = view.lockOf(appId);
-  return lock === undefined ? [] : [lock];
 }
 
 function observeJob(services: ActiveScheduler, id: string): Observation | undefined {

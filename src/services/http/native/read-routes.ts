@@ -21,7 +21,7 @@ import { buildJobReport, buildRunReport, pageOfMembers } from '../extension/jobs
 import { VisibleQueue } from '../extension/queue.js';
 import { collectVolumes } from '../extension/volumes.js';
 import { jsonReply, type Reply } from '../reply.js';
-import { deploymentsOf, type Subject } from './observe.js';
+import type { Subject } from './observe.js';
 import { pageReply } from './pages.js';
 import { defineRoute, type NativeRoute, type RouteInput } from './route.js';
 import { verdictFeedOf } from './verdict-feed.js';
@@ -40,7 +40,7 @@ export const READ_ROUTES: readonly NativeRoute[] = [
         items: view.apps.values(),
         keyOf: ({ spec }) => spec.id.slice(1),
         isVisible: ({ spec }) => permissions.maySee(spec),
-        toResource: (app) => toAppSummary(buildAppReport(view, app, deploymentsOf(view, app.spec.id))),
+        toResource: (app) => toAppSummary(buildAppReport(view, app)),
       }),
   }),
   defineRoute({
@@ -181,7 +181,7 @@ function readApp({ permissions, services: { view } }: ApiRequest, id: string, ve
   const app = view.apps.get(id);
   if (app === undefined || !permissions.maySee(app.spec)) return undefined;
   const now = Date.now();
-  const report = buildAppReport(view, app, deploymentsOf(view, id), now);
+  const report = buildAppReport(view, app, now);
   const details = {
     spec: app.spec,
     instances: buildInstanceReports(view, app, now),

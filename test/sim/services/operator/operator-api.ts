@@ -12,7 +12,6 @@ import { ApiRequest } from '../../../../src/services/http/api-request.js';
 import { buildAppReport } from '../../../../src/services/http/extension/apps.js';
 import { handleExtensionRequest } from '../../../../src/services/http/extension/extension-api.js';
 import { AppJsonCache } from '../../../../src/services/http/marathon/app-json-cache.js';
-import { deploymentsByApp } from '../../../../src/services/http/marathon/app-list.js';
 import type { SchedulerInfo } from '../../../../src/services/http/marathon/info.js';
 import { handleMarathonRequest } from '../../../../src/services/http/marathon/marathon-api.js';
 import type { Reply } from '../../../../src/services/http/reply.js';
@@ -73,8 +72,8 @@ export class OperatorApi {
       taskId: taskIdOf(it),
     }));
     const stored = assertPresent(view.apps.get(id), id);
-    const report = buildAppReport(view, stored, deploymentsByApp(view).get(id), unixMs);
-    const { outdated, problem, state } = this.planted.appStatusOf?.(view, stored, unixMs, report.deployments) ?? report;
+    const report = buildAppReport(view, stored, unixMs);
+    const { outdated, problem, state } = this.planted.appStatusOf?.(view, stored, unixMs) ?? report;
     const app = { ...report, outdated, problem, state, instances };
     return { app, isFine: explainAppState(app).first_step === 'No action needed.' };
   }

@@ -4,7 +4,6 @@ import { seededRandom } from '../../../../src/base/random.js';
 import type { AppReport } from '../../../../src/services/api/reports.js';
 import type { AppChange, ServicesChange, ServicesEffect } from '../../../../src/services/core/protocol/protocol.js';
 import { buildAppReport, buildInstanceReports } from '../../../../src/services/http/extension/apps.js';
-import { deploymentsByApp } from '../../../../src/services/http/marathon/app-list.js';
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
 import type { AppSpec, RolloutSpec } from '../../../../src/services/spec/app-spec.js';
 import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
@@ -140,7 +139,7 @@ export class SecretSimulation {
   get report(): AppReport {
     const { view, world } = this;
     const app = assertPresent(view.apps.get('/web'), '/web');
-    const report = buildAppReport(view, app, deploymentsByApp(view).get('/web'), world.unixMs);
+    const report = buildAppReport(view, app, world.unixMs);
     return { ...report, instances: buildInstanceReports(view, app, world.unixMs) };
   }
 

@@ -1,5 +1,6 @@
 /** The routes of `/mesoctl/v2` that change things. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { MesoError } from '../../../../src/base/error.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { MemoryStore } from '../memory-store.js';
 import { startScheduler } from '../real-scheduler.js';
@@ -222,6 +223,33 @@ describe('a deployment in progress', () => {
     expect(machine.view.rolloutOf('/api')).toMatchObject({ state: 'rolling', deploymentId: deployment });
   });
 
+  it('continues its other apps when a forced action replaces it', async () => {
+    const { act, apply, machine } = await startNativePort();
+    await apply([WEB, { ...WEB, name: 'api' }]);
+    const { deployment } = (await act('app', 'shop/web', 'scale', { instances: 2, force: true })).json;
+    expect(machine.view.rolloutOf('/api')).toMatchObject({ state: 'rolling', deploymentId: deployment });
+  });
+
+  it('does not resume a paused app when it is superseded', async () => {
+    const { act, apply, converge, machine, world } = await startNativePort();
+    const api = { ...WEB, name: 'api', instances: 2 };
+    await apply([api]);
+    converge();
+    await apply([
+      { ...WEB, cpus: 1_000 },
+      { ...api, cmd: 'v2' },
+    ]);
+    expect((await act('app', 'api', 'pause')).status).toBe(200);
+    world.advance(20_000);
+    expect((await apply([WEB])).status).toBe(200);
+    converge();
+    const configurations = () => new Set(Array.from(machine.view.instancesOf('/api').values(), (one) => one.configId));
+    expect(configurations().size).toBe(2);
+    expect((await act('app', 'api', 'resume')).status).toBe(200);
+    converge();
+    expect(configurations().size).toBe(1);
+  });
+
   it.each(['first', 'second'])('is tried again after it has failed as the %s version', async (which) => {
     const { apply, converge, machine, report, world } = await startNativePort();
     if (which === 'second') await apply([WEB]);
@@ -306,6 +334,24 @@ describe('actions', () => {
 });
 
 describe('runs', () => {
+  it('are stopped without listing the runs of the job once for each of them', async () => {
+    const { act, apply, ask, machine } = await startNativePort();
+    await apply([{ ...REPORT, cpus: 1_000 }]);
+    for (let i = 0; i < 40; i++) await ask('POST', 'runs', { job: 'shop/report' });
+    const listings = vi.spyOn(machine.jobs, 'runsOf');
+    expect((await act('job', 'shop/report', 'stop')).status).toBe(200);
+    expect(listings.mock.calls.length).toBeLessThan(20);
+    expect(new Set(machine.jobs.runsOf('shop.report').map(({ state }) => state))).toEqual(new Set(['stopped']));
+  });
+
+  it('of an unnamed job visit neither the other jobs nor the deployments', async () => {
+    const { apply, ask, machine } = await startNativePort();
+    await apply([WEB, REPORT]);
+    const visits = [vi.spyOn(machine.jobs.jobs, 'values'), vi.spyOn(machine.view.deployments, 'values')];
+    expect((await ask('POST', 'runs', { document: { ...REPORT, name: undefined } })).status).toBe(200);
+    expect(visits.map(({ mock }) => mock.calls.length)).toEqual([0, 0]);
+  });
+
   it('override the stored job for one run, and wait for other runs', async () => {
     const { apply, ask, machine } = await startNativePort();
     await apply([REPORT]);
@@ -397,6 +443,17 @@ it('answers for an object of another role as for a missing one', async () => {
   expect(missing.map((one) => one.slice(0, 3))).toEqual(Array(6).fill('404'));
 });
 
+it('stores the receipt of a change with the roles of its account as the owner', async () => {
+  const { accounts, as, dispatcher } = await startNativePort();
+  accounts.set('amy', { level: 'operate', roles: [ROLE] });
+  const submissions = vi.spyOn(dispatcher, 'submitChange');
+  for (const [name, role] of Object.entries({ ann: ROLE, amy: ROLE, bob: 'other' }))
+    await as(name).ask('POST', 'apply', { documents: [{ ...REPORT, name, role }] }, { 'idempotency-key': 'same' });
+  const receipts = await Promise.all(submissions.mock.calls.map(async ([, , onAccepted]) => onAccepted?.()));
+  const [ann, amy, bob] = receipts.map((one) => one?.owner);
+  expect([new Set(receipts.map((one) => one?.key)).size, ann === amy, ann === bob]).toEqual([3, true, false]);
+});
+
 it('audits the objects, the action and force', async () => {
   const { act, apply, as, audit } = await startNativePort();
   await apply([WEB, REPORT]);
@@ -442,6 +499,13 @@ describe('errors', () => {
       'documents.2.mem',
     ]);
     expect(pathsOf(await ask('POST', 'apply', { force: 1, a: 1, b: 2 }))).toEqual(['a', 'b', 'documents', 'force']);
+  });
+
+  it("give 429 while too many changes are pending, where Marathon's routes give 503", async () => {
+    const { apply, dispatcher, port } = await startNativePort();
+    vi.spyOn(dispatcher, 'submitChange').mockRejectedValue(new MesoError('OVERLOADED', 'too many pending changes'));
+    expect(await apply([WEB])).toMatchObject(failure(429, 'OVERLOADED'));
+    expect((await port.ask('PUT', '/v2/apps/web', { cmd: 'x' }, { authorization: 'ops' })).status).toBe(503);
   });
 
   it('name the actions of a kind', async () => {
