@@ -59,7 +59,7 @@ function viewOf({
     lockOf: () => undefined,
     waitOf: () => wait && { count: 1, since: NOW - 1_000, delayLeftMs: 0, offers: { rejects: [] }, ...wait },
     lastFailureOf: () => (failedAgoMs === undefined ? undefined : failure),
-    reservationsOf: () => (obstacle === undefined ? [] : [{ instanceId: 'i0', place: PLACE, obstacle }]),
+    reservationsOf: () => (obstacle === undefined ? [] : [{ appId: spec.id, instanceId: 'i0', place: PLACE, obstacle }]),
   } as unknown as ServicesView;
   return { app, view };
 }
@@ -76,7 +76,8 @@ describe('an app', () => {
   test('is degraded since its check last passed, and not because a version failed that no longer runs', () => {
     const health = [{ isAlive: false, consecutiveFailures: 1, lastSuccessAt: NOW - 2_000 }];
     const { problem } = statusOf({ instances: [{}, { isReady: false, health }], failedAgoMs: 0, failedVersion: OLD });
-    expect(problem).toMatchObject({ code: 'degraded', cause: undefined, since: NOW - 2_000 });
+    const cause = 'an instance is running, and has not passed its checks yet';
+    expect(problem).toMatchObject({ code: 'degraded', cause, since: NOW - 2_000 });
   });
 
   test('is down at once when the agent of its persistent volume is drained', () => {
@@ -181,7 +182,8 @@ function runsOf(states: readonly Run['state'][], agoMs: number): Run[] {
 const SIZE = { cpus: 1, mem: 32, disk: 0, gpus: 0 };
 
 function problemOf(isScheduled: boolean, runs: readonly Run[], reason: QueuedRun['reason']): string | undefined {
-  const queue = { list: () => [], find: () => ({ needs: SIZE, reason }) as QueuedRun };
+  const find = () => ({ needs: SIZE, reason }) as QueuedRun;
+  const queue = { list: () => [], find, findWithoutPosition: find };
   return findJobProblem(jobOf(isScheduled), { queue, runsOf: () => runs }, new SecretCatalog(), NOW)?.code;
 }
 
@@ -209,7 +211,8 @@ test('the metrics name the apps and jobs with problems, but only those that the 
   const jobs = {
     jobs: new Map([['report', jobOf(true)]]),
     runsOf: () => runsOf(['missed'], 0),
-    queue: { list: () => [], find: () => undefined },
+    findRun: () => undefined,
+    queue: { list: () => [], find: () => undefined, findWithoutPosition: () => undefined },
     membersOf: () => [],
     activeMembersOf: () => new Map(),
   };
