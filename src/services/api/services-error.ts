@@ -102,6 +102,11 @@ export function lacksNativeApi(error: unknown): boolean {
   return error instanceof MesoError && error.details.status === 404 && !(error instanceof NativeApiError);
 }
 
+/** Whether `details.reason` is the code of a conflict. In the errors of masters, that field is a message. */
+export function isConflictReason(reason: unknown): reason is ConflictReason {
+  return reason === 'locked' || reason === 'exists' || reason === 'version-mismatch';
+}
+
 /** Replaces the suggestions of a conflict that has this `reason`. Returns other errors unchanged. */
 export function withConflictAdvice(error: unknown, reason: ConflictReason, suggestions: readonly string[]): unknown {
   if (!(error instanceof MesoError) || error.details.reason !== reason) return error;

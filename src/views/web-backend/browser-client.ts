@@ -2,7 +2,9 @@
  * Server-side state of one browser tab: its subscriptions, the values last sent, and its pending requests. `update`
  * returns the changes since the previous call, so a slow client gets fewer updates and never falls behind.
  */
+
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { isConflictReason } from '../../services/api/services-error.js';
 import { failureText } from '../control/failure-text.js';
 import {
   MAX_SUBSCRIPTIONS,
@@ -163,7 +165,8 @@ const REJECTION_CODES: ReadonlySet<string> = new Set(['BAD_INPUT', 'NOT_FOUND', 
 function toRequestError(error: unknown): RequestErrorInfo {
   if (!(error instanceof MesoError)) return { code: 'INTERNAL', message: getErrorMessage(error), suggestions: [] };
   const { code, details, suggestions } = error;
-  const reason = REJECTION_CODES.has(code) && typeof details.reason === 'string' ? details.reason : failureText(error);
+  const rejection = REJECTION_CODES.has(code) && !isConflictReason(details.reason) ? details.reason : undefined;
+  const reason = typeof rejection === 'string' ? rejection : failureText(error);
   // A suggestion to add a flag is meaningless on a page.
   return { code, message: reason, suggestions: suggestions.filter((text) => !text.startsWith('--')) };
 }
