@@ -90,6 +90,9 @@ describe('basic app commands', () => {
       ].join('\n'),
       stdout: '',
     });
+    const { stdout: definition } = await run('show', 'hello', '--definition');
+    expect(definition).toMatch(/^kind: app\nname: hello\n.*^mem: 512M$/ms);
+    expect((await run('deploy', fileOf('stored.yaml', definition))).stderr).toBe('hello: no changes.\n');
     expect(await run('run', 'hello', '--', 'true')).toMatchObject({
       status: 6,
       stderr: expect.stringContaining('Error: app "hello" already exists'),

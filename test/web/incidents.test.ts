@@ -54,7 +54,7 @@ test("an app's page has its usage, logs, configuration and versions, and preview
   await press('Configuration');
   await expectText('Environment', /DB_PASSWORD secret db-password/);
   await expectText('Checks', /COMMAND true every 5s/);
-  await expectText('Definition', /id: \/shop\/web .*MODE: blue/);
+  await expectText('Definition', /kind: app name: shop\/web .*MODE: blue/);
   await checkAppearance(page, 'app-configuration');
 
   await press('Logs');
@@ -74,13 +74,13 @@ test("an app's page has its usage, logs, configuration and versions, and preview
   await expect.poll(countStreams, POLL).toEqual([0, 2]);
 
   await press('Versions');
-  await expectText('Changes in v2', /-mem: 256 \+mem: 512/);
+  await expectText('Changes in v2', /-mem: 256M \+mem: 512M/);
   await checkAppearance(page, 'app-versions');
   await press('Roll back…');
-  expect(await page.getByRole('dialog').locator('ins').allTextContents()).toEqual(['+mem: 256', '+  MODE: blue']);
+  expect(await page.getByRole('dialog').locator('ins').allTextContents()).toEqual(['+mem: 256M', '+  MODE: blue']);
   await checkAppearance(page, 'app-rollback');
   await press('Roll back the app');
-  await expectText('Changes in v3', /-mem: 512 \+mem: 256/);
+  await expectText('Changes in v3', /-mem: 512M \+mem: 256M/);
   await cluster.run('app', 'rollback', 'shop/web', '2', '--force');
   expect(await cluster.run('app', 'history', 'shop/web')).toMatch(/ v4 .*mem 256 -> 512/);
   expect(messages.join()).toContain('db-password');
@@ -123,11 +123,11 @@ test('the cause and the remedy of ten incidents are one click from the overview,
     await page.goBack();
   }
   // A first deployment has a grace period before its failing check is listed as a problem.
-  await expectText('Apps', /\/search ! Down/);
+  await expectText('Apps', /\/search ! Deploying/);
   await checkAppearance(page, 'incidents');
   await page.goto(new URL('/ui/apps?filter=mailer+down', page.url()).href);
-  await page.getByRole('heading', { name: '/mailer is down' }).waitFor();
-  await page.getByRole('row', { name: /mailer.*Down/ }).waitFor();
+  await page.getByRole('heading', { name: '/mailer is deploying' }).waitFor();
+  await page.getByRole('row', { name: /mailer.*Deploying/ }).waitFor();
   await checkAppearance(page, 'incident-apps');
 });
 
@@ -160,7 +160,7 @@ test('an account that may only view one role receives nothing about other apps, 
   const { expectText, messages, open, page, press } = await openOverview(web.browser, 'vic');
   await expectText('Apps', /of 3 apps/);
   await open('/shop/index');
-  await expectText('Cause and remedy', /insufficient memory.*Only an account that may see the whole cluster/);
+  await expectText('Cause and remedy', /mem 64G.*too small/);
   await page.goBack();
   await open('/shop/web');
   await press('Logs');

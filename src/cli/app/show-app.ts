@@ -27,13 +27,17 @@ const VERSIONS_SHOWN = 5;
 
 type Instance = NonNullable<AppReport['instances']>[number];
 
-export function showApp(name: string, flags: AppShowFlags): Promise<void> {
+export function showApp(name: string, flags: AppShowFlags & { readonly definition?: boolean }): Promise<void> {
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async ({ cluster, console, nowMs, services }) => {
     const report = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
       const found = findApp(await services.apps(signal), name);
       return (await services.app(found.id, signal)) ?? found;
     });
+    if (flags.definition) {
+      const { formatDefinition } = await import('../../views/fields/services/definition.js');
+      return console.print(formatDefinition(report.spec));
+    }
     if (format === 'name') return console.print(`${appDisplayName(report.id)}\n`);
     if (format === 'json' || format === 'yaml')
       return console.print(await formatJsonOrYaml(format, appDetailsToJson(report)));

@@ -28,11 +28,15 @@ import { findJob, findRun, parseJobRunReference } from './job-name.js';
 
 const RUNS_SHOWN = 10;
 
-export function showJob(name: string, flags: AppShowFlags): Promise<void> {
+export function showJob(name: string, flags: AppShowFlags & { readonly definition?: boolean }): Promise<void> {
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async (session) => {
     const { cluster, console, nowMs, services } = session;
     const report = await fetchJobOrRun(name, session);
+    if (flags.definition) {
+      const { formatDefinition } = await import('../../views/fields/services/definition.js');
+      return console.print(formatDefinition(report.spec));
+    }
     if (format === 'name') return console.print(`${report.spec.id}\n`);
     const [run] = report.runs;
     const members = await withinTimeout(cluster.timeoutMs, 'the tasks of the run', (signal) =>

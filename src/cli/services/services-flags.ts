@@ -46,3 +46,10 @@ export const userFlag = {
     helpValue: 'USER',
   }),
 };
+
+export const definitionFlag = {
+  definition: Flags.boolean({
+    summary: 'print only the stored definition, as a file that "app deploy" accepts',
+    exclusive: ['output', 'json'],
+  }),
+};

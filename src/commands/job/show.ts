@@ -1,7 +1,7 @@
 import { showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { definitionFlag, servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Shows a job and its recent runs. */
 export default class JobShow extends BaseCommand {
@@ -11,6 +11,7 @@ export default class JobShow extends BaseCommand {
   static override examples = [
     'mesoctl job show report',
     'mesoctl job show render/RUN',
+    'mesoctl job show report --definition > report.yaml',
     "mesoctl job show report --json | jq '.runs[0].exit_status'",
   ];
   static override helpExtras = {
@@ -19,7 +20,7 @@ export default class JobShow extends BaseCommand {
   };
   static override baseFlags = servicesFlags;
   static override args = { job: Args.string({ description: 'JOB, or JOB/RUN', required: true }) };
-  static override flags = showFlags;
+  static override flags = { ...showFlags, ...definitionFlag };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(JobShow);

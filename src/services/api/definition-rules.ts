@@ -14,6 +14,7 @@ export {
   validateImageOptions,
   withImageOptions,
 } from '../spec/images/image-options.js';
+export { toNativeDocument } from '../spec/native/print-document.js';
 export { hostPatternsOf, matchRequest, wildcardOf } from '../spec/network/match-request.js';
 export { RouteOwners } from '../spec/network/route-owners.js';
 export { isServiceName } from '../spec/network/scope.js';

@@ -39,6 +39,7 @@ export {
   UNLIMITED_WAIT_SECONDS,
 } from '../spec/job-spec.js';
 export { cycleMessage, hasChildrenMessage, parentsFirst } from '../spec/jobs/dependency-graph.js';
+export { printPlacement } from '../spec/native/placement.js';
 export {
   formatRoute,
   type HttpAddress,

@@ -63,6 +63,7 @@ export function adviseOnFailure(app: Pick<AppReport, 'deployments' | 'lastFailur
     return { text: 'Check its logs for the cause.', commands: [sh`mesoctl app logs ${name} --previous`] };
   const { cause, host } = lastFailure;
   const text = suggestFailureRemedy(cause, { ...spec, host });
+  if (cause === 'launch') return { text };
   if (cause !== 'memory-limit' && cause !== 'disk-limit') return { text, commands: [sh`mesoctl agent show ${host}`] };
   const key = cause === 'memory-limit' ? 'mem' : 'disk';
   if (spec.pod !== undefined) return { text: `Raise "${key}" of that container in the pod's file.` };

@@ -1,42 +1,22 @@
 /** The YAML that the views show must be the whole definition: deploying it yields the stored app or job again. */
 
 import { expect, test } from 'vitest';
-import type { AppReport } from '../../../src/services/api/reports.js';
+import { parse } from 'yaml';
 import { readAppOrPod } from '../../../src/services/spec/apps/read-pod.js';
 import { normalizeJobDefinition } from '../../../src/services/spec/jobs/normalize-job.js';
-import { readJob } from '../../../src/services/spec/jobs/read-job.js';
-import type { SpecErrors } from '../../../src/services/spec/spec-errors.js';
-import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
-import { formatAppDefinition, formatJobDefinition } from '../../../src/views/fields/services/definition.js';
-import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
+import { toNativeDocument } from '../../../src/services/spec/native/print-document.js';
+import { readNativeDocument } from '../../../src/services/spec/native/read-document.js';
+import { isSpecErrors, type SpecErrors } from '../../../src/services/spec/spec-errors.js';
+import { workloadPlacementFields } from '../../../src/views/fields/details/workload.js';
+import { formatDefinition } from '../../../src/views/fields/services/definition.js';
 import { deployDefinition } from '../../../src/views/web-backend/operations/definitions.js';
 import type { BrowserClientContext } from '../../../src/views/web-backend/subscriptions/subscription.js';
 import { FULL_APPS, FULL_JOBS } from '../../upgrade/full-definitions.js';
-import { planOf } from './plan-fixture.js';
 
 function valid<Spec extends object>(spec: Spec | SpecErrors): Spec {
   if (isSpecErrors(spec)) throw new Error(JSON.stringify(spec.details));
   return spec;
 }
-
-const parse = (yaml: string) => parseDefinitions(yaml, 'shown.yaml')[0]?.json ?? {};
-const IMAGE = { image: 'db:1', shm_size: 64, entrypoint: '', ulimits: { nofile: 512 }, cap_add: ['NET_ADMIN'] };
-
-test.each([...FULL_APPS, { id: '/plain', cmd: 'true' }, parse(JSON.stringify({ id: '/image', ...IMAGE }))])(
-  'the YAML of app $id is read back unchanged',
-  (json) => {
-    const spec = valid(readAppOrPod(json, { isPartial: false }));
-    expect(valid(readAppOrPod(parse(formatAppDefinition(spec)), { isPartial: false, existing: spec }))).toEqual(spec);
-  },
-);
-
-test.each([...FULL_JOBS, { id: 'image', run: { ...IMAGE, cmd: 'true' } }])(
-  'the YAML of job $id is read back unchanged',
-  (json) => {
-    const spec = valid(readJob(json));
-    expect(valid(readJob(parse(formatJobDefinition(spec))))).toEqual(spec);
-  },
-);
 
 const ODD_TEXTS = {
   id: '/odd',
@@ -45,16 +25,15 @@ const ODD_TEXTS = {
   files: { a: { content: ' a\r\n\n' } },
 };
 
-test.each([...FULL_APPS, ODD_TEXTS])('the plan for the YAML of app $id has no changes', (json) => {
-  const spec = valid(readAppOrPod(json, { isPartial: false }));
-  const report = { spec, state: 'running', deployments: [], outdated: 0, ready: 0, wanted: 0 } as unknown as AppReport;
-  expect(planOf(parse(formatAppDefinition(spec)), { app: report })).toMatchObject({ change: 'none', spec });
-});
-
-test.each(FULL_JOBS)('the plan for the YAML of job $id has no changes', (json) => {
-  const spec = JSON.parse(JSON.stringify(valid(normalizeJobDefinition(json, 0))));
-  const job = { spec, version: '1' };
-  expect(planOf(parse(formatJobDefinition(spec)), { job })).toMatchObject({ change: 'none' });
+test.each([
+  ...[...FULL_APPS, ODD_TEXTS, { id: '/plain', cmd: 'true' }].map((json) =>
+    valid(readAppOrPod(json, { isPartial: false })),
+  ),
+  ...FULL_JOBS.map((json) => valid(normalizeJobDefinition(json, 0))),
+])('the YAML of $id is a native document that is read back unchanged', (spec) => {
+  const shown = parse(formatDefinition(spec));
+  expect(shown).toEqual(toNativeDocument(spec));
+  expect(valid(readNativeDocument(shown, { existing: spec }))).toEqual(spec);
 });
 
 function previewAs(level: string | undefined, text: string) {
@@ -81,9 +60,14 @@ test.each([
   await expect(previewAs('OPERATE', text)).rejects.toThrow(message);
 });
 
-test('a constraint is written on one line, and its value is quoted where necessary', () => {
-  const spec = valid(
-    readAppOrPod({ id: '/a', cmd: 'true', constraints: [['rack', 'LIKE', '[a,b]']] }, { isPartial: false }),
+test('constraints are shown with their native keys, and those without one in the form of Marathon', () => {
+  const constraints = [
+    ['rack', 'LIKE', 'a|b'],
+    ['hostname', 'UNIQUE'],
+    ['zone', 'GROUP_BY', '3'],
+  ];
+  const spec = valid(readAppOrPod({ id: '/a', cmd: 'true', constraints }, { isPartial: false }));
+  expect(JSON.stringify(workloadPlacementFields(spec))).toContain(
+    'where: {rack: [a, b]}, unique: hostname, zone GROUP_BY 3',
   );
-  expect(formatAppDefinition(spec)).toContain('- [ rack, LIKE, "[a,b]" ]');
 });

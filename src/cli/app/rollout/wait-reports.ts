@@ -64,7 +64,7 @@ export async function toVerdictError(
   ];
   const code = timeoutMs === undefined ? 'TASK_FAILED' : isUnplaced ? 'NO_FIT' : 'TIMEOUT';
   const details = { app, ready, wanted, verdict, failure, rollout, ...(task !== undefined && { task, log }) };
-  return new MesoError(code, lines.join('\n'), { details, suggestions: verdict.try });
+  return new MesoError(code, lines.join('\n'), { details, suggestions: suggestionsOf(verdict) });
 }
 
 /** Returns one error that describes all of them. A failure takes precedence over a timeout. */
@@ -95,4 +95,9 @@ async function readLastLines(taskId: string, session: ClusterSession): Promise<r
     .flatMap((name) => Buffer.concat(chunks[name]).toString('utf8').split(/\r?\n/))
     .filter((line) => line.trim() !== '')
     .map((line) => line.slice(0, MAX_LINE_LENGTH));
+}
+
+/** The remedies for volumes can destroy data, so only `why`, which prints their conditions, may suggest them. */
+function suggestionsOf({ code, try: commands }: Verdict): string[] {
+  return commands.slice(0, code === 'volume-unavailable' ? 1 : undefined);
 }

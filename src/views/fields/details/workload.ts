@@ -6,6 +6,7 @@ import {
   type AppSpec,
   type AppVolume,
   effectiveKillGraceSeconds,
+  printPlacement,
   type SpecWithSecrets,
   secretSourceOf,
 } from '../../../services/api/definitions.js';
@@ -20,9 +21,23 @@ export function workloadResourcesText({ cpus, gpus, mem }: Workload): string {
 export function workloadPlacementFields({ constraints, role, scope }: Workload): readonly FieldEntry[] {
   return [
     ['Role', linkSpan('roles', role), 'minor'],
-    ['Constraints', codeSpan(constraints.map((constraint) => constraint.join(' ')).join(', '))],
+    ['Constraints', codeSpan(formatConstraints(constraints))],
     ['Scope', scope],
   ];
+}
+
+/** Uses the keys of the native format, such as `where: {rack: b2}, unique: hostname`. */
+function formatConstraints(constraints: Workload['constraints']): string {
+  const { others, ...keys } = printPlacement(constraints);
+  const flow = (value: unknown): string => {
+    if (Array.isArray(value)) return `[${value.map(flow).join(', ')}]`;
+    return typeof value === 'object' && value !== null ? `{${entries(value).join(', ')}}` : String(value);
+  };
+  const entries = (map: object) =>
+    Object.entries(map).flatMap(([key, value]) =>
+      value === undefined || flow(value) === '{}' ? [] : `${key}: ${flow(value)}`,
+    );
+  return [...entries(keys), ...others.map((constraint) => constraint.join(' '))].join(', ');
 }
 
 /** Returns the kill grace period, or an empty field if the agent's default applies. */

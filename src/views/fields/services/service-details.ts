@@ -5,7 +5,7 @@ import type { AppReport, JobReport } from '../../../services/api/reports.js';
 import { appDetails } from '../details/app.js';
 import { jobDetails } from '../details/job.js';
 import { appRollout, appRow, instanceRows, jobRow, memberRow, runRow } from './app-rows.js';
-import { formatAppDefinition, formatJobDefinition } from './definition.js';
+import { formatDefinition } from './definition.js';
 import { memberCountsText } from './job.js';
 import { selectLogTasks } from './log-tasks.js';
 import type { AppDetail, JobDetail } from './service-rows.js';
@@ -21,7 +21,7 @@ export function appDetail(
     rollout: appRollout(report),
     isLocked: report.deployments.length > 0,
     details: appDetails(report),
-    definition: formatAppDefinition(report.spec).split('\n').slice(0, -1),
+    definition: formatDefinition(report.spec).split('\n').slice(0, -1),
     logTasks: selectLogTasks(report, frameworkId),
     rows: instanceRows(report, frameworkId),
   };
@@ -39,7 +39,7 @@ export function jobDetail(
     explanation,
     row: jobRow(report, frameworkId),
     details: jobDetails(report),
-    definition: formatJobDefinition(report.spec).split('\n').slice(0, -1),
+    definition: formatDefinition(report.spec).split('\n').slice(0, -1),
     rows: report.runs.map((run) => runRow(run, frameworkId)),
     members: first === undefined ? [] : members.map((member) => memberRow(first, member, frameworkId)),
     progress:

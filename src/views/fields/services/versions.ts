@@ -9,7 +9,7 @@ import { describeSecretChanges } from '../../../services/api/messages/secret-mes
 import { withVersionNumbers } from '../../../services/api/records/app-versions.js';
 import type { App } from '../../../services/api/records/apps.js';
 import { truncateEnd } from '../../text/width.js';
-import { formatAppDefinition } from './definition.js';
+import { formatDefinition } from './definition.js';
 import type { AppVersion } from './service-rows.js';
 
 /** These limits apply to each diff, because a view receives the diffs of all versions at once. */
@@ -48,7 +48,7 @@ export function describeVersionChange(
 const yamlBySpec = new WeakMap<AppSpec, string>();
 
 function yamlOf(spec: AppSpec): string {
-  const yaml = yamlBySpec.get(spec) ?? formatAppDefinition(mapFiles(spec, withoutContent));
+  const yaml = yamlBySpec.get(spec) ?? formatDefinition(mapFiles(spec, withoutContent));
   yamlBySpec.set(spec, yaml);
   return yaml;
 }
