@@ -123,11 +123,11 @@ test('the cause and the remedy of ten incidents are one click from the overview,
     await page.goBack();
   }
   // A first deployment has a grace period before its failing check is listed as a problem.
-  await expectText('Apps', /\/search ! Deploying/);
+  await expectText('Apps', /\/search ! Down/);
   await checkAppearance(page, 'incidents');
   await page.goto(new URL('/ui/apps?filter=mailer+down', page.url()).href);
-  await page.getByRole('heading', { name: '/mailer is deploying' }).waitFor();
-  await page.getByRole('row', { name: /mailer.*Deploying/ }).waitFor();
+  await page.getByRole('heading', { name: '/mailer is down' }).waitFor();
+  await page.getByRole('row', { name: /mailer.*Down/ }).waitFor();
   await checkAppearance(page, 'incident-apps');
 });
 

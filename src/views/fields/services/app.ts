@@ -20,9 +20,10 @@ export function severityOfApp({ problem, state, verdict }: Pick<AppReport, 'prob
   return problem?.severity ?? SEVERITY[state];
 }
 
-/** Returns the state that all views show. Like the problem list, it says `down` instead of `degraded` if nothing is ready. */
-export function appStateLabel({ ready, state }: AppReport): string {
-  return state === 'degraded' && ready === 0 ? 'down' : state;
+/** Returns the state that all views show. An app that the problem list calls down is `down`, whatever else it is doing. */
+export function appStateLabel({ problem, ready, state }: AppReport): string {
+  // A scheduler of 0.1.0 reports no problems.
+  return problem?.code === 'down' || (state === 'degraded' && ready === 0) ? 'down' : state;
 }
 
 const TARGET_REASONS: Readonly<Partial<Record<VersionTarget['reason'], string>>> = {

@@ -52,6 +52,14 @@ test.each([
 });
 
 test.each([
+  ['down', 'down'],
+  ['stalled', 'deploying'],
+] as const)('a deploying app with the problem %s is %s', (code, state) => {
+  const problem = { kind: 'app', id: '/web', code, severity: 'bad', summary: '', since: 0 } as const;
+  expect(appRow(reportOf({}, { ready: 0, state: 'deploying', problem })).state).toBe(state);
+});
+
+test.each([
   [{ target: 2, ready: 2, reason: 'minimum' }, 'v3: 2 of 4; v2: 2, kept for the minimum'],
   [{ target: 2, ready: 1, reason: 'held' }, 'v3: 2 of 4; v2: 1 of 2, kept while the rollout does not advance'],
   [{ target: 0, ready: 1, reason: 'minimum' }, 'v3: 2 of 4; v2: 1, being replaced'],
