@@ -109,7 +109,7 @@ describe('basic app commands', () => {
     expect(stderr.replace(/agent show \S+/, 'agent show NODE')).toBe(
       [
         'Error: bad failed to start 3 times: ./nope: no such file or directory. The scheduler will keep restarting the app.',
-        'Try: mesoctl why app bad   or   mesoctl agent show NODE   or   mesoctl app set bad --force -- COMMAND    TASK_FAILED 1\n',
+        'Try: mesoctl why app bad   or   mesoctl app set bad --force -- COMMAND    TASK_FAILED 1\n',
       ].join('\n'),
     );
     expect(status).toBe(1);
