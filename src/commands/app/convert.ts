@@ -15,7 +15,6 @@ export default class AppConvert extends BaseCommand {
   static override examples = [
     'mesoctl app convert marathon.json > web.yaml',
     'mesoctl app convert compose.yaml --offline | mesoctl app convert -',
-    'mesoctl app show web --json | jq .definition | mesoctl app convert -',
   ];
   static override helpExtras = { next: 'mesoctl app deploy FILE', exits: '2 bad file · 5 no services' };
   static override baseFlags = servicesFlags;
