@@ -61,27 +61,3 @@ export interface Advice {
   readonly text: string;
   readonly commands?: readonly string[];
 }
-
-/** The codes of a verdict that the failure of a single task can cause. */
-export type TaskFailureCode = 'image-unavailable' | 'launch-failed' | 'crash-loop' | 'unhealthy';
-
-/** The consecutive task failures of an instance. `code`, `taskId` and `message` describe the last one. */
-export interface FailureStreak {
-  readonly code: TaskFailureCode;
-  readonly count: number;
-  readonly taskId: string;
-  readonly message: string;
-  /** How long the next task must run, and be ready, to end the streak. */
-  readonly recoveryMs: number;
-}
-
-/** Why a change of an app did not succeed. It is stored, because a rollback removes the tasks that show it. */
-export interface ChangeFailure {
-  readonly code: TaskFailureCode | 'deadline-exceeded' | 'refused' | 'cancelled' | 'superseded';
-  /** Why the scheduler ended the rollout. */
-  readonly reason?: string | undefined;
-  /** The last task that failed or did not become ready, and the cause. */
-  readonly taskId?: string | undefined;
-  readonly message?: string | undefined;
-  readonly isRolledBack?: true | undefined;
-}

@@ -5,10 +5,9 @@
 
 import type { Rollout } from '../api/records/apps.js';
 import { parseTaskId } from '../api/records/instance-id.js';
-import type { EndedTask } from '../api/records/instances.js';
+import type { EndedTask, FailureStreak } from '../api/records/instances.js';
 import { findDecidingRun } from '../api/records/jobs.js';
 import type { AppReport, InstanceReport, JobReport, RunReport } from '../api/reports.js';
-import type { FailureStreak } from '../api/verdict.js';
 import { isLiveInstance } from '../plan/app-obstacle.js';
 import { rolloutFailureOf } from '../plan/app-verdict.js';
 import { DEFAULT_STABILITY_PERIOD_MS, extendStreak, isInCrashLoop } from '../plan/failure-streak.js';

@@ -3,18 +3,10 @@
 import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { simplifyFailureMessage } from '../api/messages/plain-cause.js';
-import { isRolloutActive, type Rollout } from '../api/records/apps.js';
-import { type TaskFailure, taskIdOf } from '../api/records/instances.js';
+import { type ChangeFailure, isRolloutActive, type Rollout, type TaskFailureCode } from '../api/records/apps.js';
+import { type FailureStreak, type TaskFailure, taskIdOf } from '../api/records/instances.js';
 import type { AppReport } from '../api/reports.js';
-import {
-  type Advice,
-  type ChangeFailure,
-  type FailureStreak,
-  STATE_OF_VERDICT_CODE,
-  type TaskFailureCode,
-  type Verdict,
-  type VerdictCode,
-} from '../api/verdict.js';
+import { type Advice, STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../api/verdict.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
 import { adviseOnFailure, GENERAL_ADVICE } from './app-advice.js';
 import { type AppFacts, findObstacle } from './app-obstacle.js';

@@ -1,6 +1,7 @@
 /** Decides when the consecutive task failures of an instance are a crash loop, and when that loop is over. Pure. */
 
-import type { FailureStreak, TaskFailureCode } from '../api/verdict.js';
+import type { TaskFailureCode } from '../api/records/apps.js';
+import type { FailureStreak } from '../api/records/instances.js';
 
 /** The default of --stability-period. */
 export const DEFAULT_STABILITY_PERIOD_MS = 10_000;

@@ -2,7 +2,6 @@
 
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
-import type { ChangeFailure } from '../verdict.js';
 
 /**
  * Identifies a configuration, which is the part of a definition that determines an app's tasks. It equals the `version`
@@ -118,4 +117,18 @@ export interface VersionTarget {
   readonly ready: number;
   /** `minimum` and `held` keep old instances: for the minimum of ready ones, or because the rollout does not advance. */
   readonly reason: 'current' | 'canary' | 'minimum' | 'held';
+}
+
+/** The codes of a verdict that the failure of a single task can cause. */
+export type TaskFailureCode = 'image-unavailable' | 'launch-failed' | 'crash-loop' | 'unhealthy';
+
+/** Why a change of an app did not succeed. It is stored, because a rollback removes the tasks that show it. */
+export interface ChangeFailure {
+  readonly code: TaskFailureCode | 'deadline-exceeded' | 'refused' | 'cancelled' | 'superseded';
+  /** Why the scheduler ended the rollout. */
+  readonly reason?: string | undefined;
+  /** The last task that failed or did not become ready, and the cause. */
+  readonly taskId?: string | undefined;
+  readonly message?: string | undefined;
+  readonly isRolledBack?: true | undefined;
 }

@@ -4,8 +4,7 @@ import type { FailureCause } from '../../../wire/failure-cause.js';
 import type { TaskState, TaskStatus_Reason } from '../../../wire/gen/mesos.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
-import type { FailureStreak } from '../verdict.js';
-import type { ConfigId } from './apps.js';
+import type { ConfigId, TaskFailureCode } from './apps.js';
 import { formatContainerTaskId } from './instance-id.js';
 
 export type InstancePhase =
@@ -217,4 +216,14 @@ export function effectiveHealthChecks(
 ): readonly HealthCheck[] {
   const defined = spec?.healthChecks ?? [];
   return defined.length === 0 && place?.hasImageCheck === true ? [IMAGE_HEALTHCHECK_PLACEHOLDER] : defined;
+}
+
+/** The consecutive task failures of an instance. `code`, `taskId` and `message` describe the last one. */
+export interface FailureStreak {
+  readonly code: TaskFailureCode;
+  readonly count: number;
+  readonly taskId: string;
+  readonly message: string;
+  /** How long the next task must run, and be ready, to end the streak. */
+  readonly recoveryMs: number;
 }

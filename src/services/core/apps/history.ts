@@ -1,8 +1,7 @@
 /** Version history of apps: the 50 newest previous versions, plus any that tasks still use. */
 
 import { findLastHealthyVersion, withVersionNumbers } from '../../api/records/app-versions.js';
-import type { App } from '../../api/records/apps.js';
-import type { ChangeFailure } from '../../api/verdict.js';
+import type { App, ChangeFailure } from '../../api/records/apps.js';
 import { isInCrashLoop } from '../../plan/failure-streak.js';
 import { recordNewVersion } from '../events/record-events.js';
 import { storeBackendAddresses } from '../instances/instances.js';

@@ -7,9 +7,8 @@
 
 import { formatFailedCheckCause } from '../../api/messages/failed-check.js';
 import { findLastHealthyVersion } from '../../api/records/app-versions.js';
-import type { App, Rollout, RolloutState } from '../../api/records/apps.js';
+import type { App, ChangeFailure, Rollout, RolloutState } from '../../api/records/apps.js';
 import { taskIdOf } from '../../api/records/instances.js';
-import type { ChangeFailure } from '../../api/verdict.js';
 import { LOOP_FAILURES } from '../../plan/failure-streak.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveRolloutPolicy } from '../../spec/app-traits.js';

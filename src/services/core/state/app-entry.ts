@@ -5,8 +5,7 @@
 
 import type { TimerHandle } from '../../../base/timers.js';
 import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
-import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
-import type { FailureStreak } from '../../api/verdict.js';
+import type { EndedTask, FailureStreak, Instance, TaskFailure } from '../../api/records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AgentUpdate } from '../model/records.js';
 import type { ScopeAddresses } from '../model/scope-index.js';

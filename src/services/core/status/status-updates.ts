@@ -7,9 +7,9 @@
 
 import { isImageFailure, parseFailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { TaskFailureCode } from '../../api/records/apps.js';
 import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from '../../api/records/instance-id.js';
 import { findContainerStatus, type Instance, liveTaskIds } from '../../api/records/instances.js';
-import type { TaskFailureCode } from '../../api/verdict.js';
 import { agentCheckIndexOf } from '../../placement/task/check-targets.js';
 import { currentStreakOf } from '../../plan/failure-streak.js';
 import { effectiveUnreachableStrategy, isSingleInstance } from '../../spec/app-traits.js';
