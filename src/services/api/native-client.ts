@@ -10,24 +10,18 @@ import type {
   RunRequest,
 } from './changes.js';
 import type { SchedulerConnection, SchedulerRequest } from './connection/scheduler-connection.js';
-import type { AppResource, JobResource, RunResource } from './resources.js';
+import type { AppResource, JobResource } from './resources.js';
 import { lacksNativeApi } from './services-error.js';
 import { MAX_WAIT_MS } from './wait-parameter.js';
 
 export const NATIVE_API_PATH = '/mesoctl/v2';
 
 export interface DeleteRequest {
-  readonly kind: 'app' | 'job' | 'volume';
-  /** The name of an app or job, or the id of a volume. */
+  readonly kind: 'app' | 'job';
   readonly name: string;
-  /** Only for an app or job. */
-  readonly if_version?: string | undefined;
-  /** Only for a volume: also deletes the other volumes of its instance. */
-  readonly whole_instance?: boolean | undefined;
 }
 
 export interface ReadRequest {
-  /** The name of an app or job, or the id of a run. */
   readonly name: string;
   /** Delays the response while the verdict is pending, for at most this long or a minute. */
   readonly waitMs?: number | undefined;
@@ -43,11 +37,9 @@ export interface AppReadRequest extends ReadRequest {
  * even if it is resent during a failover. Warnings without a path also go to the connection's `onWarning`.
  */
 export interface NativeClient {
-  /** Resolves to undefined if the app does not exist, as `job` and `run` do. */
+  /** Resolves to undefined if the app does not exist, as `job` does. */
   app(request: AppReadRequest, signal: AbortSignal): Promise<AppResource | undefined>;
   job(request: ReadRequest, signal: AbortSignal): Promise<JobResource | undefined>;
-  /** Returns the first 100 tasks of an array or gang. */
-  run(request: ReadRequest, signal: AbortSignal): Promise<RunResource | undefined>;
   /** Changes nothing, and rejects if `apply` would. */
   plan(request: PlanRequest, signal: AbortSignal): Promise<PlanResponse>;
   apply(request: ApplyRequest, signal: AbortSignal): Promise<ApplyResponse>;
@@ -71,7 +63,6 @@ export function withFallback(client: NativeClient, loadFallback: () => Promise<N
   return {
     app: (request, signal) => call((one) => one.app(request, signal)),
     job: (request, signal) => call((one) => one.job(request, signal)),
-    run: (request, signal) => call((one) => one.run(request, signal)),
     plan: (request, signal) => call((one) => one.plan(request, signal)),
     apply: (request, signal) => call((one) => one.apply(request, signal)),
     act: (request, signal) => call((one) => one.act(request, signal)),
@@ -91,10 +82,6 @@ export class HttpNativeClient implements NativeClient {
     return this.#read('jobs', request, signal);
   }
 
-  run(request: ReadRequest, signal: AbortSignal): Promise<RunResource | undefined> {
-    return this.#read('runs', request, signal);
-  }
-
   plan(json: PlanRequest, signal: AbortSignal): Promise<PlanResponse> {
     return this.#request({ path: 'plan', json, isReadOnly: true }, signal);
   }
@@ -107,12 +94,8 @@ export class HttpNativeClient implements NativeClient {
     return this.#request({ path: 'actions', json }, signal);
   }
 
-  delete({ if_version, kind, name, whole_instance }: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse> {
-    const query = new URLSearchParams({
-      ...(if_version && { if_version }),
-      ...(whole_instance && { whole_instance: 'true' }),
-    });
-    return this.#request({ path: `${kind}s/${encodeURIComponent(name)}?${query}`, method: 'DELETE' }, signal);
+  delete({ kind, name }: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse> {
+    return this.#request({ path: `${kind}s/${encodeURIComponent(name)}`, method: 'DELETE' }, signal);
   }
 
   submitRun(json: RunRequest, signal: AbortSignal): Promise<ChangeResponse> {

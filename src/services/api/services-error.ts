@@ -50,15 +50,7 @@ export async function readServicesError(response: HttpResponse, what: string): P
     });
   }
   const [deployment] = refused.deployments ?? [];
-  if (status === 409 && deployment !== undefined)
-    return new MesoError('REFUSED', `one of these apps is locked by deployment ${deployment.id}`, {
-      details: { ...details, reason: 'locked' },
-      suggestions: [
-        'wait for the deployment to finish: mesoctl app list',
-        'if the deployment is paused or awaits promotion: mesoctl app promote, resume or abort',
-        '--force to replace that deployment',
-      ],
-    });
+  if (status === 409 && deployment !== undefined) return lockedError('one of these apps', deployment.id, details);
   if (status === 412)
     return new MesoError('REFUSED', 'the app was modified concurrently; no change was applied', {
       details: { ...details, reason: 'version-mismatch' },
@@ -72,6 +64,18 @@ export async function readServicesError(response: HttpResponse, what: string): P
   const errors = formatValidationErrors(refused.details);
   const message = errors.length > 0 ? errors.join('\n') : String(refused.message ?? `${what}: HTTP status ${status}`);
   return new MesoError(code, message, { details, suggestions: status === 403 ? ['mesoctl whoami'] : [] });
+}
+
+/** The error for a change that a deployment in progress prevents. */
+export function lockedError(subject: string, deploymentId: string, details: object): MesoError {
+  return new MesoError('REFUSED', `${subject} is locked by deployment ${deploymentId}`, {
+    details: { ...details, reason: 'locked' },
+    suggestions: [
+      'wait for the deployment to finish: mesoctl app list',
+      'if the deployment is paused or awaits promotion: mesoctl app promote, resume or abort',
+      '--force to replace that deployment',
+    ],
+  });
 }
 
 /** Whether a change may have been applied although it was answered with this error of `readServicesError`. */

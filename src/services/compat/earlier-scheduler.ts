@@ -20,17 +20,18 @@ import type {
   SchedulerRequest,
 } from '../api/connection/scheduler-connection.js';
 import type { AppReadRequest, DeleteRequest, NativeClient, ReadRequest } from '../api/native-client.js';
-import type { Job, Run, RunMember } from '../api/records/jobs.js';
+import type { Job, Run } from '../api/records/jobs.js';
 import { jobIdFromRunId } from '../api/records/run-id.js';
 import type { AppReport, JobReport } from '../api/reports.js';
-import type { AppResource, JobResource, RunResource } from '../api/resources.js';
+import type { AppResource, JobResource } from '../api/resources.js';
+import { lockedError } from '../api/services-error.js';
 import type { Verdict } from '../api/verdict.js';
 import { describeObject, describePlannedObject, describeWarnings } from '../plan/describe-plan.js';
 import type { PlannedApp, PlannedJob, PlannedObject } from '../plan/plan-state.js';
 import { nameOf, type Plan, Planner } from '../plan/planner.js';
 import { readDocument } from '../plan/read-documents.js';
 import { requireUsableSecrets, secretNamesOf } from '../plan/require-secrets.js';
-import { toAppResource, toJobResource, toRunResource } from '../plan/to-resource.js';
+import { toAppResource, toJobResource } from '../plan/to-resource.js';
 import { verdictOf } from '../plan/verdict.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import { absoluteId, jobIdOfName, segmentsOf } from '../spec/app-id.js';
@@ -46,8 +47,6 @@ import { buildInstanceCountRequest } from '../spec/rules/instance-count.js';
 interface Reports {
   app(id: string, signal: AbortSignal): Promise<AppReport | undefined>;
   job(id: string, signal: AbortSignal): Promise<JobReport | undefined>;
-  jobWithRun(run: Pick<Run, 'id' | 'jobId'>, signal: AbortSignal): Promise<JobReport | undefined>;
-  runMembers(run: Run, query: { first: number }, signal: AbortSignal): Promise<readonly RunMember[]>;
   jobs(signal: AbortSignal): Promise<readonly JobReport[]>;
   groups(signal: AbortSignal): Promise<readonly { readonly id: string; readonly enforceRole: boolean }[]>;
   accountDefaults(signal: AbortSignal): Promise<AccountDefaults>;
@@ -79,14 +78,6 @@ export class EarlierScheduler implements NativeClient {
   async job({ name, waitMs }: ReadRequest, signal: AbortSignal): Promise<JobResource | undefined> {
     const report = await poll(() => this.reports.job(jobIdOfName(name), signal), waitMs, signal);
     return report && toJobResource(report);
-  }
-
-  async run({ name: id, waitMs }: ReadRequest, signal: AbortSignal): Promise<RunResource | undefined> {
-    const read = async () =>
-      (await this.reports.jobWithRun({ id, jobId: jobIdFromRunId(id) }, signal))?.runs.find((one) => one.id === id);
-    const run = await poll(read, waitMs, signal);
-    const members = run?.members === undefined ? [] : await this.reports.runMembers(run, { first: 100 }, signal);
-    return run && toRunResource(run, { members });
   }
 
   async plan(request: PlanRequest, signal: AbortSignal): Promise<PlanResponse> {
@@ -128,10 +119,9 @@ export class EarlierScheduler implements NativeClient {
     return { kind, name, job };
   }
 
-  async delete({ if_version, kind, name }: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse> {
-    if (kind === 'volume') throw this.#unsupported('the request deletes a volume by its id');
+  async delete({ kind, name }: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse> {
     const path = kind === 'app' ? `${appPath(name)}?force=true` : `${jobPath(name, '/v1')}?stopCurrentJobRuns=true`;
-    const request = { path, method: 'DELETE', headers: ifMatch(if_version) } as const;
+    const request = { path, method: 'DELETE' } as const;
     return { kind, name: nameOf(name), deployment: (await this.#request<Deployed>(request, signal)).deploymentId };
   }
 
@@ -303,7 +293,7 @@ function withLockedApp(error: unknown, apps: readonly Pick<PlannedApp, 'before'>
   if (!(error instanceof MesoError) || error.details.reason !== 'locked') return error;
   const [{ id }] = error.details.deployments as [{ readonly id: string }];
   const app = apps.find(({ before }) => apps.length === 1 || before?.deployments.includes(id))?.before;
-  return app ? new MesoError('REFUSED', `${nameOf(app.id)} is locked by deployment ${id}`, error) : error;
+  return app ? lockedError(nameOf(app.id), id, error.details) : error;
 }
 
 function ifMatch(version: string | undefined): Readonly<Record<string, string>> {

@@ -1,5 +1,6 @@
 /** Validates the documents of a request as far as that is possible without the cluster. Pure. */
 import { type AppOrJobDefinition, parseDefinitionDocument } from '../spec/files/read-files.js';
+import { valueAt } from '../spec/native/request-draft.js';
 import type { FieldError, FieldPath } from '../spec/spec-errors.js';
 import { prefixWarningPaths, type SpecWarning } from '../spec/warnings.js';
 
@@ -26,8 +27,4 @@ export function readDocument(document: object, at: FieldPath): ReadDocument {
     errors: prefixWarningPaths(at, errors),
     warnings: prefixWarningPaths(at, warnings),
   };
-}
-
-function valueAt(root: unknown, path: FieldPath): unknown {
-  return path.reduce((value, step) => (value as Record<string | number, unknown> | undefined)?.[step], root);
 }

@@ -220,7 +220,7 @@ test.for(JOBS)('a job is %s everywhere', async ([code, arrange, problem]) => {
   const fixture = await startVerdictFixture();
   await arrange(fixture);
   const report = assertPresent(await fixture.services.job('web', signal), 'the job must exist');
-  const run = await fixture.services.native.run({ name: report.runs[0]?.id ?? '' }, signal);
+  const run = (await fixture.services.native.job({ name: 'web' }, signal))?.runs[0];
   const verdicts = [report.verdict, report.runs[0]?.verdict, run?.verdict, withJobVerdict(report).verdict];
   expect(verdicts.map((verdict) => verdict?.code)).toEqual([code, code, code, code]);
   expect(explainJobState(report, Date.now()).summary).toContain(report.verdict.message);

@@ -20,6 +20,7 @@ import { readsAllOutput } from '../extension/jobs.js';
 import { collectVolumes } from '../extension/volumes.js';
 import type { Reply } from '../reply.js';
 import { planStateOf, resolveLocks } from './apply.js';
+import { notFound } from './errors.js';
 import { describeNewRun } from './runs.js';
 import { jobsChange, outcomeOfApp, requireApp, requireJob, type Submission, submit } from './submit.js';
 
@@ -120,7 +121,7 @@ function prepareRunAction(request: ApiRequest, action: Action<'run'>): Submissio
   const run = services.jobs.findRun(jobIdOfName(action.name));
   const job = run && services.jobs.jobs.get(run.jobId);
   if (run === undefined || job === undefined || ![run, job].every(({ spec }) => permissions.maySee(spec.run)))
-    throw new MesoError('NOT_FOUND', `run "${action.name}" not found`);
+    throw notFound('run', action.name);
   const { id: runId, jobId } = run;
   if (action.action === 'stop')
     return {
@@ -163,8 +164,7 @@ export function deleteVolume(request: ApiRequest, id: string, isWholeInstance: b
   return submit(request, async () => {
     const volumes = await collectVolumes(request);
     const volume = volumes.find((one) => one.id === id);
-    if (volume === undefined)
-      throw new MesoError('NOT_FOUND', `volume "${id}" not found`, { suggestions: ['mesoctl volume list'] });
+    if (volume === undefined) throw notFound('volume', id);
     const { agentId, appId, instanceId, isPartial, state } = volume;
     const phase = request.services.view.instancesOf(appId).get(instanceId)?.phase ?? 'waiting';
     if (state !== 'orphaned' && phase !== 'waiting' && state !== 'lost')

@@ -2,7 +2,7 @@
  * The error format of `/mesoctl/v2`. The server and the handlers that all APIs share report an error by its status, from
  * which the code follows. Native handlers throw a MesoError, from whose code the status follows.
  */
-import type { MesoError, MesoErrorCode } from '../../../base/error.js';
+import { MesoError, type MesoErrorCode } from '../../../base/error.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { ErrorResponse } from '../../api/changes.js';
 import { ErrorReply, isErrorReply, type Reply } from '../reply.js';
@@ -32,6 +32,12 @@ export function isNativeRequest({ originalTarget, path }: Pick<Exchange, 'origin
 export function errorReplyOf(error: MesoError): ErrorReply {
   const [status = 503] = [...CODE_OF_ERROR_STATUS].find(([, code]) => code === error.code) ?? [];
   return new ErrorReply(status, error.message, {}, {}, error);
+}
+
+/** The error for an object that does not exist or that the caller may not see. */
+export function notFound(kind: 'app' | 'job' | 'run' | 'volume', name: string): MesoError {
+  const suggestions = [`mesoctl ${kind === 'run' ? 'job' : kind} list`];
+  return new MesoError('NOT_FOUND', `${kind} "${name}" not found`, { suggestions });
 }
 
 /** Gives an error reply the native format. Other replies are returned unchanged. */

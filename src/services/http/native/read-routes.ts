@@ -1,5 +1,4 @@
 /** The `GET` routes of `/mesoctl/v2` for apps, jobs, runs, volumes and events. They convert the reports of `/mesoctl/v1`. */
-import { MesoError } from '../../../base/error.js';
 import type { Run } from '../../api/records/jobs.js';
 import * as schemas from '../../api/resources.js';
 import type { Verdict } from '../../api/verdict.js';
@@ -21,6 +20,7 @@ import { buildJobReport, buildRunReport, pageOfMembers } from '../extension/jobs
 import { VisibleQueue } from '../extension/queue.js';
 import { collectVolumes } from '../extension/volumes.js';
 import { jsonReply, type Reply } from '../reply.js';
+import { notFound } from './errors.js';
 import type { Subject } from './observe.js';
 import { pageReply } from './pages.js';
 import { defineRoute, type NativeRoute, type RouteInput } from './route.js';
@@ -211,9 +211,4 @@ function readRun(
 
 function* listRuns({ services: { jobs } }: ApiRequest, job: string | undefined): Iterable<Run> {
   for (const id of job === undefined ? jobs.jobs.keys() : [jobIdOfName(job)]) yield* jobs.runsOf(id);
-}
-
-function notFound(kind: string, name: string): MesoError {
-  const suggestions = [`mesoctl ${kind === 'run' ? 'job' : kind} list`];
-  return new MesoError('NOT_FOUND', `${kind} "${name}" not found`, { suggestions });
 }

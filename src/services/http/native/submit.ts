@@ -1,9 +1,10 @@
 /** Submits the changes of native routes through the checks that all APIs share, and converts the core's results. */
-import { MesoError } from '../../../base/error.js';
+import type { MesoError } from '../../../base/error.js';
 import type { ChangeResponse } from '../../api/changes.js';
 import { invalidFieldsError } from '../../api/invalid-fields.js';
 import type { App } from '../../api/records/apps.js';
 import type { Job } from '../../api/records/jobs.js';
+import { lockedError } from '../../api/services-error.js';
 import { jobIdInChange } from '../../core/protocol/job-change.js';
 import type { JobChange } from '../../core/protocol/job-protocol.js';
 import type { ServicesChange } from '../../core/protocol/protocol.js';
@@ -12,7 +13,7 @@ import { absoluteId, jobIdOfName } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { change, type FinalChangeResult } from '../change.js';
 import { ErrorReply, jsonReply, type Reply } from '../reply.js';
-import { errorReplyOf } from './errors.js';
+import { errorReplyOf, notFound } from './errors.js';
 
 export type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 export type AcceptedResult = Exclude<FinalChangeResult, { readonly type: 'locked' | 'unknown' | 'refused' }>;
@@ -31,7 +32,7 @@ export function submit(request: ApiRequest, prepare: () => Submission | Promise<
     return submission.change;
   };
   return change(request, plan, (result, warnings) => {
-    if (result.type === 'locked') return errorReplyOf(lockedError(request, submission.change, result.deployments));
+    if (result.type === 'locked') return errorReplyOf(describeLock(request, submission.change, result.deployments));
     if (result.type === 'unknown') return new ErrorReply(404, `${result.what} does not exist`);
     if (result.type !== 'refused') return jsonReply(submission.respond(result, warnings));
     const code = result.status === 422 ? 'BAD_INPUT' : 'REFUSED';
@@ -45,18 +46,11 @@ export function submit(request: ApiRequest, prepare: () => Submission | Promise<
   });
 }
 
-function lockedError({ services }: ApiRequest, refused: ServicesChange, deployments: readonly string[]): MesoError {
+function describeLock({ services }: ApiRequest, refused: ServicesChange, deployments: readonly string[]): MesoError {
   const [first = ''] = deployments;
   const locked = new Set(services.view.deployments.get(first)?.affectedApps);
   const app = refused.type === 'apps' ? refused.apps.find(({ id }) => locked.has(id)) : undefined;
-  return new MesoError('REFUSED', `${app ? nameOf(app.id) : 'the app'} is locked by deployment ${first}`, {
-    details: { reason: 'locked', deployments: deployments.map((id) => ({ id })) },
-    suggestions: [
-      'wait for the deployment to finish: mesoctl app list',
-      'if the deployment is paused or awaits promotion: mesoctl app promote, resume or abort',
-      '--force to replace that deployment',
-    ],
-  });
+  return lockedError(app ? nameOf(app.id) : 'the app', first, { deployments: deployments.map((id) => ({ id })) });
 }
 
 /** Builds a request that changes only jobs, and only if none of them changes first. */
@@ -87,12 +81,12 @@ export function outcomeOfApp(
 export function requireApp({ permissions, services }: ApiRequest, name: string): App {
   const app = services.view.apps.get(absoluteId(name));
   if (app !== undefined && permissions.maySee(app.spec)) return app;
-  throw new MesoError('NOT_FOUND', `app "${name}" not found`, { suggestions: ['mesoctl app list'] });
+  throw notFound('app', name);
 }
 
 /** Throws NOT_FOUND if the job does not exist or belongs to another role. */
 export function requireJob({ permissions, services }: ApiRequest, name: string): Job {
   const job = services.jobs.jobs.get(jobIdOfName(name));
   if (job !== undefined && permissions.maySee(job.spec.run)) return job;
-  throw new MesoError('NOT_FOUND', `job "${name}" not found`, { suggestions: ['mesoctl job list'] });
+  throw notFound('job', name);
 }

@@ -109,7 +109,8 @@ describe('a scheduler without the native API', () => {
     await expect(client.setJobPriority('b', 80, signal)).rejects.toThrow('earlier release');
     expect(front.changes).toEqual([]);
     const { name } = await native.submitRun({ document: REPORT, after: undefined, attached: true }, signal);
-    expect(await native.run({ name }, signal)).toMatchObject({ job: 'shop.report', verdict: { state: 'pending' } });
+    const job = await native.job({ name: 'shop/report' }, signal);
+    expect(job?.runs).toMatchObject([{ id: name, job: 'shop.report', verdict: { state: 'pending' } }]);
   });
 
   test('gets no definition whose secret is missing', async () => {

@@ -150,6 +150,6 @@ test.each([
   };
   const { address, keys } = await scheduler(CURRENT, failLate, respondWith(200));
   const client = new HttpNativeClient(new SchedulerConnection({ address, waitsForTakeover: true }));
-  await client.run({ name: 'pay.1', waitMs }, NEVER).catch(() => undefined);
+  await client.job({ name: 'pay', waitMs }, NEVER).catch(() => undefined);
   expect(keys.length).toBe(count);
 });

@@ -80,12 +80,12 @@ describe('a read with ?wait', () => {
     const standby = await startPort({ services: () => undefined, holder: () => port.address });
     const client = new ServicesClient({ address: standby.address, access: { authorization: () => 'ann' } });
     const { signal } = new AbortController();
-    const waiting = client.native.run({ name: id, waitMs: 45_000 }, signal);
+    const waiting = client.native.job({ name: 'report', waitMs: 45_000 }, signal);
     await untilWaits(1);
     await vi.advanceTimersByTimeAsync(40_000);
     report(id, 'TASK_FINISHED');
     expect((await waiting)?.verdict.state).toBe('ok');
-    expect(await client.native.run({ name: 'none' }, signal)).toBeUndefined();
+    expect(await client.native.job({ name: 'none' }, signal)).toBeUndefined();
   });
 
   it('gets 503 at the end of the term', async () => {
