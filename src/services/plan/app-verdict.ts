@@ -174,11 +174,12 @@ function judgeCanaries({ rollout, spec }: AppFacts): Finding | undefined {
 }
 
 function judgeProgress(app: AppFacts, now: number): Finding {
-  const { instances, isUnproven, ready, rollout, spec, wait, wanted } = app;
+  const { instances, isUnproven, outdated = 0, ready, rollout, spec, wait, wanted } = app;
   const count = `${ready} of ${formatCountWithNoun(wanted, 'instance')} ready`;
   // An `instances: all` app is complete without the agents on which it does not fit.
   const placeable = wanted - (wait?.fullAgents?.count ?? 0);
-  if (ready < placeable || isRolloutActive(rollout)) {
+  // An old instance that has returned from an unreachable agent can stand in for a current one.
+  if (ready < placeable || outdated > 0 || isRolloutActive(rollout)) {
     const obstacle = findObstacle(app, now);
     const advice = obstacle?.advice;
     const unready = instances.find(({ isReady, phase }) => phase === 'running' && !isReady);
@@ -195,7 +196,8 @@ function judgeProgress(app: AppFacts, now: number): Finding {
       };
     const code = obstacle?.code ?? 'starting';
     const verb = isRolloutActive(rollout) ? 'is deploying, with' : 'has';
-    return { ...details, code, text: ` ${verb} ${count}${because(obstacle?.cause)}` };
+    const old = outdated > 0 ? `, with ${outdated} on an earlier definition` : '';
+    return { ...details, code, text: ` ${verb} ${count}${old}${because(obstacle?.cause)}` };
   }
   if (spec.instances === 0) return { code: 'stopped', text: ' is scaled to 0 instances.', commands: ['app scale 1'] };
   // A single crash of a version that has proved itself needs no new proof.

@@ -239,6 +239,18 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       { do: 'deploy', app: 'a', program: 'good', force: true, thenSeconds: 8 },
     ],
   },
+  'is not reported as ok while a returned old instance stands in for a current one': {
+    policy: { ...TWO_PER_RACK, maximumOverCapacity: 0 },
+    instances: 1,
+    checks: 'command',
+    steps: [
+      { do: 'deploy', app: 'a', program: 'good', force: false, thenSeconds: 30 },
+      { do: 'lose', agent: 'n1', thenSeconds: 60 },
+      { do: 'deploy', app: 'a', program: 'good', force: true, thenSeconds: 60 },
+      { do: 'scale', app: 'a', instances: 4, force: true, thenSeconds: 3 },
+      { do: 'drain', agent: 'n3', thenSeconds: 60 },
+    ],
+  },
   'rolls back to another release after the restored release of a recreated app was scaled': {
     policy: {
       ...TWO_PER_RACK,
