@@ -9,6 +9,7 @@ import type {
   PlanResponse,
 } from '../../services/api/changes.js';
 import { absoluteId, formatWarning } from '../../services/api/definitions.js';
+import type { AppReport } from '../../services/api/reports.js';
 import type { SourceDocument } from '../../views/operations/parse-definitions.js';
 import { submitDocuments } from '../../views/operations/submit-documents.js';
 import { replaceControlChars } from '../../views/text/width.js';
@@ -84,12 +85,9 @@ export async function applyAndWait(
     const sent = apps.find(({ change }) => change !== 'none')?.deployment;
     if (detach && sent !== undefined) console.printMessage(`Accepted as deployment ${sent}. See: mesoctl app list`);
     return await waitForChanges({ session, interrupts, timeoutMs: cluster.timeoutMs }, detach ? [] : apps, {
-      onSettled({ change: { change, name }, isPaused, report, span }) {
+      onSettled({ change: { name }, isPaused, report, span }) {
         if (isPaused) return;
-        const next =
-          change === 'create' || report.versions.length === 1
-            ? `Logs: ${sh`mesoctl app logs -f ${name}`}`
-            : `Roll back: ${sh`mesoctl app rollback ${name}`}`;
+        const next = describeNextStep(name, report);
         console.printMessage(`${name}: done, ${report.ready} of ${report.wanted} ready (${span}). ${next}`);
         for (const line of formatAppUrls(report)) console.printMessage(line);
       },
@@ -113,4 +111,12 @@ export async function printRecords(changes: readonly Change[], session: Services
   });
   const others = flags['dry-run'] ? [...byId].map(([id, change]) => ({ id, ...changeToJson(change) })) : [];
   await session.console.print(`${JSON.stringify([...records, ...others])}\n`);
+}
+
+function describeNextStep(name: string, { spec, versions }: AppReport): string {
+  if (spec.instances === 0) return `The app is stopped. Start it: ${sh`mesoctl app scale ${name} 1`}`;
+  const earlier = versions.slice(versions.findIndex(({ isContinuation }) => isContinuation !== true) + 1);
+  return earlier.some(({ isUnproven }) => isUnproven !== true)
+    ? `Roll back: ${sh`mesoctl app rollback ${name}`}`
+    : `Logs: ${sh`mesoctl app logs -f ${name}`}`;
 }

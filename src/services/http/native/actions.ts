@@ -55,7 +55,7 @@ function appChangeOf(request: ApiRequest, app: App, action: Action<'app'>): Serv
   const changeTo = (spec: AppSpec, more: object = {}): ServicesChange => {
     const apps = [{ id, spec, basedOn: app.version, ...more }];
     const isForced = 'force' in action && action.force === true;
-    return { type: 'apps', ...(isForced ? resolveLocks(request, apps, true) : { apps, force: false }) };
+    return { type: 'apps', ...resolveLocks(request, apps, isForced) };
   };
   switch (action.action) {
     case 'scale':

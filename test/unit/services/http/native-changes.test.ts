@@ -211,6 +211,20 @@ describe('a deployment in progress', () => {
     expect([machine.view.deployments.size, machine.view.rolloutOf('/shop/web')]).toEqual([0, undefined]);
   });
 
+  it.each([
+    ['rollback', {}],
+    ['scale', { instances: 0 }],
+  ])('is superseded by the action %s only if it is failing', async (action, more) => {
+    const { act, apply, converge, world } = await startNativePort();
+    await apply([WEB]);
+    converge();
+    world.advance(20_000);
+    await apply([{ ...WEB, cpus: 1_000 }]);
+    expect(await act('app', 'shop/web', action, more)).toMatchObject(LOCKED);
+    world.advance(20_000);
+    expect((await act('app', 'shop/web', action, more)).status).toBe(200);
+  });
+
   it('continues its other apps when it is superseded, unless the caller may not change them', async () => {
     const { apply, as, machine, world } = await startNativePort();
     await apply([
