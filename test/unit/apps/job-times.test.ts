@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
 import { describeJob } from '../../../src/cli/job/show-job.js';
+import { verdictOf } from '../../../src/services/plan/verdict.js';
 import { jobSpec, schedule } from '../../sim/services/job-simulation.js';
 import { VERSION } from './fixtures.js';
 
 test("job show prints the next run in the job's time zone", () => {
   const spec = jobSpec([schedule('0 2 * * *', { timezone: 'Asia/Tokyo' })]);
-  const report = { spec, version: VERSION, runs: [], nextDueAt: Date.parse('2026-12-24T17:00:00Z') };
+  const job = { spec, version: VERSION, runs: [], nextDueAt: Date.parse('2026-12-24T17:00:00Z') };
+  const report = { ...job, verdict: verdictOf({ kind: 'job', job }) };
   expect(describeJob(report, Date.parse(VERSION))).toMatch(/^NEXT +2026-12-25 02:00:00 \+09:00$/m);
 });

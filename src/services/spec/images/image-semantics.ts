@@ -102,6 +102,6 @@ export function* validateImageSettings(
     : {
         at: parametersAt,
         why: `cannot apply ${keys} without Docker semantics: set imageSemantics (--image-semantics) to docker`,
-        native: `cannot apply ${keys} without Docker semantics: set "imageSemantics: docker" below "marathon", or in a job below "metronome.run"`,
+        native: `cannot apply ${keys} without Docker semantics: set imageSemantics (--image-semantics) to docker. In a file, that key is below "marathon", or in a job below "metronome.run"`,
       };
 }
