@@ -40,7 +40,8 @@ function fillMaster(): MetricSources {
   harness.settle();
   const { view } = harness.core;
   const members = () => Promise.reject(new Error('no other masters'));
-  return { view, queueLength: 0, pendingRequests: 0, ensembleSize: 1, members, namespaces: async () => [] };
+  const secrets = () => ({ secrets: 0, lost: 0, bytes: 0 });
+  return { view, queueLength: 0, pendingRequests: 0, ensembleSize: 1, members, namespaces: async () => [], secrets };
 }
 
 async function measure(what: string, path: string, site: Pick<Site, 'expose' | 'metrics'>): Promise<void> {

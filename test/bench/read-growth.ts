@@ -86,7 +86,16 @@ function scraperOf({ core: { view } }: GeneratedMaster): Read {
     storeLimitBytes: 0,
   });
   const none = () => Promise.reject(new Error('no registry'));
-  const sources = { view, queueLength: 0, pendingRequests: 0, ensembleSize: 1, members: none, namespaces: none };
+  const secrets = () => ({ secrets: 0, lost: 0, bytes: 0 });
+  const sources = {
+    view,
+    queueLength: 0,
+    pendingRequests: 0,
+    ensembleSize: 1,
+    members: none,
+    namespaces: none,
+    secrets,
+  };
   return () => metrics.expose(sources, new Exposition(false));
 }
 
