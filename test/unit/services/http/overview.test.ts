@@ -30,7 +30,7 @@ it('keeps the number of a version when older versions are evicted', async () => 
   expect(versions.length).toBeLessThan(54);
   expect(versions[0]).toMatchObject({ number: 54, change: 'mem 153 -> 154', rollbackDiff: [] });
   expect(versions.find(({ number }) => number === 7)?.rollbackDiff).toEqual(
-    expect.arrayContaining(['-mem: 154', '+mem: 107']),
+    expect.arrayContaining(['-mem: 154M', '+mem: 107M']),
   );
 });
 
