@@ -108,7 +108,7 @@ export async function startVerdictFixture() {
       report(name, 'TASK_RUNNING', {}, 'TASK_STAGING');
       advance(ms);
     },
-    /** Lets the app's new tasks end so many times in a row. Each runs first, unless `hasRun` is false. */
+    /** Terminates the app's new tasks the given number of times. Each runs first, unless `hasRun` is false. */
     fail(
       name: string,
       times: number,

@@ -24,7 +24,7 @@ export interface AwaitedChange {
   readonly version?: string | undefined;
   /** `none` means that the command found the app as defined. It is awaited only if its last change has not succeeded. */
   readonly change?: string | undefined;
-  /** Delays the wait until the scheduler has begun the change by itself. False means that there is nothing to wait for. */
+  /** Delays the wait until the scheduler has started the change automatically. False means that there is nothing to wait for. */
   readonly hasBegun?: (report: AppReport | undefined) => boolean | undefined;
 }
 
