@@ -180,7 +180,7 @@ test('app deploy accepts job files and validates their schedules', async () => {
   });
   writeFileSync(path, 'id: nightly\nrun: {cmd: ./report}\nschedules: [{cron: "0 9 1-7 * 1", timezone: GMT+2}]\n');
   expect((await mesoctl(['app', 'deploy', path, '--dry-run'], env)).stderr).toMatch(
-    /Metronome requires both.*\n.* 09:00:00 \+02:00/,
+    / 09:00:00 \+02:00\.\nnightly: warning: .*Metronome requires both/,
   );
 });
 
