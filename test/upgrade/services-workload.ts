@@ -129,10 +129,15 @@ export class ServicesWorkload {
     const { spec: job, runs } = await client.services('GET', `/mesoctl/v1/jobs/${JOB_ID}`);
     const isOurs = ({ task_id }: Json) => task_id.value.startsWith('shop_') || task_id.value === runs[0].taskId;
     return {
-      apps: apps.map(({ spec, versions, state, rollout, deployments, instances, reservations }) => ({
+      apps: apps.map(({ spec, versions, state, rollout, deployments, instances, reservations, verdict }) => ({
         ...{ spec, state, deployments },
-        // The release reports no version numbers. Today's scheduler must number its versions from 1.
-        versions: versions.map((version: Json, index: number) => ({ number: versions.length - index, ...version })),
+        versions: versions.map((version: Json, index: number) => ({
+          // The release reports no version numbers. Today's scheduler must number its versions from 1.
+          number: versions.length - index,
+          // A release, which has no verdicts, does not report this either. Today's scheduler must mark only the canary's version.
+          ...(verdict === undefined && rollout?.state === 'awaiting' && index === 0 && { isUnproven: true }),
+          ...version,
+        })),
         rollout: rollout?.state === 'awaiting' ? [rollout.from, rollout.to] : undefined,
         instances: instances.map(({ taskId, version, phase }: Json) => `${taskId} ${version} ${phase}`).sort(),
         volumes: reservations.map(({ state, place }: Json) => [state, place.volumes]),
