@@ -3,7 +3,6 @@
  * must not import it statically.
  */
 
-export { readApp } from '../spec/apps/read-app.js';
 export type { GroupSettings } from '../spec/apps/read-group.js';
 export { readAppOrPod } from '../spec/apps/read-pod.js';
 export { withInstanceCount } from '../spec/apps/scaled-app.js';
@@ -16,7 +15,6 @@ export { jobWarnings } from '../spec/jobs/job-warnings.js';
 export { withMetronomeDefaults } from '../spec/jobs/metronome-job.js';
 export { normalizeJobDefinition } from '../spec/jobs/normalize-job.js';
 export { readJob } from '../spec/jobs/read-job.js';
-export { writeJob } from '../spec/jobs/write-job.js';
 export { isNativeDocument } from '../spec/native/parse-document.js';
 export { appSchemas } from '../spec/schemas/app-schema.js';
 export { durationSecondsSchema } from '../spec/schemas/file-schemas.js';

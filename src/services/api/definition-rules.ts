@@ -3,13 +3,10 @@
  * should pay for loading it.
  */
 
-export { serializeApp } from '../spec/apps/write-app.js';
-export { writePod } from '../spec/apps/write-pod.js';
 export { parseArrayIndexes } from '../spec/array-indexes.js';
 export {
   definedImageOptionKeys,
   type ImageOptions,
-  imageOptionsOfParameters,
   toDockerParameterName,
   validateImageOptions,
   withImageOptions,
@@ -21,6 +18,6 @@ export { isServiceName } from '../spec/network/scope.js';
 export { servicePortsOf } from '../spec/network/service-ports.js';
 export { DEFINITION_FEATURE_LEVEL } from '../spec/rules/definition-features.js';
 export { validateFileMap } from '../spec/rules/file-rules.js';
-export { type InstanceCount, instanceCountOf } from '../spec/rules/instance-count.js';
+export type { InstanceCount } from '../spec/rules/instance-count.js';
 export { DEFAULT_RESIDENT_ROLE } from '../spec/rules/resident-rules.js';
 export { buildFileModeLabels, buildFileVolumes, buildSecretReference } from '../spec/secrets/secret-volumes.js';

@@ -59,7 +59,8 @@ function viewOf({
     lockOf: () => undefined,
     waitOf: () => wait && { count: 1, since: NOW - 1_000, delayLeftMs: 0, offers: { rejects: [] }, ...wait },
     lastFailureOf: () => (failedAgoMs === undefined ? undefined : failure),
-    reservationsOf: () => (obstacle === undefined ? [] : [{ appId: spec.id, instanceId: 'i0', place: PLACE, obstacle }]),
+    reservationsOf: () =>
+      obstacle === undefined ? [] : [{ appId: spec.id, instanceId: 'i0', place: PLACE, obstacle }],
   } as unknown as ServicesView;
   return { app, view };
 }
