@@ -94,5 +94,5 @@ test('a change that a deployment blocks fails with an error that names the app',
     suggestions: [],
   });
   await handleBrowserRequest(context, { ask: 'changeJob', job: 'report', change: { action: 'delete' } }, signal);
-  expect(services.changes.at(-1)).toBe('DELETE /mesoctl/v2/jobs/report?');
+  expect(services.changes.at(-1)).toBe('DELETE /mesoctl/v2/jobs/report');
 });
