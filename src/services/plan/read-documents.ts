@@ -1,5 +1,7 @@
 /** Validates the documents of a request as far as that is possible without the cluster. Pure. */
+
 import { type AppOrJobDefinition, parseDefinitionDocument } from '../spec/files/read-files.js';
+import { scalarTextOf } from '../spec/native/parse-document.js';
 import { valueAt } from '../spec/native/request-draft.js';
 import type { FieldError, FieldPath } from '../spec/spec-errors.js';
 import { prefixWarningPaths, type SpecWarning } from '../spec/warnings.js';
@@ -18,10 +20,9 @@ export interface ReadDocument {
 
 /** Reads the document at the path `at` of a request. A group in the older format has several definitions. */
 export function readDocument(document: object, at: FieldPath): ReadDocument {
-  const { definitions, errors, warnings } = parseDefinitionDocument(document, (path) => {
-    const value = valueAt(document, path);
-    return value === undefined || typeof value === 'object' ? undefined : String(value);
-  });
+  const { definitions, errors, warnings } = parseDefinitionDocument(document, (path) =>
+    scalarTextOf(valueAt(document, path)),
+  );
   return {
     definitions: definitions.map((one) => ({ ...one, at: [...at, ...one.at], written: valueAt(document, one.at) })),
     errors: prefixWarningPaths(at, errors),

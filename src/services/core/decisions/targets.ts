@@ -25,7 +25,7 @@ const NO_INSTANCES: InstanceCounts = { ready: 0, proven: 0, unproven: 0 };
 export function targets(phase: Phase, counts: ByConfiguration<InstanceCounts>): ByConfiguration<number> {
   const current = counts.get(phase.current) ?? NO_INSTANCES;
   const old = new Map([...counts].filter(([id]) => id !== phase.current));
-  // An update that raises the instance count does not raise it with old instances.
+  // Ready new instances count towards the earlier total, so a scale-up during an update launches no old instance.
   const restoreUpTo = phase.maxRestored - (phase.name === 'moving' ? current.ready : 0);
   const result = divideOldShare(phase, old, oldShareOf(phase, current, old), restoreUpTo);
   return result.set(phase.current, Math.max(0, currentTargetOf(phase, current, sum([...result.values()]))));

@@ -46,7 +46,8 @@ export function parseDocument(value: unknown, textAt?: TextAt): ParsedDocument {
   return { document: 'kind' in rest ? rest : undefined, errors: read };
 }
 
-function scalarTextOf(value: unknown): string | undefined {
+/** Returns a number, boolean or string as text, and undefined for any other value. */
+export function scalarTextOf(value: unknown): string | undefined {
   return typeof value === 'object' || value === undefined ? undefined : String(value);
 }
 

@@ -94,7 +94,10 @@ class Declarations {
   /** Returns true for the first mount of a volume. */
   add(name: string, mount: Mount): boolean {
     const first = this.#first.get(name);
-    if (first === undefined) return this.#first.set(name, mount).has(name);
+    if (first === undefined) {
+      this.#first.set(name, mount);
+      return true;
+    }
     const sourceOf = (one: Mount) => JSON.stringify([one.host, persistentOf(one)]);
     const other = `the volume at "${first.path}"`;
     if (sourceOf(first) !== sourceOf(mount))
