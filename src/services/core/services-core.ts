@@ -132,6 +132,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         outbox.push({ type: 'now', kind: 'accept-inverse', offerIds });
         break;
       }
+      case 'image-pulled':
       case 'tick':
         break;
       case 'status':

@@ -11,7 +11,7 @@ import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
 import type { AppChange, ServicesChange } from '../core/protocol/protocol.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import {
-  DEFINITION_FEATURE_LEVEL,
+  featureLevelOf,
   newFeaturesOfApp,
   newFeaturesOfJob,
   newFeaturesOfRun,
@@ -98,21 +98,23 @@ export class FeatureGate {
       );
     });
     const subject = `${id} uses ${features.join(' and ')}`;
-    const older = masters.find(({ features: level }) => level !== undefined && level < DEFINITION_FEATURE_LEVEL);
+    const needed = featureLevelOf(features);
+    const older = masters.find(({ features: level }) => level !== undefined && level < needed);
     if (older !== undefined)
       return `${subject}, but master ${older.name} runs an earlier release and could take over: upgrade it first`;
     const unknown = masters.find(({ features: level }) => level === undefined);
-    if (unknown === undefined || this.#hasPassedBefore()) return undefined;
+    if (unknown === undefined || this.#hasPassedBefore(needed)) return undefined;
     return `${subject}, but the release of master ${unknown.name} is unknown because it is not connected: start it or remove it first`;
   }
 
-  /** Whether a stored definition proves that all masters have been upgraded. A master that is down then blocks nothing. */
-  #hasPassedBefore(): boolean {
+  /** Whether a stored definition proves that all masters have reached `level`. A master that is down then blocks nothing. */
+  #hasPassedBefore(level: number): boolean {
     const { jobs, view } = this.#options.machine;
+    const isProof = (features: readonly string[]) => features.length > 0 && featureLevelOf(features) >= level;
     return (
       [...view.apps.keys()].some((id) =>
-        view.versionsOf(id).some(({ spec }, i, all) => newFeaturesOfApp(spec, all[i + 1]?.spec).length > 0),
-      ) || [...jobs.jobs.values()].some(({ spec }) => newFeaturesOfJob(spec).length > 0)
+        view.versionsOf(id).some(({ spec }, i, all) => isProof(newFeaturesOfApp(spec, all[i + 1]?.spec))),
+      ) || [...jobs.jobs.values()].some(({ spec }) => isProof(newFeaturesOfJob(spec)))
     );
   }
 }

@@ -110,6 +110,7 @@ export async function runSchedulingTerm(
     const result = await sendClaim(effect, { operator, frameworkId: machine.view.framework.id ?? '', epoch, signal });
     post({ kind: 'claim-result', role: effect.role, result });
   };
+  const pull = async ({ id }: PullEffect) => post({ kind: 'image-pulled', id });
   const prober = new Prober({
     clock,
     logger,
@@ -137,7 +138,8 @@ export async function runSchedulingTerm(
     records,
     writer,
     answer: (effect) => dispatcher.answer(effect),
-    perform: (effect) => performOne(effect, { claim, dispatcher, framework, logger, prober, scopes, startSecretWatch }),
+    perform: (effect) =>
+      performOne(effect, { claim, dispatcher, framework, logger, prober, pull, scopes, startSecretWatch }),
     onFatal: fail,
   });
   try {
@@ -170,19 +172,22 @@ export async function runSchedulingTerm(
   }
 }
 
+type PullEffect = Extract<ShellEffect, { readonly kind: 'pull-image' }>;
+
 interface Parts {
   readonly claim: (effect: ClaimEffect) => Promise<void>;
   readonly dispatcher: RequestDispatcher;
   readonly framework: FrameworkConnection;
   readonly logger: Logger;
   readonly prober: Prober;
+  readonly pull: (effect: PullEffect) => Promise<void>;
   readonly scopes: ScopePublisher;
   readonly startSecretWatch: () => void;
 }
 
 function performOne(
   effect: ShellEffect,
-  { claim, dispatcher, framework, logger, prober, scopes, startSecretWatch }: Parts,
+  { claim, dispatcher, framework, logger, prober, pull, scopes, startSecretWatch }: Parts,
 ): void {
   switch (effect.kind) {
     case 'publish':
@@ -190,6 +195,9 @@ function performOne(
       return;
     case 'claim':
       void claim(effect);
+      return;
+    case 'pull-image':
+      void pull(effect);
       return;
     case 'probe':
       prober.watch(effect.target);

@@ -16,8 +16,8 @@ import { type EncodedAgents, packAgentColumns, StoredAgents } from './stored-age
 
 /** The entry format version, written to `Entry.version`. */
 export const ENTRY_VERSION = 1;
-/** The highest operation feature level that this build can apply; see `FEATURES`. */
-export const REGISTRY_FEATURE_LEVEL = 5;
+/** The feature level of this build; see `FEATURES`. Level 6 adds no operation, only features of the services scheduler. */
+export const REGISTRY_FEATURE_LEVEL = 6;
 /** The feature level that added secrets. */
 export const SECRETS_FEATURE_LEVEL = 5;
 export const PREEMPTION_FEATURE_LEVEL = 5;

@@ -1,6 +1,7 @@
 /** The versions, rollouts and events of apps, as the scheduler stores and reports them. Times named `...At` are Unix milliseconds. */
 
 import type { AppSpec } from '../../spec/app-spec.js';
+import type { ImageDigests } from '../../spec/images/image-digests.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
 
 /**
@@ -33,6 +34,8 @@ export interface App {
    * if it names none. With `onSecretChange: 'none'` they only show whether a later switch to restarts needs new tasks.
    */
   readonly secretVersions?: SecretVersions | undefined;
+  /** The digests that the tasks run, which are part of the configuration. Releases before 0.3.0 ignore them and run the tags. */
+  readonly imageDigests?: ImageDigests | undefined;
   /** The last update of this configuration's secrets that was rolled back. It is not retried. */
   readonly failedSecretUpdate?: { readonly versions: SecretVersions; readonly reason: string } | undefined;
   /** The unsuccessful rollout that this version's secret update replaced. A client may still be waiting for its outcome. */

@@ -2,6 +2,7 @@
 
 import type { FailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { ImageDigests } from '../../spec/images/image-digests.js';
 import type { JobSpec, RunCondition, RunSettings } from '../../spec/job-spec.js';
 import type { EndedTask, InstancePlacement } from './instances.js';
 
@@ -19,6 +20,8 @@ export type RunState =
 export interface Job {
   readonly spec: JobSpec;
   readonly version: string;
+  /** The digest that new runs use. Releases before 0.3.0 ignore it and run the tag. */
+  readonly imageDigests?: ImageDigests | undefined;
   /** Orders jobs by their creation, independently of the clock. Undefined if 0.2.0 stored the job. */
   readonly serial?: number | undefined;
   /** Next due time in Unix ms. Undefined if no schedule will be due again. */

@@ -3,6 +3,7 @@
 import type { BoundRoles } from '../../../security/rules/shares.js';
 import type { Job, OutcomeCounts, Run, RunMember } from '../../api/records/jobs.js';
 import type { QueuedRun } from '../../api/records/queues.js';
+import type { ImageDigests } from '../../spec/images/image-digests.js';
 import type { JobSpec, RequestedRunCondition, RunSettings } from '../../spec/job-spec.js';
 import type { SpecErrors } from '../../spec/spec-errors.js';
 
@@ -50,6 +51,8 @@ type JobOperation =
   | {
       readonly type: 'put-job';
       readonly spec: JobSpec;
+      /** Replaces the job's pins. Undefined keeps the pin of an unchanged image. */
+      readonly imageDigests?: ImageDigests | undefined;
       readonly isNew?: boolean | undefined;
       readonly isTemporary?: true | undefined;
       /** If set, the change is rejected unless the job has this version. */

@@ -14,6 +14,7 @@ import type { Reservation } from '../../api/records/reservations.js';
 import type { EvacuationAction } from '../../api/reports.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../../spec/app-spec.js';
+import type { ImageDigests } from '../../spec/images/image-digests.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import type { FieldPath, SpecErrors } from '../../spec/spec-errors.js';
 import type { AgentUpdate, ArchiveEntry, Deployment, Group } from '../model/records.js';
@@ -116,6 +117,13 @@ export type ServicesEvent =
     }
   /** The outcome of a `claim` effect. Each effect has exactly one. */
   | { readonly kind: 'claim-result'; readonly role: string; readonly result: ClaimResult }
+  /** The outcome of a `pull-image` effect. Each effect has exactly one, unless the term ends first. */
+  | {
+      readonly kind: 'image-pulled';
+      readonly id: string;
+      /** Why an agent could not pull the image in time. Agents that are disconnected or too old to pull ahead are skipped. */
+      readonly failure?: string | undefined;
+    }
   | JobEvent
   | { readonly kind: 'tick' };
 
@@ -154,6 +162,11 @@ export interface AppChange {
   readonly id: string;
   readonly spec: AppSpec | null;
   readonly basedOn: string | null;
+  /**
+   * Replaces the app's pins, and a difference replaces its tasks. Entries for other images are ignored. Undefined keeps
+   * the pins of unchanged images, or restores those of `restores`.
+   */
+  readonly imageDigests?: ImageDigests | undefined;
   /** Replaces all tasks even if the spec is unchanged. */
   readonly restarts?: boolean | undefined;
   /**
@@ -291,6 +304,15 @@ export type ServicesEffect =
       readonly kind: 'claim';
       readonly role: string;
       readonly request: ClaimRequest | undefined;
+    }
+  /** Makes agents pull the images of a definition. `id` is repeated in the `image-pulled` event. */
+  | {
+      readonly type: 'afterPersist';
+      readonly kind: 'pull-image';
+      readonly id: string;
+      readonly agentIds: readonly string[];
+      readonly spec: AppSpec;
+      readonly imageDigests: ImageDigests | undefined;
     }
   /** The names, ports or backends of these scopes may have changed. It precedes the step's `accept` effects. */
   | { readonly type: 'afterPersist'; readonly kind: 'scopes-changed'; readonly ids: readonly ScopeID[] }

@@ -12,12 +12,14 @@ import { changesReservation } from './resident-rules.js';
 interface DefinitionFeature {
   /** The feature's name in messages, which completes "/shop/web uses ...". */
   readonly name: string;
+  /** The feature level (`Member.features`) from which a master's scheduler supports the feature. The default is 5. */
+  readonly level?: 6;
   /** Whether an app or pod uses the feature. `before` is the definition that a change replaces. */
   isUsedBy(spec: AppSpec, before: AppSpec | undefined): boolean;
   isUsedByJob?(run: RunSpec, job: JobSpec): boolean;
 }
 
-/** The feature level (`Member.features`) from which a master's scheduler supports all features of the table. */
+/** The lowest feature level of the table. */
 export const DEFINITION_FEATURE_LEVEL = 5;
 
 const BATCH_FEATURES = ['array', 'nodes', 'priority', 'preemptible'] as const;
@@ -51,6 +53,12 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
 
 export function supportedDefinitionFeatures(): readonly string[] {
   return DEFINITION_FEATURES.map(({ name }) => name);
+}
+
+/** Returns the feature level that masters need for all of these features. */
+export function featureLevelOf(names: readonly string[]): number {
+  const levels = DEFINITION_FEATURES.flatMap(({ level, name }) => (names.includes(name) ? (level ?? []) : []));
+  return Math.max(DEFINITION_FEATURE_LEVEL, ...levels);
 }
 
 export function newFeaturesOfApp(spec: AppSpec, before?: AppSpec): readonly string[] {

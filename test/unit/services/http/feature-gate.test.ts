@@ -10,7 +10,7 @@ const routes = ['http://shop.test'];
 const docker = { image: 'web', parameters: [{ key: 'cap-drop', value: 'ALL' }] };
 const podWithPort = { ...POD, containers: [{ ...POD.containers[0], endpoints: [{ name: 'http', hostPort: 0 }] }] };
 const mastersWith = (features: number | undefined) => [
-  { name: 'm1', features: 5 },
+  { name: 'm1', features: 6 },
   { name: 'm2', features },
 ];
 
