@@ -101,6 +101,8 @@ test('a pod shares files, restarts as a whole when a container fails, and can be
   const shown = JSON.parse((await app('show', 'site', '--json')).stdout);
   expect(schemaErrors('app-show', shown)).toEqual([]);
   expect(shown.instances[0].containers[1]).toMatchObject({ name: 'web', state: 'TASK_RUNNING', healthy: true });
+  // A deployment of an unchanged pod waits for the end of its stability period, and then reports it.
+  expect(await app('deploy', file)).toMatchObject({ status: 0 });
   expect((await app('deploy', file)).stderr).toBe('site: no changes.\n');
 
   writeFileSync(join(orders, first.side), '');
