@@ -3,12 +3,24 @@ import { assertPresent } from '../../../base/assert.js';
 import { parseSubnet, type Subnet } from '../../../base/subnet.js';
 import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE_SUBNET, scopeKey } from '../../../wire/scopes.js';
+import type { AppSpec } from '../../spec/app-spec.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import { type ScopeClaim, scopeClaimsOf } from '../model/scope-claims.js';
+import { scopeClaimsOf } from '../model/scope-claims.js';
 import type { BackendWatch } from '../model/view.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 import { storeApp } from './history.js';
+
+/**
+ * Makes the names of `specs` resolve before these definitions are stored. An app keeps the address that its name had. The call replaces the earlier
+ * reservations in the group `/project`, so an empty list drops them. Reservations are not stored: repeat the call in the step that completes a takeover.
+ */
+export function reserveScopeNames({ state }: ServicesContext, project: string, specs: readonly AppSpec[]): void {
+  const earlier = [...state.reservedNames.keys()].filter((id) => id.startsWith(`/${project}/`));
+  for (const id of earlier) state.reservedNames.delete(id);
+  for (const spec of specs) state.reservedNames.set(spec.id, spec);
+  for (const id of [...earlier, ...specs.map((spec) => spec.id)]) state.backendChanges.appChanged(id);
+}
 
 export class ScopeTracker {
   readonly #context: ServicesContext;
@@ -37,11 +49,14 @@ export class ScopeTracker {
   #update(appId: string): readonly ScopeID[] {
     const { state } = this.#context;
     const appEntry = state.appEntry(appId);
-    const claims = appEntry === undefined ? [] : liveClaimsOf(appEntry);
-    const affected = [...state.scopes.claimsOf(appId), ...claims].map(({ scope }) => scope);
+    const before = state.scopes.claimsOf(appId);
+    const specs = [...(appEntry === undefined ? [] : liveSpecsOf(appEntry)), state.reservedNames.get(appId) ?? []];
+    const claims = specs.flat().flatMap(scopeClaimsOf);
+    const affected = [...before, ...claims].map(({ scope }) => scope);
     if (affected.length === 0) return affected;
     const stored = appEntry?.scopeAddresses ?? {};
-    const addresses = state.scopes.set(appId, claims, stored, this.#subnet);
+    const known = { ...Object.fromEntries(before.map(({ address, service }) => [service, address])), ...stored };
+    const addresses = state.scopes.set(appId, claims, known, this.#subnet);
     if (appEntry !== undefined && !isDeepEqual(stored, addresses)) {
       appEntry.scopeAddresses = addresses;
       storeApp(this.#context, appEntry);
@@ -51,7 +66,7 @@ export class ScopeTracker {
 }
 
 /** A name or port of an earlier configuration stays while it has instances, because the rollout may still fail. */
-function liveClaimsOf(appEntry: AppEntry): readonly ScopeClaim[] {
+function liveSpecsOf(appEntry: AppEntry): readonly AppSpec[] {
   const running = [...appEntry.instanceIndex.configIds()].flatMap((configId) => appEntry.appOf(configId) ?? []);
-  return [...new Set([appEntry.app, ...running])].flatMap(({ spec }) => scopeClaimsOf(spec));
+  return [...new Set([appEntry.app, ...running])].map(({ spec }) => spec);
 }

@@ -9,6 +9,7 @@ import type { Reservation, ReservationStatus, ResizeStatus, RestoreHold } from '
 import type { UnusedOffer } from '../../placement/placement.js';
 import { listReservedVolumes } from '../../placement/reservation-sizing.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { AppSpec } from '../../spec/app-spec.js';
 import { RouteOwners } from '../../spec/network/route-owners.js';
 import type { ArchiveEntry, Deployment, Group } from '../model/records.js';
 import { ScopeIndex } from '../model/scope-index.js';
@@ -62,6 +63,8 @@ export class ServicesState implements ServicesView {
   /** The unverified reservations on which no task may start, by instance id. */
   restoreHolds: ReadonlyMap<string, RestoreHold> = new Map();
   readonly scopes = new ScopeIndex();
+  /** The definitions whose names exist in their scopes ahead of them, by app id. `reserveScopeNames` sets them. */
+  readonly reservedNames = new Map<string, AppSpec>();
   readonly probed = new ProbedTasks();
   readonly secrets = new SecretCatalog();
   readonly secretUsers = new Map<string, SecretUser>();
