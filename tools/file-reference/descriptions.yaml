@@ -41,6 +41,7 @@ files.mode: Octal permission bits with a leading zero. The default is `0400` for
 
 # Resources and placement
 priority: From 1 to 100. Within a role, waiting work with a higher priority starts first. The default is 50. A change restarts nothing, and running tasks keep their old priority for preemption.
+restart: With `on-failure` or `never`, an instance [can finish](docs/apps.md#instances-that-finish). The default is `always`.
 instances: The number of instances, or `all` for [one on each agent](docs/apps.md#one-instance-on-each-agent). If you omit it, an existing app keeps its count.
 allAgents: "The stored form of `instances: all`, which `app show --json` prints."
 cpus: The number of CPUs, which can be fractional.
@@ -246,7 +247,7 @@ ucr.image: The image and its options.
 run.volumes: Paths of the agent to mount.
 retries: The number of further attempts after a failure.
 run.timeout: Kills the run when its attempts have taken this long in total, such as `2h`.
-restart: Metronome's retry settings.
+run.restart: Metronome's retry settings.
 policy: "`ON_FAILURE` retries without a limit, unless `retries` is set."
 activeDeadlineSeconds: Stops retries this long after the run was created.
 array: Runs one task for each index, such as `0-999%50` or `1,5,10-20:5`. The number after `%` limits how many run at once.

@@ -81,6 +81,8 @@ export interface AppSpec extends ImageSettings {
   readonly rollout?: RolloutSpec | undefined;
   /** From 1 to 100. `priorityOf` supplies the default. Marathon responses omit it. */
   readonly priority?: number | undefined;
+  /** Which exits of a task are final. Undefined means that every task is restarted. Marathon responses omit it. */
+  readonly restart?: 'on-failure' | 'never' | undefined;
   /** The addresses at which an ingress serves the app. Marathon responses omit this key and the next two. */
   readonly routes?: readonly RouteSpec[] | undefined;
   /** Apps and jobs with the same role and scope reach each other by name. */

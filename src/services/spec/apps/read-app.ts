@@ -74,7 +74,7 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
     ...buildAccountDefaultsField({ ...complete, ...image, user }, defaults, existing),
     ...names,
     ...resolveRoutes(json, app, existing),
-    ...resolvePriority(json, app, existing),
+    ...resolveScheduling(json, app, existing),
     rollout: resolveRolloutSpec(json, app, { existing, isChecked: complete.healthChecks.length > 0 }),
   };
   const all = [
@@ -128,14 +128,15 @@ export function resolveRoutes(
   return routes?.length ? { routes } : {};
 }
 
-/** Returns the priority, by the same rule. */
-export function resolvePriority(
+/** Returns the priority and the restart policy, by the same rule. */
+export function resolveScheduling(
   json: unknown,
-  app: Pick<AppJson, 'priority'>,
+  app: Pick<AppJson, 'priority' | 'restart'>,
   existing: AppSpec | undefined,
-): Pick<AppSpec, 'priority'> {
+): Pick<AppSpec, 'priority' | 'restart'> {
   const priority = (json as AppJson).priority === undefined ? existing?.priority : app.priority;
-  return priority === undefined ? {} : { priority };
+  const restart = (json as AppJson).restart === undefined ? existing?.restart : app.restart;
+  return { ...(priority && { priority }), ...(restart && restart !== 'always' && { restart }) };
 }
 
 /** Returns the scope and the aliases, by the same rule. An app that leaves its scope loses its aliases. */

@@ -18,7 +18,7 @@ import { type FieldError, SpecErrors } from '../spec-errors.js';
 import { unknownKeyWarnings } from '../warnings.js';
 import { resolveAppRoles } from './app-roles.js';
 import { completeApp, completePersistentVolume } from './complete-app.js';
-import { type ReadAppOptions, readApp, resolvePriority, resolveRolloutSpec, resolveRoutes } from './read-app.js';
+import { type ReadAppOptions, readApp, resolveRolloutSpec, resolveRoutes, resolveScheduling } from './read-app.js';
 import { keepStoredForm } from './stored-form.js';
 import { writePod } from './write-pod.js';
 
@@ -61,7 +61,7 @@ export function readPod(
     ...withInheritedFiles(whole, json, existing),
     ...buildAccountDefaultsField(whole, defaults, existing),
     ...resolveRoutes(json, pod, existing),
-    ...resolvePriority(json, pod, existing),
+    ...resolveScheduling(json, pod, existing),
     rollout: resolveRolloutSpec(json, pod, { existing, isChecked: whole.healthChecks.length > 0 }),
   };
   const errors = [

@@ -9,7 +9,7 @@ import { writeJob } from '../jobs/write-job.js';
 import { buildInstanceCountRequest, instanceCountOf } from '../rules/instance-count.js';
 
 /** The keys of an app or a job's `run` that keep their stored values unless a request sets them, if only to null. */
-const RETAINED_APP_KEYS = ['priority', 'rollout', 'routes', 'scope', 'aliases', 'files'] as const;
+const RETAINED_APP_KEYS = ['priority', 'restart', 'rollout', 'routes', 'scope', 'aliases', 'files'] as const;
 const RETAINED_RUN_KEYS = 'files pull_secret resourceLimits scope array max_failures nodes priority preemptible'.split(
   ' ',
 );

@@ -106,7 +106,11 @@ const health = fields({
     'The limit of consecutive failures, which [replaces the instance](docs/apps.md#health-checks). 0 means no limit.',
     3,
   ),
-  grace: key(duration, 'The time after the start in which failures before the first success do not count.', '5m'),
+  grace: key(
+    textIn(DURATION, 'duration', 'unlimited'),
+    'The time after the start in which failures before the first success do not count.',
+    '5m',
+  ),
 });
 
 const download = fields({
@@ -252,6 +256,11 @@ const serviceKeys = {
   routes: key(
     z.array(z.union([text, route])),
     'The addresses at which an ingress serves it. An item may be only a `url`.',
+  ),
+  restart: key(
+    z.enum(['always', 'on-failure', 'never']),
+    'Whether an instance [restarts after it exits](docs/apps.md#instances-that-finish).',
+    'always',
   ),
   rollout: key(
     rollout,

@@ -202,7 +202,7 @@ function expandSchedule(written: string | ScheduleKeys): Json {
 
 /** Expands the keys that apps and pods share. `isPinned` is true if instances have volumes of their own. */
 function expandService(service: AppDocument | PodDocument, isPinned: boolean, draft: RequestDraft) {
-  const { instances, labels = {}, marathon, name, priority = null, role, routes = [] } = service;
+  const { instances, labels = {}, marathon, name, priority = null, restart = null, role, routes = [] } = service;
   const { deadline, drain, max_extra, min_healthy, min_ready, ...others } = service.rollout ?? {};
   const [minReady, maxExtra] = [amountOf(PERCENTAGE, min_ready), amountOf(PERCENTAGE, max_extra)];
   const strategy = defaultStrategy(isPinned, isSingleInstance({ labels }));
@@ -218,6 +218,7 @@ function expandService(service: AppDocument | PodDocument, isPinned: boolean, dr
     labels,
     instances,
     priority,
+    restart,
     routes: itemsOf(routes, ['routes']).map(([one, at]) =>
       draft.from(at, typeof one === 'string' ? { url: one } : one),
     ),

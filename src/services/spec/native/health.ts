@@ -1,6 +1,6 @@
 /** Converts `health` to the checks of apps and pods, and back. Pure. */
 import type { HealthCheck } from '../app-spec.js';
-import { DEFAULT_CHECK_DELAY_SECONDS } from '../app-traits.js';
+import { DEFAULT_CHECK_DELAY_SECONDS, UNLIMITED_GRACE_SECONDS } from '../app-traits.js';
 import { expandHealth } from '../apps/short-forms.js';
 import type { PodEndpoint, PodHealthCheck } from '../pod-spec.js';
 import type { FieldPath } from '../spec-errors.js';
@@ -20,7 +20,7 @@ export function expandAppHealth(health: HealthKeys, ports: readonly NamedPort[],
       ...health,
       interval: wholeAmountOf(DURATION, health.interval) ?? DEFAULTS.interval,
       timeout: wholeAmountOf(DURATION, health.timeout),
-      grace: wholeAmountOf(DURATION, health.grace),
+      grace: health.grace === 'unlimited' ? UNLIMITED_GRACE_SECONDS : wholeAmountOf(DURATION, health.grace),
     },
     ports.map(({ name }) => name),
   );
@@ -95,6 +95,9 @@ function withTimes(probe: HealthKeys, check: HealthCheck | PodHealthCheck, timeo
     interval: formatUnlessDefault(DURATION, check.intervalSeconds, DEFAULTS.interval),
     timeout: formatUnlessDefault(DURATION, check.timeoutSeconds, timeout),
     failures: check.maxConsecutiveFailures === DEFAULTS.failures ? undefined : check.maxConsecutiveFailures,
-    grace: formatUnlessDefault(DURATION, check.gracePeriodSeconds, DEFAULTS.grace),
+    grace:
+      check.gracePeriodSeconds === UNLIMITED_GRACE_SECONDS
+        ? 'unlimited'
+        : formatUnlessDefault(DURATION, check.gracePeriodSeconds, DEFAULTS.grace),
   });
 }

@@ -72,7 +72,6 @@ const OF_APPS_AND_PODS: Refusals = {
   ...OF_ALL_KINDS,
   'schedule after retries timeout wait array max_failures nodes preemptible run':
     'only a job has this key, because apps and pods run until they are stopped: use "kind: job"',
-  restart: 'the instances of apps and pods are always restarted: remove this key, or use "kind: job"',
   metronome: 'only a job has this key: use "marathon"',
 };
 

@@ -297,6 +297,7 @@ function printServiceKeys(spec: AppSpec) {
       ...pacing,
       drain,
     }),
+    restart: spec.restart,
     priority: spec.priority,
     labels: spec.labels,
     foreign: {

@@ -247,6 +247,7 @@ export function appSchemas({ fields }: SchemaFactory) {
     rollout: rollout.optional(),
     routes: z.array(route).optional(),
     priority: z.int().min(MIN_PRIORITY).max(MAX_PRIORITY).optional(),
+    restart: z.enum(['always', 'on-failure', 'never']).optional(),
     scope: nonEmptyText.optional(),
     aliases: z.array(text).optional(),
     imageSemantics: caseInsensitiveEnum(['docker', 'mesos', 'auto']).optional(),

@@ -149,6 +149,7 @@ export function podSchemas(factory: SchemaFactory, size: z.ZodType<number> = non
     rollout: app.rollout,
     files: app.files,
     priority: app.priority,
+    restart: app.restart,
     routes: app.routes,
     // These keys are parsed so that `validatePod` can refuse them.
     scope: app.scope,
