@@ -13,6 +13,7 @@ import type {
   ResourceLimits,
   SecretDeclarations,
   SecretReference,
+  SharedVolumeMount,
 } from './common-spec.js';
 import type { PodSpec } from './pod-spec.js';
 
@@ -64,6 +65,8 @@ export interface AppSpec extends ImageSettings {
    */
   readonly listsHostPortsOnly?: true | undefined;
   readonly container?: AppContainer | undefined;
+  /** Never empty. Marathon responses omit it. */
+  readonly sharedVolumes?: readonly SharedVolumeMount[] | undefined;
   readonly healthChecks: readonly HealthCheck[];
   readonly check?: AppCheck | undefined;
   readonly readinessChecks: readonly ReadinessCheck[];

@@ -45,3 +45,12 @@ export interface PersistentVolume {
   readonly profileName?: string | undefined;
   readonly constraints: readonly Constraint[];
 }
+
+/** The use of a project's volume, which all instances of several apps and jobs can mount at once. */
+export interface SharedVolumeMount {
+  /** The project and the volume's name, such as "shop:pgdata". */
+  readonly volume: string;
+  /** An absolute path in the image, or a name in the sandbox. */
+  readonly containerPath: string;
+  readonly mode: 'RO' | 'RW';
+}

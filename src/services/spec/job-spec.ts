@@ -12,6 +12,7 @@ import type {
   ResourceLimits,
   SecretDeclarations,
   SecretReference,
+  SharedVolumeMount,
 } from './common-spec.js';
 
 export interface JobSpec {
@@ -59,6 +60,8 @@ export interface RunSpec extends ImageSettings, BatchSettings {
   readonly pullSecret?: string | undefined;
   readonly fetch: readonly FetchUri[];
   readonly container?: AppContainer | undefined;
+  /** Never empty. Metronome's responses omit it. */
+  readonly sharedVolumes?: readonly SharedVolumeMount[] | undefined;
   readonly networks: readonly AppNetwork[];
   /** The scope whose apps the job reaches by name. Metronome's responses omit it. */
   readonly scope?: string | undefined;

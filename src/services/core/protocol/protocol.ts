@@ -176,6 +176,8 @@ export interface AppChange {
   readonly restores?: ConfigId | undefined;
   /** True if `spec` comes from the app's history. It may then name smaller or fewer volumes than exist. `restores` implies it. */
   readonly isRollback?: boolean | undefined;
+  /** Makes a deletion keep the app's persistent volumes. An app with the same id and role finds them again. */
+  readonly keepsVolumes?: boolean | undefined;
 }
 
 export type GroupChange = Omit<Group, 'version'> | { readonly id: string; readonly isGone: true };
