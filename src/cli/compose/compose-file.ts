@@ -155,7 +155,7 @@ function checkRoutes(services: Conversion['services'], owners: Map<string, strin
 }
 
 /** Reads each file once, so that all conversions of one command agree, and a secret can come from a pipe. */
-function localFiles(): LocalFiles {
+export function localFiles(): LocalFiles {
   const once = <Args extends string[], T>(read: (...args: Args) => T) => {
     const results = new Map<string, T | Rejection>();
     return (...args: Args) => {

@@ -147,7 +147,9 @@ export function readProject(root: YAMLMap, options: ProjectOptions, report: Diag
   };
 }
 
-function readVariables(options: ProjectOptions, report: Diagnostics): Map<string, string> {
+type VariableSources = Pick<ProjectOptions, 'directory' | 'envFiles' | 'environment' | 'files'>;
+
+export function readVariables(options: VariableSources, report: Diagnostics): Map<string, string> {
   const { envFiles, environment } = options;
   const exported = new Map(Object.entries(environment) as [string, string][]);
   const files = (envFiles ?? ['.env']).map((path) => ({ path, required: envFiles !== undefined }));
@@ -156,7 +158,7 @@ function readVariables(options: ProjectOptions, report: Diagnostics): Map<string
 
 export function readEnvFiles(
   list: NonNullable<ComposeService['env_file']>,
-  { directory, files }: ProjectOptions,
+  { directory, files }: VariableSources,
   lookUp: Interpolation['lookUp'],
   { fail, limit, warn }: Diagnostics,
 ): Map<string, string> {
