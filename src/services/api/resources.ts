@@ -11,14 +11,14 @@ import { MAX_WAIT_MS, parseWaitMs, WAIT_PATTERN } from './wait-parameter.js';
 const DEFAULT_PAGE_SIZE = 100;
 const MAX_PAGE_SIZE = 500;
 
-const text = (description: string) => z.string().describe(description);
-const count = (description: string) => z.int().nonnegative().describe(description);
-const time = (description: string) => z.string().meta({ description, format: 'date-time' });
-const listOf = <Item extends z.ZodType>(item: Item, description: string) =>
+export const text = (description: string) => z.string().describe(description);
+export const count = (description: string) => z.int().nonnegative().describe(description);
+export const time = (description: string) => z.string().meta({ description, format: 'date-time' });
+export const listOf = <Item extends z.ZodType>(item: Item, description: string) =>
   z.array(item).readonly().describe(description);
 
-const role = text('The role whose resources it uses.');
-const labels = z.record(z.string(), z.string()).describe('The labels of the definition.');
+export const role = text('The role whose resources it uses.');
+export const labels = z.record(z.string(), z.string()).describe('The labels of the definition.');
 const version = text('Identifies the stored definition. It is opaque, and changes with every accepted change.');
 const next = text('The `after` of the next page. Absent on the last page. A page may be short although more follow.');
 
@@ -30,7 +30,7 @@ const definitionSchema = z
   ])
   .meta({ id: 'Document', description: 'A definition in the native format. `kind` selects the alternative.' });
 
-const verdict = z
+export const verdict = z
   .object({
     state: z.enum(VERDICT_STATES).describe('The outcome. No release adds states, so act on this field.'),
     code: z
@@ -38,8 +38,8 @@ const verdict = z
       .describe('The reason for the state. Later releases may add codes.'),
     subject: z
       .object({
-        kind: z.enum(['app', 'job', 'run']).describe('Pods count as apps.'),
-        name: text('The name of the app or job, or the id of the run.'),
+        kind: z.enum(['project', 'app', 'job', 'run']).describe('Pods count as apps.'),
+        name: text('The name of the project, app or job, or the id of the run.'),
         task: text('The task whose output best explains the verdict.').optional(),
       })
       .meta({ id: 'VerdictSubject', description: 'What a verdict is about.' }),
@@ -188,7 +188,7 @@ export const volumeResource = z
   })
   .meta({ id: 'Volume', description: 'A persistent volume of one instance.' });
 
-const pageOf = <Item extends z.ZodType>(item: Item, noun: string) =>
+export const pageOf = <Item extends z.ZodType>(item: Item, noun: string) =>
   z
     .object({ items: listOf(item, 'The items, in ascending order of their names or ids.'), next: next.optional() })
     .meta({ id: `${noun}Page`, description: `A page of ${noun.toLowerCase()}s.` });

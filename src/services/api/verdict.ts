@@ -37,8 +37,8 @@ export const STATE_OF_VERDICT_CODE = {
 export type VerdictCode = keyof typeof STATE_OF_VERDICT_CODE;
 
 export interface VerdictSubject {
-  readonly kind: 'app' | 'job' | 'run';
-  /** The name of the app or job, without a leading slash, or the id of the run. */
+  readonly kind: 'project' | 'app' | 'job' | 'run';
+  /** The name of the project, app or job, without a leading slash, or the id of the run. */
   readonly name: string;
   /** The task whose output best explains the verdict. */
   readonly task?: string | undefined;

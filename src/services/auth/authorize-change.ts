@@ -56,6 +56,7 @@ export function appIdsInChange(view: ServicesView, change: ServicesChange): read
   if (change.type === 'apps') return change.apps.map(({ id }) => id);
   if (change.type === 'delete-orphan') return [appIdFromInstanceId(change.instanceId)];
   if (change.type === 'evacuate') return [];
+  if (change.type === 'project') return [];
   if (change.type === 'kill') return [...new Set(change.instances.map(appIdFromInstanceId))];
   return change.type === 'cancel' ? (view.deployments.get(change.deploymentId)?.affectedApps ?? []) : [change.appId];
 }
@@ -98,6 +99,8 @@ class AppChecks {
       }
       case 'evacuate':
         return [permissions.whyNotDrainAgents()];
+      case 'project':
+        return ['projects are not supported'];
       case 'reset-delay':
         return [];
       case 'rollout': {

@@ -160,7 +160,11 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         for (const result of event.results) handleProbeResult(context, result);
         break;
       case 'request': {
-        const answer = handleChangeRequest(context, event.change, event.by);
+        const { by, change } = event;
+        const answer =
+          change.type === 'project'
+            ? ({ type: 'unknown', what: change.name } as const)
+            : handleChangeRequest(context, change, by);
         outbox.push({ type: 'afterPersist', kind: 'answer', id: event.id, answer });
         break;
       }

@@ -67,6 +67,7 @@ export function replyToChangeResult(answer: FinalChangeResult): Reply {
         { version: answer.version, deploymentId: answer.deploymentId },
         { headers: deploymentHeader(answer) },
       );
+    case 'release':
     case 'done':
     case 'planned':
       return jsonReply({});

@@ -151,6 +151,8 @@ export class RecordCodec {
       case 'app':
       case 'group':
       case 'reservation':
+      case 'release':
+      case 'release-plan':
       case 'job':
       case 'run':
       case 'member':

@@ -24,7 +24,7 @@ import { addDueSecretUpdate } from './secret-updates.js';
 
 export function handleChangeRequest(
   context: ServicesContext,
-  change: ServicesChange,
+  change: Exclude<ServicesChange, { readonly type: 'project' }>,
   by: ChangeAuthorAndMessage,
 ): AppChangeResult {
   switch (change.type) {

@@ -5,6 +5,7 @@
 
 import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
 import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
+import type { Project } from '../../api/records/projects.js';
 import type { LaunchQueueStatus } from '../../api/records/queues.js';
 import type { ReservationStatus, ReservedVolume } from '../../api/records/reservations.js';
 import type { UnusedOffer } from '../../placement/placement.js';
@@ -38,6 +39,8 @@ export interface ServicesView {
    */
   readonly archiveStart?: string | undefined;
   readonly deployments: ReadonlyMap<string, Deployment>;
+  /** The projects by name, without those that only await adoption (`read/projects.ts`). */
+  readonly projects: ReadonlyMap<string, Project>;
   readonly scopes: ScopeIndexView;
   readonly secrets: SecretCatalogView;
   /** Returns the app's instances by id, in creation order. */

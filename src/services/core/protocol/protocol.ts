@@ -28,6 +28,7 @@ import type {
   JobRecord,
   JobRecordId,
 } from './job-protocol.js';
+import type { ProjectChange, ProjectChangeResult, ProjectRecord } from './project-protocol.js';
 
 /* ---------------------------------------------------------------- what is kept */
 
@@ -57,11 +58,13 @@ export type StoredRecord =
   | { readonly kind: 'instance'; readonly instance: Instance }
   | { readonly kind: 'reservation'; readonly reservation: Reservation }
   | { readonly kind: 'deployment'; readonly deployment: Deployment }
+  | ProjectRecord
   | JobRecord;
 
 export type StoredRecordId =
   | { readonly kind: 'app' | 'versions' | 'group' | 'reservation' | 'deployment'; readonly id: string }
   | { readonly kind: 'instance'; readonly appId: string; readonly id: string }
+  | Pick<ProjectRecord, 'id' | 'kind'>
   | JobRecordId;
 
 /* ---------------------------------------------------------------- events */
@@ -239,6 +242,7 @@ type ServicesOperation =
       readonly isPartial?: boolean | undefined;
     }
   | { readonly type: 'evacuate'; readonly agentId: string; readonly action: EvacuationAction }
+  | ProjectChange
   | { readonly type: 'reset-delay'; readonly appId: string }
   | { readonly type: 'rollout'; readonly appId: string; readonly action: 'promote' | 'pause' | 'resume' | 'abort' };
 
@@ -255,6 +259,7 @@ export type AppChangeResult =
   | { readonly type: 'reserved'; readonly instanceId: string }
   /** The result of a dry run. */
   | { readonly type: 'planned'; readonly steps: Deployment['steps'] }
+  | ProjectChangeResult
   | { readonly type: 'stale' }
   /** The apps are locked by the listed deployments. */
   | { readonly type: 'locked'; readonly deployments: readonly string[] }

@@ -17,6 +17,9 @@ export function storedRecordIdOf(record: NamedRecord): Exclude<StoredRecordId, {
       return { kind: 'reservation', id: record.reservation.instanceId };
     case 'deployment':
       return { kind: 'deployment', id: record.deployment.id };
+    case 'release':
+    case 'release-plan':
+      return { kind: record.kind, id: record.id };
     case 'job':
       return { kind: 'job', id: record.job.spec.id };
     case 'member':

@@ -4,6 +4,7 @@ import type { TimerHandle } from '../../../base/timers.js';
 import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
 import { appIdFromInstanceId } from '../../api/records/instance-id.js';
 import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
+import type { Project } from '../../api/records/projects.js';
 import type { FullAgents, LaunchQueueStatus } from '../../api/records/queues.js';
 import type { Reservation, ReservationStatus, ResizeStatus, RestoreHold } from '../../api/records/reservations.js';
 import type { UnusedOffer } from '../../placement/placement.js';
@@ -51,6 +52,7 @@ export class ServicesState implements ServicesView {
   readonly archive = new Map<string, ArchiveEntry>();
   archiveStart: string | undefined;
   readonly deployments = new Map<string, Deployment>();
+  readonly projects = new Map<string, Project>();
   readonly servicePorts = new ServicePorts();
   readonly routeOwners = new RouteOwners();
   readonly backendChanges = new BackendChanges();

@@ -112,6 +112,8 @@ export class ServicesContext {
   readonly awaitingAgents = new Set<string>();
   /** Ids of apps that have changed since they were last reconciled. */
   readonly changed = new Set<string>();
+  /** Names of the projects whose release may be able to advance. */
+  readonly changedProjects = new Set<string>();
   readonly kills = new KillTracker();
   readonly offerManager: OfferHandler;
   readonly volumes: ReservationHandler;
@@ -205,6 +207,10 @@ export class ServicesContext {
   reconcileLater(appEntry: AppEntry, delayMs: number): void {
     this.timers.cancel(appEntry.reconcileTimer);
     appEntry.reconcileTimer = this.after(delayMs, () => this.changed.add(appEntry.app.spec.id));
+  }
+
+  projectChanged(name: string | undefined): void {
+    if (name !== undefined && this.state.projects.has(name)) this.changedProjects.add(name);
   }
 
   /** Sets the instance's timer, replacing any previous one. */

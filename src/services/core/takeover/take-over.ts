@@ -55,6 +55,9 @@ export function load(
         state.addDeployment(record.deployment);
         context.checked.add(record.deployment.id);
         break;
+      case 'release':
+      case 'release-plan':
+        break;
       default:
         jobRecords.push(record);
     }

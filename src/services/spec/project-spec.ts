@@ -1,0 +1,65 @@
+/** The canonical project definition, with all defaults filled in. Durations are in seconds and sizes in MB. */
+import type { AppSpec } from './app-spec.js';
+import type { PersistentVolume } from './common-spec.js';
+import type { JobSpec } from './job-spec.js';
+
+export const MAX_SERVICES = 100;
+export const MAX_PROJECT_VOLUMES = 50;
+/** Marks the apps and jobs that 0.2.0 deployed from a Compose file. Its value is the name of their project. */
+export const COMPOSE_PROJECT_LABEL = 'mesoctl.compose.project';
+
+export interface ProjectSpec {
+  /** One segment of an app id, without a dot. */
+  readonly name: string;
+  readonly role: string;
+  readonly labels: Readonly<Record<string, string>>;
+  /** The services by name. `needs` has no cycle. */
+  readonly services: Readonly<Record<string, ServiceSpec>>;
+  readonly volumes: Readonly<Record<string, ProjectVolume>>;
+  /** The versions of the project's own secrets. The references in `services` name them, as in `shop/db@3`. */
+  readonly secrets: Readonly<Record<string, number>>;
+  readonly release: ReleaseSettings;
+}
+
+export type NeedCondition = 'started' | 'ready' | 'succeeded';
+
+export type ServiceSpec = {
+  readonly needs: Readonly<Record<string, NeedCondition>>;
+  /** The digest of each image, by its reference in `spec`. */
+  readonly imageDigests?: Readonly<Record<string, string>> | undefined;
+  /** The native keys in which an adopted service differs from `spec`. They apply at its next change or restart. Never empty. */
+  readonly deferred?: readonly string[] | undefined;
+} & (
+  | { readonly kind: 'app'; readonly spec: AppSpec }
+  | { readonly kind: 'job'; readonly spec: JobSpec; readonly isIrreversible?: true | undefined }
+);
+
+export interface ProjectVolume {
+  readonly size: number;
+  /** Set if each instance has its own volume. It is then a persistent volume in the service's definition. */
+  readonly perInstance?: Pick<PersistentVolume, 'type'> | undefined;
+  /** Whether a new volume gets the files that the image has at its mount point. */
+  readonly isFilled: boolean;
+  /** Whether an earlier image may run on data that a later one has written. */
+  readonly allowsRollback: boolean;
+  /** The mount points of a per-instance volume, by service. */
+  readonly mounts?: Readonly<Record<string, readonly string[]>> | undefined;
+}
+
+export interface ReleaseSettings {
+  /** Undefined means the cluster's stability period. */
+  readonly stableForSeconds?: number | undefined;
+  readonly deadlineSeconds: number;
+  readonly onFailure: 'rollback' | 'pause' | 'none';
+}
+
+export const DEFAULT_RELEASE_SETTINGS: ReleaseSettings = { deadlineSeconds: 600, onFailure: 'rollback' };
+
+export function serviceIdOf(project: string, service: string, kind: ServiceSpec['kind']): string {
+  return kind === 'app' ? `/${project}/${service}` : `${project}.${service}`;
+}
+
+/** Returns the name of the project to which an app or job with this id would belong. */
+export function projectNameOf(id: string): string | undefined {
+  return (id.startsWith('/') ? /^\/([^/]+)\// : /^([^.]+)\./).exec(id)?.[1];
+}
