@@ -42,7 +42,6 @@ const SPELLINGS: Readonly<Record<string, string>> = {
   overlap: 'concurrencyPolicy',
   catch_up: 'startingDeadlineSeconds',
   after: 'dependencies parents depends_on',
-  retries: 'restart',
   wait: 'maxLaunchDelay',
 };
 
@@ -109,4 +108,5 @@ export const JOB_REFUSALS: Refusals = {
   containers: 'a job has one container, whose keys are at the top level',
   run: 'a job has its keys at the top level: move them out of "run"',
   marathon: 'only apps and pods have this key: use "metronome"',
+  restart: 'the task of a job is restarted only after a failure: use "retries"',
 };
