@@ -1,4 +1,5 @@
 /** The flags of `docker run` that the agent's own containerizer implements, or that have no effect on a task. Pure. */
+import { isContainerSetting } from './container-settings.js';
 import type * as mesos from './gen/mesos.js';
 
 const WITHOUT_ENGINE: ReadonlySet<string> = new Set([
@@ -63,6 +64,7 @@ export function needsDockerEngine(parameter: mesos.Parameter): boolean {
   const { key, value } = parameter;
   return !(
     WITHOUT_ENGINE.has(key) ||
+    isContainerSetting(parameter) ||
     isRedundantParameter(parameter) ||
     HARMLESS_VALUES.get(key)?.test(value) === true
   );

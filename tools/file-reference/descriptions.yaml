@@ -37,6 +37,7 @@ pod.files: Read-only [files](docs/secrets.md#using-secrets-and-files) that every
 files.from: A local file or directory, relative to the definition file. The command reads it.
 files.content: The content of the file.
 files.encoding: Marks `content` as encoded binary data.
+files.directory: With `true`, the path is a read-only directory that hides the image's files. Other files may be inside it.
 files.mode: Octal permission bits with a leading zero. The default is `0400` for a secret and `0444` for other files.
 
 # Resources and placement

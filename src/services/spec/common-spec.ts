@@ -7,7 +7,7 @@ export interface SecretReference {
 /** Marathon's `secrets`: maps the keys that a definition uses to the names of secrets in the cluster. */
 export type SecretDeclarations = Readonly<Record<string, { readonly source: string }>>;
 
-/** A read-only file of a task, with exactly one of `secret` and `content`. List responses and runs omit `content`. */
+/** A read-only file of a task, with exactly one of `secret`, `content` and `directory`. List responses and runs omit `content`. */
 export interface FileSpec {
   /** A key of `secrets`, or otherwise the name of a secret. */
   readonly secret?: string | undefined;
@@ -16,6 +16,8 @@ export interface FileSpec {
   readonly encoding?: 'base64' | undefined;
   /** Permission bits, such as "0440". Undefined means 0400 for a secret and 0444 for other files. */
   readonly mode?: string | undefined;
+  /** Makes the path an empty, read-only directory, which hides the image's files. Other files may be inside it. */
+  readonly directory?: true | undefined;
 }
 
 /** Files by path. A relative path is in the sandbox. This is a mesoctl extension, which Marathon's and Metronome's responses omit. */

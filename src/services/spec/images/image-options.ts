@@ -1,6 +1,18 @@
 /** The options of `docker run` that have a key in files. They are stored as `docker.parameters`, which Marathon's clients preserve. Pure. */
 
+import { groupBy } from '../../../base/group-by.js';
 import { isHostname } from '../../../base/text/hostname.js';
+import {
+  formatTmpfs,
+  isContainerSetting,
+  isTmpfsPath,
+  namespaceOfSysctl,
+  parseTmpfs,
+  splitParameter,
+  TMPFS_PATH_MESSAGE,
+  type Tmpfs,
+  UNCONFINED_SYSCTL_MESSAGE,
+} from '../../../wire/container-settings.js';
 import { parseDockerCapability } from '../../../wire/docker-capabilities.js';
 import type { Parameter } from '../../../wire/gen/mesos.js';
 import type { FieldError } from '../spec-errors.js';
@@ -15,6 +27,7 @@ export interface ImageOptions {
   readonly stop_signal?: string | undefined;
   /** Size of /dev/shm, in MB. */
   readonly shm_size?: number | undefined;
+  /** May contain `INSTANCE_PLACEHOLDER`. */
   readonly hostname?: string | undefined;
   /** Resource limits by name, such as `nofile`. One number sets both limits, and -1 means unlimited. */
   readonly ulimits?: Readonly<Record<string, number | { readonly soft: number; readonly hard: number }>> | undefined;
@@ -23,22 +36,134 @@ export interface ImageOptions {
   readonly init?: boolean | undefined;
   /** Additional groups of the user, by name or number. */
   readonly groups?: readonly string[] | undefined;
+  /** The addresses of further names in /etc/hosts. */
+  readonly hosts?: Readonly<Record<string, string | readonly string[]>> | undefined;
+  readonly dns?: Partial<Readonly<Record<keyof typeof DNS_KEYS, readonly string[] | undefined>>> | undefined;
+  readonly sysctls?: Readonly<Record<string, string>> | undefined;
+  readonly read_only?: boolean | undefined;
+  /** In-memory file systems by path. A document has them in `volumes`. */
+  readonly tmpfs?: Readonly<Record<string, Tmpfs>> | undefined;
 }
 
 export const NO_IMAGE_MESSAGE = 'applies only to an image, but no image is set';
 
-export const IMAGE_OPTION_KEYS = [
-  'entrypoint',
-  'workdir',
-  'stop_signal',
-  'shm_size',
-  'hostname',
-  'ulimits',
-  'cap_add',
-  'cap_drop',
-  'init',
-  'groups',
-] as const;
+/** In a host name, this stands for the first characters of the id of the instance or run. */
+export const INSTANCE_PLACEHOLDER = '{instance}';
+export const SHORT_ID_LENGTH = 8;
+
+/** Converts an option to Docker parameters and back. Values whose order has no effect are sorted, so that reordering a file restarts nothing. */
+interface Codec<Value> {
+  readonly keys: readonly string[];
+  write(value: Value): readonly Parameter[];
+  /** `own` has at least one parameter. */
+  read(own: readonly Parameter[]): Value;
+}
+
+function codec<Value>(
+  key: string,
+  write: (value: Value) => readonly string[],
+  read: (values: readonly string[], first: string) => Value,
+): Codec<Value> {
+  return {
+    keys: [key],
+    write: (given) => write(given).map((value) => ({ key, value })),
+    read: (own) => read(valuesOf(own, key), own[0]?.value ?? ''),
+  };
+}
+
+function valuesOf(parameters: readonly Parameter[], key: string): readonly string[] {
+  return parameters.flatMap((one) => (one.key === key ? one.value : []));
+}
+
+const same = <Value>(value: Value) => value;
+const textCodec = (key: string) =>
+  codec<string>(
+    key,
+    (text) => (text ? [text] : []),
+    (_, first) => first,
+  );
+const flagCodec = (key: string) =>
+  codec<boolean>(
+    key,
+    (isOn) => (isOn ? ['true'] : []),
+    (_, first) => first === 'true',
+  );
+const capabilitiesCodec = (key: string) =>
+  codec<readonly string[]>(
+    key,
+    (names) => [...new Set(names.map((name) => name.trim().toUpperCase().replace(/^CAP_/, '')))].sort(),
+    same,
+  );
+const sortedEntries = <Value>(map: Readonly<Record<string, Value>>) =>
+  Object.entries(map).sort(([a], [b]) => (a < b ? -1 : 1));
+
+const DNS_KEYS = { servers: 'dns', search: 'dns-search', options: 'dns-option' } as const;
+const DNS_PARTS = Object.entries(DNS_KEYS) as [keyof typeof DNS_KEYS, string][];
+
+const CODECS: { readonly [Key in keyof ImageOptions]-?: Codec<NonNullable<ImageOptions[Key]>> } = {
+  entrypoint: codec(
+    'entrypoint',
+    (program) => [program],
+    (_, first) => first,
+  ),
+  workdir: textCodec('workdir'),
+  stop_signal: textCodec('stop-signal'),
+  shm_size: codec(
+    'shm-size',
+    (size) => (size ? [`${Math.ceil(size)}m`] : []),
+    (_, first) => Number.parseInt(first, 10),
+  ),
+  hostname: textCodec('hostname'),
+  ulimits: codec(
+    'ulimit',
+    (ulimits) =>
+      ulimitsOf({ ulimits })
+        .map(({ hard, name, soft }) => `${name}=${soft}:${hard}`)
+        .sort(),
+    (values) =>
+      Object.fromEntries(
+        values
+          .map((value) => value.split(/[=:]/))
+          .map(([name, soft, hard]) => [name, { soft: Number(soft), hard: Number(hard) }]),
+      ),
+  ),
+  cap_add: capabilitiesCodec('cap-add'),
+  cap_drop: capabilitiesCodec('cap-drop'),
+  init: flagCodec('init'),
+  groups: codec('group-add', same, same),
+  hosts: codec(
+    'add-host',
+    (hosts) => sortedEntries(hosts).flatMap(([name, addresses]) => [addresses].flat().map((one) => `${name}:${one}`)),
+    (values) => {
+      const byName = groupBy(
+        values.map((value) => splitParameter(value, /:/)),
+        ([name]) => name,
+      );
+      return Object.fromEntries(
+        [...byName].map(([name, all]) => (all[0] && !all[1] ? all[0] : [name, all.map(([, address]) => address)])),
+      );
+    },
+  ),
+  dns: {
+    keys: Object.values(DNS_KEYS),
+    write: (dns) => DNS_PARTS.flatMap(([part, key]) => (dns[part] ?? []).map((value) => ({ key, value }))),
+    read: (own) =>
+      Object.fromEntries(DNS_PARTS.map(([part, key]) => [part, valuesOf(own, key)]).filter(([, all]) => all?.length)),
+  },
+  sysctls: codec(
+    'sysctl',
+    (sysctls) => sortedEntries(sysctls).map((entry) => entry.join('=')),
+    (values) => Object.fromEntries(values.map((value) => splitParameter(value, /=/))),
+  ),
+  read_only: flagCodec('read-only'),
+  tmpfs: codec(
+    'tmpfs',
+    (mounts) => sortedEntries(mounts).map((entry) => formatTmpfs(...entry)),
+    (values) => Object.fromEntries(values.map((value) => parseTmpfs(value) ?? [value, {}])),
+  ),
+};
+
+export const IMAGE_OPTION_KEYS = Object.keys(CODECS) as readonly (keyof ImageOptions)[];
 const ULIMIT_NAMES =
   'core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack'.split(' ');
 /** Maximum `shm_size`. A larger value was probably meant as bytes, which is Docker's unit. */
@@ -59,26 +184,12 @@ export function toDockerParameterName(key: string): string {
 /** Sets the options in a list of parameters. A parameter keeps its position, so setting the same value again restarts nothing. */
 export function withImageOptions(parameters: readonly Parameter[], options: ImageOptions): readonly Parameter[] {
   return definedImageOptionKeys(options).reduce((list, option) => {
-    const key = parameterKeyOf(option);
-    const at = list.findIndex((one) => one.key === key);
-    const others = list.filter((one) => one.key !== key);
-    const set = parameterValuesOf(option, options).map((value) => ({ key, value }));
+    const { keys, write } = CODECS[option] as Codec<unknown>;
+    const at = list.findIndex(({ key }) => keys.includes(key));
+    const others = list.filter(({ key }) => !keys.includes(key));
+    const set = write(options[option]);
     return at < 0 ? others.concat(set) : others.slice(0, at).concat(set, others.slice(at));
   }, parameters);
-}
-
-/** Returns the values of an option's parameters. They are sorted, so that reordering a file restarts nothing. */
-function parameterValuesOf(option: keyof ImageOptions, options: ImageOptions): readonly string[] {
-  if (option === 'ulimits')
-    return ulimitsOf(options)
-      .map(({ hard, name, soft }) => `${name}=${soft}:${hard}`)
-      .sort();
-  if (option === 'cap_add' || option === 'cap_drop')
-    return [...new Set(options[option]?.map((name) => name.trim().toUpperCase().replace(/^CAP_/, '')))].sort();
-  if (option === 'groups') return options.groups ?? [];
-  const given = options[option] ?? '';
-  if (!given && option !== 'entrypoint') return [];
-  return [typeof given === 'number' ? `${Math.ceil(given)}m` : String(given)];
 }
 
 function ulimitsOf({ ulimits = {} }: ImageOptions) {
@@ -101,9 +212,34 @@ export function* validateImageOptions(options: ImageOptions, hasImage: boolean):
       why: 'must be at most 4 TB. A number without a unit is MB: write 256M or 1G',
       native: 'must be at most 4T',
     };
-  if (hostname && !isHostname(hostname))
+  if (hostname && !isHostname(hostname.replaceAll(INSTANCE_PLACEHOLDER, '0'.repeat(SHORT_ID_LENGTH))))
     yield { at: ['hostname'], why: `${JSON.stringify(hostname)} is not a host name: use letters, digits, "-" and "."` };
   yield* validateLimits(options);
+  yield* validateContainerSettings(options);
+}
+
+const DNS_VALUES = { servers: 'an IP address', search: 'a domain', options: 'a resolver option such as ndots:2' };
+
+function* validateContainerSettings({
+  dns = {},
+  hosts = {},
+  sysctls = {},
+  tmpfs = {},
+}: ImageOptions): Iterable<FieldError> {
+  const isInvalid = (options: ImageOptions) => !withImageOptions([], options).every(isContainerSetting);
+  for (const [name, addresses] of Object.entries(hosts))
+    if (name.includes(':') || isInvalid({ hosts: { [name]: addresses } }))
+      yield { at: ['hosts', name], why: 'must map a host name to IP addresses, or to host-gateway' };
+  for (const [part] of DNS_PARTS)
+    for (const [i, value] of (dns[part] ?? []).entries())
+      if (isInvalid({ dns: { [part]: [value] } }))
+        yield { at: ['dns', part, i], why: `${JSON.stringify(value)} is not ${DNS_VALUES[part]}` };
+  for (const [name, value] of Object.entries(sysctls)) {
+    const at = ['sysctls', name];
+    if (namespaceOfSysctl(name) === undefined) yield { at, why: UNCONFINED_SYSCTL_MESSAGE };
+    else if (isInvalid({ sysctls: { [name]: value } })) yield { at, why: 'must be one line of text' };
+  }
+  for (const path of Object.keys(tmpfs)) if (!isTmpfsPath(path)) yield { at: ['tmpfs', path], why: TMPFS_PATH_MESSAGE };
 }
 
 function* validateLimits(options: ImageOptions): Iterable<FieldError> {
@@ -128,24 +264,12 @@ function isSignal(text: string): boolean {
 /** Reads the options back from the parameters that `withImageOptions` wrote. */
 export function imageOptionsOfParameters(parameters: readonly Parameter[]): ImageOptions {
   const entries = IMAGE_OPTION_KEYS.flatMap((option): [string, unknown][] => {
-    const values = parameters.filter(({ key }) => key === parameterKeyOf(option)).map(({ value }) => value);
-    const [first] = values;
-    if (first === undefined) return [];
-    if (option === 'cap_add' || option === 'cap_drop' || option === 'groups') return [[option, values]];
-    if (option === 'init') return [[option, first === 'true']];
-    if (option !== 'ulimits') return [[option, option === 'shm_size' ? Number.parseInt(first, 10) : first]];
-    const limits = values.map((value) => value.split(/[=:]/));
-    return [
-      [
-        option,
-        Object.fromEntries(limits.map(([name, soft, hard]) => [name, { soft: Number(soft), hard: Number(hard) }])),
-      ],
-    ];
+    const own = parametersOfOption(parameters, option);
+    return own.length === 0 ? [] : [[option, CODECS[option].read(own)]];
   });
   return Object.fromEntries(entries);
 }
 
-export function parameterKeyOf(option: keyof ImageOptions): string {
-  if (option === 'groups') return 'group-add';
-  return option === 'ulimits' ? 'ulimit' : toDockerParameterName(option);
+export function parametersOfOption(parameters: readonly Parameter[], option: keyof ImageOptions): readonly Parameter[] {
+  return parameters.filter(({ key }) => CODECS[option].keys.includes(key));
 }

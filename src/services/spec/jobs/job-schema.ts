@@ -7,6 +7,7 @@ import {
   durationSecondsSchema,
   imageRunOptionSchemas,
   megabytesSchema,
+  nativeImageOptionSchemas,
   placementSchemas,
 } from '../schemas/file-schemas.js';
 import {
@@ -25,7 +26,7 @@ import { batchSchemas } from './batch-settings.js';
 
 const jobId = z.string().max(MAX_APP_ID_LENGTH).regex(ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE);
 
-export function jobSchema(factory: SchemaFactory) {
+export function jobSchema<RunKeys extends z.ZodRawShape>(factory: SchemaFactory, runKeys: RunKeys) {
   const { fields } = factory;
   const shared = appSchemas(factory);
   const schedule = fields({
@@ -60,6 +61,7 @@ export function jobSchema(factory: SchemaFactory) {
     hostUser: shared.app.hostUser,
     ...imageRunOptionSchemas,
     groups: z.array(nonEmptyText).optional(),
+    ...runKeys,
     docker: fields({
       image: nonEmptyText,
       forcePullImage: flag.default(false),
@@ -110,9 +112,9 @@ export function jobSchema(factory: SchemaFactory) {
   });
 }
 
-export const jobRequestSchema = jobSchema(lenientSchemaFactory);
+export const jobRequestSchema = jobSchema(lenientSchemaFactory, nativeImageOptionSchemas);
 
-const fileKeys = jobSchema(typoCheckingSchemaFactory).out.shape;
+const fileKeys = jobSchema(typoCheckingSchemaFactory, {}).out.shape;
 export const jobFileSchema = typoCheckingSchemaFactory.fields({
   ...fileKeys,
   run: typoCheckingSchemaFactory.fields({ ...fileKeys.run.out.shape, ...placementSchemas }),

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { isRejection } from '../../../base/rejection.js';
 import { MAX_PARENTS } from '../job-spec.js';
 import { batchSchemas } from '../jobs/batch-settings.js';
-import { imageRunOptionSchemas } from '../schemas/file-schemas.js';
+import { imageRunOptionSchemas, nativeImageOptionSchemas, tmpfsOptionSchemas } from '../schemas/file-schemas.js';
 import { filesSchema } from '../schemas/files-schema.js';
 import { MAX_CONTAINERS, podMemberName } from '../schemas/pod-schema.js';
 import {
@@ -71,6 +71,12 @@ const volume = fields({
   host: key(text.startsWith('/', 'must be an absolute path on the agent'), 'Mounts this path of the agent.'),
   driver: key(nonEmptyText, 'Mounts the volume `name` of this Docker volume driver. Only in apps.'),
   options: key(stringMap, "The driver's options."),
+  tmpfs: key(
+    z.union([z.literal(true), size, fields({ size: size.optional(), ...tmpfsOptionSchemas })], {
+      error: 'must be true, a size such as 64M, or an object such as {size: 64M, mode: "1777"}',
+    }),
+    'Mounts an empty file system in memory, whose content counts against `mem`: `true`, a size, or `{size, mode, uid, gid, exec}`. Needs an image. Not in pods.',
+  ),
   read_only: key(flag, 'Mounts the volume read-only.', false),
 });
 
@@ -151,7 +157,7 @@ const containerKeys = {
   ),
   files: key(
     filesSchema,
-    'Read-only files by path. A value is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, optionally with `mode: "0440"`. Binary content needs `encoding: base64`. A relative path is in the sandbox.',
+    'Read-only files by path. A value is `{from: LOCAL_PATH}`, `{content: TEXT}` or `{secret: NAME}`, optionally with `mode: "0440"`. Binary content needs `encoding: base64`. A relative path is in the sandbox. `{directory: true}` hides the files that the image has in a directory.',
   ),
   volumes: key(
     mapSchema(z.union([size, volume]), nonEmptyText),
@@ -189,6 +195,19 @@ const imageKeys = {
   ulimits: key(imageRunOptionSchemas.ulimits, 'Limits such as `nofile`. A value is a number or `{soft, hard}`.'),
   cap_add: key(z.array(text), 'Capabilities to add, such as `NET_ADMIN`.'),
   cap_drop: key(z.array(text), 'Capabilities to remove, or `ALL`.'),
+  read_only: key(flag, "Makes the image's file system read-only. Volumes and the sandbox stay writable.", false),
+  hosts: key(
+    nativeImageOptionSchemas.hosts,
+    "Further names for `/etc/hosts`. A value is an address, a list of them, or `host-gateway` for the agent's machine.",
+  ),
+  dns: key(
+    nativeImageOptionSchemas.dns,
+    '`{servers, search, options}`: lists that replace those of `/etc/resolv.conf`.',
+  ),
+  sysctls: key(
+    nativeImageOptionSchemas.sysctls,
+    "Kernel parameters of the container's own network, IPC and UTS namespaces, such as `net.core.somaxconn`.",
+  ),
 };
 
 const selector = fields({ not: names.optional(), matches: nonEmptyText.optional() }).refine(
@@ -220,7 +239,10 @@ const workloadKeys = {
 /** The workload keys that pods lack. */
 const singleContainerKeys = {
   scope: key(nonEmptyText, 'Apps and jobs with the same role and scope reach those apps by name.'),
-  hostname: key(text, "The host name in the image's container."),
+  hostname: key(
+    text,
+    "The host name in the image's container. `{instance}` in it stands for the short id of the instance or run.",
+  ),
   host_user: key(
     nonEmptyText,
     'The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use.',

@@ -32,7 +32,7 @@ import { expandPlacement } from './placement.js';
 import { defaultNetworkOf, expandAppPorts, expandEndpoints, expandNetwork, modeOf } from './ports.js';
 import { compact, itemsOf, type Json, type RequestDraft, valueAt } from './request-draft.js';
 import { amountOf, DURATION, PERCENTAGE, SIZE, wholeAmountOf } from './units.js';
-import { expandPodVolumes, expandVolumes } from './volumes.js';
+import { expandPodVolumes, expandTmpfs, expandVolumes } from './volumes.js';
 
 export const DEFAULT_RESOURCES = { cpus: 0.1, mem: 128, disk: 0, gpus: 0 };
 export const NO_HEALTH_CHECK = { key: 'no-healthcheck', value: 'true' };
@@ -52,7 +52,8 @@ function expandApp(app: AppDocument, draft: RequestDraft): Json {
     ...listAt<object>(marathon, portMappings ? ['container', 'portMappings'] : ['portDefinitions']),
   ];
   const options = imageOptionsOf(app);
-  for (const { at, native, why } of validateImageOptions(options, image !== undefined)) draft.fail(at, native ?? why);
+  for (const { at, native, why } of validateImageOptions(options, image !== undefined))
+    draft.fail(at[0] === 'tmpfs' ? at.with(0, 'volumes') : at, native ?? why);
   const volumes = expandVolumes(app.volumes, 'app', draft);
   const isPinned = [...volumes, ...listAt<Json>(marathon, ['container', 'volumes'])].some(
     ({ external, persistent }) => external ?? persistent,
@@ -261,8 +262,12 @@ function imageOf({ image }: ContainerKeys) {
 }
 
 function imageOptionsOf(container: ContainerKeys): ImageOptions {
-  const options = Object.fromEntries(IMAGE_OPTION_KEYS.map((key) => [key, container[key]]));
-  return withoutUndefined({ ...options, shm_size: amountOf(SIZE, container.shm_size) });
+  const options = Object.fromEntries(IMAGE_OPTION_KEYS.map((key) => [key, (container as Json)[key]]));
+  return withoutUndefined({
+    ...options,
+    shm_size: amountOf(SIZE, container.shm_size),
+    tmpfs: expandTmpfs(container.volumes),
+  });
 }
 
 function expandFetch({ fetch }: ContainerKeys, at: FieldPath, draft: RequestDraft): readonly Json[] {

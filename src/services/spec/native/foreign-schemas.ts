@@ -67,7 +67,7 @@ function podSection() {
 }
 
 function jobSection() {
-  const job = shapeOf(jobSchema(strictSchemaFactory));
+  const job = shapeOf(jobSchema(strictSchemaFactory, {}));
   const run = shapeOf(job.run);
   return select(job, ['description', 'suspended', 'schedules'], {
     run: select(run, ['imageSemantics', 'secrets', 'volumes', 'networks', 'placement', 'maxLaunchDelay'], {

@@ -32,6 +32,9 @@ const SPELLINGS: Readonly<Record<string, string>> = {
   path: 'destPath',
   network: 'networks network_mode ipAddress',
   host_user: 'hostUser',
+  hosts: 'extra_hosts hostAliases',
+  'dns.search': 'dns_search',
+  'dns.options': 'dns_opt',
   where: 'constraints placement',
   instances: 'replicas count scaling allAgents',
   rollout: 'upgradeStrategy',
@@ -64,7 +67,7 @@ export function adviseOnKey(key: string, known: readonly string[], refusals: Ref
 const OF_ALL_KINDS: Refusals = {
   secrets: 'secrets need no declaration: write {secret: NAME} in "env" or "files"',
   resources: 'resources are separate keys: write "cpus", "mem", "disk" and "gpus"',
-  read_only: 'a read-only root file system is not supported: remove this key',
+  tmpfs: 'a tmpfs is a volume: write "volumes: {/tmp: {tmpfs: true}}"',
 };
 
 const OF_APPS_AND_PODS: Refusals = {
@@ -86,6 +89,7 @@ export const POD_REFUSALS: Refusals = {
   'scheduling dependencies executorResources legacySharedCgroups':
     'this setting has no native key: move it below "marathon"',
   'scope aliases': 'a pod cannot join a scope: deploy its containers as apps',
+  'hosts dns sysctls': 'a pod does not support the options of "docker run": remove this key, or use "kind: app"',
   hostname: 'the host name of a pod cannot be set: remove this key, or use "kind: app"',
   host_user: 'the containers of a pod run as users of the host: set "user" in each container',
 };
@@ -93,7 +97,7 @@ export const POD_REFUSALS: Refusals = {
 export const POD_CONTAINER_REFUSALS: Refusals = {
   ...OF_ALL_KINDS,
   name: 'a container takes its name from its key in "containers": remove this key',
-  'workdir groups init stop_signal shm_size ulimits cap_add cap_drop':
+  'workdir groups init stop_signal shm_size ulimits cap_add cap_drop read_only hosts dns sysctls':
     'the containers of a pod do not support the options of "docker run": remove this key, or use "kind: app"',
 };
 

@@ -1,7 +1,6 @@
 /** Prints a stored definition as the shortest native document with the same meaning. It loads no schemas, so commands that only read stay fast. Pure. */
-import { groupBy } from '../../../base/group-by.js';
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
-import type { AppSpec, DockerImage } from '../app-spec.js';
+import type { AppSpec } from '../app-spec.js';
 import {
   DEFAULT_CHECK_DELAY_SECONDS,
   declaredPortsOf,
@@ -14,8 +13,9 @@ import type { Constraint } from '../common-spec.js';
 import { isDeepEqual } from '../configuration.js';
 import {
   IMAGE_OPTION_KEYS,
+  type ImageOptions,
   imageOptionsOfParameters,
-  parameterKeyOf,
+  parametersOfOption,
   validateImageOptions,
   withImageOptions,
 } from '../images/image-options.js';
@@ -33,7 +33,7 @@ import { printPlacement } from './placement.js';
 import { defaultNetworkOf, printAppPorts, printEndpoints, printNetwork, printRoutes } from './ports.js';
 import { compact, type Json, oneOrList, shorten } from './request-draft.js';
 import { DURATION, formatUnlessDefault, PERCENTAGE, SIZE } from './units.js';
-import { printPodVolumes, printVolumes } from './volumes.js';
+import { expandTmpfs, printPodVolumes, printTmpfs, printVolumes } from './volumes.js';
 
 type Workload = AppSpec | RunSpec;
 
@@ -62,7 +62,7 @@ function printService(spec: AppSpec): NativeDocument {
 
 function printApp(spec: AppSpec): AppDocument {
   const { container, healthChecks, secrets } = spec;
-  const { options, parameters } = printParameters(container?.docker);
+  const { options, parameters, tmpfs } = printParameters(container);
   const { others: constraints, ...placement } = printPlacement(spec.constraints);
   const { others: foreignVolumes, volumes } = printVolumes(container?.volumes);
   const ports = printAppPorts(spec);
@@ -81,7 +81,7 @@ function printApp(spec: AppSpec): AppDocument {
     ...printOwners(spec),
     instances,
     ...resources,
-    volumes,
+    volumes: { ...volumes, ...tmpfs },
     ports,
     health: disablesCheck ? false : health,
     network,
@@ -193,7 +193,7 @@ function printPodContainer(
 function printJob(job: JobSpec): JobDocument {
   const run = withSecretNames(job.run);
   const { container, maxLaunchDelaySeconds: wait, retries } = run;
-  const { options, parameters } = printParameters(container?.docker);
+  const { options, parameters, tmpfs } = printParameters(container);
   const { others: constraints, ...placement } = printPlacement(run.constraints);
   const { others: foreignVolumes, volumes } = printVolumes(container?.volumes);
   const { process, resources } = printContainer(run, run.pullSecret);
@@ -219,7 +219,7 @@ function printJob(job: JobSpec): JobDocument {
     ...options,
     ...printOwners(run),
     ...resources,
-    volumes,
+    volumes: { ...volumes, ...tmpfs },
     network,
     scope: run.scope,
     ...placement,
@@ -357,16 +357,18 @@ function printContainer(spec: Workload & Pick<AppSpec, 'tty'>, pullSecret?: stri
 }
 
 /** Divides Docker parameters into native keys, and those that such a key would not reproduce. */
-function printParameters(docker: DockerImage | undefined) {
-  const byKey = groupBy(docker?.parameters ?? [], ({ key }) => key);
+function printParameters(container: AppSpec['container']) {
+  let parameters = container?.docker?.parameters ?? [];
   const options: Record<string, unknown> = {};
   for (const option of IMAGE_OPTION_KEYS) {
-    const own = byKey.get(parameterKeyOf(option)) ?? [];
+    const own = parametersOfOption(parameters, option);
     const read = imageOptionsOfParameters(own);
-    const { shm_size, ulimits } = read;
-    if (!isDeepEqual(withImageOptions([], read), own) || [...validateImageOptions(read, true)].length > 0) continue;
+    const { shm_size, tmpfs, ulimits } = read;
+    const rewritten = withImageOptions([], { ...read, ...(tmpfs && { tmpfs: expandTmpfs(printTmpfs(tmpfs)) }) });
+    if (!isDeepEqual(rewritten, own) || [...validateImageOptions(read, true)].length > 0) continue;
     if (Object.values(ulimits ?? {}).some((limit) => !isRlimit(limit))) continue;
-    byKey.delete(parameterKeyOf(option));
+    if (container?.volumes.some(({ containerPath }) => tmpfs?.[containerPath])) continue;
+    parameters = parameters.filter((one) => !own.includes(one));
     Object.assign(
       options,
       read,
@@ -374,10 +376,8 @@ function printParameters(docker: DockerImage | undefined) {
       ulimits && { ulimits: shortenLimits(ulimits) },
     );
   }
-  return {
-    options: options as ContainerKeys,
-    parameters: (docker?.parameters ?? []).filter(({ key }) => byKey.has(key)),
-  };
+  const { tmpfs, ...keys } = options;
+  return { options: keys as ContainerKeys, parameters, tmpfs: printTmpfs(tmpfs as ImageOptions['tmpfs']) };
 }
 
 function isRlimit(limit: number | object): boolean {

@@ -22,6 +22,7 @@ const NATIVE_KEYS: ReadonlyMap<string | number, string> = new Map(
     portMappings: 'ports',
     timeoutSeconds: 'timeout',
     mode: 'read_only',
+    tmpfs: 'volumes',
     upgradeStrategy: 'rollout',
     upgrade: 'rollout',
     maximumOverCapacity: 'max_extra',

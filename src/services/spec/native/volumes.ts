@@ -1,13 +1,16 @@
 /** Converts `volumes` to the volumes of apps, jobs and pods, and back. Pure. */
+import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { groupBy } from '../../../base/group-by.js';
+import type { Tmpfs } from '../../../wire/container-settings.js';
 import type { AppVolume, ExternalVolume } from '../app-spec.js';
 import { volumeNameOfPath } from '../apps/short-forms.js';
 import type { PersistentVolume } from '../common-spec.js';
+import type { ImageOptions } from '../images/image-options.js';
 import type { PodContainer, PodSpec, PodVolume, VolumeMount } from '../pod-spec.js';
 import type { FieldPath } from '../spec-errors.js';
 import type { ContainerKeys, NativeDocument, VolumeKeys } from './document-schema.js';
 import { compact, type Json, type RequestDraft, shorten } from './request-draft.js';
-import { SIZE, wholeAmountOf } from './units.js';
+import { amountOf, formatUnlessDefault, SIZE, wholeAmountOf } from './units.js';
 
 type Kind = NativeDocument['kind'];
 type Volumes = ContainerKeys['volumes'];
@@ -16,15 +19,15 @@ const DRIVER_PREFIX = 'dvdi/';
 
 /** The keys of each type of volume, by the key that selects the type. Each type also has `read_only`. */
 const KEYS_OF_TYPE: Readonly<Record<Kind, Readonly<Record<string, readonly string[]>>>> = {
-  app: { host: [], driver: ['name', 'options'], size: ['name', 'disk'] },
+  app: { host: [], driver: ['name', 'options'], size: ['name', 'disk'], tmpfs: [] },
   pod: { host: ['name'], size: ['name', 'disk'], name: [] },
-  job: { host: [] },
+  job: { tmpfs: [], host: [] },
 };
 
 const SUPPORTED_TYPES: Readonly<Record<Kind, string>> = {
-  app: 'the volume of an app needs "size", "host" or "driver"',
-  pod: 'the volume of a pod needs "size", "host", or a "name" that its containers share. Only apps have "driver"',
-  job: 'a job can mount only a path of the agent, because it has no volumes of its own: write {host: PATH}',
+  app: 'the volume of an app needs "size", "host", "driver" or "tmpfs"',
+  pod: 'the volume of a pod needs "size", "host", or a "name" that its containers share. It cannot have "driver" or "tmpfs"',
+  job: 'a job can mount only a path of the agent or a tmpfs, because it has no volumes of its own: write {host: PATH}',
 };
 
 interface Mount extends VolumeKeys {
@@ -52,6 +55,7 @@ export function expandVolumes(volumes: Volumes, kind: Kind, draft: RequestDraft)
   return readMounts(volumes, kind, [], draft).flatMap<Json>((mount) => {
     const { at, driver, host, name = volumeNameOfPath(mount.path), options = {}, path, read_only } = mount;
     const place = { containerPath: path, mode: read_only === true ? 'RO' : 'RW' };
+    if (mount.tmpfs !== undefined) return [];
     if (host !== undefined) return draft.from(at, { ...place, hostPath: host });
     if (driver !== undefined) {
       const all = Object.entries({ ...options, driver }).map(([key, value]) => [DRIVER_PREFIX + key, value]);
@@ -64,6 +68,27 @@ export function expandVolumes(volumes: Volumes, kind: Kind, draft: RequestDraft)
       ...(name === path ? [] : [{ ...place, hostPath: name }]),
     ].map((volume) => draft.from(at, volume));
   });
+}
+
+/** Returns the entries of `volumes` that are stored as Docker parameters. */
+export function expandTmpfs(volumes: Volumes = {}): ImageOptions['tmpfs'] {
+  const entries = Object.entries(volumes).flatMap(([path, volume]): [string, Tmpfs][] => {
+    if (typeof volume === 'string' || volume.tmpfs === undefined) return [];
+    const { read_only: readOnly, tmpfs } = volume;
+    const { size, ...others } = typeof tmpfs === 'object' ? tmpfs : { size: tmpfs === true ? undefined : tmpfs };
+    const megabytes = amountOf(SIZE, size);
+    return [[path, { ...others, readOnly, sizeBytes: megabytes && Math.ceil(megabytes * BYTES_PER_MB) }]];
+  });
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
+export function printTmpfs(mounts: ImageOptions['tmpfs'] = {}): Volumes {
+  return toVolumes(
+    Object.entries(mounts).map(([path, { readOnly, sizeBytes, ...others }]) => {
+      const keys = compact({ size: formatUnlessDefault(SIZE, sizeBytes && sizeBytes / BYTES_PER_MB), ...others });
+      return [path, { tmpfs: Object.keys(keys).length === 0 || shorten(keys, 'size'), read_only: readOnly }];
+    }),
+  );
 }
 
 /** Returns the volumes of a pod, and the mounts of each of its containers. */

@@ -3,9 +3,12 @@
  * and `upgrade check` reports the definitions that use one before a downgrade. Pure.
  */
 
+import { isContainerSetting } from '../../../wire/container-settings.js';
 import type { AppSpec } from '../app-spec.js';
+import { mayUseDockerEngine } from '../images/docker-requirements.js';
+import { INSTANCE_PLACEHOLDER, imageOptionsOfParameters } from '../images/image-options.js';
 import type { BatchSettings, JobSpec, RunSpec } from '../job-spec.js';
-import { hasFiles } from '../secrets/file-map.js';
+import { hasFiles, hidesDirectory } from '../secrets/file-map.js';
 import { secretReferencesOf } from '../secrets/secret-references.js';
 import { changesReservation } from './resident-rules.js';
 
@@ -33,6 +36,9 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
   { name: 'restart', isUsedBy: ({ restart }) => restart !== undefined },
   { name: 'scope', isUsedBy: hasScope, isUsedByJob: hasScope },
   { name: 'cap_add or cap_drop', isUsedBy: changesCapabilities, isUsedByJob: changesCapabilities },
+  { name: 'hosts, dns, sysctls, tmpfs or read_only', level: 6, isUsedBy: hasNewSettings, isUsedByJob: hasNewSettings },
+  { name: 'directories in files', level: 6, isUsedBy: hidesDirectory, isUsedByJob: hidesDirectory },
+  { name: '{instance} in hostname', level: 6, isUsedBy: hasInstanceHostname, isUsedByJob: hasInstanceHostname },
   { name: 'run.resourceLimits', isUsedBy: () => false, isUsedByJob: (run) => run.resourceLimits !== undefined },
   { name: 'rollout.on_secret_change', isUsedBy: ({ rollout }) => rollout?.onSecretChange !== undefined },
   ...BATCH_FEATURES.map((name) => {
@@ -78,6 +84,17 @@ export function newFeaturesOfRun(spec: JobSpec, isBlocked: boolean): readonly st
 /** Earlier releases apply these parameters only to containers of type DOCKER. */
 function changesCapabilities({ container }: AppSpec | RunSpec): boolean {
   return container?.type === 'MESOS' && (container.docker?.parameters ?? []).some(({ key }) => key.startsWith('cap-'));
+}
+
+/** Earlier releases pass these parameters only to a Docker Engine. */
+function hasNewSettings(spec: AppSpec | RunSpec): boolean {
+  return !mayUseDockerEngine(spec) && (spec.container?.docker?.parameters ?? []).some(isContainerSetting);
+}
+
+function hasInstanceHostname({ container }: AppSpec | RunSpec): boolean {
+  return (
+    imageOptionsOfParameters(container?.docker?.parameters ?? []).hostname?.includes(INSTANCE_PLACEHOLDER) === true
+  );
 }
 
 function hasScope({ scope }: AppSpec | RunSpec): boolean {

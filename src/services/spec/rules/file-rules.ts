@@ -1,4 +1,5 @@
 /** Validates `files` and the paths of secret volumes. Pure. */
+import { isTmpfsPath, TMPFS_PATH_MESSAGE } from '../../../wire/container-settings.js';
 import type { FileMap, FileSpec } from '../common-spec.js';
 import type { PodSpec } from '../pod-spec.js';
 import { fileBytesOf, MAX_FILE_CONTENT_BYTES, MAX_FILES } from '../secrets/file-map.js';
@@ -7,6 +8,7 @@ import type { FieldError, FieldPath } from '../spec-errors.js';
 
 interface FileContainer {
   readonly hasImage: boolean;
+  readonly isInPod?: boolean;
   /** Mount points of the volumes that are not secrets. A file may be below one. */
   readonly volumePaths: readonly string[];
 }
@@ -55,6 +57,7 @@ function validatePodFiles(shared: FileMap | undefined, pod: PodSpec): readonly F
   const errors = validateContainers(
     pod.containers.map(({ files = {}, image, volumeMounts }, i) => ({
       hasImage: image !== undefined,
+      isInPod: true,
       volumePaths: volumeMounts.flatMap(({ mountPath, name }) => (secrets.has(name) ? [] : mountPath)),
       mounts: [
         ...volumeMounts.flatMap(({ mountPath, name }, j) =>
@@ -109,7 +112,7 @@ function validateContainers(
   return [];
 }
 
-function validatePath({ file, path }: FileMount, { hasImage }: FileContainer): string | undefined {
+function validatePath({ file, path }: FileMount, { hasImage, isInPod }: FileContainer): string | undefined {
   const names = path.split('/');
   if (path.length > MAX_PATH_LENGTH || names.some((name) => new TextEncoder().encode(name).length > MAX_NAME_BYTES))
     return `the path must have at most ${MAX_PATH_LENGTH} characters, and each name in it at most ${MAX_NAME_BYTES} bytes`;
@@ -121,19 +124,26 @@ function validatePath({ file, path }: FileMount, { hasImage }: FileContainer): s
   // Marathon accepts this for a secret volume, and it works if the agent's host has a file at that path.
   if (file !== undefined && path.startsWith('/') && !hasImage)
     return 'an absolute path needs an image: use a relative path, which is in the sandbox';
-  return undefined;
+  if (file?.directory !== true) return undefined;
+  if (isInPod) return 'a pod cannot hide a directory of its image: remove this entry, or use "kind: app"';
+  return isTmpfsPath(path) ? undefined : TMPFS_PATH_MESSAGE;
 }
 
 function findClash(
-  { path }: FileMount,
+  mount: FileMount,
   earlier: readonly FileMount[],
   { volumePaths }: FileContainer,
 ): string | undefined {
-  const own = toPrefix(path);
-  const volume = volumePaths.find((other) => toPrefix(other).startsWith(own));
+  const volume = volumePaths.find((path) => covers(mount, path));
   if (volume !== undefined) return `the path conflicts with the volume at "${volume}"`;
-  const file = earlier.find((other) => toPrefix(other.path).startsWith(own) || own.startsWith(toPrefix(other.path)));
+  const file = earlier.find((other) => covers(mount, other.path) || covers(other, mount.path));
   return file && `the path conflicts with the file "${file.path}"`;
+}
+
+/** Whether the mount leaves no room for another one at `path`. A directory has room for those below it. */
+function covers(mount: FileMount, path: string): boolean {
+  const [own, other] = [toPrefix(mount.path), toPrefix(path)];
+  return mount.file?.directory === true ? other === own : other.startsWith(own);
 }
 
 /** Normalizes a path and appends "/", so that it is a prefix of exactly itself and the paths below it. */
@@ -142,7 +152,9 @@ function toPrefix(path: string): string {
   return `${path.startsWith('/') ? '/' : ''}${names.join('/')}/`;
 }
 
-function validateSource({ content, encoding, secret }: FileSpec): string | undefined {
+function validateSource({ content, directory, encoding, mode, secret }: FileSpec): string | undefined {
+  if (directory === true)
+    return (content ?? encoding ?? mode ?? secret) === undefined ? undefined : '"directory" excludes all other keys';
   if ((content === undefined) === (secret === undefined))
     return 'a file needs exactly one of "from", "content" and "secret"';
   if (content === undefined) return encoding === undefined ? undefined : '"encoding" applies only to "content"';

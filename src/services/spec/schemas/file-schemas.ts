@@ -11,11 +11,13 @@ import { podContainerList, podSchemas } from './pod-schema.js';
 import {
   count,
   flag,
+  mapSchema,
   nonEmptyText,
   nonNegativeNumber,
   port,
   portName,
   strictSchemaFactory,
+  stringMap,
   text,
   typoCheckingSchemaFactory,
 } from './schema.js';
@@ -55,6 +57,28 @@ export const imageRunOptionSchemas = {
   cap_drop: z.array(text).optional(),
   init: flag.optional(),
   grace: durationSecondsSchema.transform(Math.ceil).optional(),
+};
+
+const id = count.max(65_535).optional();
+
+export const tmpfsOptionSchemas = {
+  mode: text.regex(/^0?[0-7]{3,4}$/, 'must be octal permission bits such as "1777"').optional(),
+  uid: id,
+  gid: id,
+  exec: flag.optional(),
+};
+
+/** The keys of `ImageOptions` that only native documents have. The request that a job's document expands to carries them. */
+export const nativeImageOptionSchemas = {
+  hosts: mapSchema(z.union([text, z.array(text).min(1)])).optional(),
+  dns: strictSchemaFactory
+    .fields({ servers: z.array(text).optional(), search: z.array(text).optional(), options: z.array(text).optional() })
+    .optional(),
+  sysctls: stringMap.optional(),
+  read_only: flag.optional(),
+  tmpfs: mapSchema(
+    z.object({ ...tmpfsOptionSchemas, sizeBytes: count.optional(), readOnly: flag.optional() }),
+  ).optional(),
 };
 
 const names = z

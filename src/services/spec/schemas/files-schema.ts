@@ -25,6 +25,7 @@ const file = strictSchemaFactory
     encoding: z.enum(['base64']).optional(),
     secret: nonEmptyText.optional(),
     mode: mode.optional(),
+    directory: z.literal(true).optional(),
   })
   .transform(normalizeFile);
 

@@ -26,6 +26,10 @@ export function hasFiles({ files, pod }: SpecWithFiles): boolean {
   return files !== undefined || (pod?.containers.some((container) => container.files !== undefined) ?? false);
 }
 
+export function hidesDirectory(spec: SpecWithFiles): boolean {
+  return listFiles(spec).some(({ directory }) => directory);
+}
+
 /** Lists all files, including those of a pod's containers. */
 export function listFiles({ files, pod }: SpecWithFiles): readonly FileSpec[] {
   return [{ files }, ...(pod?.containers ?? [])].flatMap((owner) => Object.values(owner.files ?? {}));

@@ -27,7 +27,7 @@ export function buildSecretReference(
 }
 
 export function buildFileVolumes(spec: Pick<AppSpec, 'files' | 'secrets'>, versions?: SecretVersions): mesos.Volume[] {
-  return Object.entries(spec.files ?? {}).map(([path, file]) =>
+  return regularFilesOf(spec.files).map(([path, file]) =>
     secretVolume(path, file.secret === undefined ? contentOf(file) : buildSecretReference(spec, file.secret, versions)),
   );
 }
@@ -35,11 +35,15 @@ export function buildFileVolumes(spec: Pick<AppSpec, 'files' | 'secrets'>, versi
 export function buildFileModeLabels(files: FileMap | undefined): mesos.Label[] {
   if (files === undefined) return [];
   const modeOf = (file: FileSpec) => Number.parseInt(file.mode ?? defaultModeOf(file), 8);
-  return fileModesLabels(new Map(Object.entries(files).map(([path, file]) => [path, modeOf(file)])));
+  return fileModesLabels(new Map(regularFilesOf(files).map(([path, file]) => [path, modeOf(file)])));
 }
 
 export function secretVolume(path: string, secret: mesos.Secret): mesos.Volume {
   return { container_path: path, mode: 'RO', source: { type: 'SECRET', secret } };
+}
+
+function regularFilesOf(files: FileMap = {}) {
+  return Object.entries(files).filter(([, { directory }]) => directory !== true);
 }
 
 function contentOf(file: FileSpec): mesos.Secret {
