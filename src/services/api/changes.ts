@@ -10,12 +10,14 @@ const path = z.array(z.union([z.string(), z.int()])).describe('The keys and inde
 const document = z.record(z.string(), z.unknown()).meta({
   id: 'AnyDocument',
   description:
-    'An app, pod or job in the native format. Without `kind`, an app, pod, group or job in the older format.',
+    'A project, app, pod or job in the native format. Without `kind`, an app, pod, group or job in the older format.',
   // The readers of the formats validate a document, because they also know the rules that a schema cannot express.
   anyOf: [{ $ref: '#/components/schemas/Document' }, { type: 'object' }],
 });
-const force = z.boolean().optional().describe('Replaces a deployment that is in progress.');
-const ifVersion = name.optional().describe('Refuses the change unless the object has this version.');
+const force = z.boolean().optional().describe('Replaces a deployment or release that is in progress.');
+const ifVersion = name
+  .optional()
+  .describe("Refuses the change unless the object has this version. A project's is the number of its latest release.");
 const ifVersionOrAbsent = name
   .nullable()
   .optional()
@@ -40,9 +42,13 @@ export const errorSchema = z.object({
 });
 
 export const applyRequestSchema = z.strictObject({
-  documents: z.array(document).min(1),
+  documents: z.array(document).min(1).describe('A project must be the only document of its request.'),
   force,
   if_version: ifVersionOrAbsent,
+  prune: z.boolean().optional().describe("Removes a project's services that its document lacks. Their data stays."),
+  keep: z.array(name).optional().describe('The services that `prune` leaves, such as those of an inactive profile.'),
+  pull: z.boolean().optional().describe('Resolves the tags of images again, although they are pinned.'),
+  no_start: z.boolean().optional().describe("Creates a project's volumes and definitions, and starts nothing."),
   allow_missing_secrets: z
     .boolean()
     .optional()
@@ -63,7 +69,7 @@ export const planRequestSchema = applyRequestSchema.extend({
 });
 
 const changedObjectSchema = z.object({
-  kind: z.enum(['app', 'job', 'run', 'volume']).describe('Pods count as apps.'),
+  kind: z.enum(['project', 'app', 'job', 'run', 'volume']).describe('Pods count as apps.'),
   name: z.string(),
   version: z.string().optional().describe('The version of an app or job to wait for.'),
   deployment: z.string().optional().describe('The id of the deployment that changes the app, if there is one.'),
@@ -101,18 +107,59 @@ const plannedChangeSchema = appliedChangeSchema
   })
   .meta({ id: 'PlannedChange', description: 'What `apply` would do with one document.' });
 
+const release = z.int().min(0);
+const serviceNames = z.array(z.string());
+
+const projectChangeSchema = z
+  .object({
+    name: z.string(),
+    release: release.describe('The number of the release to wait for.'),
+    new: z.boolean().describe('False if the request changes nothing, or joins the active release.'),
+    services: z
+      .array(
+        plannedChangeSchema
+          .omit({ definition: true, deployment: true, version: true })
+          .extend({
+            name: z.string().describe('The name within the project, such as `web`.'),
+            deferred: z
+              .array(z.string())
+              .describe('The keys that apply at its next change, or when the project restarts.'),
+          })
+          .meta({ id: 'ServiceChange', description: 'What a release does with one service.' }),
+      )
+      .describe('The services of the document.'),
+    migrations: serviceNames.describe('The jobs that the release runs.'),
+    volumes: z
+      .array(
+        z
+          .object({
+            name: z.string(),
+            change: z.enum(['create', 'grow', 'none']),
+            size_mb: z.number().describe('The size after the release.'),
+          })
+          .meta({ id: 'VolumeChange', description: 'What a release does with one volume.' }),
+      )
+      .describe('The volumes of the document.'),
+    removed: serviceNames.describe('The services that `prune` removes.'),
+    left_over: serviceNames.describe('The services that stay, although neither the document nor `keep` has them.'),
+  })
+  .meta({ id: 'ProjectChange', description: 'The release of a project document. `changes` is then empty.' });
+
 const warnings = z
   .array(z.object({ path: path.optional(), message: z.string() }).meta({ id: 'Warning' }))
   .describe('Warnings about a part of a document, which have a path, and about the request as a whole.');
 
-export const planResponseSchema = z.object({ changes: z.array(plannedChangeSchema), warnings });
-export const applyResponseSchema = z.object({ changes: z.array(appliedChangeSchema), warnings });
+const project = projectChangeSchema.optional();
+
+export const planResponseSchema = z.object({ changes: z.array(plannedChangeSchema), project, warnings });
+export const applyResponseSchema = z.object({ changes: z.array(appliedChangeSchema), project, warnings });
 
 const attachment = {
   attached: z.boolean().optional().describe('The client reads the output, so the task waits for it before it ends.'),
   attached_ranks: z.int().min(0).optional().describe('The number of gang members whose output the client reads.'),
 };
 const appAction = { kind: z.literal('app'), name, if_version: ifVersion };
+const projectAction = { kind: z.literal('project'), name, if_version: ifVersion };
 
 export const actionRequestSchema = z.discriminatedUnion('kind', [
   z.discriminatedUnion('action', [
@@ -147,9 +194,27 @@ export const actionRequestSchema = z.discriminatedUnion('kind', [
     z.strictObject({ kind: z.literal('run'), name, action: z.literal('stop') }),
     z.strictObject({ kind: z.literal('run'), name, action: z.literal('retry'), ...attachment }),
   ]),
+  z.discriminatedUnion('action', [
+    z.strictObject({
+      ...projectAction,
+      action: z.literal('rollback'),
+      release: release.optional().describe("The default is the project's `rollback_to`."),
+      accept_data_risk: z
+        .boolean()
+        .optional()
+        .describe('Also restores the services whose data a later version may have upgraded.'),
+      force,
+    }),
+    z.strictObject({ ...projectAction, action: z.enum(['restart', 'stop', 'start']), force }),
+    z.strictObject({ ...projectAction, action: z.enum(['promote', 'abort']) }),
+  ]),
 ]);
 
 export const deleteQuerySchema = z.strictObject({ if_version: ifVersion });
+
+export const deleteProjectQuerySchema = deleteQuerySchema.extend({
+  volumes: z.enum(['true', 'false']).optional().describe("Also deletes the data of the project's volumes."),
+});
 
 export const deleteVolumeQuerySchema = z.strictObject({
   whole_instance: z
@@ -182,6 +247,8 @@ export const runRequestSchema = z.strictObject({
 export const changeResponseSchema = changedObjectSchema
   .extend({
     job: z.string().optional().describe('The job of a run.'),
+    release: release.optional().describe('The release of a project to wait for.'),
+    new: z.boolean().optional().describe('Whether the request has created that release.'),
     warnings: warnings.optional(),
   })
   .meta({
@@ -194,6 +261,7 @@ export type ApplyRequest = z.input<typeof applyRequestSchema>;
 export type ApplyResponse = z.infer<typeof applyResponseSchema>;
 export type PlanRequest = z.input<typeof planRequestSchema>;
 export type PlanResponse = z.infer<typeof planResponseSchema>;
+export type ProjectChangeResponse = z.infer<typeof projectChangeSchema>;
 export type ActionRequest = z.input<typeof actionRequestSchema>;
 export type RolloutControlAction = 'promote' | 'pause' | 'resume' | 'abort';
 export type RunRequest = z.input<typeof runRequestSchema>;

@@ -10,15 +10,18 @@ import type {
   RunRequest,
 } from './changes.js';
 import type { SchedulerConnection, SchedulerRequest } from './connection/scheduler-connection.js';
-import type { AppResource, JobResource } from './resources.js';
+import type { ProjectResource, ProjectSummary, ReleaseResource } from './projects.js';
+import type { AppResource, InfoResource, JobResource } from './resources.js';
 import { lacksNativeApi } from './services-error.js';
 import { MAX_WAIT_MS } from './wait-parameter.js';
 
 export const NATIVE_API_PATH = '/mesoctl/v2';
 
 export interface DeleteRequest {
-  readonly kind: 'app' | 'job';
+  readonly kind: 'project' | 'app' | 'job';
   readonly name: string;
+  /** Also deletes the data of a project's volumes. */
+  readonly volumes?: boolean | undefined;
 }
 
 export interface ReadRequest {
@@ -32,12 +35,25 @@ export interface AppReadRequest extends ReadRequest {
   readonly version?: string | undefined;
 }
 
+/** `name` is the project's. */
+export interface ReleaseReadRequest extends ReadRequest {
+  readonly number: number;
+}
+
 /**
  * Methods reject with a MesoError that has the code and `details` of the API's error. A change is applied at most once,
  * even if it is resent during a failover. Warnings without a path also go to the connection's `onWarning`.
  */
 export interface NativeClient {
-  /** Resolves to undefined if the app does not exist, as `job` does. */
+  /** The features include `releases` once the cluster can store projects. */
+  info(signal: AbortSignal): Promise<InfoResource>;
+  /** Reads all pages. */
+  projects(signal: AbortSignal): Promise<readonly ProjectSummary[]>;
+  /** Resolves to undefined if the object does not exist, as the following reads do. */
+  project(request: ReadRequest, signal: AbortSignal): Promise<ProjectResource | undefined>;
+  /** Returns a project's history, newest first. */
+  releases(name: string, signal: AbortSignal): Promise<readonly ReleaseResource[] | undefined>;
+  release(request: ReleaseReadRequest, signal: AbortSignal): Promise<ReleaseResource | undefined>;
   app(request: AppReadRequest, signal: AbortSignal): Promise<AppResource | undefined>;
   job(request: ReadRequest, signal: AbortSignal): Promise<JobResource | undefined>;
   /** Changes nothing, and rejects if `apply` would. */
@@ -61,6 +77,11 @@ export function withFallback(client: NativeClient, loadFallback: () => Promise<N
       return send(await loadFallback());
     });
   return {
+    info: (signal) => call((one) => one.info(signal)),
+    projects: (signal) => call((one) => one.projects(signal)),
+    project: (request, signal) => call((one) => one.project(request, signal)),
+    releases: (name, signal) => call((one) => one.releases(name, signal)),
+    release: (request, signal) => call((one) => one.release(request, signal)),
     app: (request, signal) => call((one) => one.app(request, signal)),
     job: (request, signal) => call((one) => one.job(request, signal)),
     plan: (request, signal) => call((one) => one.plan(request, signal)),
@@ -71,8 +92,39 @@ export function withFallback(client: NativeClient, loadFallback: () => Promise<N
   };
 }
 
+interface Page<Item> {
+  readonly items: readonly Item[];
+  readonly next?: string;
+}
+
 export class HttpNativeClient implements NativeClient {
   constructor(private readonly connection: SchedulerConnection) {}
+
+  info(signal: AbortSignal): Promise<InfoResource> {
+    return this.#request({ path: 'info' }, signal);
+  }
+
+  async projects(signal: AbortSignal): Promise<readonly ProjectSummary[]> {
+    const projects: ProjectSummary[] = [];
+    for (let query = ''; ; ) {
+      const { items, next } = await this.#request<Page<ProjectSummary>>({ path: `projects${query}` }, signal);
+      projects.push(...items);
+      if (next === undefined) return projects;
+      query = `?after=${encodeURIComponent(next)}`;
+    }
+  }
+
+  project(request: ReadRequest, signal: AbortSignal): Promise<ProjectResource | undefined> {
+    return this.#read('projects', request, signal);
+  }
+
+  async releases(name: string, signal: AbortSignal): Promise<readonly ReleaseResource[] | undefined> {
+    return (await this.#read<Page<ReleaseResource>>('releases', { name }, signal))?.items;
+  }
+
+  release({ name, number, waitMs }: ReleaseReadRequest, signal: AbortSignal): Promise<ReleaseResource | undefined> {
+    return this.#read(`releases/${encodeURIComponent(name)}`, { name: String(number), waitMs }, signal);
+  }
 
   app(request: AppReadRequest, signal: AbortSignal): Promise<AppResource | undefined> {
     return this.#read('apps', request, signal);
@@ -94,8 +146,9 @@ export class HttpNativeClient implements NativeClient {
     return this.#request({ path: 'actions', json }, signal);
   }
 
-  delete({ kind, name }: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse> {
-    return this.#request({ path: `${kind}s/${encodeURIComponent(name)}`, method: 'DELETE' }, signal);
+  delete({ kind, name, volumes }: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse> {
+    const path = `${kind}s/${encodeURIComponent(name)}${volumes ? '?volumes=true' : ''}`;
+    return this.#request({ path, method: 'DELETE' }, signal);
   }
 
   submitRun(json: RunRequest, signal: AbortSignal): Promise<ChangeResponse> {

@@ -23,7 +23,7 @@ import type { AppReadRequest, DeleteRequest, NativeClient, ReadRequest } from '.
 import type { Job, Run } from '../api/records/jobs.js';
 import { jobIdFromRunId } from '../api/records/run-id.js';
 import type { AppReport, JobReport } from '../api/reports.js';
-import type { AppResource, JobResource } from '../api/resources.js';
+import type { AppResource, InfoResource, JobResource } from '../api/resources.js';
 import { lockedError } from '../api/services-error.js';
 import type { Verdict } from '../api/verdict.js';
 import { describeObject, describePlannedObject, describeWarnings } from '../plan/describe-plan.js';
@@ -66,6 +66,12 @@ export class EarlierScheduler implements NativeClient {
     private readonly listSecrets: SchedulerConnectionOptions['listSecrets'],
   ) {}
 
+  readonly info = async (): Promise<InfoResource> => ({ release: '0.2.0', features: [] });
+  readonly projects = () => Promise.reject(this.#unsupported('the request reads a project'));
+  readonly project = this.projects;
+  readonly releases = this.projects;
+  readonly release = this.projects;
+
   async app({ name, version, waitMs }: AppReadRequest, signal: AbortSignal): Promise<AppResource | undefined> {
     const read = async () => {
       const app = await this.reports.app(absoluteId(name), signal);
@@ -105,6 +111,7 @@ export class EarlierScheduler implements NativeClient {
 
   async act(request: ActionRequest, signal: AbortSignal): Promise<ChangeResponse> {
     if (request.kind === 'app') return this.#actOnApp(request, signal);
+    if (request.kind === 'project') throw this.#unsupported('the request changes a project');
     const { action, kind, name } = request;
     if (kind === 'job') {
       if (action === 'stop') throw this.#unsupported('the request uses the action stop for a whole job');
@@ -120,6 +127,7 @@ export class EarlierScheduler implements NativeClient {
   }
 
   async delete({ kind, name }: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse> {
+    if (kind === 'project') throw this.#unsupported('the request deletes a project');
     const path = kind === 'app' ? `${appPath(name)}?force=true` : `${jobPath(name, '/v1')}?stopCurrentJobRuns=true`;
     const request = { path, method: 'DELETE' } as const;
     return { kind, name: nameOf(name), deployment: (await this.#request<Deployed>(request, signal)).deploymentId };

@@ -29,6 +29,7 @@ type Action<Kind> = Extract<ActionRequest, { readonly kind: Kind }>;
 export function performAction(request: ApiRequest, action: ActionRequest): Promise<Reply> {
   return submit(request, () => {
     if (action.kind === 'app') return prepareAppAction(request, action);
+    if (action.kind === 'project') throw notFound('project', action.name);
     return action.kind === 'job' ? prepareJobAction(request, action) : prepareRunAction(request, action);
   });
 }

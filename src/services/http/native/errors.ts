@@ -35,7 +35,7 @@ export function errorReplyOf(error: MesoError): ErrorReply {
 }
 
 /** The error for an object that does not exist or that the caller may not see. */
-export function notFound(kind: 'app' | 'job' | 'run' | 'volume', name: string): MesoError {
+export function notFound(kind: 'project' | 'app' | 'job' | 'run' | 'volume', name: string): MesoError {
   const suggestions = [`mesoctl ${kind === 'run' ? 'job' : kind} list`];
   return new MesoError('NOT_FOUND', `${kind} "${name}" not found`, { suggestions });
 }
