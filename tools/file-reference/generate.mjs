@@ -42,12 +42,16 @@ function formatTable(title, headers, rows) {
 }
 
 function formatOlderSection([kind, schema]) {
-  const rows = [...keysOf(schema)].map(({ cells, path }) => [code(path), ...cells]);
-  return formatTable(kind[0].toUpperCase() + kind.slice(1), ['Key', 'Type', 'Default', 'Description'], rows);
+  return formatKeys(kind[0].toUpperCase() + kind.slice(1), [...keysOf(schema)]);
+}
+
+function formatKeys(title, keys) {
+  const rows = keys.map(({ cells, path }) => [code(path), ...cells]);
+  return formatTable(title, ['Key', 'Type', 'Default', 'Description'], rows);
 }
 
 /** The kinds share their keys, so each key has one row, which lists its kinds. */
-function formatNativeSections(schemas) {
+function formatNativeSections({ project, ...schemas }) {
   const rows = new Map();
   for (const [kind, schema] of Object.entries(schemas)) {
     let section;
@@ -58,15 +62,17 @@ function formatNativeSections(schemas) {
       rows.set(path, { ...row, kinds: [...new Set([...row.kinds, kind])] });
     }
   }
-  rows.get('kind').cells[0] = Object.keys(schemas).map(code).join(', ');
+  rows.get('kind').cells[0] = [...Object.keys(schemas), 'project'].map(code).join(', ');
   const format = ([path, { cells, kinds }]) => [code(path), kinds.length === 3 ? 'all' : kinds.join(', '), ...cells];
-  return Object.values(NATIVE_SECTIONS).map((title) =>
+  const tables = Object.values(NATIVE_SECTIONS).map((title) =>
     formatTable(
       title,
       ['Key', 'Kinds', 'Type', 'Default', 'Description'],
       [...rows].filter(([, { section }]) => section === title).map(format),
     ),
   );
+  const ofProject = [...keysOf(project)].filter(({ path }) => rows.get(path)?.section !== NATIVE_SECTIONS.kind);
+  return [...tables, formatKeys('Projects', ofProject)];
 }
 
 const formatPage = (name, sections) =>

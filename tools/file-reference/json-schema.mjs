@@ -1,10 +1,11 @@
 // Builds the JSON Schema of definition files from the Zod schemas that `app deploy` uses, and from descriptions.yaml.
 import { readFileSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { completeApp } from '../../src/services/spec/apps/complete-app.ts';
 import { jobFileSchema } from '../../src/services/spec/jobs/job-schema.ts';
-import { documentSchemas } from '../../src/services/spec/native/document-schema.ts';
+import { documentSchemas, projectSchema, serviceSchemas } from '../../src/services/spec/native/document-schema.ts';
 import {
   appWithNamedPortsSchema,
   appWithPortListSchema,
@@ -21,7 +22,21 @@ const branch = (condition, ifTrue, ifFalse) => ({ if: condition, then: ifTrue, e
 
 /** Returns the JSON Schema of each kind of native document. */
 export function buildNativeSchemas() {
-  return Object.fromEntries(Object.entries(documentSchemas).map(([kind, schema]) => [kind, convert(schema)]));
+  const schemas = { ...documentSchemas, project: projectSchema };
+  return Object.fromEntries(Object.entries(schemas).map(([kind, schema]) => [kind, convert(schema)]));
+}
+
+/** Returns the schema of an entry of `services`. It refers to the keys that a document of the same kind has too. */
+function buildServiceSchema(native) {
+  const [app, pod, job] = Object.entries(serviceSchemas).map(([kind, schema]) => {
+    const own = convert(schema);
+    for (const [key, value] of Object.entries(own.properties))
+      if (isDeepStrictEqual(value, native[kind].properties[key]))
+        own.properties[key] = ref(`native-${kind}/properties/${key}`);
+    return own;
+  });
+  const isKind = (kind) => ({ type: 'object', properties: { kind: { const: kind } }, required: ['kind'] });
+  return branch(isKind('job'), job, branch(isKind('pod'), pod, app));
 }
 
 /** Returns the JSON Schema of each kind of document without `kind`. */
@@ -40,7 +55,9 @@ export function buildOlderSchemas() {
   return definitions;
 }
 
-export function buildJsonSchema(native, older) {
+export function buildJsonSchema(outlines, older) {
+  const native = structuredClone(outlines);
+  native.project.properties.services.additionalProperties = buildServiceSchema(native);
   const kinds = Object.keys(native);
   const byKind = kinds.reduceRight(
     (others, kind) => branch({ type: 'object', properties: { kind: { const: kind } } }, ref(`native-${kind}`), others),
@@ -51,7 +68,7 @@ export function buildJsonSchema(native, older) {
   const notPod = branch(hasAnyKey('apps', 'pods', 'groups'), ref('group'), jobOrApp);
   return {
     $schema: 'http://json-schema.org/draft-07/schema#',
-    title: 'mesoctl app, pod, job or group',
+    title: 'mesoctl project, app, pod, job or group',
     ...branch(
       { type: 'array' },
       { type: 'array', items: { $ref: '#' } },
@@ -98,7 +115,8 @@ export function isScalar(value) {
 export function membersOf(schema) {
   if (/^(Deprecated|Not supported)/.test(schema.description ?? '')) return [];
   if (schema.items !== undefined) return membersOf(schema.items);
-  if (typeof schema.additionalProperties === 'object') return membersOf(schema.additionalProperties);
+  if (typeof schema.additionalProperties === 'object' && schema.properties === undefined)
+    return membersOf(schema.additionalProperties);
   if (schema.anyOf !== undefined) return schema.anyOf.flatMap(membersOf);
   return Object.entries(schema.properties ?? {}).map(([name, member]) => ({
     name,

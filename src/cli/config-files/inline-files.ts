@@ -29,8 +29,9 @@ export class FileInliner {
     return Object.fromEntries(
       Object.entries(value).map(([key, child]) => {
         if (key === 'files' && isJsonObject(child)) return [key, this.#inlineMap(child, [...at, key])];
-        // A native pod has its containers in a map, where a container may be named `files`.
-        if (key === 'containers' && isJsonObject(child)) return [key, this.#inlineEach(child, [...at, key])];
+        // A native pod has its containers in a map, and a project its services. One of them may be named `files`.
+        if ((key === 'containers' || key === 'services') && isJsonObject(child))
+          return [key, this.#inlineEach(child, [...at, key])];
         return [key, NESTING_KEYS.has(key) ? this.inline(child, [...at, key]) : child];
       }),
     );

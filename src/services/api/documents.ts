@@ -1,13 +1,23 @@
-/** The documents that define apps, pods and jobs. This module loads the schemas and readers, so a command that only reads must not import it. */
+/** The documents that define projects, apps, pods and jobs. This module loads the schemas and readers, so a command that only reads must not import it. */
 
 import { parseDefinitionDocument } from '../spec/files/read-files.js';
 import type { NativeDocument } from '../spec/native/document-schema.js';
 import type { FieldPath } from '../spec/spec-errors.js';
 
 export { volumeNameOfPath } from '../spec/apps/short-forms.js';
-export type { AppDocument, JobDocument, ScheduleKeys, VolumeKeys } from '../spec/native/document-schema.js';
+export type {
+  AppDocument,
+  JobDocument,
+  ProjectDocument,
+  ProjectVolumeKeys,
+  ScheduleKeys,
+  ServiceDocument,
+  VolumeKeys,
+} from '../spec/native/document-schema.js';
+export { isProjectDocument } from '../spec/native/parse-document.js';
 export { defaultNetworkOf } from '../spec/native/ports.js';
 export { toNativeDocument } from '../spec/native/print-document.js';
+export { toProjectDocument } from '../spec/native/print-project.js';
 export { readNativeDocument } from '../spec/native/read-document.js';
 export { valueAt } from '../spec/native/request-draft.js';
 export { DURATION, SIZE } from '../spec/native/units.js';

@@ -50,6 +50,11 @@ export class Planner {
     return errors.length === 0 ? definitions : [];
   }
 
+  /** Adds errors that the caller has found, so that `finish` reports them with the others. */
+  fail(errors: readonly FieldError[]): void {
+    this.#errors.push(errors);
+  }
+
   /** Throws BAD_INPUT with every error of the documents, or REFUSED if an object does not have the version `ifVersion`. */
   finish(ifVersion?: string | null): Plan {
     const jobs = this.#errors.some((errors) => errors.length > 0) ? [] : this.#orderJobs();

@@ -20,12 +20,13 @@ export interface ReadDocument {
 
 /** Reads the document at the path `at` of a request. A group in the older format has several definitions. */
 export function readDocument(document: object, at: FieldPath): ReadDocument {
-  const { definitions, errors, warnings } = parseDefinitionDocument(document, (path) =>
+  const { definitions, errors, projects, warnings } = parseDefinitionDocument(document, (path) =>
     scalarTextOf(valueAt(document, path)),
   );
+  const misplaced = projects.map((path) => ({ at: path, why: 'a project must be the only document of its request' }));
   return {
     definitions: definitions.map((one) => ({ ...one, at: [...at, ...one.at], written: valueAt(document, one.at) })),
-    errors: prefixWarningPaths(at, errors),
+    errors: prefixWarningPaths(at, [...misplaced, ...errors]),
     warnings: prefixWarningPaths(at, warnings),
   };
 }

@@ -42,8 +42,6 @@ export interface ProjectVolume {
   readonly isFilled: boolean;
   /** Whether an earlier image may run on data that a later one has written. */
   readonly allowsRollback: boolean;
-  /** The mount points of a per-instance volume, by service. */
-  readonly mounts?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
 export interface ReleaseSettings {

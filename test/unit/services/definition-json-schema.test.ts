@@ -31,7 +31,7 @@ describe('the definitions in the manual', () => {
 
   it.each(['tutorial.md', 'definition-files.md'])('include an app, a pod and a job in %s', (name) => {
     const kinds = examples.filter(({ page }) => page === name).map(({ document }) => document.get('kind'));
-    expect(new Set(kinds)).toEqual(new Set(['app', 'pod', 'job']));
+    expect(kinds).toEqual(expect.arrayContaining(['app', 'pod', 'job']));
   });
 
   it.each(examples)('are native and valid: $name in $page', ({ document }) => {

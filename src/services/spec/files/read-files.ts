@@ -1,5 +1,5 @@
 /**
- * Parses one document of a definition file: an app, pod, group or job, or a list of them. Errors carry field paths,
+ * Parses one document of a definition file: a project, app, pod, group or job, or a list of them. Errors carry field paths,
  * which the caller maps to lines and columns. Pure.
  */
 
@@ -18,8 +18,9 @@ import { withoutStatusKeys } from '../apps/status-keys.js';
 import { convertChronosJob, isChronosJob } from '../jobs/chronos-job.js';
 import { jobFileSchema } from '../jobs/job-schema.js';
 import { completeJob } from '../jobs/read-job.js';
-import { isNativeDocument, parseDocument } from '../native/parse-document.js';
+import { isNativeDocument, isProjectDocument, parseDocument } from '../native/parse-document.js';
 import { readNativeDocument, targetOfDocument } from '../native/read-document.js';
+import { checkProject } from '../native/read-project.js';
 import { groupDependencyWarnings } from '../rules/definition-warnings.js';
 import {
   type AppInFile,
@@ -31,7 +32,7 @@ import {
 import { MISSING_KEY_MESSAGE, parseWithCoercion } from '../schemas/schema.js';
 import { withDeclaredSecrets } from '../secrets/declare-secrets.js';
 import { type FieldError, type FieldPath, isSpecErrors } from '../spec-errors.js';
-import { type SpecWarning, unknownKeyWarnings } from '../warnings.js';
+import { prefixWarningPaths, type SpecWarning, unknownKeyWarnings } from '../warnings.js';
 import { foreignFormatError } from './foreign-formats.js';
 import { misplacedKeyError, withKeysInPlace } from './misplaced-keys.js';
 
@@ -44,6 +45,8 @@ export type AppOrJobDefinition =
 
 export interface ParsedDefinitionFile {
   readonly definitions: readonly AppOrJobDefinition[];
+  /** The paths of the documents with `kind: project`. Their services are not in `definitions`. */
+  readonly projects: readonly FieldPath[];
   readonly errors: readonly FieldError[];
   readonly warnings: readonly SpecWarning[];
 }
@@ -62,6 +65,7 @@ const MAX_DEPTH = 50;
 
 class DocumentReader implements ParsedDefinitionFile {
   readonly definitions: AppOrJobDefinition[] = [];
+  readonly projects: FieldPath[] = [];
   readonly errors: FieldError[] = [];
   readonly warnings: SpecWarning[] = [];
   readonly #textAt: (path: FieldPath) => string | undefined;
@@ -88,7 +92,10 @@ class DocumentReader implements ParsedDefinitionFile {
     else if (isNativeDocument(value)) this.#readNative(value, at);
     else if (isChronosJob(value)) this.#readChronosJob(value, at);
     else if ('name' in value && !('id' in value))
-      this.errors.push({ at, why: 'the key "kind" is missing: add "kind: app", "kind: pod" or "kind: job"' });
+      this.errors.push({
+        at,
+        why: 'the key "kind" is missing: add "kind: project", "kind: app", "kind: pod" or "kind: job"',
+      });
     // A response of /v2/groups lists the status of each pod, which contains its definition.
     else if ('spec' in value && 'status' in value) this.read(value.spec, [...at, 'spec'], base, dependencies);
     else if ('containers' in value) this.#readPod(value, at, base, dependencies);
@@ -148,7 +155,13 @@ class DocumentReader implements ParsedDefinitionFile {
       return;
     }
     const textAt = (path: FieldPath) => this.#textAt([...at, ...path]);
-    const spec = readNativeDocument(value, { textAt, onWarnings: (warnings) => this.#warn(warnings, at) });
+    const onWarnings = (warnings: readonly SpecWarning[]) => this.#warn(warnings, at);
+    if (isProjectDocument(value)) {
+      this.errors.push(...prefixWarningPaths(at, checkProject(value, textAt, onWarnings)));
+      this.projects.push(at);
+      return;
+    }
+    const spec = readNativeDocument(value, { textAt, onWarnings });
     for (const error of isSpecErrors(spec) ? spec.errors : [])
       this.errors.push({ at: [...at, ...error.at], why: error.why });
     const { document } = parseDocument(value, textAt);

@@ -4,8 +4,10 @@
  */
 import { z } from 'zod';
 import { isRejection } from '../../../base/rejection.js';
+import { ID_SEGMENT_PATTERN } from '../app-id.js';
 import { MAX_PARENTS } from '../job-spec.js';
 import { batchSchemas } from '../jobs/batch-settings.js';
+import { MAX_PROJECT_VOLUMES, MAX_SERVICES } from '../project-spec.js';
 import { imageRunOptionSchemas, nativeImageOptionSchemas, tmpfsOptionSchemas } from '../schemas/file-schemas.js';
 import { filesSchema } from '../schemas/files-schema.js';
 import { MAX_CONTAINERS, podMemberName } from '../schemas/pod-schema.js';
@@ -29,6 +31,8 @@ import {
   POD_CONTAINER_REFUSALS,
   POD_REFUSALS,
   type Refusals,
+  SERVICE_REFUSALS,
+  STANDALONE_REFUSALS,
 } from './key-advice.js';
 import { DURATION, PERCENTAGE, SIZE, type Unit } from './units.js';
 
@@ -216,9 +220,12 @@ const selector = fields({ not: names.optional(), matches: nonEmptyText.optional(
 );
 const uniqueBy = fields({ by: nonEmptyText, max: count });
 
-const workloadKeys = {
+const identityKeys = {
   name: nonEmptyText.describe('A name such as `shop/web`. Each part consists of a-z, 0-9, `-` and `.`.'),
   role: key(nonEmptyText, 'The role whose resources are used. The default is the only role of the account, or `*`.'),
+};
+
+const workloadKeys = {
   labels: key(stringMap, 'Labels of the workload and its tasks.'),
   network: key(
     nonEmptyText,
@@ -328,60 +335,151 @@ const podContainer = fields(
   { ...containerKeys, ...serverKeys },
   {
     ...POD_CONTAINER_REFUSALS,
-    ...misplaced({ ...workloadKeys, ...serviceKeys }, 'this key applies to the whole pod: move it to the top level'),
+    ...misplaced(
+      { ...identityKeys, ...workloadKeys, ...serviceKeys },
+      'this key applies to the whole pod: move it to the top level',
+    ),
   },
 );
 
-export const documentSchemas = {
-  app: fields(
-    {
-      kind: kind('app'),
-      ...workloadKeys,
-      ...singleContainerKeys,
-      aliases: key(z.array(text), 'Further names of the app in its scope.'),
-      ...containerKeys,
-      ...serverKeys,
-      ...imageKeys,
-      ...serviceKeys,
-      marathon: foreign('app', 'Marathon'),
-    },
-    APP_REFUSALS,
-  ),
-  pod: fields(
-    {
-      kind: kind('pod'),
-      ...workloadKeys,
-      containers: z
-        .record(podMemberName, podContainer, { error: describeContainersError })
-        .refine(
-          (all) => Object.keys(all).length > 0 && Object.keys(all).length <= MAX_CONTAINERS,
-          `a pod needs from 1 to ${MAX_CONTAINERS} containers`,
-        )
-        .describe('The containers by name. They run on one agent and share its network.'),
-      ...serviceKeys,
-      marathon: foreign('pod', 'Marathon'),
-    },
-    {
-      ...POD_REFUSALS,
-      ...misplaced(
-        { ...containerKeys, ...serverKeys, ...imageKeys },
-        'this key belongs to a container: move it into an entry of "containers"',
-      ),
-    },
-  ),
-  job: fields(
-    {
-      kind: kind('job'),
-      ...workloadKeys,
-      ...singleContainerKeys,
-      ...containerKeys,
-      ...imageKeys,
-      ...jobKeys,
-      metronome: foreign('job', 'Metronome'),
-    },
-    JOB_REFUSALS,
+const appShape = {
+  ...workloadKeys,
+  ...singleContainerKeys,
+  aliases: key(z.array(text), 'Further names of the app in its scope.'),
+  ...containerKeys,
+  ...serverKeys,
+  ...imageKeys,
+  ...serviceKeys,
+  marathon: foreign('app', 'Marathon'),
+};
+
+const podShape = {
+  ...workloadKeys,
+  containers: z
+    .record(podMemberName, podContainer, { error: describeContainersError })
+    .refine(
+      (all) => Object.keys(all).length > 0 && Object.keys(all).length <= MAX_CONTAINERS,
+      `a pod needs from 1 to ${MAX_CONTAINERS} containers`,
+    )
+    .describe('The containers by name. They run on one agent and share its network.'),
+  ...serviceKeys,
+  marathon: foreign('pod', 'Marathon'),
+};
+
+const jobShape = {
+  ...workloadKeys,
+  ...singleContainerKeys,
+  ...containerKeys,
+  ...imageKeys,
+  ...jobKeys,
+  metronome: foreign('job', 'Metronome'),
+};
+
+const podRefusals = {
+  ...POD_REFUSALS,
+  ...misplaced(
+    { ...containerKeys, ...serverKeys, ...imageKeys },
+    'this key belongs to a container: move it into an entry of "containers"',
   ),
 };
+
+export const documentSchemas = {
+  app: fields({ kind: kind('app'), ...identityKeys, ...appShape }, { ...APP_REFUSALS, ...STANDALONE_REFUSALS }),
+  pod: fields({ kind: kind('pod'), ...identityKeys, ...podShape }, { ...podRefusals, ...STANDALONE_REFUSALS }),
+  job: fields({ kind: kind('job'), ...identityKeys, ...jobShape }, { ...JOB_REFUSALS, ...STANDALONE_REFUSALS }),
+};
+
+const needs = key(
+  mapSchema(z.enum(['started', 'ready', 'succeeded'])),
+  'Maps other services to `started`, `ready` or `succeeded`. A release changes this service after they have reached that state, and runs each job that is needed.',
+);
+const irreversible = key(flag, 'Once this job has started, a rollback leaves the services that need it.', false);
+
+/** The keys that have further values in an app or job of a project. */
+const memberKeys = {
+  scope: z.union([nonEmptyText, z.literal(false)]).optional(),
+  volumes: mapSchema(z.union([nonEmptyText, volume]), nonEmptyText).optional(),
+  needs,
+};
+
+export const serviceSchemas = {
+  app: fields({ kind: kind('app').optional(), ...appShape, ...memberKeys }, { ...SERVICE_REFUSALS, ...APP_REFUSALS }),
+  pod: fields({ kind: kind('pod'), ...podShape, needs }, { ...SERVICE_REFUSALS, ...podRefusals }),
+  job: fields(
+    { kind: kind('job'), ...jobShape, ...memberKeys, irreversible },
+    { ...SERVICE_REFUSALS, ...JOB_REFUSALS },
+  ),
+};
+
+const projectVolume = fields({
+  size: size.describe('The disk space to reserve. It can grow, but not shrink.'),
+  per_instance: key(flag, 'Gives each instance its own volume. Otherwise the services share one, on one agent.', false),
+  disk: key(z.enum(['root', 'path', 'mount']), 'The type of disk. Needs `per_instance`.', 'root'),
+  fill: key(flag, 'Copies the files that the image has at the mount path into a new volume.', true),
+  rollback: key(z.literal('allow'), 'Lets a rollback run an earlier image on data that a later one has written.'),
+});
+
+const projectSecret = fields({
+  from: nonEmptyText.optional(),
+  env: nonEmptyText.optional(),
+  version: count.min(1).optional(),
+}).refine((source) => Object.keys(source).length === 1, 'needs exactly one of "from", "env" and "version"');
+
+const release = fields({
+  stable_for: duration.optional(),
+  deadline: duration.optional(),
+  on_failure: z.enum(['rollback', 'pause', 'none']).optional(),
+});
+
+const hasAtMost = (limit: number) => (all: object) => Object.keys(all).length <= limit;
+const memberName = text.regex(
+  /^\w[\w.-]{0,62}$/,
+  'a name must have up to 63 letters, digits, "_", "-" and ".", and not begin with "-" or "."',
+);
+
+/** Each entry of `services` is checked separately, against the schema of its kind in `serviceSchemas`. */
+export const projectSchema = fields(
+  {
+    kind: kind('project'),
+    name: text
+      .regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, 'must have up to 63 of a-z and 0-9, separated by "-"')
+      .describe('A name such as `shop`, which consists of a-z, 0-9 and `-`.'),
+    role: identityKeys.role,
+    labels: workloadKeys.labels,
+    services: z
+      .record(
+        text.regex(ID_SEGMENT_PATTERN, 'the name of a service must consist of a-z and 0-9, separated by "-" or "."'),
+        z.looseObject({ needs, irreversible }),
+      )
+      .refine(
+        (all) => !hasAtMost(0)(all) && hasAtMost(MAX_SERVICES)(all),
+        `a project needs from 1 to ${MAX_SERVICES} services`,
+      )
+      .describe(
+        "Apps, pods and jobs by name, without the keys `name` and `role`. The default `kind` is `app`. Apps and jobs on the bridge join the project's scope, unless they have another `scope` or `scope: false`.",
+      ),
+    pull_secret: key(nonEmptyText, "The default for the `pull_secret` of the services' images."),
+    volumes: key(
+      mapSchema(z.union([size, projectVolume]), memberName).refine(
+        hasAtMost(MAX_PROJECT_VOLUMES),
+        `a project can have at most ${MAX_PROJECT_VOLUMES} volumes`,
+      ),
+      'Volumes by name. A value is an object, or only a `size`. An app or job mounts one with `volumes: {PATH: NAME}` or `{PATH: {name, read_only}}`.',
+    ),
+    secrets: key(
+      mapSchema(projectSecret, memberName),
+      'Secrets by name, which services use as `{secret: PROJECT/NAME}`. The command stores the value of `{from: LOCAL_PATH}` or `{env: VARIABLE}`, and sends `{version}`. Services get a new version only with a release.',
+    ),
+    release: key(
+      release,
+      '`{stable_for: 10s, deadline: 10m, on_failure: rollback}`: how long changed services must stay ready, the time limit without progress, and `rollback`, `pause` or `none`.',
+    ),
+  },
+  misplaced(
+    { ...singleContainerKeys, ...containerKeys, ...serverKeys, ...serviceKeys, needs },
+    'this key belongs to a service: move it into an entry of "services"',
+  ),
+);
 
 function describeContainersError({ code, input }: z.core.$ZodRawIssue): string | undefined {
   return code === 'invalid_type' && input !== undefined
@@ -393,6 +491,12 @@ export type AppDocument = z.output<typeof documentSchemas.app>;
 export type PodDocument = z.output<typeof documentSchemas.pod>;
 export type JobDocument = z.output<typeof documentSchemas.job>;
 export type NativeDocument = AppDocument | PodDocument | JobDocument;
+
+export type ServiceDocument = z.output<(typeof serviceSchemas)[keyof typeof serviceSchemas]>;
+export type ProjectVolumeKeys = z.output<typeof projectVolume>;
+export type ProjectDocument = Omit<z.output<typeof projectSchema>, 'services'> & {
+  services: Record<string, ServiceDocument>;
+};
 
 /** The keys of any container. */
 export type ContainerKeys = Pick<

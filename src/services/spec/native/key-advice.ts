@@ -114,3 +114,14 @@ export const JOB_REFUSALS: Refusals = {
   marathon: 'only apps and pods have this key: use "metronome"',
   restart: 'the task of a job is restarted only after a failure: use "retries"',
 };
+
+export const STANDALONE_REFUSALS: Refusals = {
+  'needs irreversible services': 'only a project and its services have this key: use "kind: project"',
+};
+
+export const SERVICE_REFUSALS: Refusals = {
+  name: 'a service takes its name from its key in "services": remove this key',
+  role: 'all services have the role of their project: move this key to the top level',
+  depends_on: 'write "needs", as in needs: {db: ready}',
+  irreversible: 'only a job can be irreversible: remove this key, or use "kind: job"',
+};

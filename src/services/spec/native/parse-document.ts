@@ -1,49 +1,101 @@
 /** Checks a native document against its schema. Pure. */
+
+import type { z } from 'zod';
 import { isJsonObject } from '../../../base/json-object.js';
+import { MAX_SERVICES } from '../project-spec.js';
 import { parseWithCoercion } from '../schemas/schema.js';
 import type { FieldError, FieldPath } from '../spec-errors.js';
-import { documentSchemas, type NativeDocument } from './document-schema.js';
+import { prefixWarningPaths } from '../warnings.js';
+import {
+  documentSchemas,
+  type NativeDocument,
+  type ProjectDocument,
+  projectSchema,
+  type ServiceDocument,
+  serviceSchemas,
+} from './document-schema.js';
 import { nativeKeyMeant } from './key-advice.js';
 import { type Json, valueAt } from './request-draft.js';
 
 /** Returns the source text of the scalar at a path, so that `1.10` and `0800` stay as they were written. */
 export type TextAt = (path: FieldPath) => string | undefined;
 
-export interface ParsedDocument {
+export interface ParsedDocument<Document = NativeDocument> {
   /** After errors, this is the valid rest of the document, or undefined if the rules would misjudge that rest. */
-  readonly document: NativeDocument | undefined;
+  readonly document: Document | undefined;
   readonly errors: readonly FieldError[];
 }
 
 /** The keys on which the rules of other keys depend. */
 const CONTEXT_KEYS = 'name containers image cmd args ports network scope array after marathon metronome'.split(' ');
+const KINDS: readonly unknown[] = ['project', ...Object.keys(documentSchemas)];
 
 /** A document of the older format has `id`, and may have an unknown key named `kind`. */
 export function isNativeDocument(value: unknown): boolean {
-  if (!isJsonObject(value) || value.kind === undefined) return false;
-  return value.id === undefined || (typeof value.kind === 'string' && Object.hasOwn(documentSchemas, value.kind));
+  return isJsonObject(value) && value.kind !== undefined && (value.id === undefined || KINDS.includes(value.kind));
+}
+
+export function isProjectDocument(value: unknown): boolean {
+  return valueAt(value, ['kind']) === 'project';
 }
 
 export function parseDocument(value: unknown, textAt?: TextAt): ParsedDocument {
-  const kind = valueAt(value, ['kind']);
-  if (kind !== 'app' && kind !== 'pod' && kind !== 'job')
-    return { document: undefined, errors: [{ at: ['kind'], why: 'must be app, pod or job' }] };
-  const parse = (input: unknown) =>
-    parseWithCoercion<NativeDocument>(
-      documentSchemas[kind],
-      input,
-      (at) => textAt?.(at) ?? scalarTextOf(valueAt(input, at)),
+  return parseWorkload<NativeDocument>(documentSchemas, valueAt(value, ['kind']), value, textAt);
+}
+
+/** Leaves out each service whose valid rest the rules would misjudge. */
+export function parseProject(value: Json, textAt?: TextAt): ParsedDocument<ProjectDocument> {
+  const written = Object.entries(isJsonObject(value.services) ? value.services : {});
+  const outline = Object.fromEntries(written.map(([name, service]) => [name, isJsonObject(service) ? {} : service]));
+  const top = parseValidPart(projectSchema, { ...value, ...(written.length > 0 && { services: outline }) }, textAt, {
+    known: Object.keys(projectSchema.out.shape),
+    context: ['name', 'services', 'volumes'],
+  });
+  const errors = [...top.errors];
+  const services = written.slice(0, MAX_SERVICES).flatMap(([name, service]) => {
+    if (!isJsonObject(service)) return [];
+    const at = ['services', name];
+    const own = parseWorkload<ServiceDocument>(serviceSchemas, service.kind ?? 'app', service, (path) =>
+      textAt?.([...at, ...path]),
     );
-  const read = parse(value);
-  if ('kind' in read) return { document: read, errors: [] };
-  const paths = read.map(({ at }) => at.slice(0, at[0] === 'containers' && at.length > 2 ? 3 : 1));
+    errors.push(...prefixWarningPaths(at, own.errors));
+    return own.document === undefined ? [] : [[name, own.document] as const];
+  });
+  return { document: top.document && { ...top.document, services: Object.fromEntries(services) }, errors };
+}
+
+function parseWorkload<Document>(
+  schemas: Readonly<Record<NativeDocument['kind'], z.ZodType<Document>>>,
+  kind: unknown,
+  value: unknown,
+  textAt: TextAt | undefined,
+): ParsedDocument<Document> {
+  if (kind !== 'app' && kind !== 'pod' && kind !== 'job') {
+    const why = `must be ${schemas === (documentSchemas as object) ? 'project, ' : ''}app, pod or job`;
+    return { document: undefined, errors: [{ at: ['kind'], why }] };
+  }
   const known = [...Object.keys(documentSchemas[kind === 'job' ? kind : 'app'].out.shape), 'containers'];
+  return parseValidPart(schemas[kind], value as Json, textAt, { known, context: CONTEXT_KEYS });
+}
+
+function parseValidPart<Document>(
+  schema: z.ZodType<Document>,
+  value: Json,
+  textAt: TextAt | undefined,
+  { context, known }: Readonly<Record<'context' | 'known', readonly string[]>>,
+): ParsedDocument<Document> {
+  const parse = (input: unknown): ParsedDocument<Document> => {
+    const read = parseWithCoercion(schema, input, (at) => textAt?.(at) ?? scalarTextOf(valueAt(input, at)));
+    return Array.isArray(read) ? { document: undefined, errors: read } : { document: read as Document, errors: [] };
+  };
+  const whole = parse(value);
+  const paths = whole.errors.map(({ at }) => at.slice(0, at[0] === 'containers' && at.length > 2 ? 3 : 1));
   const meant = paths.map((at) => nativeKeyMeant(String(at.at(-1)), known) ?? '');
-  if (meant.some((key) => CONTEXT_KEYS.includes(key))) return { document: undefined, errors: read };
+  if (paths.length === 0 || meant.some((key) => context.includes(key))) return whole;
   // The limits are compared with `cpus` and `mem`.
   const limits = paths.filter((_, i) => meant[i] === 'cpus' || meant[i] === 'mem').map((at) => at.with(-1, 'limits'));
-  const rest = parse(withoutPaths(value as Json, new Set([...paths, ...limits].map((at) => JSON.stringify(at)))));
-  return { document: 'kind' in rest ? rest : undefined, errors: read };
+  const rest = parse(withoutPaths(value, new Set([...paths, ...limits].map((at) => JSON.stringify(at)))));
+  return { document: rest.document, errors: whole.errors };
 }
 
 /** Returns a number, boolean or string as text, and undefined for any other value. */

@@ -1,4 +1,5 @@
 /** Prints a stored definition as the shortest native document with the same meaning. It loads no schemas, so commands that only read stay fast. Pure. */
+import { mapValues } from '../../../base/map-values.js';
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
 import type { AppSpec } from '../app-spec.js';
 import {
@@ -428,8 +429,4 @@ function withSecretNames<Spec extends Workload>(spec: Spec): Spec {
     return mapValues(value as Json, (item, name) => resolve(item, hasUserKeys ? undefined : name));
   };
   return { ...(uses.length === 0 ? spec : (resolve(spec) as Spec)), secrets: {} };
-}
-
-function mapValues<Value>(map: Readonly<Record<string, Value>>, convert: (value: Value, key: string) => unknown): Json {
-  return Object.fromEntries(Object.entries(map).map(([key, value]) => [key, convert(value, key)]));
 }

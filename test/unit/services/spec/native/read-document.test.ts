@@ -73,7 +73,7 @@ describe('errors', () => {
       job('cmd: x, wait: 1h, metronome: {run: {placement: {constraint: []}}}'),
       'metronome.run.placement.constraint: unknown key',
     ],
-    [{ kind: 'project', name: 'a' }, 'kind: must be app, pod or job'],
+    [{ kind: 'service', name: 'a' }, 'kind: must be project, app, pod or job'],
   ])('%j', (document, expected) => {
     expect(errorsOf(document)).toEqual([expect.stringContaining(expected)]);
   });

@@ -1,0 +1,97 @@
+/** Matches the volumes of a project document with the data that exists. No release hides data behind a new, empty volume. Pure. */
+import { mapValues } from '../../base/map-values.js';
+import type { ProjectChangeResponse } from '../api/changes.js';
+import { persistentVolumesOf } from '../spec/app-traits.js';
+import type { PersistentVolume } from '../spec/common-spec.js';
+import type { ProjectDocument, ProjectVolumeKeys } from '../spec/native/document-schema.js';
+import { mountsOf, volumesOf } from '../spec/native/read-project.js';
+import { SIZE, wholeAmountOf } from '../spec/native/units.js';
+import type { ProjectSpec } from '../spec/project-spec.js';
+import type { FieldError } from '../spec/spec-errors.js';
+
+export interface ExistingVolume {
+  /** The name within the project. */
+  readonly name: string;
+  /** The size in MB. */
+  readonly size: number;
+  /** The service whose instances have it. Undefined for a shared volume. */
+  readonly service?: string | undefined;
+  readonly type?: PersistentVolume['type'] | undefined;
+}
+
+interface OwnVolume extends ExistingVolume {
+  /** Where its service mounts it now. */
+  readonly paths?: readonly string[];
+}
+
+/** Returns the document in which each volume whose data is with an instance has `per_instance`. */
+export function planVolumes(
+  project: ProjectDocument,
+  state: { readonly current: ProjectSpec | undefined; readonly volumes: readonly ExistingVolume[] },
+  sharesNone: boolean,
+) {
+  const existing: readonly OwnVolume[] = [...instanceVolumesOf(state.current), ...state.volumes];
+  const mounts = Object.entries(project.services).flatMap(([service, keys]) =>
+    keys.kind === 'pod' ? [] : mountsOf(keys).map((mount) => ({ ...mount, service, kind: keys.kind })),
+  );
+  const errors: FieldError[] = [];
+  const changes: ProjectChangeResponse['volumes'] = [];
+  const volumes = mapValues(Object.fromEntries(volumesOf(project)), (keys, name): ProjectVolumeKeys => {
+    const shared = existing.find((one) => one.name === name && one.service === undefined);
+    const owned = shared === undefined ? existing.filter((one) => one.name === name) : [];
+    const users = mounts.filter((mount) => mount.name === name);
+    const isPerInstance = keys.per_instance === true || owned.length > 0 || sharesNone;
+    if (shared !== undefined && isPerInstance) {
+      const why = `the data of ${project.name}:${name} is in a shared volume, which this would hide: remove this key, or use another name`;
+      errors.push({ at: ['volumes', name, 'per_instance'], why });
+    }
+    for (const { at, kind, path, service } of users) {
+      // With `per_instance`, a further app is meant to start empty, unless it takes the place of one that has data.
+      const others = owned.filter(
+        (one) => keys.per_instance !== true || !users.some((user) => user.service === one.service),
+      );
+      const ofOther = owned.some((one) => one.service === service && kind !== 'job') ? undefined : others[0];
+      const atPath = existing.find((one) => one.service === service && one.paths?.includes(path));
+      const isReplaced = !isPerInstance && shared === undefined && !mounts.some((one) => one.name === atPath?.name);
+      const hidden = ofOther ?? (isReplaced ? atPath : undefined);
+      if (hidden !== undefined)
+        errors.push({ at: ['services', service, ...at], why: hidesData(project, name, hidden) });
+      else if (sharesNone && keys.per_instance !== true && (kind === 'job' || service !== users[0]?.service))
+        errors.push({ at: ['services', service, ...at], why: NO_SHARED_VOLUMES });
+    }
+    const [size, before] = [wholeAmountOf(SIZE, keys.size) ?? 0, shared ?? owned[0]];
+    changes.push({
+      name,
+      change: before === undefined ? 'create' : size > before.size ? 'grow' : 'none',
+      size_mb: size,
+    });
+    return isPerInstance ? { ...keys, per_instance: true, disk: keys.disk ?? owned[0]?.type, fill: true } : keys;
+  });
+  return { document: { ...project, volumes }, changes, errors };
+}
+
+const NO_SHARED_VOLUMES =
+  'jobs and several apps can share a volume only from mesoctl 0.3.0 on: upgrade the cluster, or use a volume for each app';
+
+function instanceVolumesOf(current: ProjectSpec | undefined): readonly OwnVolume[] {
+  return Object.entries(current?.services ?? {}).flatMap(([service, { kind, spec }]) => {
+    if (kind === 'job') return [];
+    return persistentVolumesOf(spec).map(({ containerPath: name, persistent: { size, type } }) => {
+      const mounts = (spec.container?.volumes ?? []).filter((one) => 'hostPath' in one && one.hostPath === name);
+      return { name, size, type, service, paths: [name, ...mounts.map(({ containerPath }) => containerPath)] };
+    });
+  });
+}
+
+function hidesData(project: ProjectDocument, volume: string, { name, service }: ExistingVolume): string {
+  const app = `${project.name}/${service}`;
+  const steps = [
+    `app stop ${app}`,
+    `volume export ${app} data.tar.gz`,
+    `app delete ${app}`,
+    'project deploy --no-start',
+    `volume import ${project.name}:${volume} data.tar.gz`,
+    `project start ${project.name}`,
+  ];
+  return `this mount would be empty, because the volume "${name}" belongs to the instances of ${app}. Move its data to a shared volume: ${steps.map((step) => `mesoctl ${step}`).join(' && ')}`;
+}

@@ -1,0 +1,91 @@
+/** Prints a project as a document, and has the defaults of its services. It loads no schemas. Pure. */
+import { mapValues } from '../../../base/map-values.js';
+import { volumeNameOfPath } from '../apps/short-forms.js';
+import { DEFAULT_RELEASE_SETTINGS, type ProjectSpec, type ProjectVolume, type ServiceSpec } from '../project-spec.js';
+import type { AppDocument, ProjectDocument, ServiceDocument, VolumeKeys } from './document-schema.js';
+import { defaultNetworkOf } from './ports.js';
+import { toNativeDocument } from './print-document.js';
+import { compact, type Json, shorten, valueAt } from './request-draft.js';
+import { DURATION, formatUnlessDefault, SIZE } from './units.js';
+
+export function toProjectDocument(project: ProjectSpec): ProjectDocument {
+  const { labels, name, release, role, secrets, services, volumes } = project;
+  return compact({
+    kind: 'project',
+    name,
+    role,
+    labels,
+    volumes: mapValues(volumes, printVolume),
+    secrets: mapValues(secrets, (version) => ({ version })),
+    release: compact({
+      stable_for: formatUnlessDefault(DURATION, release.stableForSeconds),
+      deadline: formatUnlessDefault(DURATION, release.deadlineSeconds, DEFAULT_RELEASE_SETTINGS.deadlineSeconds),
+      on_failure: release.onFailure === DEFAULT_RELEASE_SETTINGS.onFailure ? undefined : release.onFailure,
+    }),
+    services: mapValues(services, (service) => printService(service, project)),
+  });
+}
+
+function printVolume({ allowsRollback, isFilled, perInstance, size }: ProjectVolume) {
+  const keys = {
+    size: SIZE.format(size),
+    per_instance: perInstance && true,
+    disk: perInstance?.type,
+    fill: isFilled,
+    rollback: allowsRollback ? ('allow' as const) : undefined,
+  };
+  return shorten(compact(keys, { disk: 'root', fill: true }), 'size');
+}
+
+function printService(service: ServiceSpec, project: ProjectSpec): ServiceDocument {
+  const { name: _name, role: _role, ...keys } = toNativeDocument(service.spec);
+  const { scope, volumes = {} } = keys as AppDocument;
+  const unpinned = new Map(Array.from(pinnedSecretsOf(project), ([plain, pinned]) => [pinned, plain]));
+  const own = withSecretsRenamed(keys, unpinned) as ServiceDocument;
+  // Outside a project, the default network may be the host's.
+  if (scope === undefined && joinsScope(own)) own.network ??= defaultNetworkOf([keys as AppDocument], undefined);
+  const printed = {
+    ...own,
+    scope: scope === project.name ? undefined : (scope ?? (joinsScope(own) ? false : undefined)),
+    volumes: mapValues(volumes, (volume, path) => printMount(volume, path, project)),
+    needs: service.needs,
+    irreversible: service.kind === 'job' ? service.isIrreversible : undefined,
+  };
+  return compact(printed, { kind: 'app' }) as ServiceDocument;
+}
+
+function printMount(written: string | VolumeKeys, path: string, { volumes }: ProjectSpec): string | VolumeKeys {
+  const keys: VolumeKeys = typeof written === 'string' ? { size: written } : written;
+  const { disk = 'root', name = volumeNameOfPath(path), read_only, size } = keys;
+  const { perInstance, size: declared = 0 } = volumes[name] ?? {};
+  const isOfProject = perInstance?.type === disk && size === SIZE.format(declared);
+  if (isOfProject) return shorten(compact({ name, read_only }), 'name');
+  return typeof written === 'string' ? written : shorten(written, 'name');
+}
+
+/** Whether a service without the key `scope` joins that of its project. */
+export function joinsScope(service: ServiceDocument): boolean {
+  const networks = valueAt(
+    service,
+    service.kind === 'job' ? ['metronome', 'run', 'networks'] : ['marathon', 'networks'],
+  );
+  return service.kind !== 'pod' && (service.network ?? 'bridge') === 'bridge' && networks === undefined;
+}
+
+/** Maps `shop/db` to `shop/db@3` for each secret of the project. */
+export function pinnedSecretsOf({ name, secrets }: Pick<ProjectSpec, 'name' | 'secrets'>): ReadonlyMap<string, string> {
+  return new Map(Object.entries(secrets).map(([key, version]) => [`${name}/${key}`, `${name}/${key}@${version}`]));
+}
+
+/** Replaces the references to secrets in the containers of a document. */
+export function withSecretsRenamed(document: Json, names: ReadonlyMap<string, string>): Json {
+  const rename = (owner: unknown, key: string) => {
+    const name = names.get(String(valueAt(owner, [key])).replace(/^\//, ''));
+    return name === undefined ? owner : { ...(owner as Json), [key]: name };
+  };
+  return mapValues(document, (value, key) => {
+    if (key === 'containers') return mapValues(value as Record<string, Json>, (own) => withSecretsRenamed(own, names));
+    if (key === 'image') return rename(value, 'pull_secret');
+    return key === 'env' || key === 'files' ? mapValues((value ?? {}) as Json, (one) => rename(one, 'secret')) : value;
+  });
+}
