@@ -25,3 +25,6 @@ export interface VolumeImportResult {
   /** Number of files that lost their setuid or setgid bit. */
   readonly cleared_setuid: number;
 }
+
+/** Names a persistent volume of a task by its path in the sandbox. The image's files are not copied into it. A task may have several. */
+export const UNFILLED_VOLUME_LABEL = 'mesoctl.unfilled-volume';

@@ -4,13 +4,15 @@
  *
  * Invariant: a caller needs every permission that the scheduler uses on the caller's behalf.
  */
+
 import { type Caller, SERVICES_PRINCIPAL } from '../../security/caller.js';
 import type { Action } from '../../security/rules/actions.js';
 import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { matchesRolePattern } from '../../security/rules/matching.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
 import type { CallerDefaults } from '../spec/account-defaults.js';
-import { hasDockerSemantics, persistentVolumesOf } from '../spec/app-traits.js';
+import { hasDockerSemantics, isResidentApp } from '../spec/app-traits.js';
+import type { SharedVolumeMount } from '../spec/common-spec.js';
 import { dockerEngineOnlyFields, mayUseDockerEngine } from '../spec/images/docker-requirements.js';
 import { gainsCapabilities, type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
 import type { PodSpec } from '../spec/pod-spec.js';
@@ -18,6 +20,7 @@ import type { PodSpec } from '../spec/pod-spec.js';
 /** The part of an app, pod or job that authorization looks at. */
 export interface Workload extends ImageWorkload {
   readonly pod?: PodSpec | undefined;
+  readonly sharedVolumes?: readonly SharedVolumeMount[] | undefined;
 }
 
 /** All that decides who may see a workload. An undefined or empty user is the default user. */
@@ -154,7 +157,7 @@ export class Permissions {
       return `${this.#name} may not run tasks as root, which capabilities beyond the default set require. Remove them from "cap_add"`;
     if (engineKeys.length > 0 && !mayUseDockerEngine(workload))
       return `Cannot use ${engineKeys.join(' and ')} with host user ${workload.hostUser}: containers of a Docker engine need "hostUser": "root" and the permission to run tasks as root`;
-    if (persistentVolumesOf({ container }).length === 0) return undefined;
+    if (!isResidentApp(workload)) return undefined;
     return this.#whyNot(['reserve_resources', 'create_volumes'], { value: role }, `create volumes in role ${role}`);
   }
 

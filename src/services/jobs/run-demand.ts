@@ -64,6 +64,7 @@ export function appSpecOf(job: JobSpec): AppSpec {
     fetch: job.run.fetch,
     networks,
     scope: job.run.scope,
+    sharedVolumes: job.run.sharedVolumes,
     portDefinitions: [],
     requirePorts: false,
     container:

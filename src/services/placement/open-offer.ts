@@ -17,6 +17,8 @@ export interface OpenOffer {
   readonly agentProperties: AgentProperties;
   readonly remaining: RemainingOffer;
   readonly disks: OfferDisks;
+  /** The offered shared volumes of this role that tasks may mount, by names such as "shop:pgdata". */
+  readonly sharedVolumes: ReadonlyMap<string, mesos.Resource>;
   /** Whether the original offer contained reserved resources, unreserved resources, or both. */
   readonly kinds: AcceptedReservationKinds;
   /** True if the agent is draining or its maintenance is imminent. */
@@ -53,7 +55,7 @@ const contents = new WeakMap<mesos.Offer, Content>();
 
 export function openOffer(
   offer: mesos.Offer,
-  { agents, at, isPortCoolingDown }: Omit<PlacementInput, 'demands'>,
+  { agents, at, isPortCoolingDown, mountableVolumes }: Omit<PlacementInput, 'demands'>,
 ): OpenOffer {
   const agentId = offer.agent_id.value;
   const agent = agents.get(agentId);
@@ -66,6 +68,7 @@ export function openOffer(
     agentId,
     role: offer.allocation_info?.role ?? '*',
     ...content,
+    sharedVolumes: sharedVolumesIn(offer, mountableVolumes),
     claimMark: agentConstraintValue(content.agentProperties, CLAIM_OFFER_ATTRIBUTE),
     hasEngine: agent?.hasEngine === true,
     lacksDockerSemantics: agent?.lacksDockerSemantics === true,
@@ -86,6 +89,16 @@ export function isAgentLeaving({ isDraining, unavailableAt }: SchedulerAgent, at
 export function markOfferUsed(open: OpenOffer): void {
   contents.delete(open.offer);
   open.taken++;
+}
+
+/** An offer also has the reservations of its role's ancestors. */
+function sharedVolumesIn({ allocation_info, resources }: mesos.Offer, mountable: PlacementInput['mountableVolumes']) {
+  const volumes = new Map<string, mesos.Resource>();
+  for (const resource of resources ?? []) {
+    const volume = resource.shared && mountable?.get(resource.disk?.persistence?.id ?? '');
+    if (volume !== undefined && resource.role === allocation_info?.role) volumes.set(volume, resource);
+  }
+  return volumes;
 }
 
 function readOffer(offer: mesos.Offer): Content {

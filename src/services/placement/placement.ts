@@ -102,6 +102,10 @@ export interface PlacementInput {
   readonly maxLaunching: number;
   /** The identity for new reservations. Required if any demand needs new persistent volumes. */
   readonly reserver?: ReservingFramework | undefined;
+  /** The shared volumes that tasks may mount, by the persistence id of their current copy. */
+  readonly mountableVolumes?: ReadonlyMap<string, string> | undefined;
+  /** Whether a project's volume, such as "shop:pgdata", must not get the files of an image. */
+  readonly isUnfilled?: ((volume: string) => boolean) | undefined;
   /** The claims by role. */
   readonly claims?: ReadonlyMap<string, RoleClaim> | undefined;
   /** Gangs start only under a leader that accepts claims. */

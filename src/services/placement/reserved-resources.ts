@@ -115,7 +115,12 @@ export function buildReserveOperations(
   return {
     resources,
     operations: [
-      { type: 'RESERVE', id: idOf('reserve'), reserve: { resources: resources.map(withoutVolume) } },
+      // The outcome of the last operation confirms the reservation.
+      {
+        type: 'RESERVE',
+        id: idOf(volumes.length === 0 ? 'create' : 'reserve'),
+        reserve: { resources: resources.map(withoutVolume) },
+      },
       ...(volumes.length === 0 ? [] : [{ type: 'CREATE', id: idOf('create'), create: { volumes } } as const]),
     ],
   };
@@ -139,6 +144,6 @@ export function buildUnreserveOperations(
 }
 
 /** Returns the plain disk resource underneath a volume. */
-export function withoutVolume({ disk, ...resource }: mesos.Resource): mesos.Resource {
+export function withoutVolume({ disk, shared: _, ...resource }: mesos.Resource): mesos.Resource {
   return disk?.source === undefined ? resource : { ...resource, disk: { source: disk.source } };
 }

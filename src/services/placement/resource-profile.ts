@@ -7,7 +7,7 @@ import type { AcceptedReservationKinds } from '../../client/remaining-offer.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
 import type { OfferRejectionReason } from '../api/records/queues.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
+import { isResidentApp, persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
 import type { Constraint, PersistentVolume } from '../spec/common-spec.js';
 import {
   type AgentDockerSupport,
@@ -16,6 +16,7 @@ import {
   needsDockerSemantics,
 } from '../spec/images/docker-requirements.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
+import { sharedVolumesOf } from '../spec/shared-volumes.js';
 import type { AgentProperties } from './field-value.js';
 import { agentMeetsConstraint, isAgentOnlyConstraint } from './fixed-constraints.js';
 import { hostPortRequirements } from './host-ports.js';
@@ -37,6 +38,7 @@ export interface ResourceProfile {
   readonly amounts: ScalarMilliAmounts;
   /** Persistent volumes to create, in addition to `amounts.disk`. */
   readonly volumes: readonly PersistentVolume[];
+  readonly sharedVolumes: readonly string[];
   readonly anyPorts: number;
   readonly namedPorts: readonly number[];
   readonly fixed: readonly Constraint[];
@@ -70,7 +72,7 @@ function buildProfile(spec: AppSpec): ResourceProfile {
     role: spec.role,
     accepted: {
       // Resources already reserved for a role cannot be reserved for it again.
-      reserved: volumes.length === 0 && (roles?.some((role) => role !== '*') ?? true),
+      reserved: !isResidentApp(spec) && (roles?.some((role) => role !== '*') ?? true),
       unreserved: roles?.includes('*') ?? true,
     },
     amounts: {
@@ -80,6 +82,7 @@ function buildProfile(spec: AppSpec): ResourceProfile {
       gpus: toMilli(spec.gpus),
     },
     volumes,
+    sharedVolumes: sharedVolumesOf(spec),
     anyPorts: ports.filter((port) => port === undefined).length,
     namedPorts: [...new Set(ports.filter((port) => port !== undefined))],
     fixed: spec.constraints.filter(isAgentOnlyConstraint),
@@ -156,6 +159,10 @@ export function agentMeetsProfileConstraints(
   );
 }
 
+export function hasSharedVolumes({ sharedVolumes }: ResourceProfile, offer: OpenOffer): boolean {
+  return sharedVolumes.length === 0 || sharedVolumes.every((volume) => offer.sharedVolumes.has(volume));
+}
+
 /** Returns the first reason to reject the offer, in Marathon's order, or undefined if it fits. */
 export function offerRejectionReasonOf(
   profile: ResourceProfile,
@@ -167,6 +174,7 @@ export function offerRejectionReasonOf(
   const isAccepted = (accepted.reserved && kinds.reserved) || (accepted.unreserved && kinds.unreserved);
   if (offer.role !== profile.role || !isAccepted) return 'UnfulfilledRole';
   if (!agentSuitsProfile(profile, agentProperties, offer, region)) return 'UnfulfilledConstraint';
+  if (!hasSharedVolumes(profile, offer)) return 'NoCorrespondingReservationFound';
   if (offer.isLeaving) return 'AgentMaintenance';
   const free = remaining.free(accepted);
   if (amounts.cpus > free.cpus) return 'InsufficientCpus';

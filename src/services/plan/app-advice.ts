@@ -9,7 +9,7 @@ import type { ReservationStatus, ResizeObstacle, RestartBlocker } from '../api/r
 import type { AppReport } from '../api/reports.js';
 import type { Advice, VerdictCode } from '../api/verdict.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { effectiveUnreachableStrategy, hasPersistentVolumes } from '../spec/app-traits.js';
+import { effectiveUnreachableStrategy, isResidentApp } from '../spec/app-traits.js';
 import { describeDockerEngineRequirement, needsDockerSemantics } from '../spec/images/docker-requirements.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 
@@ -83,7 +83,7 @@ export function adviseOnCheck({ healthChecks, id }: AppSpec): Advice {
 /** Also says what happens to the instances if the agent does not return. */
 export function adviseOnLostAgent(spec: AppSpec, host: string): Advice {
   const outcome =
-    (hasPersistentVolumes(spec) && 'Its instances are not replaced, because their volumes are there.') ||
+    (isResidentApp(spec) && 'Its instances are not replaced, because their volumes are there.') ||
     (effectiveUnreachableStrategy(spec) === 'disabled' &&
       'Its instances are not replaced, because "marathon.unreachableStrategy" is disabled.') ||
     (spec.allAgents && 'Its instance is not replaced, because the app runs one on each agent.') ||

@@ -13,9 +13,10 @@ import {
 } from '../api/messages/reservation-messages.js';
 import { adviseOnSecret, describeUnavailableSecret } from '../api/messages/secret-messages.js';
 import { effectiveHealthChecks, type Instance, taskIdOf } from '../api/records/instances.js';
+import type { SharedVolumeStatus } from '../api/records/reservations.js';
 import type { AppReport } from '../api/reports.js';
 import type { Advice, VerdictCode } from '../api/verdict.js';
-import { effectiveRolloutPolicy, hasPersistentVolumes } from '../spec/app-traits.js';
+import { effectiveRolloutPolicy, isResidentApp } from '../spec/app-traits.js';
 import {
   adviseOnBlocker,
   adviseOnCheck,
@@ -26,6 +27,7 @@ import {
   adviseOnResize,
 } from './app-advice.js';
 import { currentStreakOf } from './failure-streak.js';
+import { findMountObstacle } from './shared-volume-obstacle.js';
 
 type InstanceFacts = Instance & { readonly isAgentAway?: true | undefined };
 
@@ -46,6 +48,7 @@ export interface AppFacts
     | 'wanted'
   > {
   readonly isDeleting: boolean;
+  readonly sharedVolumes?: readonly SharedVolumeStatus[] | undefined;
   /** True until the current configuration has passed its stability period. */
   readonly isUnproven: boolean;
   /** True if the app has no earlier version. */
@@ -81,7 +84,7 @@ export function findObstacle(app: AppFacts, now: number): Obstacle | undefined {
       cause: describeUnavailableSecret(awaitedSecret),
       advice: adviseOnSecret(awaitedSecret),
     };
-  const ofMachines = findVolumeObstacle(app) ?? findAgentObstacle(app);
+  const ofMachines = findSharedVolumeObstacle(app) ?? findVolumeObstacle(app) ?? findAgentObstacle(app);
   if (ofMachines !== undefined) return ofMachines;
   if (rollout?.state === 'blocked')
     return {
@@ -107,6 +110,22 @@ export function findObstacle(app: AppFacts, now: number): Obstacle | undefined {
   );
 }
 
+function findSharedVolumeObstacle({
+  instances,
+  reservations = [],
+  sharedVolumes = [],
+}: AppFacts): Obstacle | undefined {
+  const idle = instances.filter(isIdle);
+  const own = reservations.filter(
+    ({ instanceId, place }) => place.volumes?.length && idle.some(({ id }) => id === instanceId),
+  );
+  return idle.length === 0 || sharedVolumes.length === 0 ? undefined : findMountObstacle(sharedVolumes, own);
+}
+
+function isIdle({ isAgentAway, isReady, phase }: InstanceFacts): boolean {
+  return phase !== 'running' || (isAgentAway === true && !isReady);
+}
+
 function findVolumeObstacle({
   instances,
   lastFailure,
@@ -115,11 +134,7 @@ function findVolumeObstacle({
   wait,
 }: AppFacts): Obstacle | undefined {
   const code = 'volume-unavailable';
-  const idle = new Set(
-    instances
-      .filter(({ isAgentAway, isReady, phase }) => phase !== 'running' || (isAgentAway && !isReady))
-      .map(({ id }) => id),
-  );
+  const idle = new Set(instances.filter(isIdle).map(({ id }) => id));
   for (const reservation of reservations.filter(({ instanceId }) => idle.has(instanceId))) {
     const { full, isImporting, isOutdated, obstacle, place } = reservation;
     const cause =
@@ -167,7 +182,7 @@ function findAgentObstacle({ heldInstance, instances, spec }: AppFacts): Obstacl
   // An instance that is held although it fails its checks is explained by those checks.
   if (heldInstance === undefined || instances.some(({ isHealthy }) => isHealthy === false)) return undefined;
   return {
-    code: hasPersistentVolumes(spec) ? 'volume-unavailable' : 'unplaced',
+    code: isResidentApp(spec) ? 'volume-unavailable' : 'unplaced',
     cause: `an instance keeps running its old definition, because ${describeRestartBlocker(heldInstance)}`,
     advice: adviseOnBlocker(heldInstance),
   };

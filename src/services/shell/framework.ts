@@ -61,7 +61,7 @@ export type FrameworkEffect = Extract<
 
 /** One year, so that tasks keep running while no scheduler is connected. To stop them, tear down the framework. */
 const FAILOVER_TIMEOUT_SECONDS = 365 * 24 * 3600;
-const CAPABILITIES = ['PARTITION_AWARE', 'MULTI_ROLE', 'REGION_AWARE', 'GPU_RESOURCES'] as const;
+const CAPABILITIES = ['PARTITION_AWARE', 'MULTI_ROLE', 'REGION_AWARE', 'GPU_RESOURCES', 'SHARED_RESOURCES'] as const;
 /** Number of random hex digits in a framework id, taken from the end of a UUID. */
 const ID_DIGITS = 12;
 const RETRY_MS = 1_000;

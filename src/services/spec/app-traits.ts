@@ -59,6 +59,17 @@ export function hasPersistentVolumes({ container }: { readonly container?: AppCo
   return container?.volumes.some((volume) => 'persistent' in volume) ?? false;
 }
 
+/** Whether each instance reserves its resources on one agent, because the app has persistent or shared volumes. */
+export function isResidentApp(spec: Pick<AppSpec, 'container' | 'sharedVolumes'>): boolean {
+  return spec.sharedVolumes !== undefined || hasPersistentVolumes(spec);
+}
+
+/** Returns what the reservations of the app's instances hold. A change of it stops all instances first. */
+export function volumeKindOf(spec: Pick<AppSpec, 'container' | 'sharedVolumes'>): 'own' | 'shared' | 'none' {
+  if (hasPersistentVolumes(spec)) return 'own';
+  return spec.sharedVolumes === undefined ? 'none' : 'shared';
+}
+
 export function persistentVolumesOf({
   container,
 }: Pick<AppSpec, 'container'>): readonly Extract<AppVolume, { readonly persistent: unknown }>[] {
@@ -77,10 +88,10 @@ const VOLUME_GRACE_SECONDS = 30;
 
 /** Returns the time between the stop signal and SIGKILL. Undefined means the agent's default. */
 export function effectiveKillGraceSeconds(
-  spec: Pick<AppSpec, 'container' | 'imageSemantics' | 'taskKillGracePeriodSeconds'>,
+  spec: Pick<AppSpec, 'container' | 'imageSemantics' | 'sharedVolumes' | 'taskKillGracePeriodSeconds'>,
 ): number | undefined {
   if (spec.taskKillGracePeriodSeconds !== undefined) return spec.taskKillGracePeriodSeconds;
-  if (hasPersistentVolumes(spec)) return VOLUME_GRACE_SECONDS;
+  if (isResidentApp(spec)) return VOLUME_GRACE_SECONDS;
   return hasDockerSemantics(spec) ? DOCKER_STOP_GRACE_SECONDS : undefined;
 }
 

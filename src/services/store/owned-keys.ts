@@ -24,9 +24,9 @@ export function createIsOwnedKey(
     keys.add(recordStoreKey({ kind: 'app', id })).add(recordStoreKey({ kind: 'versions', id }));
     keys.add(directoryOf(instancePageKey(id, 0)));
     for (const { spec } of view.versionsOf(id)) addFiles(spec);
-    for (const { instanceId } of view.reservationsOf(id))
-      keys.add(recordStoreKey({ kind: 'reservation', id: instanceId }));
   }
+  for (const { instanceId, role } of view.allReservations())
+    if (isOwned(role)) keys.add(recordStoreKey({ kind: 'reservation', id: instanceId }));
   for (const { affectedApps, id } of view.deployments.values())
     if (affectedApps.some((appId) => keys.has(recordStoreKey({ kind: 'app', id: appId }))))
       keys.add(recordStoreKey({ kind: 'deployment', id })).add(directoryOf(deploymentOriginalsPageKey(id, 0)));

@@ -7,6 +7,7 @@
 
 import { findLastHealthyVersion } from '../api/records/app-versions.js';
 import type { Instance } from '../api/records/instances.js';
+import { outlivesApp } from '../api/records/reservations.js';
 import type { Deployment } from '../core/model/records.js';
 import type { ServicesEffect, StoredRecord, StoredRecordId } from '../core/protocol/protocol.js';
 import { storedRecordIdOf } from '../core/protocol/record-name.js';
@@ -29,6 +30,11 @@ export type RecordChange = Extract<ServicesEffect, { readonly type: 'persist' }>
 type KeyedRecord = Exclude<StoredRecord, { readonly kind: 'framework' | 'usage' | 'instance' }>;
 type Originals = Deployment['original'];
 type DeploymentHead = Omit<Deployment, 'original'>;
+
+type StoredReservation = Extract<StoredRecord, { readonly kind: 'reservation' }>;
+
+/** Releases before 0.3.0 destroy the volumes of a record without an app. They ignore this kind, and see an orphan. */
+const APPLESS_RESERVATION = 'project-reservation';
 
 /** The value of an `instances/` key. */
 interface StoredInstancePage {
@@ -117,6 +123,7 @@ export class RecordCodec {
       const read = decodeValue(key, value);
       if (key.startsWith('instances/')) records.push(...this.#readInstances(read as StoredInstancePage));
       else if (key.startsWith('deployment/')) heads.push(read as DeploymentHead);
+      else if (key.startsWith('reservation/')) records.push({ ...(read as StoredReservation), kind: 'reservation' });
       else if (key.startsWith('original/')) {
         const { deploymentId, original } = read as StoredOriginals;
         const known = originals.get(deploymentId) ?? { keys: [], apps: {} };
@@ -150,7 +157,6 @@ export class RecordCodec {
         return;
       case 'app':
       case 'group':
-      case 'reservation':
       case 'release':
       case 'release-plan':
       case 'job':
@@ -159,6 +165,11 @@ export class RecordCodec {
       case 'outcomes':
         out.set(recordStoreKey(storedRecordIdOf(record)), encodeValue(this.#detachFiles(record)));
         return;
+      case 'reservation': {
+        const kind = outlivesApp(record.reservation) ? APPLESS_RESERVATION : record.kind;
+        out.set(recordStoreKey(storedRecordIdOf(record)), encodeValue({ ...record, kind }));
+        return;
+      }
       case 'versions':
         out.set(recordStoreKey(storedRecordIdOf(record)), this.#encodeVersions(record));
         return;

@@ -23,6 +23,7 @@ interface Case {
 function findRefusal({ after, before = {}, change, isUnreported, reservation }: Case): string | undefined {
   const contents = { volumes: new Map([['data', { scalar: { value: 100 } }]]) };
   const state = {
+    projects: new Map(),
     apps: new Map([['/db', { spec: withVolume(before), isDeleting: false }]]),
     reservations: { of: () => [{ state: 'created', ...reservation }] },
     inventory: { of: () => (isUnreported ? undefined : { contents }) },

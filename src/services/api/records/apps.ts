@@ -23,6 +23,8 @@ export interface App {
   readonly lastConfigChangeAt: ConfigId;
   /** True if the app has been deleted and its remaining instances are stopping. */
   readonly isDeleting: boolean;
+  /** True if the deletion keeps the app's persistent volumes. */
+  readonly keepsVolumes?: true | undefined;
   /** True until this configuration has passed its stability period. Undefined in versions that an earlier release stored. */
   readonly isUnproven?: boolean | undefined;
   /** Set in a previous version whose change had not succeeded when the next one replaced it. */

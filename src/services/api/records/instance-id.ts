@@ -13,7 +13,9 @@ export function formatInstanceId(appId: string, uuid: string): string {
 }
 
 export function appIdFromInstanceId(instanceId: string): string {
-  return `/${instanceId.slice(0, instanceId.lastIndexOf(INSTANCE_SEPARATOR)).replaceAll('_', '/')}`;
+  const prefix = instanceId.slice(0, instanceId.lastIndexOf(INSTANCE_SEPARATOR));
+  // The name of a shared volume may contain underscores.
+  return `/${prefix.includes(':') ? prefix : prefix.replaceAll('_', '/')}`;
 }
 
 export function uuidOf(instanceId: string): string {

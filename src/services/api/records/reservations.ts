@@ -20,6 +20,7 @@ export type ReservationState =
  */
 export interface Reservation {
   readonly instanceId: string;
+  /** The id of an app, or one such as "/shop:pgdata" for a copy of a shared volume. */
   readonly appId: string;
   readonly role: string;
   readonly state: ReservationState;
@@ -28,6 +29,10 @@ export interface Reservation {
   /** When the reservation last became spare or received an import, in Unix ms. Spares are used in descending order. */
   readonly usedUntil?: number | undefined;
   readonly createdAt: number;
+  /** Shared volumes only: the reserved size in MB. */
+  readonly size?: number | undefined;
+  /** True if the app was deleted or has no volumes of its own, and only the data is retained for it. */
+  readonly isKept?: true | undefined;
   /**
    * Pods only: total reserved CPUs. Shows whether an offer holds the whole reservation, because the tasks and the
    * executor exit separately.
@@ -74,6 +79,27 @@ export interface ReservationStatus extends Reservation {
   readonly isMissing?: true | undefined;
   /** Set while the reservation is too small for its app. */
   readonly resize?: ResizeStatus | undefined;
+}
+
+export interface SharedVolumeStatus {
+  /** The project and the volume's name, such as "shop:pgdata". */
+  readonly volume: string;
+  /** The copy with the current data, which may be lost or not yet created. */
+  readonly current?: ReservationStatus | undefined;
+  /** Without a current copy, one that may have data. `name` is how commands refer to it. */
+  readonly otherCopy?: { readonly name: string; readonly host: string } | undefined;
+  /** Why the last offer did not suit its creation or growth, as a clause. */
+  readonly shortage?: string | undefined;
+}
+
+/** Returns the shared volume of which the reservation is a copy, if any. */
+export function sharedVolumeIn({ appId = '' }: { readonly appId?: string | undefined }): string | undefined {
+  return appId.includes(':') ? appId.slice(1) : undefined;
+}
+
+/** Whether the reservation is retained although no app has its `appId`. */
+export function outlivesApp(reservation: Reservation): boolean {
+  return reservation.isKept === true || sharedVolumeIn(reservation) !== undefined;
 }
 
 export interface RestoreHold {

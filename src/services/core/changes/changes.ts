@@ -191,11 +191,21 @@ function applyPlan(
   const originalGroups = putGroups(context, groups, version);
   const original: Record<string, App | null> = {};
   const outcomes: AppChangeOutcome[] = [];
-  for (const { id: appId, restarts = false, restores } of change.apps) {
+  for (const { id: appId, keepsVolumes, restarts = false, restores } of change.apps) {
     const before = context.state.apps.get(appId);
     const spec = specs.get(appId) ?? null;
     const previous = rollouts.get(appId);
-    const outcome = changeApp(context, { appId, spec, restarts, restores, version, by, deploymentId: id, previous });
+    const outcome = changeApp(context, {
+      appId,
+      spec,
+      keepsVolumes,
+      restarts,
+      restores,
+      version,
+      by,
+      deploymentId: id,
+      previous,
+    });
     if (outcome === undefined) continue;
     original[appId] = before ?? null;
     outcomes.push(outcome);

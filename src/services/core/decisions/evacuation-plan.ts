@@ -8,7 +8,7 @@ import { constraintValuesOf } from '../../placement/field-value.js';
 import { isAgentLeaving } from '../../placement/open-offer.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import { isResidentApp } from '../../spec/app-traits.js';
 import type { ServicesView } from '../model/view.js';
 import { maxRunningInstances } from './phases.js';
 
@@ -38,7 +38,7 @@ export function findStayReason(
 ): StayReason | undefined {
   const { spec } = app;
   if (spec.allAgents === true) return 'all-agents';
-  if (hasPersistentVolumes(spec)) return 'persistent-volumes';
+  if (isResidentApp(spec)) return 'persistent-volumes';
   if (mustStopFirst(spec)) return 'stops-first';
   // A move that has begun continues, because the other agents may be missing only briefly.
   if (!view.hasAgentList || instances.some(({ isEvacuating }) => isEvacuating)) return undefined;

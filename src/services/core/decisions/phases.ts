@@ -2,7 +2,7 @@
 
 import type { App, Rollout } from '../../api/records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import { isResidentApp } from '../../spec/app-traits.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
 
 export type Phase = {
@@ -61,7 +61,7 @@ export function phaseOf(input: PhaseInput, secrets: Pick<SecretCatalogView, 'fin
   // shortly after a takeover, which is no reason to go back.
   const restores =
     missing === undefined
-      ? !hasPersistentVolumes(spec)
+      ? !isResidentApp(spec)
       : missing.reason !== 'unknown' && previousSpec !== undefined && !secrets.findUnavailable(previousSpec);
   return { ...common, name: 'moving', maxRestored: state === 'rolling' && restores ? common.maxRestored : 0 };
 }
@@ -86,7 +86,7 @@ export function canaryCountOf({ instances, rollout }: AppSpec): number {
  */
 export function minReadyInstances(spec: AppSpec): number {
   const minReady = Math.ceil(roundFloatError(spec.instances * spec.upgradeStrategy.minimumHealthCapacity));
-  return hasPersistentVolumes(spec) ? Math.min(minReady, Math.max(0, spec.instances - 1)) : minReady;
+  return isResidentApp(spec) ? Math.min(minReady, Math.max(0, spec.instances - 1)) : minReady;
 }
 
 /**

@@ -4,7 +4,7 @@ import type { App } from '../../api/records/apps.js';
 import type { Instance } from '../../api/records/instances.js';
 import type { RestartBlocker } from '../../api/records/reservations.js';
 import { lacksCapabilityFor, resourceProfileOf } from '../../placement/resource-profile.js';
-import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import { isResidentApp } from '../../spec/app-traits.js';
 import type { ServicesView } from '../model/view.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { hasOtherAgent } from './evacuation-plan.js';
@@ -18,10 +18,12 @@ export function findRestartBlocker(
 ): RestartBlocker | undefined {
   if (place === undefined || (phase !== 'placed' && phase !== 'starting' && phase !== 'running')) return undefined;
   const { spec } = app;
-  const agent = view.agents.get(place.agentId);
+  const shared = spec.sharedVolumes?.[0]?.volume;
+  const home = (shared === undefined ? undefined : view.sharedVolumeOf(shared).current?.place) ?? place;
+  const agent = view.agents.get(home.agentId);
   const obstacle = agentBlockingReason(agent, now);
-  const location = { instanceId, host: place.host, full: agent?.full };
-  if (hasPersistentVolumes(spec)) {
+  const location = { instanceId, host: home.host, full: agent?.full };
+  if (isResidentApp(spec)) {
     if (obstacle !== undefined) return { ...location, obstacle };
     const isUnsupported = agent !== undefined && lacksCapabilityFor(resourceProfileOf(spec), agent);
     return isUnsupported ? { ...location, obstacle: 'unsupported' } : undefined;

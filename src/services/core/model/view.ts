@@ -7,7 +7,7 @@ import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
 import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
 import type { Project } from '../../api/records/projects.js';
 import type { LaunchQueueStatus } from '../../api/records/queues.js';
-import type { ReservationStatus, ReservedVolume } from '../../api/records/reservations.js';
+import type { ReservationStatus, ReservedVolume, SharedVolumeStatus } from '../../api/records/reservations.js';
 import type { UnusedOffer } from '../../placement/placement.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -75,6 +75,7 @@ export interface ServicesView {
   reservationsOf(appId: string): readonly ReservationStatus[];
   /** Returns the reservations of all apps, including the released ones of deleted apps. */
   allReservations(): readonly ReservationStatus[];
+  sharedVolumeOf(volume: string): SharedVolumeStatus;
   orphans(): readonly OrphanedReservation[];
   /** Returns the app's launch queue status, or undefined if no instance is waiting. */
   waitOf(appId: string): LaunchQueueStatus | undefined;

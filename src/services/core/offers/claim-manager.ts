@@ -257,7 +257,11 @@ export class ClaimManager implements ClaimHandler {
       ...listAppTaskPriorities(context.state, candidate),
       ...(context.options.jobs?.queue.listTaskPriorities(role) ?? []),
     ];
-    const request = buildClaimRequest(candidate, { ...claim, priorities, capacity: context.capacity, unixMs });
+    const agentOf = (volume: string) => {
+      const copy = context.state.reservations.currentCopyOf(volume);
+      return copy?.state === 'created' ? copy.place.agentId : undefined;
+    };
+    const request = buildClaimRequest(candidate, { ...claim, agentOf, priorities, capacity: context.capacity, unixMs });
     if (request === undefined) {
       this.#skip(context, claim, undefined);
       return;

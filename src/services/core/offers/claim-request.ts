@@ -31,6 +31,8 @@ interface ClaimOptions {
   readonly preempt: boolean;
   readonly maxCount: number;
   readonly unusableAgents: ReadonlySet<string>;
+  /** Returns the agent of a shared volume that tasks may mount. */
+  readonly agentOf: (volume: string) => string | undefined;
 }
 
 /** Builds the claim of a candidate. Returns undefined if its constraints leave too few agents. */
@@ -44,7 +46,12 @@ export function buildClaimRequest(candidate: ClaimCandidate, options: ClaimOptio
   const isCoupled = counted.some(
     ([field, operator]) => PSEUDOATTRIBUTES.get(field) !== 'HOSTNAME' || operator === 'CLUSTER',
   );
-  const usable = capacity.usableAgents(profile, unixMs).filter((agent) => !unusableAgents.has(agent.id));
+  const usable = capacity
+    .usableAgents(profile, unixMs)
+    .filter(
+      ({ id }) => !unusableAgents.has(id) && profile.sharedVolumes.every((volume) => options.agentOf(volume) === id),
+    );
+  const home = profile.sharedVolumes.length === 0 ? [] : usable.map(({ host }) => ['hostname', 'IS', host] as const);
   const agents =
     nodes !== undefined && isCoupled
       ? chooseGangAgents(
@@ -67,7 +74,7 @@ export function buildClaimRequest(candidate: ClaimCandidate, options: ClaimOptio
     one_per_agent: onePerAgent,
     // The highest priorities matter most, because they protect tasks from this claim.
     task_priorities: priorities.toSorted((a, b) => b.priority - a.priority).slice(0, CLAIM_LIMITS.taskPriorities),
-    ...restrictTo(new Set(agents), capacity.agents, profile.fixed),
+    ...restrictTo(new Set(agents), capacity.agents, [...profile.fixed, ...home]),
   };
 }
 

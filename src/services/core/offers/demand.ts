@@ -9,7 +9,7 @@ import { pinnedProfileOf } from '../../placement/matching/pinned-placement.js';
 import type { PlacementDemand, WaitingTask } from '../../placement/placement.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import { isResidentApp } from '../../spec/app-traits.js';
 import { priorityOf } from '../../spec/priority.js';
 import { requestedSecretVersions } from '../model/pinned-versions.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
@@ -55,10 +55,10 @@ export function buildAppPlacementDemands(
       spreadOver,
       launching: byStatus.starting.size,
       enforcesRole: state.groups.get(`/${spec.id.split('/')[1]}`)?.enforceRole === true,
-      ...(hasPersistentVolumes(spec) ? residentDemandOf(state, appEntry, byStatus.waiting) : {}),
+      ...(isResidentApp(spec) ? residentDemandOf(state, appEntry, byStatus.waiting) : {}),
     };
   });
-  return hasPersistentVolumes(appEntry.app.spec) ? withOneVolumeCreator(demands) : demands;
+  return isResidentApp(appEntry.app.spec) ? withOneVolumeCreator(demands) : demands;
 }
 
 function claimKeyOf({ id }: AppSpec, configId: string): string {
@@ -101,7 +101,7 @@ function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, conf
     const demand = buildAppPlacementDemands(appEntry, options).find((one) => one.configId === configId);
     return assertPresent(demand, 'a waiting configuration must have a demand');
   };
-  const demand = isPinned || hasPersistentVolumes(spec) ? buildDemand() : undefined;
+  const demand = isPinned || isResidentApp(spec) ? buildDemand() : undefined;
   const claiming = demand && [...demand.waiting, ...(demand.pinned?.values() ?? [])];
   const [first] = claiming ?? waitingOf(byStatus.waiting, 1);
   if (first === undefined) return undefined;

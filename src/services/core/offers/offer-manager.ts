@@ -13,6 +13,7 @@ import { measureOffers } from '../../placement/capacity.js';
 import type { PlacedTask, PlacementDemand, PlacementResult } from '../../placement/placement.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
 import { markInstancePlaced } from '../instances/instances.js';
+import { isVolumeUnfilled } from '../state/volume-sets.js';
 import type { OfferHandler, ServicesContext } from '../step/context.js';
 import { recordReservation } from '../volumes/reservations.js';
 import { ClaimManager } from './claim-manager.js';
@@ -199,6 +200,8 @@ export class OfferManager implements OfferHandler {
       launching: countLaunching(context),
       maxLaunching: MAX_CONCURRENT_LAUNCHES,
       region: state.region,
+      mountableVolumes: state.mountableVolumes,
+      isUnfilled: (volume: string) => isVolumeUnfilled(state.projects, volume),
       reserver: { frameworkId: state.framework.id ?? '', principal: state.principal },
     };
     const runs = options.jobs?.queue.demands((options.measureOffers ?? measureOffers)(input), claims) ?? [];
@@ -380,7 +383,13 @@ function countLaunching({ state, options }: ServicesContext): number {
   return state.launching + (options.jobs?.launching ?? 0);
 }
 
-function isStillWanted({ state, options }: ServicesContext, { instanceId, taskId, configId }: PlacedTask): boolean {
+function isStillWanted(
+  { state, options }: ServicesContext,
+  { instanceId, task, taskId, configId }: PlacedTask,
+): boolean {
+  // A move or a deletion of a shared volume may have finished during the pass.
+  if (task.resources?.some(({ disk, shared }) => shared && !state.mountableVolumes.has(disk?.persistence?.id ?? '')))
+    return false;
   if (parseTaskId(taskId) === undefined) return options.jobs?.isWaiting(taskId) === true;
   const instance = state.instance(instanceId);
   return (

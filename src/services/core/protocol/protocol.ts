@@ -179,7 +179,10 @@ export interface AppChange {
   readonly restores?: ConfigId | undefined;
   /** True if `spec` comes from the app's history. It may then name smaller or fewer volumes than exist. `restores` implies it. */
   readonly isRollback?: boolean | undefined;
-  /** Makes a deletion keep the app's persistent volumes. An app with the same id and role finds them again. */
+  /**
+   * Set by releases, which validate volumes as a whole. The app may gain and drop volumes, and neither that nor its deletion destroys
+   * data. An app with the same id and role finds its volumes again.
+   */
   readonly keepsVolumes?: boolean | undefined;
 }
 

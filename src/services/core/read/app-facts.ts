@@ -4,6 +4,7 @@ import { type App, isRolloutActive } from '../../api/records/apps.js';
 import type { Instance } from '../../api/records/instances.js';
 import { type AppFacts, isLiveInstance } from '../../plan/app-obstacle.js';
 import { isInCrashLoop } from '../../plan/failure-streak.js';
+import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../decisions/absent-agents.js';
 import { findHeldInstance } from '../decisions/restart-blockers.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';
@@ -36,6 +37,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     heldInstance: findHeldInstance(view, app, now),
     updateBlocker: spec.allAgents && view.updateBlockerOf(spec.id),
     reservations: view.reservationsOf(spec.id),
+    sharedVolumes: sharedVolumesOf(spec).map((volume) => view.sharedVolumeOf(volume)),
   };
 }
 

@@ -3,7 +3,7 @@
  * left or the step's budget is used up.
  */
 
-import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import { isResidentApp } from '../../spec/app-traits.js';
 import { reconcileSecrets } from '../changes/secret-updates.js';
 import { phaseOf } from '../decisions/phases.js';
 import { reconcileApp } from '../decisions/reconcile-app.js';
@@ -15,6 +15,7 @@ import { advanceRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 import { queueResidentInstances, syncResidentInstances } from '../volumes/residents.js';
+import { changeVolumeKind } from '../volumes/volume-kinds.js';
 import { withHeldInstances } from './held-instances.js';
 import { reconcileAllAgentsApp } from './reconcile-all-agents.js';
 import { applyTimerSettings } from './timer-settings.js';
@@ -56,17 +57,19 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   }
   if (reconcileSecrets(context, appEntry)) return SECRET_UPDATE_COST;
   applyTimerSettings(context, appEntry);
-  const isResident = hasPersistentVolumes(appEntry.app.spec);
+  const transition = changeVolumeKind(context, appEntry);
+  const isResident = transition === undefined && isResidentApp(appEntry.app.spec);
   if (isResident) syncResidentInstances(context, appEntry);
   const reservations = isResident ? context.state.reservations : undefined;
   const { app, instanceIndex } = appEntry;
   const phase = phaseOf(appEntry, context.state.secrets);
   const { launch, end } =
-    appEntry.slots === undefined
+    transition ??
+    (appEntry.slots === undefined
       ? withHeldInstances(context, appEntry, (heldIds) =>
           reconcileApp({ app, phase, instanceIndex, heldIds, reservations }, MAX_ACTIONS_PER_APP),
         )
-      : reconcileAllAgentsApp(context, appEntry, appEntry.slots, MAX_ACTIONS_PER_APP);
+      : reconcileAllAgentsApp(context, appEntry, appEntry.slots, MAX_ACTIONS_PER_APP));
   for (const { instance, why } of end) {
     recordInstanceEvent(context, instance, 'stopped', STOP_MESSAGES[why]);
     if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');

@@ -3,7 +3,7 @@
 import { findLastHealthyVersion } from '../../api/records/app-versions.js';
 import type { App, ChangeAuthorAndMessage, Rollout } from '../../api/records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import { volumeKindOf } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
 import { instanceCountOf } from '../../spec/rules/instance-count.js';
 import { archiveApp } from '../apps/archive.js';
@@ -24,6 +24,7 @@ export interface AppChangeOutcome {
 export interface AppChangeRequest {
   readonly appId: string;
   readonly spec: AppSpec | null;
+  readonly keepsVolumes?: boolean | undefined;
   readonly restarts: boolean;
   readonly restores: string | undefined;
   readonly version: string;
@@ -39,7 +40,7 @@ type PlannedApp = Omit<AppChangeRequest, 'by' | 'deploymentId'>;
 export function changeApp(context: ServicesContext, wanted: AppChangeRequest): AppChangeOutcome | undefined {
   const { appId, spec } = wanted;
   const before = context.state.appEntry(appId);
-  if (spec === null) return before && deleteApp(context, before, wanted.version);
+  if (spec === null) return before && deleteApp(context, before, wanted);
   if (before === undefined) return createApp(context, wanted, spec);
   const isSettled = before.rollout === undefined || before.rollout.state === 'returned';
   const isUntouched = isSettled && !before.app.isDeleting && !wanted.restarts;
@@ -59,9 +60,13 @@ export function predictOutcome(
   return { appId, isNew: false, action: planUpdate(context, appEntry, wanted, spec).action };
 }
 
-function deleteApp(context: ServicesContext, appEntry: AppEntry, version: string): AppChangeOutcome {
+function deleteApp(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  { keepsVolumes, version }: AppChangeRequest,
+): AppChangeOutcome {
   if (!appEntry.app.isDeleting) archiveApp(context, [appEntry.app, ...appEntry.older], version);
-  const app = { ...appEntry.app, isDeleting: true };
+  const app = { ...appEntry.app, isDeleting: true, ...(keepsVolumes === true && { keepsVolumes }) };
   appEntry.rollout = undefined;
   context.state.setApp(app);
   context.changed.add(app.spec.id);
@@ -136,14 +141,14 @@ function updateApp(
   const from = healthy ?? servingConfigurationOf(appEntry, configuration) ?? before.lastConfigChangeAt;
   // A change that keeps the configuration, such as scaling, neither promotes nor resumes the update that it interrupts.
   const continued = isReconfigured || spec.instances === 0 ? undefined : unfinished;
-  // Like a new app, an app with its first persistent volume has no configuration to roll back to.
-  const becomesResident = hasPersistentVolumes(spec) && !hasPersistentVolumes(before.spec);
+  // Like a new app, an app with its first persistent volume has no configuration to roll back to. Nor has one that dropped its last.
+  const changesKind = volumeKindOf(spec) !== volumeKindOf(before.spec);
   setRollout(context, appEntry, {
     appId,
     deploymentId,
-    from: becomesResident ? undefined : from,
+    from: changesKind ? undefined : from,
     to: configuration,
-    instancesBefore: becomesResident ? 0 : (agentsBefore ?? oldInstancesOf(before, after, unfinished)),
+    instancesBefore: changesKind ? 0 : (agentsBefore ?? oldInstancesOf(before, after, unfinished)),
     state: 'blocked',
     isPromoted: needsCanary(appEntry, after, from)
       ? continued === undefined

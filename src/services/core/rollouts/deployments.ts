@@ -9,7 +9,7 @@ import { publishCheckChanges } from '../events/health-check-events.js';
 import { publishDeploymentEvent, publishEvent } from '../events/publish.js';
 import type { Deployment, DeploymentAction } from '../model/records.js';
 import type { ServicesContext } from '../step/context.js';
-import { releaseReservation } from '../volumes/reservations.js';
+import { keepReservation, releaseReservation } from '../volumes/reservations.js';
 import type { AppChangeOutcome } from './change-app.js';
 import { beginRollout, hasRolloutEnded, setRollout } from './rollouts.js';
 
@@ -141,7 +141,8 @@ function endDeployment(context: ServicesContext, deployment: Deployment): void {
 /** Removes a deleted app after its last instance has terminated. */
 export function removeApp(context: ServicesContext, appId: string): void {
   const { state, outbox } = context;
-  for (const reservation of state.reservations.of(appId)) releaseReservation(context, reservation);
+  const dispose = state.apps.get(appId)?.keepsVolumes === true ? keepReservation : releaseReservation;
+  for (const reservation of state.reservations.of(appId)) dispose(context, reservation);
   // The event takes its role from the app, so it is created before the app is removed.
   publishEvent(context, 'app_terminated_event', { appId });
   state.removeApp(appId);

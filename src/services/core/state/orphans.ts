@@ -34,7 +34,12 @@ function orphanOf(state: OrphanSources, entry: InventoryEntry): OrphanedReservat
   const reservation = state.reservations.get(instanceId);
   if (reservation === undefined) return isOwn(state, entry) ? { ...orphan, isPartial: false, volumes: all } : undefined;
   const appEntry = state.appEntry(appId);
-  if (appEntry === undefined || reservation.state !== 'created' || state.inventory.of(reservation) !== entry)
+  if (
+    appEntry === undefined ||
+    reservation.isKept === true ||
+    reservation.state !== 'created' ||
+    state.inventory.of(reservation) !== entry
+  )
     return undefined;
   const named = new Set(
     runnableSpecsOf(appEntry, instanceId)

@@ -22,6 +22,11 @@ export function hasCurrentData({ isImporting, isOutdated }: Reservation): boolea
   return isImporting !== true && isOutdated !== true;
 }
 
+/** Whether the reservation has volumes, or is to get some. That of an app with only shared volumes has none. */
+export function holdsData({ place }: Reservation): boolean {
+  return place.volumes?.length !== 0;
+}
+
 /** Orders reservations in use before spares, and the most recently used spares first, so that a resumed app gets its latest data. */
 export function compareByPreference(a: Reservation, b: Reservation): number {
   return (
@@ -64,7 +69,23 @@ export class ReservationIndex {
   }
 
   of(appId: string): readonly Reservation[] {
-    return [...(this.#byApp.get(appId) ?? NONE).values()];
+    return [...(this.#byApp.get(appId) ?? NONE).values()].filter(({ isKept }) => isKept !== true);
+  }
+
+  keptFor(appId: string): readonly Reservation[] {
+    return [...(this.#byApp.get(appId) ?? NONE).values()].filter(({ isKept }) => isKept);
+  }
+
+  /** Returns the copies of the project's shared volumes, and the reservations of its present and former apps. */
+  ofProject(name: string): readonly Reservation[] {
+    return [...this.#all.values()].filter(
+      ({ appId }) => appId.startsWith(`/${name}/`) || appId.startsWith(`/${name}:`),
+    );
+  }
+
+  /** Returns the copy of a shared volume that has its current data, even if that is lost. */
+  currentCopyOf(volume: string): Reservation | undefined {
+    return this.of(`/${volume}`).find((one) => hasCurrentData(one) && !needsUnreserve(one));
   }
 
   set(reservation: Reservation): void {

@@ -2,11 +2,17 @@
 
 import type { TimerHandle } from '../../../base/timers.js';
 import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
-import { appIdFromInstanceId } from '../../api/records/instance-id.js';
+import { appIdFromInstanceId, uuidOf } from '../../api/records/instance-id.js';
 import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
 import type { Project } from '../../api/records/projects.js';
 import type { FullAgents, LaunchQueueStatus } from '../../api/records/queues.js';
-import type { Reservation, ReservationStatus, ResizeStatus, RestoreHold } from '../../api/records/reservations.js';
+import type {
+  Reservation,
+  ReservationStatus,
+  ResizeStatus,
+  RestoreHold,
+  SharedVolumeStatus,
+} from '../../api/records/reservations.js';
 import type { UnusedOffer } from '../../placement/placement.js';
 import { listReservedVolumes } from '../../placement/reservation-sizing.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
@@ -21,7 +27,7 @@ import { AppEntry } from './app-entry.js';
 import { BackendChanges } from './backend-changes.js';
 import { findOrphans } from './orphans.js';
 import { ProbedTasks } from './probed-tasks.js';
-import { agentBlockingReason, ReservationIndex } from './reservation-index.js';
+import { agentBlockingReason, needsUnreserve, ReservationIndex } from './reservation-index.js';
 import { isInventoryConfirmed, ReservationInventory } from './reservation-inventory.js';
 import { ServicePorts } from './service-ports.js';
 
@@ -60,6 +66,10 @@ export class ServicesState implements ServicesView {
   readonly inventory = new ReservationInventory();
   /** The status of each reservation that is too small for its app, by instance id. */
   readonly resizes = new Map<string, ResizeStatus>();
+  /** The shared volumes that tasks may mount, by the persistence id of their current copy. */
+  mountableVolumes: ReadonlyMap<string, string> = new Map();
+  /** `SharedVolumeStatus.shortage` by volume. */
+  readonly volumeShortages = new Map<string, string>();
   /** The number of snapshot restores in the cluster's history. Undefined if there were none. */
   restoreCount: number | undefined;
   /** The unverified reservations on which no task may start, by instance id. */
@@ -225,6 +235,25 @@ export class ServicesState implements ServicesView {
 
   allReservations(): readonly ReservationStatus[] {
     return Array.from(this.reservations.all(), (one) => this.#statusOf(one));
+  }
+
+  sharedVolumeOf(volume: string): SharedVolumeStatus {
+    const current = this.reservations.currentCopyOf(volume);
+    const shortage = this.volumeShortages.get(volume);
+    if (current !== undefined) return { volume, current: this.#statusOf(current), shortage };
+    const known = this.reservations.of(`/${volume}`).filter((one) => !needsUnreserve(one));
+    const copy =
+      known.map(({ instanceId, place }) => ({ instanceId, host: place.host }))[0] ??
+      this.orphans().find(({ appId, volumes }) => appId === `/${volume}` && volumes.length > 0);
+    const otherCopy = copy && { name: `${volume}/${uuidOf(copy.instanceId).slice(0, 8)}`, host: copy.host };
+    return { volume, otherCopy, shortage };
+  }
+
+  /** Returns the size in MB of a volume of an instance's reservation, 0 if that is unknown, or undefined without that volume. */
+  volumeSizeIn(reservation: Reservation, name: string): number | undefined {
+    const { place, releasedVolumes, volumes = place.volumes } = this.#statusOf(reservation);
+    const volume = volumes?.find(({ containerPath }) => containerPath === name && !releasedVolumes?.includes(name));
+    return volume && ('size' in volume ? Number(volume.size) : 0);
   }
 
   #statusOf(reservation: Reservation): ReservationStatus {

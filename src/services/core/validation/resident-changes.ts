@@ -5,11 +5,14 @@
 
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
+import { needsNewTasks } from '../../spec/configuration.js';
+import { projectNameOf } from '../../spec/project-spec.js';
 import { validateResidentChange } from '../../spec/rules/resident-rules.js';
 import { SpecErrors } from '../../spec/spec-errors.js';
 import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
 import { isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
+import { findMountConflict } from './shared-volume-changes.js';
 
 type Volume = ReturnType<typeof persistentVolumesOf>[number];
 
@@ -18,17 +21,27 @@ const MOVE_DATA = 'move the data to a new app with "mesoctl volume export" and "
 /** Returns the refusal, if any. Request validation skips rollbacks and apps that are being deleted, so its rules are repeated. */
 export function validateResidentAppChange(
   state: ServicesState,
-  { at = [], id, isRollback, restores, spec }: AppChange,
+  { at = [], id, isRollback, keepsVolumes, restores, spec }: AppChange,
 ): AppChangeResult | undefined {
   const before = state.apps.get(id);
-  if (before === undefined || spec === null) return undefined;
-  const [error] = validateResidentChange(spec, before.spec);
+  if (spec === null) return undefined;
+  const isRestored = isRollback === true || restores !== undefined;
+  // Scaling must work during a move, and whatever the project has declared since.
+  const isSame = before !== undefined && !needsNewTasks(before.spec, spec);
+  const unmountable = keepsVolumes === true || isRestored || isSame ? undefined : findMountConflict(state, spec);
+  if (unmountable !== undefined) return { type: 'refused', status: 409, message: `${id}: ${unmountable}` };
+  if (before === undefined) return undefined;
+  const isService = keepsVolumes === true || state.projects.has(projectNameOf(id) ?? '');
+  const [error] = validateResidentChange(spec, before.spec, isService);
   const conflict =
     error === undefined
-      ? (findInstanceWithoutVolumes(state, spec, before.spec) ?? findVolumeBeingDeleted(state, spec))
+      ? ((isService ? undefined : findInstanceWithoutVolumes(state, spec, before.spec)) ??
+        findVolumeBeingDeleted(state, spec))
       : `${error.at.join('.')}: ${error.why}`;
   // A rollback changes only the definition. Its tasks use the volumes at their current size.
-  const volumes = isRollback === true || restores !== undefined ? [] : persistentVolumesOf(before.spec);
+  const isNamed = (volume: Volume) =>
+    persistentVolumesOf(spec).some((one) => one.containerPath === volume.containerPath);
+  const volumes = isRestored ? [] : persistentVolumesOf(before.spec).filter((one) => !isService || isNamed(one));
   const why = conflict ?? volumes.map((volume) => validateVolumeChange(state, spec, volume)).find(Boolean);
   if (why === undefined) return undefined;
   const message = before.isDeleting

@@ -5,7 +5,7 @@
 
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { taskIdOf } from '../../api/records/instances.js';
-import type { Reservation } from '../../api/records/reservations.js';
+import { type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
 import { parseOperationId, type ReservationOperationKind } from '../../placement/reserved-resources.js';
 import { recordVolumeEvent } from '../events/record-events.js';
 import type { AppEntry } from '../state/app-entry.js';
@@ -80,16 +80,22 @@ function handleFreeing(
 function handleUnknown(context: ServicesContext, reservation: Reservation): void {
   const { state, now } = context;
   const instance = state.instance(reservation.instanceId);
-  if (reservation.isImporting === true) expireImportReservation(context, reservation);
+  if (reservation.isImporting === true || sharedVolumeIn(reservation)) expireTasklessReservation(context, reservation);
   else if (instance?.task?.state === 'TASK_RUNNING') putReservation(context, { ...reservation, state: 'created' });
   else if (instance?.place !== undefined) return;
   else if (!state.agents.has(reservation.place.agentId)) markLost(context, reservation);
   else abandonReservation(context, { ...reservation, state: 'failed', until: now.unixMs + FAILED_MS });
 }
 
-function expireImportReservation(context: ServicesContext, reservation: Reservation): void {
+/** Gives up on a reservation that was created without a task, once its ACCEPT cannot be in flight any more. */
+function expireTasklessReservation(context: ServicesContext, reservation: Reservation): void {
   const { unixMs } = context.now;
   if (unixMs < reservation.createdAt + IMPORT_RESERVATION_TIMEOUT_MS) return;
+  // The record may come from a snapshot that was taken just before the agent's confirmation.
+  if (reservation.size !== undefined && context.state.inventory.of(reservation)?.contents.volumes.size === 1) {
+    putReservation(context, { ...reservation, state: 'created' });
+    return;
+  }
   const fallback =
     reservation.place.volumes === undefined
       ? 'the agent has offered no resources'

@@ -10,7 +10,7 @@ import type { TimerHandle } from '../../../base/timers.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
-import type { Reservation } from '../../api/records/reservations.js';
+import { type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
 import {
   buildUnreserveOperations,
   formatOperationId,
@@ -20,12 +20,14 @@ import {
 } from '../../placement/reserved-resources.js';
 import { requeueInstance } from '../instances/instances.js';
 import type { ServicesEvent } from '../protocol/protocol.js';
-import { isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
+import { hasCurrentData, holdsData, isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
+import { findUsedVolumes } from '../state/volume-users.js';
 import type { ReservationHandler, ServicesContext } from '../step/context.js';
 import { ReservationResizer } from './reservation-resizer.js';
 import { deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
 import { AGENT_RETURN_MS, reviewRestoredReservations } from './restored-reservations.js';
+import { SharedVolumeReconciler } from './shared-volume-reconciler.js';
 import { awaitsImportOffer, reserveForImport } from './volume-requests.js';
 
 /** How long idle roles are revived to search offers for lost reservations. */
@@ -38,6 +40,7 @@ const OPERATIONS_PER_CALL = 1_000;
 
 export class ReservationReconciler implements ReservationHandler {
   readonly resizer = new ReservationResizer();
+  readonly #shared = new SharedVolumeReconciler();
   /** Instance ids of the reservations for imports that wait for an offer. */
   #imports: readonly string[] = [];
   #search: TimerHandle | undefined;
@@ -77,8 +80,11 @@ export class ReservationReconciler implements ReservationHandler {
     const all = [...state.reservations.all()];
     const imports = all.filter((one) => awaitsImportOffer(one, context.now.unixMs));
     this.#imports = imports.map(({ instanceId }) => instanceId);
-    const sought = [...imports, ...all.filter((one) => needsUnreserve(one) || isOutOfReach(context, one))];
-    const roles = new Set([...sought.map(({ role }) => role), ...this.resizer.roles]);
+    const sought = [
+      ...imports,
+      ...all.filter((one) => needsUnreserve(one) || isOutOfReach(context, one) || needsTrim(context, one)),
+    ];
+    const roles = new Set([...sought.map(({ role }) => role), ...this.resizer.roles, ...this.#shared.review(context)]);
     if (this.#search !== undefined) for (const role of state.roles) if (role !== DEFAULT_ROLE) roles.add(role);
     offerManager.volumesChanged([...roles]);
     for (const reservation of all) this.#freeWithoutOffer(context, reservation);
@@ -90,7 +96,9 @@ export class ReservationReconciler implements ReservationHandler {
     if (resources.length === 0) return;
     this.scheduleReconciliation(context);
     const { instanceId, mayBeSplit, place } = reservation;
-    const isInUse = reservation.state === 'released' && context.state.instance(instanceId) !== undefined;
+    const isInUse =
+      reservation.state === 'released' &&
+      (context.state.instance(instanceId) !== undefined || isMounted(context, reservation));
     if (isInUse || !isInventoryConfirmed(context.state.agents.get(place.agentId))) return;
     if (!this.#claimAttempt(context, `${instanceId} without offer`, resources)) return;
     if (mayBeSplit !== true) putReservation(context, { ...reservation, mayBeSplit: true });
@@ -108,6 +116,8 @@ export class ReservationReconciler implements ReservationHandler {
       );
       if (operations.length === 0) operations = this.resizer.operationsFor(context, offer);
       for (const id of this.#imports) if (operations.length === 0) operations = reserveForImport(context, id, offer);
+      if (operations.length === 0)
+        operations = this.#shared.operationsFor(context, offer, (key) => this.#claimAttempt(context, key, []));
       if (operations.length === 0) return true;
       context.outbox.push({
         type: 'afterPersist',
@@ -132,10 +142,17 @@ export class ReservationReconciler implements ReservationHandler {
     if (isCopy(context, reservation, offer)) return [];
     if (reservation.state !== 'released' && resources.some(isVolume)) {
       if (resources.some((one) => isUsedVolume(reservation, one))) handleOfferedVolumes(context, reservation, offer);
-      return [];
+      const others = reservation.isKept === true ? resources.filter((one) => !isVolume(one)) : [];
+      if (others.length === 0 || !this.#claimAttempt(context, `${id} kept`, others)) return [];
+      putReservation(context, { ...(context.state.reservations.get(id) ?? reservation), mayBeSplit: true });
+      return buildUnreserveOperations(others);
     }
+    // Without volumes, only a new agent id shows that the reservation's task has gone.
+    if (!holdsData(reservation) && !needsUnreserve(reservation) && offer.agent_id.value !== reservation.place.agentId)
+      handleOfferedVolumes(context, reservation, offer);
     if (
       !needsUnreserve(reservation) ||
+      isMounted(context, reservation) ||
       isPartlyOffered(reservation, resources) ||
       !this.#claimAttempt(context, id, resources)
     )
@@ -150,7 +167,7 @@ export class ReservationReconciler implements ReservationHandler {
     }
     // While a task that got no volumes is exiting, the disk is offered alone. The offer with the CPUs holds all the
     // rest.
-    const isLast = reservation.state === 'released' && resources.some(({ name }) => name === 'cpus');
+    const isLast = reservation.state === 'released' && resources.some(({ name, shared }) => name === 'cpus' || shared);
     return buildUnreserveOperations(resources, isLast ? formatOperationId('unreserve', id) : undefined);
   }
 
@@ -172,7 +189,7 @@ export class ReservationReconciler implements ReservationHandler {
     if (gone.length > 0) this.scheduleReconciliation(context, 0);
     if (changed.some(({ id, isDraining }) => isDraining && state.agents.get(id)?.isDraining !== true))
       this.invalidateDemand();
-    if (state.restoreCount !== undefined) this.invalidateDemand();
+    if (state.restoreCount !== undefined || state.projects.size > 0) this.invalidateDemand();
     const hasNew = changed.some(({ id }) => !state.agents.has(id));
     if (hasNew && [...state.reservations.all()].some((one) => one.state === 'lost')) this.#beginSearch(context);
   }
@@ -251,6 +268,17 @@ function deletedResourcesOf({ state }: ServicesContext, reservation: Reservation
   return releasedVolumes.flatMap((path) => entry.contents.volumes.get(path) ?? []);
 }
 
+/** Whether a kept reservation holds more than its volumes. */
+function needsTrim({ state }: ServicesContext, reservation: Reservation): boolean {
+  return reservation.isKept === true && state.inventory.of(reservation)?.resources.every(isVolume) === false;
+}
+
+/** A shared volume is offered while tasks use it, but it cannot be destroyed then. */
+function isMounted({ options, state }: ServicesContext, reservation: Reservation): boolean {
+  if (sharedVolumeIn(reservation) === undefined || !hasCurrentData(reservation)) return false;
+  return findUsedVolumes(state, options.jobs?.view)(reservation);
+}
+
 /** Whether the record of a failed or released reservation can be dropped without leaving an orphan on a listed agent. */
 function hasExpired({ now, state }: ServicesContext, reservation: Reservation): boolean {
   const { place, until = Number.POSITIVE_INFINITY } = reservation;
@@ -322,7 +350,10 @@ function handleOfferedVolumes(
       instance: rest.instanceId,
       host,
     });
-    putReservation(context, { ...rest, place, state: 'created', isSpare: true });
+    // A shared volume has one current copy, and another may have replaced one that failed.
+    const current = state.reservations.currentCopyOf(sharedVolumeIn(rest) ?? '') ?? reservation;
+    const isOutdated = current === reservation ? rest.isOutdated : true;
+    putReservation(context, { ...rest, place, state: 'created', isSpare: true, isOutdated });
     volumes.invalidateDemand();
     return;
   }

@@ -3,13 +3,16 @@
  * only at a user's request.
  *
  * Invariants: it is stored before its RESERVE is sent, and stored as "released" before its DESTROY. Only `wipe`, the
- * deletion of its app or the deletion of an orphan releases it.
+ * deletion of its app, project or orphan releases one that has volumes.
  */
+
 import { assertPresent } from '../../../base/assert.js';
+import { formatInstanceId } from '../../api/records/instance-id.js';
 import type { Instance, InstancePlacement } from '../../api/records/instances.js';
-import type { Reservation } from '../../api/records/reservations.js';
+import { outlivesApp, type Reservation } from '../../api/records/reservations.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { stopInstance } from '../instances/instances.js';
-import { needsUnreserve } from '../state/reservation-index.js';
+import { holdsData, needsUnreserve } from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
 
 /** How long a released reservation waits for an agent that has left the cluster. If the agent returns later, it is an orphan. */
@@ -19,9 +22,9 @@ export function loadReservation(context: ServicesContext, reservation: Reservati
   const { state, volumes } = context;
   state.reservations.set(reservation);
   state.countRole(reservation.role, 1);
-  if (needsUnreserve(reservation) || reservation.isImporting === true) volumes.invalidateDemand();
+  volumes.invalidateDemand();
   // The app was removed in a multi-write step that was only partly stored.
-  if (!state.apps.has(reservation.appId)) releaseReservation(context, reservation);
+  if (!state.apps.has(reservation.appId) && !outlivesApp(reservation)) releaseReservation(context, reservation);
 }
 
 export function putReservation(context: ServicesContext, reservation: Reservation): void {
@@ -30,7 +33,8 @@ export function putReservation(context: ServicesContext, reservation: Reservatio
   state.reservations.set(reservation);
   outbox.put({ kind: 'reservation', reservation });
   if (reservation.state !== 'created') volumes.resizer.forget(context, reservation.instanceId);
-  if (needsUnreserve(reservation) || reservation.releasedVolumes !== undefined) volumes.invalidateDemand();
+  if (needsUnreserve(reservation) || reservation.releasedVolumes !== undefined || outlivesApp(reservation))
+    volumes.invalidateDemand();
   touch(context, reservation);
 }
 
@@ -56,6 +60,25 @@ export function requestNewOffers({ state, changed }: ServicesContext, appId: str
   if (appEntry === undefined) return;
   appEntry.waits++;
   changed.add(appId);
+}
+
+/** Returns the record of a reservation on the agent that no task is launched with. */
+export function newReservation(
+  { now, options, state }: ServicesContext,
+  appId: string,
+  role: string,
+  { host, id: agentId, region, zone }: SchedulerAgent,
+): Reservation {
+  return {
+    instanceId: formatInstanceId(appId, options.uuid()),
+    appId,
+    role,
+    state: 'creating',
+    restoreCount: state.restoreCount,
+    createdAt: now.unixMs,
+    incarnation: 0,
+    place: { agentId, host, region, zone, values: {}, ports: [], launchedAt: now.unixMs },
+  };
 }
 
 /** Creates or updates the reservation of a newly placed instance with persistent volumes. */
@@ -85,4 +108,13 @@ export function abandonReservation(context: ServicesContext, reservation: Reserv
 export function releaseReservation(context: ServicesContext, reservation: Reservation): void {
   const { state, until = context.now.unixMs + RELEASED_MS } = reservation;
   if (state !== 'released') abandonReservation(context, { ...reservation, state: 'released', until });
+}
+
+/** Takes a reservation without an instance from its app. Its volumes are retained, and its other resources are freed. */
+export function keepReservation(context: ServicesContext, reservation: Reservation): void {
+  const usedUntil = reservation.isSpare === true ? reservation.usedUntil : context.now.unixMs;
+  context.volumes.resizer.forget(context, reservation.instanceId);
+  if (!holdsData(reservation)) releaseReservation(context, reservation);
+  else if (!needsUnreserve(reservation))
+    putReservation(context, { ...reservation, isKept: true, isSpare: true, usedUntil, releasedVolumes: undefined });
 }

@@ -20,6 +20,10 @@ export function verifyReservation(context: ServicesContext, instanceId: string):
   const { state, volumes } = context;
   const reservation = state.reservations.get(instanceId);
   if (reservation === undefined || !state.isUnverified(reservation) || !isReservationRetained(reservation)) return;
+  for (const { volume } of state.apps.get(reservation.appId)?.spec.sharedVolumes ?? []) {
+    const copy = state.reservations.currentCopyOf(volume);
+    if (copy?.place.agentId === reservation.place.agentId) verifyReservation(context, copy.instanceId);
+  }
   // The data has moved here since the snapshot. Without its record the copy is an orphan, like one that was created later.
   if (!hasCurrentData(reservation) && reservation.isSpare === true) deleteReservationRecord(context, reservation);
   else putReservation(context, { ...reservation, restoreCount: state.restoreCount });

@@ -4,11 +4,12 @@
  * Invariant: no task starts on a reservation that was created for an import, until the import has finished. From
  * then on, none starts on the reservation that it replaces.
  */
+
 import { assertPresent } from '../../../base/assert.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { describeAgentObstacle, formatShortage } from '../../api/messages/reservation-messages.js';
-import { formatInstanceId, uuidOf } from '../../api/records/instance-id.js';
-import type { Reservation } from '../../api/records/reservations.js';
+import { uuidOf } from '../../api/records/instance-id.js';
+import { type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { assignReservedPorts, reservationContentsOf, shortfallOf } from '../../placement/reservation-sizing.js';
 import { buildReserveOperations, placedVolumesOf } from '../../placement/reserved-resources.js';
@@ -21,8 +22,11 @@ import { removeInstance } from '../instances/instances.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { agentBlockingReason, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
+import { findImportableVolume } from '../state/volume-sets.js';
+import { findUsedVolumes } from '../state/volume-users.js';
 import type { ServicesContext } from '../step/context.js';
-import { putReservation, releaseReservation, requestNewOffers } from './reservations.js';
+import { newReservation, putReservation, releaseReservation, requestNewOffers } from './reservations.js';
+import { createSharedVolume, findAgentMismatch, findSetShortage } from './shared-volume-placement.js';
 
 type Request<Type> = Extract<ServicesChange, { readonly type: Type }>;
 
@@ -89,36 +93,33 @@ export function createReservation(
   context: ServicesContext,
   { agentId, appId, insteadOf }: Request<'create-reservation'>,
 ): AppChangeResult {
-  const { now, options, state, volumes } = context;
+  const { state, volumes } = context;
   const [app, agent] = [state.apps.get(appId), state.agents.get(agentId)];
-  if (app === undefined || app.isDeleting) return { type: 'unknown', what: appId };
+  const shared = findImportableVolume(state, appId);
+  const role = shared?.role ?? (app?.isDeleting === false ? app.spec.role : undefined);
+  if (role === undefined) return { type: 'unknown', what: appId };
   if (agent === undefined) return { type: 'unknown', what: `agent ${agentId} is not in the cluster` };
-  const { constraints, role } = app.spec;
-  const error = validateNewReservation(state, app.spec, agent, insteadOf);
+  const mismatch = shared && findAgentMismatch(state, agent, shared.set);
+  const error =
+    state.reservations.of(appId).filter(({ isImporting }) => isImporting).length >= MAX_IMPORTS
+      ? `the app has ${MAX_IMPORTS} unfinished imports. Delete their volumes first`
+      : ((app && validateNewReservation(state, app.spec, agent, insteadOf)) ??
+        (mismatch && `the agent ${mismatch}. Choose another agent`));
   if (error !== undefined) return refuse(`cannot create volumes for ${appId} on ${agent.host}: ${error}`);
-  const { host, region, zone } = agent;
-  const instanceId = formatInstanceId(appId, options.uuid());
-  const values = constraintValuesOf(
-    agent,
-    constraints.map(([field]) => field),
-  );
+  const reservation = newReservation(context, appId, role, agent);
+  const values = constraintValuesOf(agent, app?.spec.constraints.map(([field]) => field) ?? []);
   putReservation(context, {
-    instanceId,
-    appId,
-    role,
-    state: 'creating',
+    ...reservation,
+    size: shared?.size,
     isSpare: true,
     isImporting: true,
     insteadOf: state.reservations.of(appId).find((one) => one.instanceId === insteadOf)?.instanceId,
     usedUntil: NEVER_USED,
-    restoreCount: state.restoreCount,
-    createdAt: now.unixMs,
-    incarnation: 0,
-    place: { agentId, host, region, zone, values, ports: [], launchedAt: now.unixMs },
+    place: { ...reservation.place, values },
   });
   volumes.invalidateDemand();
   volumes.scheduleReconciliation(context);
-  return { type: 'reserved', instanceId };
+  return { type: 'reserved', instanceId: reservation.instanceId };
 }
 
 function validateNewReservation(
@@ -133,8 +134,6 @@ function validateNewReservation(
   if (!agentSuitsProfile(resourceProfileOf(spec), agent, agent, state.region))
     return 'the agent does not meet the constraints of the app. Choose another agent, or change the constraints first';
   const all = state.reservations.of(spec.id);
-  if (all.filter(({ isImporting }) => isImporting).length >= MAX_IMPORTS)
-    return `the app has ${MAX_IMPORTS} unfinished imports. Delete their volumes first`;
   const others = all.filter((one) => isReservationRetained(one) && one.instanceId !== insteadOf);
   const violated = spec.constraints.find(([field, operator, limit]) => {
     if (operator !== 'UNIQUE' && operator !== 'MAX_PER') return false;
@@ -165,9 +164,10 @@ export function reserveForImport(
   const { now, options, state } = context;
   const reservation = state.reservations.get(instanceId);
   const spec = reservation && state.apps.get(reservation.appId)?.spec;
-  if (reservation === undefined || spec === undefined || !awaitsImportOffer(reservation, now.unixMs)) return [];
+  if (reservation === undefined || !awaitsImportOffer(reservation, now.unixMs)) return [];
   const { place, role } = reservation;
   if (offer.agent_id.value !== place.agentId || offer.allocation_info?.role !== role) return [];
+  if (spec === undefined) return reservation.size === undefined ? [] : reserveSharedCopy(context, reservation, offer);
   const everything = shortfallOf(spec, { contents: reservationContentsOf([]), lastPorts: [], specs: [] });
   const taken = takeShortfall(offer, assertPresent(everything, 'every app needs resources'), {
     instanceId,
@@ -191,13 +191,24 @@ export function reserveForImport(
   }).operations;
 }
 
+function reserveSharedCopy(context: ServicesContext, reservation: Reservation, offer: mesos.Offer) {
+  const set = findImportableVolume(context.state, reservation.appId)?.set;
+  const shortage = findSetShortage(context, offer, { diskMb: reservation.size ?? 0, set });
+  if (shortage === undefined) return createSharedVolume(context, offer, reservation);
+  const reason = `the agent ${shortage}`;
+  if (reason !== reservation.reason) putReservation(context, { ...reservation, reason });
+  return [];
+}
+
 export function finishImport(
   context: ServicesContext,
   { appId, insteadOf: named, instanceId, isPartial, volume }: Request<'finish-import'>,
 ): AppChangeResult {
   const { state } = context;
   const reservation = state.reservations.get(instanceId);
-  const insteadOf = named ?? reservation?.insteadOf;
+  const shared = sharedVolumeIn({ appId });
+  const insteadOf =
+    shared === undefined ? (named ?? reservation?.insteadOf) : state.reservations.currentCopyOf(shared)?.instanceId;
   const replaced = insteadOf === undefined || insteadOf === instanceId ? undefined : state.reservations.get(insteadOf);
   if (reservation?.appId !== appId || (replaced !== undefined && replaced.appId !== appId))
     return { type: 'unknown', what: `${appId} has no such volumes` };
@@ -213,6 +224,8 @@ export function finishImport(
     return refuse(
       `cannot finish the import: a task of ${replaced.instanceId} may be using its volumes. Scale ${appId} to 0 first`,
     );
+  if (replaced?.state === 'created' && findUsedVolumes(state, context.options.jobs?.view)(replaced))
+    return refuse(`cannot finish the import: a task may be using ${shared}. Stop its project first`);
   preferReservation(context, reservation, replaced);
   requestNewOffers(context, appId);
   return DONE;

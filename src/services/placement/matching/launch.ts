@@ -16,6 +16,7 @@ import { resourceProfileOf } from '../resource-profile.js';
 import type { ConstraintValues } from '../spread.js';
 import { buildTaskOrTaskGroup } from '../task/task-group.js';
 import type { TaskBuildInput } from '../task/task-info.js';
+import { withProjectVolumes } from '../task/task-volumes.js';
 import type { PendingApp } from './pending-app.js';
 
 interface TaskToPlace extends Pick<PendingApp, 'demand' | 'next'> {
@@ -31,7 +32,7 @@ export function placeOnOffer(
   input: PlacementInput,
 ): PlacedTask {
   const { at, isPortCoolingDown, random } = input;
-  const { accepted, amounts, volumes } = resourceProfileOf(demand.spec);
+  const { accepted, amounts, sharedVolumes, volumes } = resourceProfileOf(demand.spec);
   const { agentId, hasEngine, lacksDockerSemantics, id: offerId, remaining, agentProperties } = offer;
   const waiting = assertPresent(next, 'an app selected for placement must have a waiting task');
   const needs = hostPortRequirements(demand.spec);
@@ -67,14 +68,16 @@ export function placeOnOffer(
     random,
   };
   const placed = { demandId: demand.id, instanceId, taskId, offerId, place };
-  if (volumes.length === 0) return { ...placed, ...buildTaskOrTaskGroup(buildInput) };
+  // A run uses free resources, even with shared volumes.
+  if (volumes.length === 0 && (sharedVolumes.length === 0 || demand.traits?.isLongRunning !== true))
+    return { ...placed, ...buildTaskOrTaskGroup(withProjectVolumes(buildInput, offer, input)) };
   const reserver = assertPresent(input.reserver, 'the reserver must be set when placing persistent volumes');
   const { operations, resources } = newVolumes(buildInput, offer, { ...reserver, instanceId });
   return {
     ...placed,
     operations,
     place: { ...place, volumes: placedVolumesOf(resources) },
-    ...buildTaskOrTaskGroup({ ...buildInput, resources }),
+    ...buildTaskOrTaskGroup(withProjectVolumes({ ...buildInput, resources }, offer, input)),
   };
 }
 

@@ -14,8 +14,9 @@ import { markOfferUsed, type OpenOffer } from '../open-offer.js';
 import type { PlacedTask, PlacementDemand, PlacementInput, WaitingResidentTask } from '../placement.js';
 import { assignReservedPorts, fitsReservation, reservationContentsOf } from '../reservation-sizing.js';
 import { placedVolumesOf, reservedResourcesByInstance } from '../reserved-resources.js';
-import { lacksCapabilityFor, resourceProfileOf } from '../resource-profile.js';
+import { hasSharedVolumes, lacksCapabilityFor, resourceProfileOf } from '../resource-profile.js';
 import { buildTaskOrTaskGroup } from '../task/task-group.js';
+import { withProjectVolumes } from '../task/task-volumes.js';
 
 interface OfferedReservation {
   readonly offer: OpenOffer;
@@ -41,7 +42,8 @@ export class ResidentPlacement {
     const { at, offers, random } = this.#input;
     const { instanceId, taskId, home: before } = returning;
     const home = this.#reservations.get(`${before.agentId} ${instanceId}`);
-    const taken = home && takeTaskResources(home, demand, before, random);
+    const isWhole = home !== undefined && hasSharedVolumes(resourceProfileOf(demand.spec), home.offer);
+    const taken = !isWhole ? undefined : takeTaskResources(home, demand, before, random);
     if (home === undefined || home.offer.isLeaving || taken === undefined) {
       const reason = home?.offer.isLeaving === true ? 'AgentMaintenance' : 'NoCorrespondingReservationFound';
       this.rejects.set(demand.id, [{ reason, declined: offers.length, processed: offers.length }]);
@@ -69,7 +71,7 @@ export class ResidentPlacement {
       containers,
     };
     markOfferUsed(offer);
-    const tasks = buildTaskOrTaskGroup({
+    const task = {
       demand,
       waiting: returning,
       place,
@@ -77,7 +79,8 @@ export class ResidentPlacement {
       lacksDockerSemantics,
       resources,
       random,
-    });
+    };
+    const tasks = buildTaskOrTaskGroup(withProjectVolumes(task, offer, this.#input));
     return { demandId: demand.id, instanceId, taskId, offerId, place, ...tasks, configId: demand.configId };
   }
 }

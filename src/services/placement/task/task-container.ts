@@ -2,10 +2,12 @@
  * Builds a task's ContainerInfo: image, volumes and networks. Validation (`../../spec`) has already rejected unsupported
  * settings.
  */
+
 import { translateCapabilityParameters } from '../../../wire/docker-capabilities.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AppNetwork, AppSpec, AppVolume, ExternalVolume, PortMapping } from '../../spec/app-spec.js';
 import { isOnHostNetwork } from '../../spec/app-traits.js';
+import { sandboxMountOf } from '../../spec/shared-volumes.js';
 import { buildDockerRunParameters } from './task-image.js';
 import type { TaskPort } from './task-ports.js';
 
@@ -28,9 +30,13 @@ export function buildContainerInfo(
   { hasEngine, ports, taskId }: ContainerContext,
 ): mesos.ContainerInfo | undefined {
   const { container, tty } = spec;
-  if (container === undefined && isOnHostNetwork(spec) && tty !== true) return undefined;
+  const shared = (spec.sharedVolumes ?? []).flatMap(({ containerPath, mode, volume }) => {
+    const hostPath = sandboxMountOf(spec, volume).containerPath;
+    return hostPath === containerPath ? [] : { containerPath, hostPath, mode };
+  });
+  if (container === undefined && shared.length === 0 && isOnHostNetwork(spec) && tty !== true) return undefined;
   // Persistent volumes are passed as resources instead. `task-secrets.ts` adds the secret volumes.
-  const volumes = (container?.volumes ?? []).flatMap(volumeOf);
+  const volumes = [...shared, ...(container?.volumes ?? [])].flatMap(volumeOf);
   const common: Partial<mesos.ContainerInfo> = {
     ...(volumes.length === 0 ? {} : { volumes }),
     ...(tty === true ? { tty_info: {} } : {}),

@@ -10,7 +10,7 @@ import type {
   PortMapping,
   UpgradeStrategy,
 } from '../app-spec.js';
-import { hasPersistentVolumes, isOnHostNetwork, isSingleInstance } from '../app-traits.js';
+import { isOnHostNetwork, isResidentApp, isSingleInstance } from '../app-traits.js';
 import type { Constraint, ConstraintOperator, PersistentVolume } from '../common-spec.js';
 import type { AppJson } from '../schemas/app-schema.js';
 import { nonEmptyFiles } from '../secrets/file-map.js';
@@ -39,7 +39,8 @@ export function completeApp(app: AppJson, { id, base, role, isPod = false }: Com
   const container = completeContainer(app, networks, isHost);
   const portDefinitions = isHost ? (app.portDefinitions ?? ONE_PORT) : [];
   const hasPorts = isHost ? portDefinitions.length > 0 : (container?.portMappings ?? []).length > 0;
-  const isResident = hasPersistentVolumes({ container });
+  const sharedVolumes = app.sharedVolumes?.length ? app.sharedVolumes : undefined;
+  const isResident = isResidentApp({ container, sharedVolumes });
   const isSingle = isSingleInstance({ labels: app.labels ?? {} });
   const isPinned = isResident || (container?.volumes.some((volume) => 'external' in volume) ?? false);
   return {
@@ -66,6 +67,7 @@ export function completeApp(app: AppJson, { id, base, role, isPod = false }: Com
     portDefinitions,
     requirePorts: isHost && (app.requirePorts ?? false),
     container,
+    ...(sharedVolumes && { sharedVolumes }),
     healthChecks: (app.healthChecks ?? []).map((check) => withPort(check, hasPorts)),
     check: app.check as AppSpec['check'],
     readinessChecks: app.readinessChecks ?? [],

@@ -17,6 +17,7 @@ import { appWarnings } from '../rules/definition-warnings.js';
 import { type InstanceCountOptions, requestsAllAgents, validateRequestedCount } from '../rules/instance-count.js';
 import { validateResidentChange } from '../rules/resident-rules.js';
 import { validateAppSecretsAndFiles } from '../rules/secret-rules.js';
+import { validateAppSharedVolumes } from '../rules/shared-volume-rules.js';
 import { type AppJson, appRequestSchema } from '../schemas/app-schema.js';
 import { parseWithSchema } from '../schemas/schema.js';
 import { withInheritedFiles } from '../secrets/inherit-files.js';
@@ -37,6 +38,8 @@ export interface ReadAppOptions extends InstanceCountOptions {
   readonly base?: string | undefined;
   /** True if new apps must use the name of their top-level group as role. */
   readonly enforceRole?: boolean | undefined;
+  /** True for the service of a project, which may gain and drop volumes while it runs. */
+  readonly isService?: boolean | undefined;
   readonly defaults?: CallerDefaults | undefined;
   readonly onWarnings?: OnWarnings | undefined;
 }
@@ -50,10 +53,12 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   if (id === undefined) return new SpecErrors('type', [{ at: ['id'], why: 'is required' }]);
   const { app, errors } = convertDeprecatedFields(read);
   const isMerged = isPartial && existing !== undefined;
-  const merged = isMerged ? { ...inheritedFields(app, existing), ...app } : app;
+  // Marathon's clients never see the shared volumes, so they change only if the request names them.
+  const { sharedVolumes } = (json as AppJson).sharedVolumes === undefined ? ((existing ?? {}) as AppJson) : app;
+  const merged = { ...(isMerged && inheritedFields(app, existing)), ...app, sharedVolumes };
   const names = resolveScope(json, app, existing);
   const whole = names.scope === undefined ? merged : withScopeNetwork(merged, app.networks);
-  const isResident = requestsPersistentVolumes(whole);
+  const isResident = requestsPersistentVolumes(whole) || Boolean(sharedVolumes?.length);
   const { role, roles } = resolveAppRoles(absoluteId(id, base), whole, {
     enforceRole,
     existing,
@@ -84,9 +89,10 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
     ...validateAppSecretsAndFiles(spec),
     ...validateRoutes(spec),
     ...validateScope(spec),
+    ...validateAppSharedVolumes(spec),
     ...validateImageLabels(app.labels),
     ...validateImageSettings(app, spec, { at: [], parametersAt: ['container', 'docker', 'parameters'] }),
-    ...(existing ? validateResidentChange(spec, existing) : []),
+    ...(existing ? validateResidentChange(spec, existing, options.isService) : []),
   ];
   if (all.length > 0) return new SpecErrors('rule', all);
   options.onWarnings?.([...unknownKeyWarnings(withoutStatusKeys(json as object), read), ...appWarnings(read, spec)]);

@@ -3,14 +3,14 @@
  * Unset and empty values are omitted too, except where Marathon writes an empty value that clients rely on. Pure.
  */
 import type { AppContainer, AppSpec, AppVolume, HealthCheck, PortDefinition, PortMapping } from '../app-spec.js';
-import { hasPersistentVolumes, isOnHostNetwork } from '../app-traits.js';
+import { isOnHostNetwork, isResidentApp } from '../app-traits.js';
 import { withImageLabels } from '../images/image-labels.js';
 
 export type SerializedApp = Record<string, unknown> & { readonly id: string };
 
 export function serializeApp(app: AppSpec): SerializedApp {
   const isHost = isOnHostNetwork(app);
-  const isResident = hasPersistentVolumes(app);
+  const isResident = isResidentApp(app);
   return {
     id: app.id,
     ...given({

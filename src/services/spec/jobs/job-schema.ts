@@ -75,6 +75,7 @@ export function jobSchema<RunKeys extends z.ZodRawShape>(factory: SchemaFactory,
     volumes: z.array(shared.volume).default([]),
     networks: z.array(shared.network).default([]),
     scope: shared.app.scope,
+    sharedVolumes: shared.app.sharedVolumes,
     placement: fields({
       constraints: z
         .array(fields({ attribute: nonEmptyText, operator: nonEmptyText, value: text.optional() }))

@@ -1,4 +1,5 @@
 /** Parses job JSON from Metronome clients and definition files into the canonical `JobSpec`. Pure. */
+
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
 import { buildAccountDefaultsField, type CallerDefaults, effectiveDefaults } from '../account-defaults.js';
 import type { AppContainer } from '../app-spec.js';
@@ -21,6 +22,7 @@ import { validateBatchSettings, validateJobDependencies } from '../rules/batch-r
 import { validateConstraint } from '../rules/constraint-rules.js';
 import { validateNetworks } from '../rules/network-rules.js';
 import { validateJobSecretsAndFiles } from '../rules/secret-rules.js';
+import { validateJobSharedVolumes } from '../rules/shared-volume-rules.js';
 import { dialectToStore } from '../schedule/cron-dialect.js';
 import { parseWithSchema } from '../schemas/schema.js';
 import { nonEmptyFiles } from '../secrets/file-map.js';
@@ -50,7 +52,8 @@ export function completeJob(
   const all = schedule === undefined ? schedules : [schedule];
   const requested = { ...job.run, ...requestedImageSettings(job.run, job.labels) };
   // Metronome's clients never see these keys, so they change only if the request names them.
-  const hidden = { scope: existing?.scope, resourceLimits: existing?.resourceLimits, ...writeBatchSettings(existing) };
+  const { resourceLimits, scope, sharedVolumes } = existing ?? {};
+  const hidden = { scope, resourceLimits, sharedVolumes, ...writeBatchSettings(existing) };
   const inherited = Object.entries(hidden).filter(([key]) => (sentRun as RunJson)[key as keyof RunJson] === undefined);
   const plain = runOf({ ...job.run, ...Object.fromEntries(inherited) }, defaults, existing);
   const run = withJobImage(plain, requested, existing, defaults);
@@ -91,11 +94,12 @@ function runOf(run: JobJson['run'], defaults: CallerDefaults, existing: RunSpec 
     pullSecret: run.pull_secret,
     fetch: run.artifacts,
     container: containerOf(run),
+    ...(run.sharedVolumes?.length && { sharedVolumes: run.sharedVolumes }),
     networks: run.networks.length === 0 ? [run.scope === undefined ? { mode: 'host' } : BRIDGE_NETWORK] : run.networks,
     ...(run.scope && { scope: run.scope }),
     constraints: (run.placement?.constraints ?? []).filter((one) => !isConstraintValueMissing(one)).map(placementOf),
     user: run.user || defaults.user,
-    role: run.role ?? defaults.role ?? DEFAULT_ROLE,
+    role: run.role ?? (run.sharedVolumes?.length ? existing?.role : undefined) ?? defaults.role ?? DEFAULT_ROLE,
     retries: run.retries ?? (run.restart?.policy === 'ON_FAILURE' ? UNLIMITED_RETRIES : 0),
     timeoutSeconds: run.timeout,
     retryDeadlineSeconds: run.restart?.activeDeadlineSeconds,
@@ -155,6 +159,7 @@ function* validateJob({ run, schedule, schedules }: JobJson, spec: JobSpec): Ite
   for (const error of [
     ...validateNetworks(spec.run),
     ...validateScope(spec.run),
+    ...validateJobSharedVolumes(spec),
     ...validateBatchSettings(spec.run),
     ...validateResourceLimits(spec.run),
   ])

@@ -30,6 +30,7 @@ export function writeMetronomeJob(spec: JobSpec): Record<string, unknown> {
     files: undefined,
     pullSecret: undefined,
     scope: undefined,
+    sharedVolumes: undefined,
     resourceLimits: undefined,
     timeoutSeconds: undefined,
     retryDeadlineSeconds: retryDeadlineSeconds ?? timeoutSeconds,
@@ -75,6 +76,7 @@ function writeRun(run: RunSpec): object {
     pull_secret: run.pullSecret,
     networks: run.networks,
     scope: run.scope,
+    sharedVolumes: run.sharedVolumes,
   };
 }
 

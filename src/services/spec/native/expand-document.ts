@@ -32,7 +32,7 @@ import { expandPlacement } from './placement.js';
 import { defaultNetworkOf, expandAppPorts, expandEndpoints, expandNetwork, modeOf } from './ports.js';
 import { compact, itemsOf, type Json, type RequestDraft, valueAt } from './request-draft.js';
 import { amountOf, DURATION, PERCENTAGE, SIZE, wholeAmountOf } from './units.js';
-import { expandPodVolumes, expandTmpfs, expandVolumes } from './volumes.js';
+import { expandPodVolumes, expandSharedVolumes, expandTmpfs, expandVolumes } from './volumes.js';
 
 export const DEFAULT_RESOURCES = { cpus: 0.1, mem: 128, disk: 0, gpus: 0 };
 export const NO_HEALTH_CHECK = { key: 'no-healthcheck', value: 'true' };
@@ -55,9 +55,12 @@ function expandApp(app: AppDocument, draft: RequestDraft): Json {
   for (const { at, native, why } of validateImageOptions(options, image !== undefined))
     draft.fail(at[0] === 'tmpfs' ? at.with(0, 'volumes') : at, native ?? why);
   const volumes = expandVolumes(app.volumes, 'app', draft);
-  const isPinned = [...volumes, ...listAt<Json>(marathon, ['container', 'volumes'])].some(
-    ({ external, persistent }) => external ?? persistent,
-  );
+  const sharedVolumes = expandSharedVolumes(app, draft);
+  const isPinned =
+    sharedVolumes !== null ||
+    [...volumes, ...listAt<Json>(marathon, ['container', 'volumes'])].some(
+      ({ external, persistent }) => external ?? persistent,
+    );
   const check = health ? expandAppHealth(health, ports, ['health'], draft) : undefined;
   const docker = image && {
     image: image.name,
@@ -74,6 +77,7 @@ function expandApp(app: AppDocument, draft: RequestDraft): Json {
     ...expandImageSettings(app, marathon),
     ...hostPorts,
     container: needsContainer ? { type, docker, volumes, portMappings } : undefined,
+    sharedVolumes,
     networks: networks.own,
     scope: app.scope ?? null,
     aliases: app.aliases ?? null,
@@ -164,6 +168,7 @@ function expandJob(job: JobDocument, draft: RequestDraft): Json {
     },
     artifacts: expandFetch(job, [], draft),
     volumes: expandVolumes(job.volumes, 'job', draft),
+    sharedVolumes: expandSharedVolumes(job, draft),
     grace: amountOf(DURATION, job.grace),
     retries: retries === 'unlimited' ? UNLIMITED_RETRIES : (retries ?? 0),
     timeout: amountOf(DURATION, job.timeout),

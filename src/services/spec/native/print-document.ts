@@ -34,7 +34,7 @@ import { printPlacement } from './placement.js';
 import { defaultNetworkOf, printAppPorts, printEndpoints, printNetwork, printRoutes } from './ports.js';
 import { compact, type Json, oneOrList, shorten } from './request-draft.js';
 import { DURATION, formatUnlessDefault, PERCENTAGE, SIZE } from './units.js';
-import { expandTmpfs, printPodVolumes, printTmpfs, printVolumes } from './volumes.js';
+import { expandTmpfs, printPodVolumes, printSharedVolumes, printTmpfs, printVolumes } from './volumes.js';
 
 type Workload = AppSpec | RunSpec;
 
@@ -82,7 +82,7 @@ function printApp(spec: AppSpec): AppDocument {
     ...printOwners(spec),
     instances,
     ...resources,
-    volumes: { ...volumes, ...tmpfs },
+    volumes: { ...volumes, ...printSharedVolumes(spec.sharedVolumes), ...tmpfs },
     ports,
     health: disablesCheck ? false : health,
     network,
@@ -220,7 +220,7 @@ function printJob(job: JobSpec): JobDocument {
     ...options,
     ...printOwners(run),
     ...resources,
-    volumes: { ...volumes, ...tmpfs },
+    volumes: { ...volumes, ...printSharedVolumes(run.sharedVolumes), ...tmpfs },
     network,
     scope: run.scope,
     ...placement,
@@ -270,7 +270,7 @@ function printSchedule(schedule: Schedule, index: number) {
 function printServiceKeys(spec: AppSpec) {
   const { rollout, upgradeStrategy } = spec;
   const defaults = completeApp(
-    { container: spec.container as never, labels: spec.labels },
+    { container: spec.container as never, sharedVolumes: spec.sharedVolumes as never, labels: spec.labels },
     { id: '', base: '', role: '', isPod: spec.pod !== undefined },
   );
   const routes = printRoutes(spec.routes);

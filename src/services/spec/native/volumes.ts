@@ -1,14 +1,16 @@
 /** Converts `volumes` to the volumes of apps, jobs and pods, and back. Pure. */
+
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { groupBy } from '../../../base/group-by.js';
 import type { Tmpfs } from '../../../wire/container-settings.js';
 import type { AppVolume, ExternalVolume } from '../app-spec.js';
 import { volumeNameOfPath } from '../apps/short-forms.js';
-import type { PersistentVolume } from '../common-spec.js';
+import type { PersistentVolume, SharedVolumeMount } from '../common-spec.js';
 import type { ImageOptions } from '../images/image-options.js';
 import type { PodContainer, PodSpec, PodVolume, VolumeMount } from '../pod-spec.js';
+import { splitSharedVolume } from '../shared-volumes.js';
 import type { FieldPath } from '../spec-errors.js';
-import type { ContainerKeys, NativeDocument, VolumeKeys } from './document-schema.js';
+import type { AppDocument, ContainerKeys, JobDocument, NativeDocument, VolumeKeys } from './document-schema.js';
 import { compact, type Json, type RequestDraft, shorten } from './request-draft.js';
 import { amountOf, formatUnlessDefault, SIZE, wholeAmountOf } from './units.js';
 
@@ -19,15 +21,15 @@ const DRIVER_PREFIX = 'dvdi/';
 
 /** The keys of each type of volume, by the key that selects the type. Each type also has `read_only`. */
 const KEYS_OF_TYPE: Readonly<Record<Kind, Readonly<Record<string, readonly string[]>>>> = {
-  app: { host: [], driver: ['name', 'options'], size: ['name', 'disk'], tmpfs: [] },
+  app: { host: [], driver: ['name', 'options'], size: ['name', 'disk'], tmpfs: [], name: [] },
   pod: { host: ['name'], size: ['name', 'disk'], name: [] },
-  job: { tmpfs: [], host: [] },
+  job: { tmpfs: [], host: [], name: [] },
 };
 
 const SUPPORTED_TYPES: Readonly<Record<Kind, string>> = {
-  app: 'the volume of an app needs "size", "host", "driver" or "tmpfs"',
+  app: 'the volume of an app needs "size", "host", "driver", "tmpfs", or the "name" of a volume of its project',
   pod: 'the volume of a pod needs "size", "host", or a "name" that its containers share. It cannot have "driver" or "tmpfs"',
-  job: 'a job can mount only a path of the agent or a tmpfs, because it has no volumes of its own: write {host: PATH}',
+  job: 'a job can mount only a volume of its project, a path of the agent or a tmpfs, because it has no volumes of its own: write {host: PATH}',
 };
 
 interface Mount extends VolumeKeys {
@@ -55,7 +57,7 @@ export function expandVolumes(volumes: Volumes, kind: Kind, draft: RequestDraft)
   return readMounts(volumes, kind, [], draft).flatMap<Json>((mount) => {
     const { at, driver, host, name = volumeNameOfPath(mount.path), options = {}, path, read_only } = mount;
     const place = { containerPath: path, mode: read_only === true ? 'RO' : 'RW' };
-    if (mount.tmpfs !== undefined) return [];
+    if (mount.tmpfs !== undefined || isShared(mount)) return [];
     if (host !== undefined) return draft.from(at, { ...place, hostPath: host });
     if (driver !== undefined) {
       const all = Object.entries({ ...options, driver }).map(([key, value]) => [DRIVER_PREFIX + key, value]);
@@ -68,6 +70,30 @@ export function expandVolumes(volumes: Volumes, kind: Kind, draft: RequestDraft)
       ...(name === path ? [] : [{ ...place, hostPath: name }]),
     ].map((volume) => draft.from(at, volume));
   });
+}
+
+function isShared({ name, read_only: _, ...others }: VolumeKeys): boolean {
+  return name !== undefined && (others.size ?? others.host ?? others.driver ?? others.tmpfs) === undefined;
+}
+
+/** Returns the mounts that name a volume of the project of the app or job. Null removes those of the stored definition. */
+export function expandSharedVolumes({ name, volumes = {} }: AppDocument | JobDocument, draft: RequestDraft) {
+  const [project] = name.replace(/^\//, '').split(/[/.]/);
+  const mounts = Object.entries(volumes).flatMap(([containerPath, keys]) => {
+    if (typeof keys === 'string' || !isShared(keys)) return [];
+    const mode = keys.read_only === true ? 'RO' : 'RW';
+    return draft.from(['volumes', containerPath], { volume: `${project}:${keys.name}`, containerPath, mode });
+  });
+  return mounts.length === 0 ? null : mounts;
+}
+
+export function printSharedVolumes(mounts: readonly SharedVolumeMount[] = []): Volumes {
+  return toVolumes(
+    mounts.map(({ containerPath, mode, volume }) => [
+      containerPath,
+      { name: splitSharedVolume(volume).name, read_only: mode === 'RO' },
+    ]),
+  );
 }
 
 /** Returns the entries of `volumes` that are stored as Docker parameters. */

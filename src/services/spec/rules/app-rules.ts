@@ -3,7 +3,7 @@
 import { DEFAULT_ROLE, validateRole } from '../../../wire/validation/roles.js';
 import { validateAppId, validateGroupId } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
-import { hasPersistentVolumes, isSingleInstance, SINGLE_INSTANCE_LABEL } from '../app-traits.js';
+import { isResidentApp, isSingleInstance, SINGLE_INSTANCE_LABEL } from '../app-traits.js';
 import type { FieldError } from '../spec-errors.js';
 import { validateConstraint } from './constraint-rules.js';
 import { validateContainer } from './container-rules.js';
@@ -90,7 +90,7 @@ function* validateRoles(app: AppSpec, roles: readonly string[]): Iterable<FieldE
   if (acceptedResourceRoles.length === 0) yield { at, why: 'must not be empty' };
   if (acceptedResourceRoles.some((accepted) => accepted !== DEFAULT_ROLE && accepted !== role))
     yield { at, why: `may contain only "*"${role === DEFAULT_ROLE ? '' : ` and "${role}"`}` };
-  if (hasPersistentVolumes(app) && acceptedResourceRoles.join() !== DEFAULT_ROLE)
+  if (isResidentApp(app) && acceptedResourceRoles.join() !== DEFAULT_ROLE)
     yield { at, why: 'must be ["*"] with persistent volumes' };
 }
 
@@ -104,7 +104,7 @@ export function* validateEnvironment({ env }: Pick<AppSpec, 'env'>): Iterable<Fi
 
 function* validateStrategies(app: AppSpec): Iterable<FieldError> {
   const { minimumHealthCapacity, maximumOverCapacity } = app.upgradeStrategy;
-  const isResident = hasPersistentVolumes(app);
+  const isResident = isResidentApp(app);
   if (isSingleInstance(app)) {
     if (app.instances > 1)
       yield { at: ['instances'], why: `must be at most 1 with the label ${SINGLE_INSTANCE_LABEL}` };

@@ -32,6 +32,7 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
   { name: 'instances: all', isUsedBy: ({ allAgents }) => allAgents === true },
   { name: 'secrets', isUsedBy: hasSecrets, isUsedByJob: hasSecrets },
   { name: 'files', isUsedBy: hasFiles, isUsedByJob: hasFiles },
+  { name: 'shared volumes', level: 6, isUsedBy: hasSharedVolumes, isUsedByJob: hasSharedVolumes },
   { name: 'routes', isUsedBy: ({ routes }) => routes !== undefined },
   { name: 'restart', isUsedBy: ({ restart }) => restart !== undefined },
   { name: 'scope', isUsedBy: hasScope, isUsedByJob: hasScope },
@@ -95,6 +96,10 @@ function hasInstanceHostname({ container }: AppSpec | RunSpec): boolean {
   return (
     imageOptionsOfParameters(container?.docker?.parameters ?? []).hostname?.includes(INSTANCE_PLACEHOLDER) === true
   );
+}
+
+function hasSharedVolumes({ sharedVolumes }: AppSpec | RunSpec): boolean {
+  return sharedVolumes !== undefined;
 }
 
 function hasScope({ scope }: AppSpec | RunSpec): boolean {

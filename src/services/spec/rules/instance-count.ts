@@ -56,6 +56,8 @@ export function* validateAllAgentsApp(app: AppSpec): Iterable<FieldError> {
   if (app.allAgents !== true) return;
   const conflict = (what: string): FieldError => ({ at, why: `"all" cannot be combined with ${what}` });
   if (hasPersistentVolumes(app)) yield conflict('persistent volumes: mount a directory of the agent instead');
+  if (app.sharedVolumes !== undefined)
+    yield conflict('a shared volume, which is on one agent: mount a directory of each agent instead');
   if (isSingleInstance(app)) yield conflict(`the label ${SINGLE_INSTANCE_LABEL}: remove the label`);
   if ((app.rollout?.canary ?? 0) > 0)
     yield conflict('a canary, which would be a second instance on its agent: remove "rollout.canary"');

@@ -5,7 +5,7 @@ import { validateId } from '../../../wire/validation/ids.js';
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
 import { instanceIdPrefix } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
-import { hasPersistentVolumes, isOnHostNetwork, persistentVolumesOf } from '../app-traits.js';
+import { hasPersistentVolumes, isOnHostNetwork, isResidentApp, persistentVolumesOf } from '../app-traits.js';
 import type { FieldError } from '../spec-errors.js';
 
 /** Default role of apps with persistent volumes, because `*` cannot have reservations. It equals the framework name. */
@@ -29,7 +29,7 @@ export function formatPersistenceId(appId: string, containerPath: string, uuid: 
 }
 
 export function* validateResidentApp(app: AppSpec): Iterable<FieldError> {
-  if (!hasPersistentVolumes(app)) return;
+  if (!isResidentApp(app)) return;
   const { container, id, instances, role, rollout } = app;
   if (role === DEFAULT_ROLE)
     yield {
@@ -71,11 +71,14 @@ function validateVolumePath(appId: string, path: string): Omit<FieldError, 'at'>
 }
 
 /**
- * Validates an update of an existing app. It gains its first persistent volume only at 0 instances and never loses its last, and
- * reservations cannot change their role. The core checks changes of single volumes against their actual sizes.
+ * Validates an update of an existing app. Unless it is the service of a project, it gains its first persistent volume only at 0 instances
+ * and never loses its last. Reservations cannot change their role. The core checks changes of single volumes against their actual sizes.
  */
-export function validateResidentChange(spec: AppSpec, before: AppSpec): readonly FieldError[] {
+export function validateResidentChange(spec: AppSpec, before: AppSpec, isService = false): readonly FieldError[] {
   const at = ['container', 'volumes'];
+  if (isResidentApp(before) && isResidentApp(spec) && spec.role !== before.role)
+    return [{ at: ['role'], why: 'cannot change while the app has persistent volumes' }];
+  if (isService || spec.sharedVolumes !== undefined) return [];
   if (!hasPersistentVolumes(before)) {
     const why = 'the first persistent volume cannot be added while the app has instances: scale it to 0 first';
     return hasPersistentVolumes(spec) && before.instances > 0 ? [{ at, why }] : [];
@@ -84,7 +87,7 @@ export function validateResidentChange(spec: AppSpec, before: AppSpec): readonly
     return [
       { at, why: 'persistent volumes cannot be removed: keep them in the definition, or delete the app with its data' },
     ];
-  return spec.role === before.role ? [] : [{ at: ['role'], why: 'cannot change while the app has persistent volumes' }];
+  return [];
 }
 
 /** Whether the update changes what is reserved for each instance. */

@@ -27,6 +27,8 @@ import {
   typoCheckingSchemaFactory,
 } from './schema.js';
 
+const MAX_SHARED_MOUNTS = 500;
+
 const CONSTRAINT_FIELDS = { min: 2, max: 3 };
 
 const constraint = z
@@ -248,6 +250,10 @@ export function appSchemas({ fields }: SchemaFactory) {
     routes: z.array(route).optional(),
     priority: z.int().min(MIN_PRIORITY).max(MAX_PRIORITY).optional(),
     restart: z.enum(['always', 'on-failure', 'never']).optional(),
+    sharedVolumes: z
+      .array(fields({ volume: text.includes(':'), containerPath: nonEmptyText, mode: z.enum(['RO', 'RW']) }))
+      .max(MAX_SHARED_MOUNTS)
+      .optional(),
     scope: nonEmptyText.optional(),
     aliases: z.array(text).optional(),
     imageSemantics: caseInsensitiveEnum(['docker', 'mesos', 'auto']).optional(),

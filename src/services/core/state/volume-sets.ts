@@ -1,0 +1,75 @@
+/** Groups a project's shared volumes into sets. The volumes of a set are connected by services, so they need one agent. Pure. */
+
+import { isReleaseActive, type Project } from '../../api/records/projects.js';
+import { sharedVolumeIn } from '../../api/records/reservations.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { RunSpec } from '../../spec/job-spec.js';
+import { type ProjectSpec, projectNameOf } from '../../spec/project-spec.js';
+import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
+import type { ServicesView } from '../model/view.js';
+import { needsUnreserve } from './reservation-index.js';
+
+export interface VolumeSet {
+  /** The sizes in MB, by names such as "shop:pgdata". */
+  readonly volumes: ReadonlyMap<string, number>;
+  readonly apps: readonly AppSpec[];
+  readonly jobs: readonly RunSpec[];
+}
+
+const cache = new WeakMap<ProjectSpec, readonly VolumeSet[]>();
+
+/** Returns the definition whose volumes must exist. A release that has failed stops waiting for its own. */
+export function declaredSpecOf(project: Project): ProjectSpec {
+  return (project.find((one) => isReleaseActive(one) || one.state === 'succeeded') ?? project[0]).plan.spec;
+}
+
+export function volumeSetsOf(project: ProjectSpec): readonly VolumeSet[] {
+  const known = cache.get(project);
+  if (known !== undefined) return known;
+  let sets = Object.entries(project.volumes).flatMap<VolumeSet>(([name, { perInstance, size }]) =>
+    perInstance === undefined ? { volumes: new Map([[`${project.name}:${name}`, size]]), apps: [], jobs: [] } : [],
+  );
+  for (const { kind, spec } of Object.values(project.services)) {
+    const mounted = sharedVolumesOf(kind === 'app' ? spec : spec.run);
+    const own = sets.filter(({ volumes }) => mounted.some((volume) => volumes.has(volume)));
+    if (own.length === 0) continue;
+    const joined = {
+      volumes: new Map(own.flatMap(({ volumes }) => [...volumes])),
+      apps: [...own.flatMap(({ apps }) => apps), ...(kind === 'app' ? [spec] : [])],
+      jobs: [...own.flatMap(({ jobs }) => jobs), ...(kind === 'job' ? [spec.run] : [])],
+    };
+    sets = [...sets.filter((set) => !own.includes(set)), joined];
+  }
+  cache.set(project, sets);
+  return sets;
+}
+
+export function findVolumeSet(project: Project | undefined, volume: string): VolumeSet | undefined {
+  return project && volumeSetsOf(declaredSpecOf(project)).find(({ volumes }) => volumes.has(volume));
+}
+
+/**
+ * Returns the role and size of a new copy of the shared volume with this app id. A volume that the project does not declare yet
+ * takes them from the per-instance volume of that name, whose data is to move into it.
+ */
+export function findImportableVolume(view: Pick<ServicesView, 'allReservations' | 'projects'>, appId: string) {
+  const volume = sharedVolumeIn({ appId });
+  if (volume === undefined) return undefined;
+  const { name, project: projectName } = splitSharedVolume(volume);
+  const project = view.projects.get(projectName);
+  const set = findVolumeSet(project, volume);
+  const sources = view.allReservations().flatMap((one) => {
+    const own = projectNameOf(one.appId) === projectName ? one.volumes : undefined;
+    const size = one.appId === appId ? one.size : own?.find(({ containerPath }) => containerPath === name)?.size;
+    return size === undefined || needsUnreserve(one) ? [] : { role: one.role, size };
+  });
+  const role = project === undefined ? sources[0]?.role : declaredSpecOf(project).role;
+  const size = Math.max(set?.volumes.get(volume) ?? 0, ...sources.map((one) => (one.role === role ? one.size : 0)));
+  return role === undefined || size === 0 ? undefined : { role, size, set };
+}
+
+export function isVolumeUnfilled(projects: ServicesView['projects'], volume: string): boolean {
+  const { name, project } = splitSharedVolume(volume);
+  const declarations = projects.get(project)?.map(({ plan }) => plan.spec.volumes[name]);
+  return declarations?.find(Boolean)?.isFilled === false;
+}

@@ -1,0 +1,127 @@
+/** Validates releases and changes of single services against the shared volumes that exist. Pure. */
+
+import { formatMegabytes } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import { uuidOf } from '../../api/records/instance-id.js';
+import type { Reservation } from '../../api/records/reservations.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { hasDockerSemantics, hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
+import type { RunSpec } from '../../spec/job-spec.js';
+import { MAX_PROJECT_VOLUMES, type ProjectSpec, projectNameOf } from '../../spec/project-spec.js';
+import { findHiddenMount, sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
+import { hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
+import type { ServicesState } from '../state/services-state.js';
+import { declaredSpecOf, findVolumeSet, type VolumeSet, volumeSetsOf } from '../state/volume-sets.js';
+
+/** Volumes that a project has dropped keep their records, so they have a limit too. */
+const MAX_STORED_VOLUMES = 4 * MAX_PROJECT_VOLUMES;
+
+/** Returns why an app or job cannot mount its shared volumes outside of a release. */
+export function findMountConflict(state: ServicesState, workload: AppSpec | RunSpec): string | undefined {
+  const hidden = findHiddenMount(workload);
+  if (hidden !== undefined)
+    return `another volume at ${hidden.containerPath} would hide the data of the shared volume ${hidden.volume}: remove it, or change the project's file and use "mesoctl project deploy" of version 0.3.0 or later`;
+  const volumes = sharedVolumesOf(workload);
+  for (const volume of volumes) {
+    const project = state.projects.get(splitSharedVolume(volume).project);
+    const set = findVolumeSet(project, volume);
+    const exists = set !== undefined || state.reservations.currentCopyOf(volume) !== undefined;
+    if (project === undefined || declaredSpecOf(project).role !== workload.role || !exists)
+      return `role ${workload.role} has no shared volume ${volume}: add it to the project's file, and deploy the project`;
+    const conflict = set && findHostUserConflict(volume, [...set.apps, ...set.jobs, workload]);
+    if (conflict !== undefined) return conflict;
+  }
+  return findAgentConflict(state, volumes, 'id' in workload ? [workload] : []);
+}
+
+export function* findReleaseConflicts(state: ServicesState, spec: ProjectSpec): Iterable<string | undefined> {
+  const sets = volumeSetsOf(spec);
+  const stored = state.reservations.ofProject(spec.name).filter(isReservationRetained);
+  const names = new Set(sets.flatMap(({ volumes }) => [...volumes.keys()].map((volume) => `/${volume}`)));
+  for (const { appId, role } of stored.filter(({ size }) => size !== undefined)) {
+    if (role !== spec.role && names.has(appId))
+      yield `the volume ${appId.slice(1)} belongs to another role: use that role, or give the project another name`;
+    names.add(appId);
+  }
+  if (names.size > MAX_STORED_VOLUMES)
+    yield `the project would have more than ${MAX_STORED_VOLUMES} volumes, including those that it has dropped: delete some with "mesoctl volume delete"`;
+  for (const { apps, jobs, volumes } of sets) {
+    yield findHostUserConflict([...volumes.keys()].join(' and '), [...apps, ...jobs]);
+    yield findAgentConflict(state, [...volumes.keys()], apps);
+  }
+  const own = stored.filter((one) => one.role === spec.role && one.size === undefined && hasCurrentData(one));
+  for (const name of Object.keys(spec.volumes)) yield findStrandedData(state, spec, name, own);
+}
+
+/** A size may return to what the project had, as long as the volume has not grown beyond it. */
+export function findShrunkVolume(state: ServicesState, spec: ProjectSpec): string | undefined {
+  for (const [volume, size] of volumeSetsOf(spec).flatMap(({ volumes }) => [...volumes])) {
+    const actual = state.reservations.currentCopyOf(volume)?.size ?? 0;
+    const declared = findVolumeSet(state.projects.get(spec.name), volume)?.volumes.get(volume) ?? actual;
+    if (size < Math.min(actual, declared))
+      return `cannot shrink the volume ${volume} from ${formatMegabytes(actual)} to ${formatMegabytes(size)}: keep its size, or export its data and import it into a new volume`;
+  }
+  return undefined;
+}
+
+/** Files belong to ids that depend on the host user. */
+function findHostUserConflict(volumes: string, workloads: readonly (AppSpec | RunSpec)[]): string | undefined {
+  const users = new Set(workloads.map((one) => (hasDockerSemantics(one) ? one.hostUser : one.user) ?? 'the default'));
+  if (users.size <= 1) return undefined;
+  return `the services that share ${volumes} run as different host users (${[...users].join(', ')}): give them the same one`;
+}
+
+/** Returns the reservations that tie a set to an agent: those of its volumes, and those of its apps' own volumes. */
+export function anchorsOf(
+  { reservations }: ServicesState,
+  volumes: Iterable<string>,
+  apps: VolumeSet['apps'],
+): readonly Reservation[] {
+  const own = apps
+    .filter(hasPersistentVolumes)
+    .flatMap(({ id, role }) =>
+      [...reservations.of(id), ...reservations.keptFor(id)].filter(
+        (one) => one.role === role && isReservationRetained(one) && hasCurrentData(one) && one.place.volumes?.length,
+      ),
+    );
+  return [...[...volumes].flatMap((volume) => reservations.currentCopyOf(volume) ?? []), ...own];
+}
+
+function findAgentConflict(state: ServicesState, volumes: readonly string[], apps: VolumeSet['apps']) {
+  const [first, ...others] = volumes.length === 0 ? [] : anchorsOf(state, volumes, apps);
+  const other = others.find(({ place }) => place.agentId !== first?.place.agentId);
+  if (first === undefined || other === undefined) return undefined;
+  const name = referenceTo(other);
+  return `${referenceTo(first)} is on ${first.place.host} and ${name} is on ${other.place.host}, but services connect them, so they need one agent. Stop their services, and move one: ${moveCommand(name, name, first.place.host)}`;
+}
+
+/** Refuses to start a service on an empty volume while the data of that name is in a volume of another kind or service. */
+function findStrandedData(state: ServicesState, spec: ProjectSpec, name: string, own: readonly Reservation[]) {
+  const volume = `${spec.name}:${name}`;
+  const copy = state.reservations.currentCopyOf(volume);
+  const holders = own.filter((one) => state.volumeSizeIn(one, name) !== undefined);
+  const isShared = spec.volumes[name]?.perInstance === undefined;
+  const users = Object.values(spec.services).flatMap(({ kind, spec: app }) =>
+    kind === 'app' && persistentVolumesOf(app).some(({ containerPath }) => containerPath === name) ? app.id : [],
+  );
+  const hasEmptyUser = users.some((id) => !holders.some(({ appId }) => appId === id));
+  if (copy !== undefined && holders.length === 0 && hasEmptyUser)
+    return `${volume} is a shared volume, and "per_instance" would start its services on empty ones: remove that key, or choose another name`;
+  const source = holders.find(({ appId }) => !users.includes(appId));
+  if (source === undefined || (isShared ? copy !== undefined : !hasEmptyUser)) return undefined;
+  const app = source.appId.slice(1);
+  const commands = [
+    ...(state.instancesOf(source.appId).size > 0 ? [sh`mesoctl app scale ${app} 0`] : []),
+    moveCommand(`${referenceTo(source)}:${name}`, volume, source.place.host),
+  ];
+  const next = isShared ? 'deploy again' : 'deploy without "per_instance"';
+  return `the data of the volume "${name}" belongs to an instance of ${app}, so the release would start on an empty volume. Move it into a shared volume, and ${next}: ${commands.join(' && ')}`;
+}
+
+function referenceTo({ appId, instanceId }: Reservation): string {
+  return projectNameOf(appId) === undefined ? appId.slice(1) : `${appId.slice(1)}/${uuidOf(instanceId).slice(0, 8)}`;
+}
+
+function moveCommand(from: string, to: string, host: string): string {
+  return sh`mesoctl volume export ${from} | mesoctl volume import ${to} --agent ${host}`;
+}

@@ -1,0 +1,101 @@
+/** Decides whether an offer suits a set of shared volumes, and creates a volume from it. */
+
+import { assertPresent } from '../../../base/assert.js';
+import { isReservedResource } from '../../../client/remaining-offer.js';
+import { toMilli } from '../../../offers/resources/resource-value.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import { describeAgentObstacle, formatShortage } from '../../api/messages/reservation-messages.js';
+import { uuidOf } from '../../api/records/instance-id.js';
+import type { Reservation } from '../../api/records/reservations.js';
+import { SCALAR_NAMES } from '../../placement/capacity.js';
+import { agentMeetsConstraint, isAgentOnlyConstraint } from '../../placement/fixed-constraints.js';
+import { buildReserveOperations, placedVolumesOf } from '../../placement/reserved-resources.js';
+import { takeShortfall } from '../../placement/resize-operations.js';
+import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { projectNameOf } from '../../spec/project-spec.js';
+import { formatPersistenceId } from '../../spec/rules/resident-rules.js';
+import { splitSharedVolume } from '../../spec/shared-volumes.js';
+import { agentBlockingReason, isReservationRetained } from '../state/reservation-index.js';
+import type { ServicesState } from '../state/services-state.js';
+import { declaredSpecOf, type VolumeSet, volumeSetsOf } from '../state/volume-sets.js';
+import type { ServicesContext } from '../step/context.js';
+import { anchorsOf } from '../validation/shared-volume-changes.js';
+import { putReservation } from './reservations.js';
+
+/** Returns a predicate that says why the agent cannot have shared volumes, or cannot run the services of `set`. */
+export function findAgentMismatch(state: ServicesState, agent: SchedulerAgent, set?: VolumeSet): string | undefined {
+  const obstacle = agentBlockingReason(agent, state.unixMs);
+  if (obstacle !== undefined) return describeAgentObstacle(obstacle, agent.full);
+  if (agent.lacksDockerSemantics === true) return 'runs a version before 0.3.0';
+  const app = set?.apps.find((spec) => !agentSuitsProfile(resourceProfileOf(spec), agent, agent, state.region));
+  if (app !== undefined) return `does not meet the constraints or requirements of ${app.id.slice(1)}`;
+  const ofJobs = set?.jobs.flatMap(({ constraints }) => constraints).filter(isAgentOnlyConstraint) ?? [];
+  return ofJobs.every((one) => agentMeetsConstraint(one, agent)) ? undefined : 'does not meet the constraints of a job';
+}
+
+/** Returns a predicate that says why the offer's agent cannot take `diskMb` of volumes, all instances of `set` and its largest job. */
+export function findSetShortage(
+  { options: { random }, state }: ServicesContext,
+  offer: mesos.Offer,
+  { diskMb, set }: { readonly diskMb: number; readonly set?: VolumeSet | undefined },
+): string | undefined {
+  const agent = state.agents.get(offer.agent_id.value);
+  const mismatch = agent === undefined ? 'is not in the cluster' : findAgentMismatch(state, agent, set);
+  if (mismatch !== undefined) return mismatch;
+  const awaited = set === undefined ? [] : awaitedInstancesOf(state, set, offer.agent_id.value);
+  const scalars = SCALAR_NAMES.map((name) => {
+    const ofVolumes = (volumes: readonly { size: number; type: string }[]) =>
+      name === 'disk' ? volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? toMilli(size) : 0), 0) : 0;
+    const ofJob = Math.max(0, ...(set?.jobs ?? []).map((job) => toMilli(job[name])));
+    const base = ofJob + ofVolumes([{ size: diskMb, type: 'root' }]);
+    return [name, awaited.reduce((sum, one) => sum + one.amounts[name] + ofVolumes(one.volumes), base)] as const;
+  });
+  const ports = [...new Set(awaited.flatMap(({ namedPorts }) => namedPorts))];
+  const shortfall = { scalars: new Map(scalars.filter(([, milli]) => milli > 0)), ports, newVolumes: [] };
+  const taken = takeShortfall(offer, shortfall, { instanceId: '', random });
+  return 'missing' in taken ? `lacks ${formatShortage(taken.missing)}` : undefined;
+}
+
+/**
+ * Returns a profile for each instance that has no resources on the agent yet. Those of the project's other sets there count too,
+ * because a release creates all volumes before it starts any service. A stopped service counts as one instance.
+ */
+function awaitedInstancesOf(state: ServicesState, set: VolumeSet, agentId: string) {
+  const project = state.projects.get(projectNameOf(set.apps[0]?.id ?? '') ?? '');
+  const neighbors = (project === undefined ? [] : volumeSetsOf(declaredSpecOf(project))).filter(
+    (other) => other !== set && anchorsOf(state, other.volumes.keys(), other.apps)[0]?.place.agentId === agentId,
+  );
+  const countPresent = ({ id }: AppSpec) =>
+    Math.max(
+      ...[[...state.instancesOf(id).values()], state.reservations.of(id).filter(isReservationRetained)].map(
+        (all) => all.filter(({ place }) => place?.agentId === agentId).length,
+      ),
+    );
+  return [set, ...neighbors]
+    .flatMap(({ apps }) => apps)
+    .flatMap((app) =>
+      Array.from({ length: Math.max(1, app.instances) - countPresent(app) }, () => resourceProfileOf(app)),
+    );
+}
+
+/** Returns a part of the offer's root disk. `findSetShortage` must have checked that it has enough. */
+export function takeDisk({ resources = [] }: mesos.Offer, sizeMb: number): mesos.Resource {
+  const disk = resources.find((one) => one.name === 'disk' && !one.disk && !one.revocable && !isReservedResource(one));
+  return { ...assertPresent(disk, 'a sufficient offer has a root disk'), scalar: { value: sizeMb } };
+}
+
+/** Stores the copy of a shared volume with its persistence id, and returns its RESERVE and CREATE. */
+export function createSharedVolume(context: ServicesContext, offer: mesos.Offer, reservation: Reservation) {
+  const { framework, principal } = context.state;
+  const { appId, instanceId, place, role, size = 0 } = reservation;
+  const { name, project } = splitSharedVolume(appId.slice(1));
+  const persistence = { id: formatPersistenceId(project, name, uuidOf(instanceId)) };
+  const volume = { container_path: name, mode: 'RW' } as const;
+  const resources = [{ ...takeDisk(offer, size), disk: { persistence, volume }, shared: {} }];
+  const volumes = placedVolumesOf(resources);
+  putReservation(context, { ...reservation, reason: undefined, place: { ...place, volumes } });
+  context.volumes.scheduleReconciliation(context);
+  return buildReserveOperations(resources, { frameworkId: framework.id ?? '', instanceId, principal, role }).operations;
+}

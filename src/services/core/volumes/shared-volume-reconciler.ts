@@ -1,0 +1,146 @@
+/**
+ * Creates and enlarges the shared volumes that projects declare, and tracks which copies tasks may mount.
+ *
+ * Invariant: an empty volume is created only if no copy of it is known, not even a lost, outdated or orphaned one.
+ */
+
+import type * as mesos from '../../../wire/gen/mesos.js';
+import { sharedVolumeIn } from '../../api/records/reservations.js';
+import { buildReserveOperations } from '../../placement/reserved-resources.js';
+import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
+import { agentBlockingReason } from '../state/reservation-index.js';
+import { isInventoryConfirmed } from '../state/reservation-inventory.js';
+import { declaredSpecOf, type VolumeSet, volumeSetsOf } from '../state/volume-sets.js';
+import type { ServicesContext } from '../step/context.js';
+import { anchorsOf } from '../validation/shared-volume-changes.js';
+import { newReservation, putReservation, requestNewOffers } from './reservations.js';
+import { createSharedVolume, findSetShortage, takeDisk } from './shared-volume-placement.js';
+
+/** How long a volume avoids an agent that failed to create it. */
+const AVOID_AGENT_MS = 60_000;
+
+type Operations = readonly mesos.Offer_Operation[];
+/** Returns false if the same operation was sent recently. */
+type ClaimAttempt = (key: string) => boolean;
+
+export class SharedVolumeReconciler {
+  /** The sets with a volume that is to be created or enlarged. */
+  #pending: readonly { readonly role: string; readonly set: VolumeSet }[] = [];
+  /** What the users of each volume last saw of it. */
+  #seen = new Map<string, string>();
+
+  /** Updates the state of all volumes, and returns the roles that need offers. */
+  review(context: ServicesContext): readonly string[] {
+    const { state } = context;
+    const seen = new Map<string, string>();
+    const mountable = new Map<string, string>();
+    for (const reservation of [...state.reservations.all()]) {
+      const volume = sharedVolumeIn(reservation);
+      if (volume === undefined || state.reservations.currentCopyOf(volume) !== reservation) continue;
+      const { instanceId, place } = reservation;
+      const agent = state.agents.get(place.agentId);
+      const resources = isInventoryConfirmed(agent) ? (state.inventory.of(reservation)?.resources ?? []) : [];
+      const size = Math.max(
+        reservation.size ?? 0,
+        resources.reduce((sum, { scalar }) => sum + (scalar?.value ?? 0), 0),
+      );
+      if (size !== reservation.size) putReservation(context, { ...reservation, size });
+      const isMountable = reservation.state === 'created' && !state.restoreHolds.has(instanceId);
+      for (const { id } of isMountable ? (place.volumes ?? []) : []) mountable.set(id, volume);
+      const obstacle = agentBlockingReason(agent, context.now.unixMs);
+      seen.set(volume, [instanceId, place.agentId, reservation.state, isMountable, obstacle, size].join());
+    }
+    state.mountableVolumes = mountable;
+    this.#notify(context, seen);
+    this.#pending = [...state.projects.values()]
+      .map(declaredSpecOf)
+      .flatMap((spec) => volumeSetsOf(spec).map((set) => ({ role: spec.role, set })))
+      .filter(({ set }) => missingVolumesOf(context, set).length > 0 || smallVolumesOf(context, set).length > 0);
+    for (const volume of state.volumeShortages.keys())
+      if (!this.#pending.some(({ set }) => set.volumes.has(volume))) state.volumeShortages.delete(volume);
+    return this.#pending.map(({ role }) => role);
+  }
+
+  #notify(context: ServicesContext, seen: Map<string, string>): void {
+    const before = this.#seen;
+    this.#seen = seen;
+    const changed = new Set([...seen.keys(), ...before.keys()].filter((one) => seen.get(one) !== before.get(one)));
+    if (changed.size === 0) return;
+    context.offerManager.reconsiderOffers();
+    for (const volume of changed) context.projectChanged(splitSharedVolume(volume).project);
+    for (const { spec } of context.state.apps.values())
+      if (sharedVolumesOf(spec).some((volume) => changed.has(volume))) requestNewOffers(context, spec.id);
+  }
+
+  /** Returns the operations for the first set that can use the offer. */
+  operationsFor(context: ServicesContext, offer: mesos.Offer, claimAttempt: ClaimAttempt): Operations {
+    for (const { role, set } of this.#pending) {
+      if (role !== offer.allocation_info?.role) continue;
+      const created = createMissingVolumes(context, offer, set, role);
+      const operations = created.length > 0 ? created : enlargeVolume(context, offer, set, claimAttempt);
+      if (operations.length > 0) return operations;
+    }
+    return [];
+  }
+}
+
+/** A deleted copy on a connected agent is destroyed first, because the new one may need its space. */
+function missingVolumesOf({ state }: ServicesContext, { volumes }: VolumeSet): readonly (readonly [string, number])[] {
+  return [...volumes].filter(([volume]) => {
+    const { current, otherCopy } = state.sharedVolumeOf(volume);
+    const isAwaited = state.reservations
+      .of(`/${volume}`)
+      .some(
+        (one) =>
+          one.state === 'released' && state.agents.get(one.place.agentId)?.isAway !== true && state.inventory.of(one),
+      );
+    return state.hasAgentList && current === undefined && otherCopy === undefined && !isAwaited;
+  });
+}
+
+function smallVolumesOf({ state }: ServicesContext, { volumes }: VolumeSet) {
+  return [...volumes].flatMap(([volume, size]) => {
+    const copy = state.reservations.currentCopyOf(volume);
+    const lacking = size - (copy?.size ?? size);
+    return copy?.state === 'created' && lacking > 0 ? { copy, lacking, volume } : [];
+  });
+}
+
+/** The first volumes of a set choose its agent, which must have room for all of its instances. Later ones follow. */
+function createMissingVolumes(context: ServicesContext, offer: mesos.Offer, set: VolumeSet, role: string): Operations {
+  const { now, state } = context;
+  const missing = missingVolumesOf(context, set);
+  const agent = state.agents.get(offer.agent_id.value);
+  const [anchor] = anchorsOf(state, set.volumes.keys(), set.apps);
+  if (missing.length === 0 || agent === undefined || (anchor?.place.agentId ?? agent.id) !== agent.id) return [];
+  const failed = missing
+    .flatMap(([volume]) => state.reservations.of(`/${volume}`))
+    .find((one) => one.reason && one.place.agentId === agent.id && now.unixMs < one.createdAt + AVOID_AGENT_MS);
+  const diskMb = missing.reduce((sum, [, size]) => sum + size, 0);
+  const shortage = failed
+    ? `failed to create it: ${failed.reason}`
+    : findSetShortage(context, offer, { diskMb, set: anchor === undefined ? set : undefined });
+  return missing.flatMap(([volume, size]) => {
+    if (shortage === undefined)
+      return createSharedVolume(context, offer, { ...newReservation(context, `/${volume}`, role, agent), size });
+    state.volumeShortages.set(volume, `${agent.host} ${shortage}`);
+    return [];
+  });
+}
+
+/** A shared volume cannot grow, so its reservation gets the difference as plain disk. */
+function enlargeVolume(context: ServicesContext, offer: mesos.Offer, set: VolumeSet, claimAttempt: ClaimAttempt) {
+  const { state } = context;
+  for (const { copy, lacking, volume } of smallVolumesOf(context, set)) {
+    const { instanceId, place, role } = copy;
+    if (place.agentId !== offer.agent_id.value || !isInventoryConfirmed(state.agents.get(place.agentId))) continue;
+    const shortage = findSetShortage(context, offer, { diskMb: lacking });
+    if (shortage !== undefined) state.volumeShortages.set(volume, `${place.host} ${shortage}`);
+    if (shortage !== undefined || !claimAttempt(`${instanceId} from ${copy.size}`)) continue;
+    putReservation(context, { ...copy, mayBeSplit: true });
+    const reserver = { frameworkId: state.framework.id ?? '', instanceId, principal: state.principal, role };
+    // The inventory shows the outcome.
+    return buildReserveOperations([takeDisk(offer, lacking)], reserver).operations.map(({ id: _, ...rest }) => rest);
+  }
+  return [];
+}

@@ -1,0 +1,67 @@
+/**
+ * Keeps an app's reservations in line with the kind of volumes that it has: its own, only shared ones, or none.
+ *
+ * Invariant: instances of different kinds never run together, and a change of kind releases no reservation that has data.
+ */
+
+import type { Reservation } from '../../api/records/reservations.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { volumeKindOf } from '../../spec/app-traits.js';
+import { sharedVolumesOf } from '../../spec/shared-volumes.js';
+import { findRestartBlocker } from '../decisions/restart-blockers.js';
+import type { ReconcileDecision } from '../model/records.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { holdsData, isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
+import type { ServicesContext } from '../step/context.js';
+import { keepReservation, putReservation, releaseReservation } from './reservations.js';
+
+/** Returns the instances to stop while the app changes its kind. The reconciler must wait until the result is undefined. */
+export function changeVolumeKind(context: ServicesContext, appEntry: AppEntry): ReconcileDecision | undefined {
+  const { app, instanceIndex, instances, rollout } = appEntry;
+  if (app.isDeleting) return undefined;
+  const kind = volumeKindOf(app.spec);
+  const others = [...instanceIndex.configIds()].filter(
+    (id) => volumeKindOf(appEntry.appOf(id)?.spec ?? app.spec) !== kind,
+  );
+  if (others.length === 0) {
+    alignReservations(context, appEntry);
+    return undefined;
+  }
+  context.awaitingAgents.add(app.spec.id);
+  const isHeld = rollout?.state === 'blocked' || rollout?.state === 'paused';
+  const stoppable = [...instances.values()].filter(
+    (one) =>
+      others.includes(one.configId) &&
+      one.phase !== 'stopping' &&
+      (app.spec.instances === 0 || findRestartBlocker(context.state, app, one, context.now.unixMs) === undefined),
+  );
+  return { launch: [], end: isHeld ? [] : stoppable.map((instance) => ({ instance, why: 'rollout' })) };
+}
+
+function alignReservations(context: ServicesContext, appEntry: AppEntry): void {
+  const { reservations } = context.state;
+  const { spec } = appEntry.app;
+  const kind = volumeKindOf(spec);
+  for (const kept of kind === 'own' ? reservations.keptFor(spec.id) : [])
+    if (kept.role === spec.role && !needsUnreserve(kept)) putReservation(context, { ...kept, isKept: undefined });
+  for (const reservation of reservations.of(spec.id).filter((one) => !needsUnreserve(one))) {
+    if (holdsData(reservation)) {
+      if (kind !== 'own') keepReservation(context, reservation);
+    } else if (kind !== 'shared' || isUseless(context, appEntry, reservation)) releaseReservation(context, reservation);
+  }
+}
+
+/** Whether a reservation without volumes is surplus, or on another agent than the shared volumes. A stopped app keeps its place. */
+function isUseless({ state }: ServicesContext, appEntry: AppEntry, reservation: Reservation): boolean {
+  const { instanceId, isSpare, place } = reservation;
+  const { spec } = appEntry.app;
+  const instance = appEntry.instances.get(instanceId);
+  if (instance !== undefined && instance.phase !== 'waiting') return false;
+  const isElsewhere = (one: AppSpec) =>
+    sharedVolumesOf(one).some(
+      (volume) => (state.reservations.currentCopyOf(volume)?.place.agentId ?? place.agentId) !== place.agentId,
+    );
+  const used = state.reservations.of(spec.id).filter((one) => isReservationRetained(one) && one.isSpare !== true);
+  const isSurplus = isSpare === true && spec.instances > 0 && used.length >= spec.instances;
+  return isSurplus || isElsewhere((instance && appEntry.appOf(instance.configId)?.spec) ?? spec);
+}

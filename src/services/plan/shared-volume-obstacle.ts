@@ -1,0 +1,59 @@
+/** Explains why tasks cannot mount their shared volumes. The first remedy never deletes the only copy. Pure. */
+
+import { formatMegabytes } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
+import { describeAgentObstacle, describeRestoreWait } from '../api/messages/reservation-messages.js';
+import type { ReservationStatus, SharedVolumeStatus } from '../api/records/reservations.js';
+import { splitSharedVolume } from '../spec/shared-volumes.js';
+import { adviseOnBlocker, adviseOnReservation } from './app-advice.js';
+
+const code = 'volume-unavailable';
+
+/** Returns why the volume does not exist with this size in MB. Growth is not awaited on an agent that offers nothing. */
+export function findCreationObstacle({ current, otherCopy, shortage, volume }: SharedVolumeStatus, size = 0) {
+  if (current === undefined && otherCopy !== undefined) {
+    const text = 'Import that copy or a backup. If you delete the copy instead, the services start on an empty volume.';
+    const commands = [
+      sh`mesoctl volume export ${otherCopy.name} FILE`,
+      sh`mesoctl volume import ${volume} FILE --agent AGENT`,
+    ];
+    const cause = `the only data of volume ${volume} is the outdated or orphaned copy on ${otherCopy.host}`;
+    return { code, cause, advice: { text, commands } } as const;
+  }
+  const isNew = current === undefined || current.state === 'creating';
+  if (!isNew && ((current.size ?? 0) >= size || current.obstacle !== undefined)) return undefined;
+  const goal = `volume ${volume} ${isNew ? 'is being created' : `is being enlarged to ${formatMegabytes(size)}`}`;
+  if (current?.state === 'creating') return { code, cause: `${goal} on ${current.place.host}` } as const;
+  const text =
+    'A volume needs one agent with room for it and for all instances that mount it. Free resources, or request less.';
+  const cause = `${goal}, but ${shortage ?? 'no agent has offered resources for it yet'}`;
+  return { code, cause, advice: { text, commands: ['mesoctl agent list'] } } as const;
+}
+
+/** `own` has the reservations with the app's per-instance volumes. */
+export function findMountObstacle(volumes: readonly SharedVolumeStatus[], own: readonly ReservationStatus[] = []) {
+  const obstacle = volumes.map((one) => findCreationObstacle(one) ?? findAccessObstacle(one)).find(Boolean);
+  const [first, ...others] = [...volumes.flatMap(({ current }) => current ?? []), ...own];
+  const other = others.find(({ place }) => place.agentId !== first?.place.agentId);
+  if (obstacle !== undefined || first === undefined || other === undefined) return obstacle;
+  const [moved, left] = other.createdAt > first.createdAt ? [other, first] : [first, other];
+  const name = left.appId.slice(1);
+  const cause = `${moved.appId.slice(1)} is on ${moved.place.host}, but ${name} is on ${left.place.host}`;
+  const commands = [sh`mesoctl volume export ${name} | mesoctl volume import ${name} --agent ${moved.place.host}`];
+  return { code, cause, advice: { text: 'Move all of its volumes to one agent.', commands } } as const;
+}
+
+function findAccessObstacle({ current, volume }: SharedVolumeStatus) {
+  if (current === undefined) return undefined;
+  const { full, isMissing, obstacle = current.state === 'lost' ? 'absent' : undefined, place, restoreHold } = current;
+  const where = obstacle && `is on ${place.host}, which ${describeAgentObstacle(obstacle, full)}`;
+  const cause = describeRestoreWait(current) ?? (where && `its volume ${volume} ${where}`);
+  if (cause === undefined) return undefined;
+  if (restoreHold !== undefined) return { code, cause, advice: adviseOnReservation(current) } as const;
+  const advice = adviseOnBlocker({ full, host: place.host, obstacle: obstacle ?? 'absent' });
+  if (isMissing !== true && obstacle !== 'absent' && obstacle !== 'away') return { code, cause, advice } as const;
+  const { project } = splitSharedVolume(volume);
+  const text = `${advice.text} Nothing starts on an empty volume. If the disk is lost, stop the project, import a backup on another agent, and start it.`;
+  const commands = [sh`mesoctl project stop ${project}`, sh`mesoctl volume import ${volume} FILE --agent AGENT`];
+  return { code, cause, advice: { text, commands: [...advice.commands, ...commands] } } as const;
+}

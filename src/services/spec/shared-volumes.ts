@@ -1,0 +1,30 @@
+/** The names of shared volumes, such as "shop:pgdata", and how tasks mount them. Pure. */
+import type { AppSpec } from './app-spec.js';
+import type { SharedVolumeMount } from './common-spec.js';
+
+type Workload = Pick<AppSpec, 'container' | 'sharedVolumes'>;
+
+export function splitSharedVolume(volume: string): { readonly project: string; readonly name: string } {
+  const at = volume.indexOf(':');
+  return { project: volume.slice(0, at), name: volume.slice(at + 1) };
+}
+
+/** Returns the shared volumes that the workload mounts, each once. */
+export function sharedVolumesOf({ sharedVolumes = [] }: Workload): readonly string[] {
+  return [...new Set(sharedVolumes.map(({ volume }) => volume))];
+}
+
+/** Returns the mount of a shared volume whose path another volume has too. */
+export function findHiddenMount({ container, sharedVolumes }: Workload): SharedVolumeMount | undefined {
+  const normalize = ({ containerPath }: { readonly containerPath: string }) => containerPath.replace(/\/+$/, '');
+  return sharedVolumes?.find((mount) => container?.volumes.some((other) => normalize(other) === normalize(mount)));
+}
+
+/** Returns where a task has the volume in its sandbox. Its other mounts refer to that directory. */
+export function sandboxMountOf({ sharedVolumes = [] }: Workload, volume: string): SharedVolumeMount {
+  const mounts = sharedVolumes.filter((mount) => mount.volume === volume);
+  const [first, second] = mounts;
+  if (first !== undefined && second === undefined && !first.containerPath.startsWith('/')) return first;
+  const mode = mounts.some((mount) => mount.mode === 'RW') ? 'RW' : 'RO';
+  return { volume, containerPath: `shared.${splitSharedVolume(volume).name}`, mode };
+}
