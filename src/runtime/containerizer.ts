@@ -26,6 +26,8 @@ export interface ContainerVolume {
   readonly readOnly: boolean;
   /** Whether `updateVolumes` manages this volume after launch, like the volumes that it attached itself. */
   readonly isDetachable?: boolean | undefined;
+  /** Whether an empty persistent volume stays empty, instead of getting the image's files at its mount point. */
+  readonly isUnfilled?: boolean | undefined;
 }
 
 /** The parent of a nested container. See `ContainerSpec.within`. */

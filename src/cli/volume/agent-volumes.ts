@@ -8,6 +8,7 @@ import { type HttpRequest, type HttpResponse, readBody, sendRequest } from '../.
 import { connectionFailureToError, readResponseError } from '../../client/response-error.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
 import { hasDockerSemantics } from '../../services/api/definitions.js';
+import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 import { volumeInUseError } from '../../views/operations/volumes.js';
 import {
@@ -109,17 +110,17 @@ export class AgentVolumes {
 
   /** Checks that the volume is available, and returns the query that names it and the user of its app. */
   async #prepareTransfer(row: VolumeRow): Promise<URLSearchParams> {
-    const { appId, id, role, state } = row;
+    const { appId, id, owner, role, state } = row;
     const { used_by } = await this.describe(row);
     if (used_by !== undefined) throw volumeInUseError(row, used_by);
     const query = new URLSearchParams({ role, id });
     if (appId === undefined) return query;
     await this.catalog.callServices(async (services, signal) => {
-      const spec = (await services.app(appId, signal))?.spec;
+      const spec = sharedVolumeIn(row) ? owner : (await services.app(appId, signal))?.spec;
       if (spec === undefined) return;
       if (hasDockerSemantics(spec)) query.set('host_user', spec.hostUser || (await services.defaultUser(signal)));
       // The containers of a pod can have different users, so their ids are not translated.
-      else if (spec.pod === undefined) query.set('user', spec.user || (await services.defaultUser(signal)));
+      else if (!('pod' in spec && spec.pod)) query.set('user', spec.user || (await services.defaultUser(signal)));
     });
     if (state === 'orphaned') query.set('presumed', 'true');
     return query;

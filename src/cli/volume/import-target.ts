@@ -1,8 +1,10 @@
 /** Chooses the volume that an import fills. With `--agent`, it has the scheduler create one if necessary. */
+
 import { MesoError } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
 import { sh } from '../../base/text/shell-word.js';
 import { type AppSpec, persistentVolumesOf, volumeMountPathOf } from '../../services/api/definitions.js';
+import { outlivesApp } from '../../services/api/records/reservations.js';
 import { appDisplayName, findAppAndInstance } from '../../views/fields/services/app-name.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 import { volumeInUseError } from '../../views/operations/volumes.js';
@@ -13,6 +15,7 @@ import {
   hasPath,
   isCurrent,
   isOfInstance,
+  parseSharedReference,
   requireOne,
   splitVolumeReference,
 } from './volume-reference.js';
@@ -43,13 +46,8 @@ export async function withImportTarget<T>(
     const row = chooseExisting(agentName === undefined ? matches : await catalog.find(reference, agentName), reference);
     return fill({ row, agent: await AgentVolumes.of(row, catalog) });
   }
-  const { path, target } = splitVolumeReference(reference);
-  const { app, instance } = findAppAndInstance(
-    await catalog.callServices((services, timeout) => services.apps(timeout)),
-    target,
-  );
-  const volumeName = chooseVolumeName(app.spec, path);
-  const readRows = async () => (await catalog.ofApp(app.id)).filter(({ name }) => name === volumeName);
+  const { appId, instance, volumeName } = await resolveMovedVolume(reference, matches, catalog);
+  const readRows = async () => (await catalog.ofApp(appId)).filter(({ name }) => name === volumeName);
   const agent = await AgentVolumes.find(agentName, catalog);
   const { existing, replaced } = planMove(await readRows(), { agentId: agent.agentId, instance, reference });
   if (replaced?.state === 'in-use') throw volumeInUseError(replaced);
@@ -58,10 +56,10 @@ export async function withImportTarget<T>(
   await agent.list();
   const request = { agentId: agent.agentId, insteadOf: replaced?.instanceId };
   const instanceId = await catalog.callServices((services, timeout) =>
-    services.createReservation(app.id, request, timeout),
+    services.createReservation(appId, request, timeout),
   );
   try {
-    await untilCreated(catalog, { appId: app.id, instanceId, host: agent.host }, signal);
+    await untilCreated(catalog, { appId, instanceId, host: agent.host }, signal);
     return await fill({
       row: requireOne(
         (await readRows()).filter((row) => row.instanceId === instanceId),
@@ -73,10 +71,24 @@ export async function withImportTarget<T>(
   } catch (error) {
     // If this fails too, the volume stays listed as importing, and the next import reuses it.
     await catalog
-      .callServices((services, timeout) => services.wipe(app.id, instanceId, timeout))
+      .callServices((services, timeout) =>
+        services.wipe(outlivesApp({ appId }) ? undefined : appId, instanceId, timeout),
+      )
       .catch(() => undefined);
     throw error;
   }
+}
+
+/** A shared volume may have no copy yet, if the import is to create its first. */
+async function resolveMovedVolume(reference: string, matches: readonly VolumeRow[], catalog: VolumeCatalog) {
+  const { path, target } = splitVolumeReference(reference);
+  const apps = await catalog.callServices((services, timeout) => services.apps(timeout));
+  const shared = parseSharedReference(reference);
+  const isNew = matches.length === 0 && !apps.some(({ id }) => id === target || id.endsWith(`/${target}`));
+  if (shared !== undefined && (isNew || matches.some(({ appId }) => appId === shared.appId)))
+    return { ...shared, volumeName: splitVolumeReference(shared.appId).path };
+  const { app, instance } = findAppAndInstance(apps, target);
+  return { appId: app.id, instance, volumeName: chooseVolumeName(app.spec, path) };
 }
 
 /** An import never overwrites an orphan, which may be the only copy of its data. */
@@ -140,9 +152,11 @@ async function untilCreated(
   for (let waitedMs = 0; waitedMs < CREATE_TIMEOUT_MS; waitedMs += POLL_MS) {
     await pause(POLL_MS, signal);
     signal.throwIfAborted();
-    const report = await catalog.callServices((services, timeout) => services.app(appId, timeout));
-    const { reason, state = 'deleted' } = report?.reservations?.find((one) => one.instanceId === instanceId) ?? {};
-    if (state === 'created') return;
+    const all = outlivesApp({ appId })
+      ? await catalog.ofApp(appId)
+      : (await catalog.callServices((services, timeout) => services.app(appId, timeout)))?.reservations;
+    const { reason, state = 'deleted' } = all?.find((one) => one.instanceId === instanceId) ?? {};
+    if (state === 'created' || state === 'importing') return;
     if (state !== 'creating') throw new MesoError('REFUSED', `${failure}: ${reason ?? `the reservation is ${state}`}`);
   }
   throw new MesoError('TIMEOUT', `${failure}: the agent has not confirmed them`, {

@@ -1,4 +1,5 @@
 /** Implements `volume import`. */
+
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import type { Readable } from 'node:stream';
@@ -6,6 +7,7 @@ import { MesoError } from '../../base/error.js';
 import { formatBytes, formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { describeSystemError } from '../../runtime/util/system-error.js';
+import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import { instanceReference, type VolumeRow, volumeToJson } from '../../views/fields/services/volume-rows.js';
 import { TRANSFER_IDLE_TIMEOUT_MS, type VolumeImportResult } from '../../wire/volume-transfer.js';
 import { type ImportTarget, withImportTarget } from './import-target.js';
@@ -88,7 +90,12 @@ async function handOverToApp(
         `The move is not finished: the instance also has ${others.join(', ')}. Add --finish to the last import.`,
       ],
     };
-  const messages = [`The instance is now ${instanceReference(row)}, and starts on ${row.host} with this data.`];
+  const shared = sharedVolumeIn(row);
+  const messages = [
+    shared === undefined
+      ? `The instance is now ${instanceReference(row)}, and starts on ${row.host} with this data.`
+      : `${shared} is now on ${row.host}. Its services start there once all their volumes are on that agent.`,
+  ];
   if (replaced !== undefined && replaced.state !== 'lost')
     messages.push(
       `The old data stays on ${replaced.host} until you run: ${sh`mesoctl volume delete ${instanceReference(replaced)}`}`,

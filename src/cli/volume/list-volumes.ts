@@ -3,6 +3,7 @@
 import { MesoError } from '../../base/error.js';
 import { formatBytes, formatMegabytes, formatPercent } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import { detailFields } from '../../views/fields/details/details.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
 import { sortVolumes, VOLUME_COLUMNS, type VolumeRow, volumeToJson } from '../../views/fields/services/volume-rows.js';
@@ -77,7 +78,7 @@ async function readUsage(row: VolumeRow, catalog: VolumeCatalog): Promise<Volume
 
 function formatVolume(row: VolumeRow, { directory, error, size_bytes, used_by, usedBytes }: VolumeUsage): string {
   const fields = detailFields([
-    ['App', row.appId && appDisplayName(row.appId)],
+    [sharedVolumeIn(row) ? 'Shared as' : 'App', row.appId && appDisplayName(row.appId)],
     ['Instance', row.instanceId],
     ['Path', row.path],
     ['Size', row.size === undefined ? undefined : formatMegabytes(row.size)],

@@ -1,6 +1,8 @@
-/** Resolves `APP[/INSTANCE][:PATH]` and persistence ids to volumes. Pure. */
+/** Resolves `APP[/INSTANCE][:PATH]`, `PROJECT[:VOLUME[/COPY]]` and persistence ids to volumes. Pure. */
+
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
+import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import { findAppAndInstance, instanceUuid } from '../../views/fields/services/app-name.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 
@@ -17,10 +19,21 @@ export function splitVolumeReference(reference: string): {
     : { target: reference.slice(0, at), path: reference.slice(at + 1) };
 }
 
+/** Reads a reference as the name of a shared volume. `appId` is what its rows have. */
+export function parseSharedReference(reference: string) {
+  const [, name, instance] = /^\/?([^/:]+:[^/:]+)(?:\/([^/]+))?$/.exec(reference) ?? [];
+  return name === undefined ? undefined : { appId: `/${name}`, instance };
+}
+
 /** Returns all volumes that a reference matches. Throws AMBIGUOUS if it matches several apps. */
 export function matchVolumes(rows: readonly VolumeRow[], reference: string): readonly VolumeRow[] {
   const byId = rows.filter(({ id }) => id === reference);
   if (byId.length > 0) return byId;
+  const shared = parseSharedReference(reference);
+  const copies = rows.filter((row) => row.appId === shared?.appId && shared && isOfInstance(row, shared.instance));
+  if (copies.length > 0) return copies;
+  const ofProject = rows.filter((row) => sharedVolumeIn(row)?.startsWith(`${reference}:`));
+  if (ofProject.length > 0) return [...ofProject, ...rows.filter(({ appId }) => appId?.startsWith(`/${reference}/`))];
   const { path, target } = splitVolumeReference(reference);
   const apps = [...new Set(rows.flatMap(({ appId }) => appId ?? []))].map((id) => ({ id }));
   try {

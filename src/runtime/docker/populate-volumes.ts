@@ -23,7 +23,9 @@ export async function populateVolumes(
   { HostConfig, Image, Labels }: EngineContainerConfig,
 ): Promise<void> {
   // A subdirectory is left out, because a task could replace it with a link.
-  const pending = new Set(volumes.map(({ source }) => posix.resolve(source)));
+  const pending = new Set(
+    volumes.flatMap(({ isUnfilled, source }) => (isUnfilled === true ? [] : posix.resolve(source))),
+  );
   const Mounts: EngineMount[] = [];
   for (const { Source: device = '', Target } of HostConfig.Mounts ?? []) {
     if (isAtOrBelow(Target, SANDBOX_PATH_IN_CONTAINER) || !pending.delete(device)) continue;

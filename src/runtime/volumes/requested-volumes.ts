@@ -115,7 +115,14 @@ function directoryOf(
   if (volume === undefined) return { source: sandboxDir, inside, readOnly };
   const rest = inside.slice(volume.containerPath.length + 1);
   // The trailing `/.` follows a link that the operator configured as the disk root.
-  return { source: `${volume.source}/.`, inside: rest, readOnly: readOnly || volume.readOnly, isPersistent: true };
+  const { isUnfilled } = volume;
+  return {
+    source: `${volume.source}/.`,
+    inside: rest,
+    readOnly: readOnly || volume.readOnly,
+    isPersistent: true,
+    isUnfilled,
+  };
 }
 
 function accept<T>(value: T | Rejection): T {

@@ -77,7 +77,8 @@ export function planVolumeMounts(
         if (volume.isSecret === true) return { inside: '', ...step, isSecret: true, nests };
         if (docker === undefined) return { inside: '', ...step };
         // A driver may have mounted a read-only file system.
-        const populates = volume.isPersistent ?? (volume.isDriverVolume === true && !volume.readOnly);
+        const populates =
+          volume.isUnfilled !== true && (volume.isPersistent ?? (volume.isDriverVolume === true && !volume.readOnly));
         return { inside: '', ...step, populates, nests };
       }),
   };

@@ -191,7 +191,9 @@ export interface VolumesReport {
 }
 
 export interface VolumeReport
-  extends Pick<ReservationStatus, 'appId' | 'instanceId' | 'role' | 'obstacle' | 'reason' | 'insteadOf'> {
+  extends Pick<ReservationStatus, 'appId' | 'instanceId' | 'role' | 'obstacle' | 'reason' | 'insteadOf' | 'isKept'> {
+  /** Shared volumes only: whom the services run as, which decides how transfers translate the owners of files. */
+  readonly owner?: Pick<AppSpec, 'hostUser' | 'imageSemantics' | 'user'> | undefined;
   /** True if the volume dates from before a restored snapshot, and another copy may be newer. An import ends that. */
   readonly mayBeOutdated?: true | undefined;
   /** The persistence id. */

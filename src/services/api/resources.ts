@@ -164,7 +164,10 @@ export const jobResource = jobSummary
 export const volumeResource = z
   .object({
     id: text('The persistence id. It contains `#`, which a URL must escape.'),
-    app: text('The name of the app for which it was created.'),
+    name: text(
+      'The name of a shared volume, such as `shop:pgdata`. Routes accept it as the id of its current copy.',
+    ).optional(),
+    app: text('The name of the app for which it was created, or the project of a shared volume.'),
     instance: text('The id of its instance, with which the ids of its tasks begin.'),
     role,
     agent_id: text('The agent that has the data.'),
@@ -186,7 +189,7 @@ export const volumeResource = z
       ])
       .describe('The state that `mesoctl volume list` shows.'),
   })
-  .meta({ id: 'Volume', description: 'A persistent volume of one instance.' });
+  .meta({ id: 'Volume', description: 'A persistent volume of one instance, or a copy of a shared volume.' });
 
 export const pageOf = <Item extends z.ZodType>(item: Item, noun: string) =>
   z

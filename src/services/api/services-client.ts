@@ -177,9 +177,13 @@ export class ServicesClient {
     return (info as { readonly marathon_config: { readonly mesos_user: string } }).marathon_config.mesos_user;
   }
 
-  /** Kills the instance and deletes its persistent volumes. */
-  async wipe(id: string, instanceId: string, signal: AbortSignal): Promise<void> {
-    const path = `/v2/apps${pathOf(id)}/tasks/${encodeURIComponent(instanceId)}?wipe=true`;
+  /** Kills the instance and deletes its persistent volumes. `id` is undefined for a reservation that outlives its app. */
+  async wipe(id: string | undefined, instanceId: string, signal: AbortSignal): Promise<void> {
+    const instance = encodeURIComponent(instanceId);
+    const path =
+      id === undefined
+        ? `/mesoctl/v1/volumes/reservations/${instance}`
+        : `/v2/apps${pathOf(id)}/tasks/${instance}?wipe=true`;
     await this.#request({ path, method: 'DELETE' }, signal);
   }
 

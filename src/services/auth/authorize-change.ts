@@ -15,6 +15,7 @@ import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
 import type { AppChange, GroupChange, ServicesChange } from '../core/protocol/protocol.js';
 import { isRolloutHalted } from '../core/rollouts/rollouts.js';
 import { isReservationRetained } from '../core/state/reservation-index.js';
+import { findImportableVolume } from '../core/state/volume-sets.js';
 import { parentGroupId } from '../spec/app-id.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import type { RolesByGroupId } from './group-roles.js';
@@ -84,7 +85,9 @@ class AppChecks {
       case 'apps':
         return this.#define(change);
       case 'kill':
-        return change.wipe ? ids.map((id) => this.#destroyVolumes(id)) : [];
+        return change.wipe
+          ? [...ids.map((id) => this.#destroyVolumes(id)), ...this.#destroyKeptVolumes(change.instances)]
+          : [];
       case 'cancel':
         return change.force ? [] : this.#revert(view.deployments.get(change.deploymentId));
       case 'delete-orphan':
@@ -95,7 +98,16 @@ class AppChecks {
       case 'create-reservation':
       case 'finish-import': {
         const app = view.apps.get(change.appId);
-        return [app && permissions.whyNotRun(app.spec)];
+        const shared = findImportableVolume(view, change.appId);
+        const users = [
+          ...(app === undefined ? [] : [app.spec]),
+          ...(shared?.set?.apps ?? []),
+          ...(shared?.set?.jobs ?? []),
+        ];
+        return [
+          shared && permissions.whyNotCreateVolumes(shared.role),
+          ...users.map((one) => permissions.whyNotRun(one)),
+        ];
       }
       case 'evacuate':
         return [permissions.whyNotDrainAgents()];
@@ -149,6 +161,13 @@ class AppChecks {
     const spec = this.view.apps.get(id)?.spec;
     const reason = spec && this.permissions.whyNotStop(spec);
     return spec === undefined || reason === undefined || this.permissions.maySee(spec) ? reason : ifHidden;
+  }
+
+  #destroyKeptVolumes(instanceIds: readonly string[]): readonly (string | undefined)[] {
+    const kept = this.view
+      .allReservations()
+      .filter(({ instanceId, isKept }) => isKept && instanceIds.includes(instanceId));
+    return kept.map(({ role }) => this.permissions.whyNotDestroyVolumes(role));
   }
 
   #destroyVolumes(id: string): string | undefined {

@@ -157,7 +157,10 @@ export class Permissions {
       return `${this.#name} may not run tasks as root, which capabilities beyond the default set require. Remove them from "cap_add"`;
     if (engineKeys.length > 0 && !mayUseDockerEngine(workload))
       return `Cannot use ${engineKeys.join(' and ')} with host user ${workload.hostUser}: containers of a Docker engine need "hostUser": "root" and the permission to run tasks as root`;
-    if (!isResidentApp(workload)) return undefined;
+    return isResidentApp(workload) ? this.whyNotCreateVolumes(role) : undefined;
+  }
+
+  whyNotCreateVolumes(role: string): string | undefined {
     return this.#whyNot(['reserve_resources', 'create_volumes'], { value: role }, `create volumes in role ${role}`);
   }
 

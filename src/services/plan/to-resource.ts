@@ -5,6 +5,7 @@ import { formatFailedCheckCause } from '../api/messages/failed-check.js';
 import { formatContainerTaskId, parseTaskId } from '../api/records/instance-id.js';
 import { type EndedTask, findContainerStatus, type Instance, type InstancePhase } from '../api/records/instances.js';
 import { isRunFinished, type Run, type RunMember, type RunState } from '../api/records/jobs.js';
+import { sharedVolumeIn } from '../api/records/reservations.js';
 import type { AppReport, InstanceReport, JobReport, RunMembersPage, RunReport, VolumeReport } from '../api/reports.js';
 import type {
   AppResource,
@@ -17,6 +18,7 @@ import type {
   VolumeResource,
 } from '../api/resources.js';
 import { toNativeDocument } from '../spec/native/print-document.js';
+import { splitSharedVolume } from '../spec/shared-volumes.js';
 
 type TaskState = TaskResource['state'];
 
@@ -180,7 +182,9 @@ export function toMemberTask(member: Omit<RunMember, 'index'> & Pick<Run, 'index
 
 export function toVolumeResource(report: VolumeReport): VolumeResource {
   const { agentId, appId, host, id, instanceId, path, role, size, state } = report;
-  return { id, app: appId.slice(1), instance: instanceId, role, agent_id: agentId, host, path, size_mb: size, state };
+  const name = sharedVolumeIn(report);
+  const app = name === undefined ? appId.slice(1) : splitSharedVolume(name).project;
+  return { id, name, app, instance: instanceId, role, agent_id: agentId, host, path, size_mb: size, state };
 }
 
 function toTime(unixMs: number | undefined): string | undefined {

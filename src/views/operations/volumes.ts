@@ -5,7 +5,7 @@ import { MesoError } from '../../base/error.js';
 import { formatMegabytes } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { withinTimeout } from '../../client/within-timeout.js';
-import { reservingFrameworkOf } from '../../services/api/records/reservations.js';
+import { outlivesApp, reservingFrameworkOf, sharedVolumeIn } from '../../services/api/records/reservations.js';
 import type { VolumesReport } from '../../services/api/reports.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
 import type * as master from '../../wire/gen/master.js';
@@ -75,8 +75,10 @@ function volumesOfAgent({
 }
 
 export function volumeInUseError({ appId, reference, state }: VolumeRow, user = 'a task'): MesoError {
+  const [project] = sharedVolumeIn({ appId })?.split(':') ?? [];
+  const stop = project === undefined ? sh`app scale ${appDisplayName(appId ?? '')} 0` : sh`project stop ${project}`;
   return new MesoError('REFUSED', `the volume ${reference} is in use by ${user}`, {
-    suggestions: appId === undefined || state !== 'in-use' ? [] : [sh`mesoctl app scale ${appDisplayName(appId)} 0`],
+    suggestions: appId === undefined || state !== 'in-use' ? [] : [`mesoctl ${stop}`],
   });
 }
 
@@ -94,7 +96,7 @@ export function volumeDeletionPrompt(first: VolumeRow, rows: readonly VolumeRow[
 }
 
 export async function sendVolumeDeletion(
-  { agentId, appId, id, instanceId, isPartial, resource, state }: VolumeRow,
+  { agentId, appId, id, instanceId, isKept, isPartial, resource, state }: VolumeRow,
   inventory: VolumeInventory,
 ): Promise<void> {
   if (appId === undefined || instanceId === undefined) {
@@ -108,5 +110,7 @@ export async function sendVolumeDeletion(
     const orphan = { agentId, instanceId, volumeId: isPartial === true ? id : undefined };
     await inventory.callServices((services, signal) => services.deleteOrphan(orphan, signal));
   } else if (state !== 'deleting')
-    await inventory.callServices((services, signal) => services.wipe(appId, instanceId, signal));
+    await inventory.callServices((services, signal) =>
+      services.wipe(outlivesApp({ appId, isKept }) ? undefined : appId, instanceId, signal),
+    );
 }

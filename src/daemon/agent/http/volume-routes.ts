@@ -1,5 +1,6 @@
 /** Serves `/volumes`: the agent's persistent volumes, their usage, and their contents as tar streams. See docs/extension-api.md#volumes. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { type Deferred, deferred } from '../../../base/system/deferred.js';
@@ -17,6 +18,7 @@ import {
   volumeKey,
 } from '../../../runtime/volumes/volume.js';
 import { mayActAsRoot } from '../../../security/rules/root-user.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
 import { type AgentVolume, TAR_MEDIA_TYPE, TRANSFER_IDLE_TIMEOUT_MS } from '../../../wire/volume-transfer.js';
 import { findDeniedVolumeAction, mayImportSetuid, VOLUME_ACTIONS, type VolumeAccess } from '../auth/volume-rules.js';
 import type { AgentView } from '../core/model/view.js';
@@ -166,17 +168,27 @@ function findVolume(context: AgentHandlerContext, exchange: Exchange, access: Vo
 
 function knownVolumes({ transfers }: AgentHandlerContext, view: AgentView): readonly KnownVolume[] {
   const users = findVolumeUsers(view);
-  return view.total
-    .persistentVolumes()
-    .toWire()
-    .flatMap((resource) => {
-      const volume = parsePersistentVolume(resource);
-      if (volume === undefined || isRejection(volume)) return [];
-      const activity = transfers.activityOf(volume);
-      const usedBy = activity === undefined ? users.get(volumeKey(volume)) : `a running ${activity}`;
-      const sizeBytes = Math.round((resource.scalar?.value ?? 0) * BYTES_PER_MB);
-      return [{ ...volume, sizeBytes, creator: resource.disk?.persistence?.principal, usedBy }];
-    });
+  const disks = view.total.toWire().filter(({ name }) => name === 'disk');
+  return disks.flatMap((resource) => {
+    const volume = parsePersistentVolume(resource);
+    if (volume === undefined || isRejection(volume)) return [];
+    const activity = transfers.activityOf(volume);
+    const usedBy = activity === undefined ? users.get(volumeKey(volume)) : `a running ${activity}`;
+    const sizeBytes = Math.round(sizeMbOf(resource, disks) * BYTES_PER_MB);
+    return [{ ...volume, sizeBytes, creator: resource.disk?.persistence?.principal, usedBy }];
+  });
+}
+
+/** A shared volume cannot grow, so the plain disk in its labelled reservation counts as part of it. */
+function sizeMbOf(volume: mesos.Resource, disks: readonly mesos.Resource[]): number {
+  const reservationOf = ({ reservations }: mesos.Resource) => reservations?.at(-1);
+  const { labels, role } = (volume.shared && reservationOf(volume)) ?? {};
+  const isAddition = (one: mesos.Resource) =>
+    one.disk === undefined &&
+    reservationOf(one)?.role === role &&
+    isDeepStrictEqual(reservationOf(one)?.labels, labels);
+  const parts = [volume, ...(labels === undefined ? [] : disks.filter(isAddition))];
+  return parts.reduce((sum, { scalar }) => sum + (scalar?.value ?? 0), 0);
 }
 
 function untilAbandoned(exchange: Exchange): AbortSignal {

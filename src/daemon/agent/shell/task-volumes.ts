@@ -3,6 +3,7 @@
  * owner while another task uses it. Task volumes are also attached to running custom executors. See
  * docs/protocol.md#persistent-volumes.
  */
+
 import { posix } from 'node:path';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { isRejection, type Rejection } from '../../../base/rejection.js';
@@ -15,6 +16,7 @@ import { parseVolumeUses, type VolumeUse, volumeDirectory, volumeKey } from '../
 import type { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../wire/task-state.js';
+import { UNFILLED_VOLUME_LABEL } from '../../../wire/volume-transfer.js';
 import type { ExecutorView, TaskView } from '../core/model/view.js';
 import type { LaunchRequest, TaskVolumeRequest } from '../core/protocol.js';
 import { commandOrFrameworkUser } from './container-spec.js';
@@ -59,7 +61,9 @@ export class TaskVolumes {
       launchesWithDockerSemantics({ executor, task }) ? undefined : owner,
       user,
     );
-    if (executor === undefined) return own;
+    const unfilled = task.labels?.labels?.flatMap(({ key, value }) => (key === UNFILLED_VOLUME_LABEL ? [value] : []));
+    if (executor === undefined)
+      return own.map((volume) => (unfilled?.includes(volume.containerPath) ? { ...volume, isUnfilled: true } : volume));
     // As in Mesos, the first task's volumes are attached before the executor starts.
     const ofTask = await this.#acquire(accepted(volumesToAttachForTask(executor, task)), containerId, owner, user);
     return [...own, ...ofTask.map((volume) => ({ ...volume, isDetachable: true }))];

@@ -98,7 +98,7 @@ export function sharedVolumeIn({ appId = '' }: { readonly appId?: string | undef
 }
 
 /** Whether the reservation is retained although no app has its `appId`. */
-export function outlivesApp(reservation: Reservation): boolean {
+export function outlivesApp(reservation: Partial<Pick<Reservation, 'appId' | 'isKept'>>): boolean {
   return reservation.isKept === true || sharedVolumeIn(reservation) !== undefined;
 }
 

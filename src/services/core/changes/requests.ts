@@ -16,7 +16,7 @@ import { beginRollback, forgetFailures, isRolloutHalted, setRollout } from '../r
 import type { AppEntry } from '../state/app-entry.js';
 import { isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
-import { releaseReservation } from '../volumes/reservations.js';
+import { isVolumeMounted, releaseReservation } from '../volumes/reservations.js';
 import { createReservation, deleteOrphan, finishImport } from '../volumes/volume-requests.js';
 import { changeApps } from './changes.js';
 import { buildAppRevertChanges, buildGroupRevertChanges } from './revert.js';
@@ -87,6 +87,11 @@ function killInstances(
     if (instance === undefined && reservation === undefined) return { type: 'unknown', what: id };
     if (instance !== undefined) instances.push(instance);
     if (reservation !== undefined) wiped.push(reservation);
+  }
+  const mounted = wiped.find((one) => one.state === 'created' && isVolumeMounted(context, one));
+  if (mounted !== undefined) {
+    const message = `cannot delete ${mounted.appId.slice(1)}: a task uses it. Stop its project first`;
+    return { type: 'refused', status: 409, message };
   }
   let answer: AppChangeResult = { type: 'done' };
   if (change.scale) {

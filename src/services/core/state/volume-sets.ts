@@ -61,11 +61,12 @@ export function findImportableVolume(view: Pick<ServicesView, 'allReservations' 
   const sources = view.allReservations().flatMap((one) => {
     const own = projectNameOf(one.appId) === projectName ? one.volumes : undefined;
     const size = one.appId === appId ? one.size : own?.find(({ containerPath }) => containerPath === name)?.size;
-    return size === undefined || needsUnreserve(one) ? [] : { role: one.role, size };
+    return size === undefined || needsUnreserve(one) ? [] : { role: one.role, size, isCopy: one.appId === appId };
   });
   const role = project === undefined ? sources[0]?.role : declaredSpecOf(project).role;
   const size = Math.max(set?.volumes.get(volume) ?? 0, ...sources.map((one) => (one.role === role ? one.size : 0)));
-  return role === undefined || size === 0 ? undefined : { role, size, set };
+  const isForeign = sources.some((one) => one.isCopy && one.role !== role);
+  return role === undefined || size === 0 || isForeign ? undefined : { role, size, set };
 }
 
 export function isVolumeUnfilled(projects: ServicesView['projects'], volume: string): boolean {

@@ -9,7 +9,7 @@ import { hasDockerSemantics, hasPersistentVolumes, persistentVolumesOf } from '.
 import type { RunSpec } from '../../spec/job-spec.js';
 import { MAX_PROJECT_VOLUMES, type ProjectSpec, projectNameOf } from '../../spec/project-spec.js';
 import { findHiddenMount, sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
-import { hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
+import { hasCurrentData, isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { declaredSpecOf, findVolumeSet, type VolumeSet, volumeSetsOf } from '../state/volume-sets.js';
 
@@ -36,7 +36,7 @@ export function findMountConflict(state: ServicesState, workload: AppSpec | RunS
 
 export function* findReleaseConflicts(state: ServicesState, spec: ProjectSpec): Iterable<string | undefined> {
   const sets = volumeSetsOf(spec);
-  const stored = state.reservations.ofProject(spec.name).filter(isReservationRetained);
+  const stored = state.reservations.ofProject(spec.name).filter((one) => !needsUnreserve(one));
   const names = new Set(sets.flatMap(({ volumes }) => [...volumes.keys()].map((volume) => `/${volume}`)));
   for (const { appId, role } of stored.filter(({ size }) => size !== undefined)) {
     if (role !== spec.role && names.has(appId))
@@ -49,7 +49,9 @@ export function* findReleaseConflicts(state: ServicesState, spec: ProjectSpec): 
     yield findHostUserConflict([...volumes.keys()].join(' and '), [...apps, ...jobs]);
     yield findAgentConflict(state, [...volumes.keys()], apps);
   }
-  const own = stored.filter((one) => one.role === spec.role && one.size === undefined && hasCurrentData(one));
+  const own = stored.filter(
+    (one) => one.role === spec.role && one.size === undefined && hasCurrentData(one) && one.state !== 'lost',
+  );
   for (const name of Object.keys(spec.volumes)) yield findStrandedData(state, spec, name, own);
 }
 
@@ -110,9 +112,11 @@ function findStrandedData(state: ServicesState, spec: ProjectSpec, name: string,
   const source = holders.find(({ appId }) => !users.includes(appId));
   if (source === undefined || (isShared ? copy !== undefined : !hasEmptyUser)) return undefined;
   const app = source.appId.slice(1);
+  // Commands take a relative name for the end of an app's id first.
+  const target = [...state.apps.keys()].some((id) => id.endsWith(`/${spec.name}`)) ? `/${volume}` : volume;
   const commands = [
     ...(state.instancesOf(source.appId).size > 0 ? [sh`mesoctl app scale ${app} 0`] : []),
-    moveCommand(`${referenceTo(source)}:${name}`, volume, source.place.host),
+    moveCommand(`${referenceTo(source)}:${name}`, target, source.place.host),
   ];
   const next = isShared ? 'deploy again' : 'deploy without "per_instance"';
   return `the data of the volume "${name}" belongs to an instance of ${app}, so the release would start on an empty volume. Move it into a shared volume, and ${next}: ${commands.join(' && ')}`;

@@ -20,12 +20,11 @@ import {
 } from '../../placement/reserved-resources.js';
 import { requeueInstance } from '../instances/instances.js';
 import type { ServicesEvent } from '../protocol/protocol.js';
-import { hasCurrentData, holdsData, isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
+import { holdsData, isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
-import { findUsedVolumes } from '../state/volume-users.js';
 import type { ReservationHandler, ServicesContext } from '../step/context.js';
 import { ReservationResizer } from './reservation-resizer.js';
-import { deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
+import { deleteReservationRecord, isVolumeMounted, putReservation, requestNewOffers } from './reservations.js';
 import { AGENT_RETURN_MS, reviewRestoredReservations } from './restored-reservations.js';
 import { SharedVolumeReconciler } from './shared-volume-reconciler.js';
 import { awaitsImportOffer, reserveForImport } from './volume-requests.js';
@@ -98,7 +97,7 @@ export class ReservationReconciler implements ReservationHandler {
     const { instanceId, mayBeSplit, place } = reservation;
     const isInUse =
       reservation.state === 'released' &&
-      (context.state.instance(instanceId) !== undefined || isMounted(context, reservation));
+      (context.state.instance(instanceId) !== undefined || isVolumeMounted(context, reservation));
     if (isInUse || !isInventoryConfirmed(context.state.agents.get(place.agentId))) return;
     if (!this.#claimAttempt(context, `${instanceId} without offer`, resources)) return;
     if (mayBeSplit !== true) putReservation(context, { ...reservation, mayBeSplit: true });
@@ -152,7 +151,7 @@ export class ReservationReconciler implements ReservationHandler {
       handleOfferedVolumes(context, reservation, offer);
     if (
       !needsUnreserve(reservation) ||
-      isMounted(context, reservation) ||
+      isVolumeMounted(context, reservation) ||
       isPartlyOffered(reservation, resources) ||
       !this.#claimAttempt(context, id, resources)
     )
@@ -271,12 +270,6 @@ function deletedResourcesOf({ state }: ServicesContext, reservation: Reservation
 /** Whether a kept reservation holds more than its volumes. */
 function needsTrim({ state }: ServicesContext, reservation: Reservation): boolean {
   return reservation.isKept === true && state.inventory.of(reservation)?.resources.every(isVolume) === false;
-}
-
-/** A shared volume is offered while tasks use it, but it cannot be destroyed then. */
-function isMounted({ options, state }: ServicesContext, reservation: Reservation): boolean {
-  if (sharedVolumeIn(reservation) === undefined || !hasCurrentData(reservation)) return false;
-  return findUsedVolumes(state, options.jobs?.view)(reservation);
 }
 
 /** Whether the record of a failed or released reservation can be dropped without leaving an orphan on a listed agent. */

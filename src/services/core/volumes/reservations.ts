@@ -9,10 +9,11 @@
 import { assertPresent } from '../../../base/assert.js';
 import { formatInstanceId } from '../../api/records/instance-id.js';
 import type { Instance, InstancePlacement } from '../../api/records/instances.js';
-import { outlivesApp, type Reservation } from '../../api/records/reservations.js';
+import { outlivesApp, type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { stopInstance } from '../instances/instances.js';
-import { holdsData, needsUnreserve } from '../state/reservation-index.js';
+import { hasCurrentData, holdsData, needsUnreserve } from '../state/reservation-index.js';
+import { findUsedVolumes } from '../state/volume-users.js';
 import type { ServicesContext } from '../step/context.js';
 
 /** How long a released reservation waits for an agent that has left the cluster. If the agent returns later, it is an orphan. */
@@ -117,4 +118,10 @@ export function keepReservation(context: ServicesContext, reservation: Reservati
   if (!holdsData(reservation)) releaseReservation(context, reservation);
   else if (!needsUnreserve(reservation))
     putReservation(context, { ...reservation, isKept: true, isSpare: true, usedUntil, releasedVolumes: undefined });
+}
+
+/** A shared volume is offered while tasks use it, but it cannot be destroyed then. */
+export function isVolumeMounted({ options, state }: ServicesContext, reservation: Reservation): boolean {
+  if (sharedVolumeIn(reservation) === undefined || !hasCurrentData(reservation)) return false;
+  return findUsedVolumes(state, options.jobs?.view)(reservation);
 }

@@ -23,9 +23,14 @@ import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { agentBlockingReason, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { findImportableVolume } from '../state/volume-sets.js';
-import { findUsedVolumes } from '../state/volume-users.js';
 import type { ServicesContext } from '../step/context.js';
-import { newReservation, putReservation, releaseReservation, requestNewOffers } from './reservations.js';
+import {
+  isVolumeMounted,
+  newReservation,
+  putReservation,
+  releaseReservation,
+  requestNewOffers,
+} from './reservations.js';
 import { createSharedVolume, findAgentMismatch, findSetShortage } from './shared-volume-placement.js';
 
 type Request<Type> = Extract<ServicesChange, { readonly type: Type }>;
@@ -224,7 +229,7 @@ export function finishImport(
     return refuse(
       `cannot finish the import: a task of ${replaced.instanceId} may be using its volumes. Scale ${appId} to 0 first`,
     );
-  if (replaced?.state === 'created' && findUsedVolumes(state, context.options.jobs?.view)(replaced))
+  if (replaced?.state === 'created' && isVolumeMounted(context, replaced))
     return refuse(`cannot finish the import: a task may be using ${shared}. Stop its project first`);
   preferReservation(context, reservation, replaced);
   requestNewOffers(context, appId);

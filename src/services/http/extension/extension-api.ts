@@ -24,7 +24,7 @@ import { listProblems } from './problems.js';
 import { listQueue } from './queue.js';
 import { listRoutes } from './routes.js';
 import { listSecretUses } from './secrets.js';
-import { createReservation, deleteOrphan, finishImport, listVolumes } from './volumes.js';
+import { createReservation, deleteOrphan, deleteReservation, finishImport, listVolumes } from './volumes.js';
 
 const ACTIONS = ['promote', 'pause', 'resume', 'abort'] as const;
 
@@ -37,7 +37,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^rollouts\/(.+)$/, { post: (request, id) => controlRollout(request, absoluteId(id)) }],
   [/^evacuations\/([^/]+)$/, { get: showEvacuation, post: controlEvacuation }],
   [/^volumes$/, { get: listVolumes }],
-  [/^volumes\/reservations\/(.+)$/, { post: createReservation }],
+  [/^volumes\/reservations\/(.+)$/, { post: createReservation, delete: deleteReservation }],
   [/^volumes\/imports\/(.+)$/, { post: finishImport }],
   [/^volumes\/orphans\/([^/]+)\/([^/]+)$/, { delete: deleteOrphan }],
   [/^problems$/, { get: listProblems }],

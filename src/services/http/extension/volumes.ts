@@ -1,12 +1,16 @@
 /** The routes below `/mesoctl/v1/volumes`. Volume data never passes through the scheduler; clients transfer it with the agents. */
 
-import type { ReservationStatus } from '../../api/records/reservations.js';
+import { outlivesApp, type ReservationStatus, sharedVolumeIn } from '../../api/records/reservations.js';
 import type { VolumeReport, VolumesReport } from '../../api/reports.js';
 import type { ServicesView } from '../../core/model/view.js';
 import type { ServicesChange } from '../../core/protocol/protocol.js';
+import { findImportableVolume, findVolumeSet } from '../../core/state/volume-sets.js';
+import { findUsedVolumes } from '../../core/state/volume-users.js';
 import { absoluteId } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { persistentVolumesOf, volumeMountPathOf } from '../../spec/app-traits.js';
+import { projectNameOf } from '../../spec/project-spec.js';
+import { splitSharedVolume } from '../../spec/shared-volumes.js';
 import type { ApiRequest } from '../api-request.js';
 import { change } from '../change.js';
 import { forEachInTimeSlices } from '../in-slices.js';
@@ -18,13 +22,14 @@ export async function listVolumes(request: ApiRequest): Promise<Reply> {
 }
 
 /** Returns the volumes that the caller may see. */
-export async function collectVolumes({ permissions, services: { view } }: ApiRequest): Promise<VolumeReport[]> {
+export async function collectVolumes({ permissions, services: { jobs, view } }: ApiRequest): Promise<VolumeReport[]> {
+  const isMounted = findUsedVolumes(view, jobs);
   const volumes: VolumeReport[] = [];
   const orphans = view.orphans();
   const orphanedIds = new Set(orphans.flatMap((one) => (one.isPartial ? one.volumes.map(({ id }) => id) : [])));
   await forEachInTimeSlices(view.allReservations(), (reservation) => {
     if (permissions.maySee(specOf(view, reservation) ?? reservation))
-      volumes.push(...describeReservation(view, reservation).filter(({ id }) => !orphanedIds.has(id)));
+      volumes.push(...describeReservation(view, reservation, isMounted).filter(({ id }) => !orphanedIds.has(id)));
   });
   for (const orphan of orphans.filter((one) => permissions.maySee(one))) {
     const { agentId, appId, host, instanceId, isPartial, role } = orphan;
@@ -37,8 +42,12 @@ export async function collectVolumes({ permissions, services: { view } }: ApiReq
   return volumes;
 }
 
-function describeReservation(view: ServicesView, reservation: ReservationStatus): readonly VolumeReport[] {
-  const { appId, instanceId, insteadOf, obstacle, place, reason, role } = reservation;
+function describeReservation(
+  view: ServicesView,
+  reservation: ReservationStatus,
+  isMounted: (copy: ReservationStatus) => boolean,
+): readonly VolumeReport[] {
+  const { appId, instanceId, insteadOf, isKept, obstacle, place, reason, role } = reservation;
   const { agentId, host } = place;
   const spec = specOf(view, reservation);
   const common = {
@@ -51,8 +60,19 @@ function describeReservation(view: ServicesView, reservation: ReservationStatus)
     obstacle,
     reason,
     insteadOf,
+    isKept,
     mayBeOutdated: (reservation.restoreHold?.otherCopies.length ?? 0) > 0 || undefined,
   };
+  const shared = sharedVolumeIn(reservation);
+  if (shared !== undefined) {
+    const { name } = splitSharedVolume(shared);
+    const state = common.state === 'spare' && isMounted(reservation) ? 'in-use' : common.state;
+    const id = place.volumes?.[0]?.id ?? (state === 'deleting' ? undefined : instanceId);
+    const { size } = reservation;
+    return id === undefined
+      ? []
+      : [{ ...common, id, name, path: name, size, state, owner: ownerOf(view, shared, role) }];
+  }
   // The placement lacks the volumes that were added since the last task started.
   const names = new Map(
     [...(place.volumes ?? []), ...(reservation.volumes ?? [])].map((one) => [one.id, one.containerPath]),
@@ -63,6 +83,18 @@ function describeReservation(view: ServicesView, reservation: ReservationStatus)
     const size = reservation.volumes?.find((volume) => volume.id === id)?.size ?? defined?.persistent.size;
     return { ...common, id, name, path: spec === undefined ? name : volumeMountPathOf(spec, name), size };
   });
+}
+
+/** Returns the user settings of a service that mounts the shared volume, or whose volume of that name is to move into it. */
+function ownerOf(view: ServicesView, volume: string, role: string): VolumeReport['owner'] {
+  const { name, project } = splitSharedVolume(volume);
+  const { apps = [], jobs = [] } = findVolumeSet(view.projects.get(project), volume) ?? {};
+  const isSource = (spec: AppSpec) =>
+    projectNameOf(spec.id) === project && persistentVolumesOf(spec).some(({ containerPath }) => containerPath === name);
+  const user = apps[0] ?? jobs[0] ?? Array.from(view.apps.values(), ({ spec }) => spec).find(isSource);
+  return user?.role === role
+    ? { imageSemantics: user.imageSemantics, hostUser: user.hostUser, user: user.user }
+    : undefined;
 }
 
 /** Returns the definition of the reservation's app, unless the app id now belongs to another role. */
@@ -100,6 +132,16 @@ export async function finishImport(request: ApiRequest, id: string): Promise<Rep
   return changeApp(request, { type: 'finish-import', appId: absoluteId(id), instanceId, insteadOf, volume, isPartial });
 }
 
+/** Deletes the volumes of a reservation that has no app: a copy of a shared volume, or what a service has left. */
+export function deleteReservation(request: ApiRequest, instanceId: string): Promise<Reply> {
+  return change(request, (view) => {
+    const found = view.allReservations().find((one) => one.instanceId === instanceId && outlivesApp(one));
+    if (found === undefined || !request.permissions.maySee(found))
+      return new ErrorReply(404, `No project has the reservation ${instanceId}`);
+    return { type: 'kill', instances: [instanceId], scale: false, wipe: true, force: false };
+  });
+}
+
 export function deleteOrphan(request: ApiRequest, agentId: string, instanceId: string): Promise<Reply> {
   const { permissions, query } = request;
   return change(request, (view) => {
@@ -117,8 +159,8 @@ export function deleteOrphan(request: ApiRequest, agentId: string, instanceId: s
 
 function changeApp(request: ApiRequest, planned: ServicesChange & { readonly appId: string }): Promise<Reply> {
   return change(request, (view) => {
-    const app = view.apps.get(planned.appId);
-    return app === undefined || !request.permissions.maySee(app.spec) ? appNotFoundReply(planned.appId) : planned;
+    const owner = view.apps.get(planned.appId)?.spec ?? findImportableVolume(view, planned.appId);
+    return owner === undefined || !request.permissions.maySee(owner) ? appNotFoundReply(planned.appId) : planned;
   });
 }
 
@@ -138,4 +180,10 @@ async function readStrings(
     others.push(value);
   }
   return [first, ...others];
+}
+
+/** Finds a volume by its persistence id, or the current copy of a shared volume by its name. */
+export function findVolume({ services }: ApiRequest, volumes: readonly VolumeReport[], name: string) {
+  const current = name.includes(':') ? services.view.sharedVolumeOf(name).current : undefined;
+  return volumes.find(({ id, instanceId }) => id === name || instanceId === current?.instanceId);
 }

@@ -17,7 +17,7 @@ import { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest } from '../api-request.js';
 import { readsAllOutput } from '../extension/jobs.js';
-import { collectVolumes } from '../extension/volumes.js';
+import { collectVolumes, findVolume } from '../extension/volumes.js';
 import type { Reply } from '../reply.js';
 import { planStateOf, resolveLocks } from './apply.js';
 import { notFound } from './errors.js';
@@ -164,7 +164,7 @@ export function deleteJob(request: ApiRequest, name: string, ifVersion: string |
 export function deleteVolume(request: ApiRequest, id: string, isWholeInstance: boolean): Promise<Reply> {
   return submit(request, async () => {
     const volumes = await collectVolumes(request);
-    const volume = volumes.find((one) => one.id === id);
+    const volume = findVolume(request, volumes, id);
     if (volume === undefined) throw notFound('volume', id);
     const { agentId, appId, instanceId, isPartial, state } = volume;
     const phase = request.services.view.instancesOf(appId).get(instanceId)?.phase ?? 'waiting';

@@ -18,7 +18,7 @@ import type { ApiRequest } from '../api-request.js';
 import { buildAppReport, buildInstanceReports } from '../extension/apps.js';
 import { buildJobReport, buildRunReport, pageOfMembers } from '../extension/jobs.js';
 import { VisibleQueue } from '../extension/queue.js';
-import { collectVolumes } from '../extension/volumes.js';
+import { collectVolumes, findVolume } from '../extension/volumes.js';
 import { jsonReply, type Reply } from '../reply.js';
 import { notFound } from './errors.js';
 import type { Subject } from './observe.js';
@@ -117,7 +117,7 @@ export const READ_ROUTES: readonly NativeRoute[] = [
     method: 'get',
     path: 'volumes',
     operationId: 'listVolumes',
-    summary: 'Returns a page of the persistent volumes of apps and pods.',
+    summary: 'Returns a page of the persistent volumes of apps, pods and projects.',
     query: schemas.pageQuery,
     response: schemas.volumePage,
     handle: async (request, { query }) =>
@@ -136,7 +136,7 @@ export const READ_ROUTES: readonly NativeRoute[] = [
     summary: 'Returns a persistent volume.',
     response: schemas.volumeResource,
     async handle(request, { name }) {
-      const volume = (await collectVolumes(request)).find(({ id }) => id === name);
+      const volume = findVolume(request, await collectVolumes(request), name);
       if (volume === undefined) throw notFound('volume', name);
       return jsonReply(toVolumeResource(volume));
     },

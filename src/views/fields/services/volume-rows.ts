@@ -1,5 +1,7 @@
 /** Persistent volumes as table rows and JSON records (docs/schemas/volume-list.json). Pure. */
+
 import { formatMegabytes } from '../../../base/text/format.js';
+import { sharedVolumeIn } from '../../../services/api/records/reservations.js';
 import type { VolumeReport } from '../../../services/api/reports.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { type Column, sanitizeCell } from '../field.js';
@@ -33,10 +35,13 @@ export const VOLUME_COLUMNS: readonly Column<VolumeRow>[] = [
 
 export function toVolumeRows(reports: readonly VolumeReport[]): readonly VolumeRow[] {
   const counts = new Map<string, number>();
-  for (const { instanceId } of reports) counts.set(instanceId, (counts.get(instanceId) ?? 0) + 1);
+  for (const { appId, instanceId } of reports)
+    for (const key of [appId, instanceId]) counts.set(key, (counts.get(key) ?? 0) + 1);
   return reports.map((report) => ({
     ...report,
-    reference: `${instanceReference(report)}${counts.get(report.instanceId) === 1 ? '' : `:${report.name}`}`,
+    reference:
+      (counts.get(report.appId) === 1 ? sharedVolumeIn(report) : undefined) ??
+      `${instanceReference(report)}${counts.get(report.instanceId) === 1 ? '' : `:${report.name}`}`,
     severity: PROBLEM_STATES.includes(report.state) ? 'bad' : 'normal',
   }));
 }
