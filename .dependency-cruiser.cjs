@@ -53,7 +53,7 @@ const folderLayers = {
   'services/spec': '. schedule images secrets schemas network rules apps jobs native files',
   'services/placement': '. task matching',
   'services/core':
-    'model protocol state step decisions validation events instances volumes apps rollouts agents status changes reconcile offers takeover read .',
+    'model protocol state step decisions validation events instances volumes apps rollouts agents status changes reconcile offers takeover read projects .',
   'services/jobs': '.',
   'services/http': '. marathon metrics metronome extension native server',
 };

@@ -15,6 +15,8 @@ import { handleSecretListChange } from './changes/secret-updates.js';
 import type { ServicesView } from './model/view.js';
 import { handleFailedAccept } from './offers/not-accepted.js';
 import { OfferManager } from './offers/offer-manager.js';
+import { ReleaseRunner } from './projects/release-runner.js';
+import { handleProjectRequest } from './projects/requests.js';
 import type { JobsView } from './protocol/job-protocol.js';
 import type { ServicesEffect, ServicesEvent } from './protocol/protocol.js';
 import { reconcileChangedApps } from './reconcile/reconcile-loop.js';
@@ -27,25 +29,19 @@ import { ReservationReconciler } from './volumes/reservation-reconciler.js';
 
 export type { ServicesCoreOptions } from './step/context.js';
 
-const NO_JOBS: JobsView = {
-  jobs: new Map(),
-  queue: { list: () => [], find: () => undefined, findWithoutPosition: () => undefined },
-  runsOf: () => [],
-  findRun: () => undefined,
-  membersOf: () => [],
-  activeMembersOf: () => new Map(),
-};
 const DEFAULT_STEP_BUDGET = 500;
 
 export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
   readonly #context: ServicesContext;
   readonly #scopes: ScopeTracker;
+  readonly #releases: ReleaseRunner;
   readonly #stepBudget: number;
   #hasMore = false;
 
   constructor(options: ServicesCoreOptions) {
     this.#context = new ServicesContext(options, new OfferManager(), new ReservationReconciler());
     this.#scopes = new ScopeTracker(this.#context);
+    this.#releases = new ReleaseRunner(this.#context);
     this.#stepBudget = options.stepBudget ?? DEFAULT_STEP_BUDGET;
   }
 
@@ -55,7 +51,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
   }
 
   get jobs(): JobsView {
-    return this.#context.options.jobs?.view ?? NO_JOBS;
+    return this.#context.jobs;
   }
 
   step(events: readonly ServicesEvent[], now: Instant): readonly ServicesEffect[] {
@@ -67,13 +63,15 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     context.options.jobs?.run(context.jobsHost);
     context.portCooldown.expireUntil(now.monotonicMs);
     const hasWork = context.incrementalWork.run();
-    const hasApps = reconcileChangedApps(context, this.#stepBudget);
+    let hasApps = reconcileChangedApps(context, this.#stepBudget);
+    // The services that a release starts are placed in the same step.
+    if (this.#releases.run()) hasApps = reconcileChangedApps(context, this.#stepBudget);
     context.volumes.run(context);
     this.#scopes.run();
     const hasOffers = context.offerManager.run(context);
     context.kills.send(context);
     this.#sendRoles();
-    this.#hasMore = hasWork || hasApps || hasOffers || context.changed.size > 0;
+    this.#hasMore = hasWork || hasApps || hasOffers || context.changed.size + context.changedProjects.size > 0;
     return context.outbox.take();
   }
 
@@ -133,6 +131,8 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         break;
       }
       case 'image-pulled':
+        this.#releases.handlePull(event);
+        break;
       case 'tick':
         break;
       case 'status':
@@ -163,7 +163,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         const { by, change } = event;
         const answer =
           change.type === 'project'
-            ? ({ type: 'unknown', what: change.name } as const)
+            ? handleProjectRequest(context, change, by)
             : handleChangeRequest(context, change, by);
         outbox.push({ type: 'afterPersist', kind: 'answer', id: event.id, answer });
         break;

@@ -95,6 +95,8 @@ function putJob(
   if (before !== undefined && isNew) return refuse(409, `a job with id "${spec.id}" already exists`);
   if (basedOn !== undefined && basedOn !== before?.version)
     return refuse(409, `job "${spec.id}" was modified concurrently; no change was applied`);
+  const taken = before?.spec.run.role === spec.run.role ? undefined : host.findOtherOwner(spec.id, spec.run.role);
+  if (taken !== undefined) return refuse(409, taken);
   const schedules = readSchedules(spec.schedules, now, before?.spec.schedules);
   if (isSpecErrors(schedules)) return refuseInvalid(schedules.errors);
   const errors = [...validateJobDependencies(spec)];

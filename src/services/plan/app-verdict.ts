@@ -133,7 +133,7 @@ function judgeHaltedRollout(app: AppFacts): Finding | undefined {
 }
 
 /** Returns the longest streak of the current configuration. A change is not to blame for the tasks that it replaces. */
-function findLongestStreak({ instances, rollout }: AppFacts, now: number): FailureStreak | undefined {
+export function findLongestStreak({ instances, rollout }: AppFacts, now: number): FailureStreak | undefined {
   let longest: FailureStreak | undefined;
   for (const instance of instances) {
     const streak =

@@ -14,6 +14,10 @@ const OBSTACLES: ReadonlySet<VerdictCode> = new Set<VerdictCode>([
   'agent-unreachable',
 ]);
 
+export function isObstacle(code: VerdictCode): boolean {
+  return OBSTACLES.has(code);
+}
+
 /** The verdict fails only after several attempts. A correction need not wait for them, so one failure is enough. */
 export function isFailing(app: AppFacts, now: number): boolean {
   const { code, state } = verdictOf({ kind: 'app', app, now });

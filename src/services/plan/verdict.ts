@@ -1,5 +1,5 @@
 /**
- * The only place that decides whether an app, a change, a job or a run has succeeded, has failed or is still under way
+ * The only place that decides whether an app, a change, a job, a run, a project or a release has succeeded, has failed or is still under way
  * (docs/verdicts.md). The facts have the shape of the reports, so a client can judge those of a scheduler before 0.3.0. Pure.
  */
 
@@ -7,6 +7,7 @@ import { unreachable } from '../../base/assert.js';
 import type { Verdict } from '../api/verdict.js';
 import type { AppFacts } from './app-obstacle.js';
 import { type ChangeFacts, judgeApp, judgeChange } from './app-verdict.js';
+import { judgeProject, judgeRelease, type ReleaseFacts } from './release-verdict.js';
 import { type JobFacts, judgeJob, judgeRun, type RunFacts } from './run-verdict.js';
 
 export type VerdictFacts =
@@ -15,7 +16,9 @@ export type VerdictFacts =
   /** The change that created `version`. A report of the list is sufficient. */
   | { readonly kind: 'change'; readonly app: ChangeFacts; readonly version: string }
   | { readonly kind: 'job'; readonly job: JobFacts }
-  | { readonly kind: 'run'; readonly run: RunFacts };
+  | { readonly kind: 'run'; readonly run: RunFacts }
+  /** A project is judged from its latest release. */
+  | ({ readonly kind: 'project' | 'release' } & ReleaseFacts);
 
 export function verdictOf(facts: VerdictFacts): Verdict {
   switch (facts.kind) {
@@ -27,6 +30,10 @@ export function verdictOf(facts: VerdictFacts): Verdict {
       return judgeJob(facts.job);
     case 'run':
       return judgeRun(facts.run);
+    case 'project':
+      return judgeProject(facts);
+    case 'release':
+      return judgeRelease(facts);
     default:
       return unreachable(facts);
   }

@@ -1,6 +1,7 @@
 /** The canonical project definition, with all defaults filled in. Durations are in seconds and sizes in MB. */
 import type { AppSpec } from './app-spec.js';
 import type { PersistentVolume } from './common-spec.js';
+import type { ImageDigests } from './images/image-digests.js';
 import type { JobSpec } from './job-spec.js';
 
 export const MAX_SERVICES = 100;
@@ -25,8 +26,7 @@ export type NeedCondition = 'started' | 'ready' | 'succeeded';
 
 export type ServiceSpec = {
   readonly needs: Readonly<Record<string, NeedCondition>>;
-  /** The digest of each image, by its reference in `spec`. */
-  readonly imageDigests?: Readonly<Record<string, string>> | undefined;
+  readonly imageDigests?: ImageDigests | undefined;
   /** The native keys in which an adopted service differs from `spec`. They apply at its next change or restart. Never empty. */
   readonly deferred?: readonly string[] | undefined;
 } & (
@@ -60,4 +60,8 @@ export function serviceIdOf(project: string, service: string, kind: ServiceSpec[
 /** Returns the name of the project to which an app or job with this id would belong. */
 export function projectNameOf(id: string): string | undefined {
   return (id.startsWith('/') ? /^\/([^/]+)\// : /^([^.]+)\./).exec(id)?.[1];
+}
+
+export function serviceNameOf(id: string): string {
+  return id.replace(/^(\/[^/]+\/|[^.]+\.)/, '');
 }

@@ -9,6 +9,7 @@ import { assertPresent } from '../../base/assert.js';
 import type { App } from '../api/records/apps.js';
 import type { StoredRecord } from '../core/protocol/protocol.js';
 import type { FileSpec } from '../spec/common-spec.js';
+import type { ServiceSpec } from '../spec/project-spec.js';
 import { hasFiles, mapFiles, mapJobFiles } from '../spec/secrets/file-map.js';
 import { encodeFileContent } from './codec.js';
 import { FILE_CONTENT_PREFIX } from './record-keys.js';
@@ -128,6 +129,22 @@ function mapRecordFiles(record: StoredRecord, convert: (file: FileSpec) => FileS
     case 'deployment': {
       const original = Object.entries(record.deployment.original).map(([id, app]) => [id, app && mapApp(app)]);
       return { ...record, deployment: { ...record.deployment, original: Object.fromEntries(original) } };
+    }
+    case 'release-plan': {
+      const { before, spec } = record.plan;
+      const mapService = <Service extends ServiceSpec | null>(service: Service): Service =>
+        service && {
+          ...service,
+          spec: service.kind === 'app' ? mapFiles(service.spec, convert) : mapJobFiles(service, convert).spec,
+        };
+      const mapAll = <Service extends ServiceSpec | null>(services: Readonly<Record<string, Service>>) =>
+        Object.fromEntries(Object.entries(services).map(([key, service]) => [key, mapService(service)]));
+      const plan = {
+        ...record.plan,
+        spec: { ...spec, services: mapAll(spec.services) },
+        before: before && mapAll(before),
+      };
+      return { ...record, plan };
     }
     case 'job':
       return { ...record, job: mapJobFiles(record.job, convert) };

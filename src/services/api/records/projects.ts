@@ -19,8 +19,10 @@ export interface Release {
   readonly number: number;
   readonly plan: ReleasePlan;
   readonly state: (typeof RELEASE_STATES)[number];
-  /** The step of each service that the plan has or removes. */
+  /** A step for every service of the project, by the id of its app or job. Each follows those that it needs. */
   readonly steps: Readonly<Record<string, ReleaseStep>>;
+  /** What a release that is preparing waits for. */
+  readonly obstacle?: ReleaseFailure | undefined;
   /** Why the release did not succeed. An active release that has one is rolling back. */
   readonly failure?: ReleaseFailure | undefined;
   /** Why its rollback did not succeed either. */
@@ -38,10 +40,8 @@ export interface ReleasePlan {
   readonly spec: ProjectSpec;
   /** True if no instance may run and no schedule is due. `spec` has the counts for a later start. */
   readonly isStopped?: true | undefined;
-  /** The services that the project keeps although `spec` does not have them. */
-  readonly others: readonly string[];
-  /** What a failure restores, for each service that the release changes and that existed. Undefined in a first release. */
-  readonly before?: Readonly<Record<string, DeployedService>> | undefined;
+  /** What a failure restores, by id. Null stands for a service that did not exist. Undefined in a first release. */
+  readonly before?: Readonly<Record<string, DeployedService | null>> | undefined;
 }
 
 /** The configuration identifies the versions of an app's secrets. */
@@ -52,10 +52,12 @@ export interface ReleaseStep {
   /** `kept` means that a rollback leaves the service as it is, for `keptBecause`. */
   readonly state: (typeof STEP_STATES)[number];
   readonly keptBecause?: string | undefined;
-  /** The configuration that the release has given an app. */
+  /** The configuration that the release has given an app. While the step of a rollback waits, the one to restore. */
   readonly configId?: ConfigId | undefined;
-  /** True once a task of the new definition may have started. */
+  /** True once a task of the new definition has run. */
   readonly hasStarted?: true | undefined;
+  /** True if an earlier release that did not succeed has run a task of the service. */
+  readonly hasStartedEarlier?: true | undefined;
   /** Set for a job that another service needs. */
   readonly migration?: 'due' | 'succeeded' | undefined;
   readonly runId?: string | undefined;
@@ -65,8 +67,9 @@ export interface ReleaseStep {
 
 export interface ReleaseFailure {
   readonly code: VerdictCode;
-  readonly service?: string | undefined;
-  /** The cause, as a clause. */
+  /** The id of the app or job that is the cause. */
+  readonly serviceId?: string | undefined;
+  /** Full sentences that name the service and the cause. */
   readonly reason: string;
   readonly taskId?: string | undefined;
 }

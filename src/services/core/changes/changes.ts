@@ -10,6 +10,7 @@ import { isDeepEqual } from '../../spec/configuration.js';
 import { archiveGroup, trimArchive } from '../apps/archive.js';
 import { publishEvent } from '../events/publish.js';
 import type { Deployment, Group, GroupBeforeDeployment } from '../model/records.js';
+import { findOtherOwner } from '../model/releases.js';
 import type { AppChange, AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { type AppChangeOutcome, changeApp, predictOutcome } from '../rollouts/change-app.js';
 import { beginDeployment, cancelDeployment, planDeploymentSteps } from '../rollouts/deployments.js';
@@ -164,11 +165,13 @@ function predictOutcomes(context: ServicesContext, { apps }: AppsChange): readon
 }
 
 /**
- * Returns an error if the change would turn an app into a pod or vice versa. They share one id space, and clients of
- * one kind could not read the other's history.
+ * Returns an error if the id is within another role's project, or if the change would turn an app into a pod or vice
+ * versa. They share one id space, and clients of one kind could not read the other's history.
  */
 function clashOf({ state }: ServicesContext, { id, spec }: AppChange): string | undefined {
   const before = state.apps.get(id);
+  const taken = spec === null || before?.spec.role === spec.role ? undefined : findOtherOwner(state, id, spec.role);
+  if (taken !== undefined) return taken;
   if (before === undefined || spec === null || (before.spec.pod === undefined) === (spec.pod === undefined))
     return undefined;
   const kind = before.spec.pod === undefined ? 'an app' : 'a pod';

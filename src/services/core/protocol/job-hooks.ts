@@ -28,6 +28,8 @@ export interface JobSchedulerContext {
   readonly claims: ClaimsView;
   /** Requests the masters' list of secrets. Until it arrives, every secret is unavailable. */
   watchSecrets(): void;
+  /** Returns a refusal if the id is within a project of another role. */
+  findOtherOwner(id: string, role: string): string | undefined;
   put(record: JobRecord): void;
   remove(name: JobRecordId): void;
   /** Queues a KILL, which is retried until the task terminates. */

@@ -4,6 +4,7 @@
  */
 
 import { isResidentApp } from '../../spec/app-traits.js';
+import { projectNameOf } from '../../spec/project-spec.js';
 import { reconcileSecrets } from '../changes/secret-updates.js';
 import { phaseOf } from '../decisions/phases.js';
 import { reconcileApp } from '../decisions/reconcile-app.js';
@@ -39,6 +40,7 @@ export function reconcileChangedApps(context: ServicesContext, budget: number): 
     for (const appId of context.changed) {
       if (left <= 0) return true;
       context.changed.delete(appId);
+      context.projectChanged(projectNameOf(appId));
       left -= 1 + reconcileOne(context, appId);
     }
     checkDeployments(context);

@@ -19,6 +19,7 @@ import { canaryCountOf, isCanaryPhase } from '../decisions/phases.js';
 import { publishRolloutChange } from '../events/publish.js';
 import { recordRolloutChange } from '../events/record-events.js';
 import { inheritSecretState } from '../model/pinned-versions.js';
+import { findReleaseOf, isBeingReleased } from '../model/releases.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { InstancesByStatus } from '../state/instance-index.js';
 import { countLive } from '../state/instance-index.js';
@@ -139,7 +140,7 @@ function rollBackIfUnstable(context: ServicesContext, appEntry: AppEntry): void 
   const { app, currentStreak, older } = appEntry;
   const { id: appId, instances } = app.spec;
   if (app.isUnproven !== true || app.isDeleting || (currentStreak?.count ?? 0) < LOOP_FAILURES) return;
-  if (effectiveRolloutPolicy(app.spec).onFailure !== 'rollback') return;
+  if (effectiveRolloutPolicy(app.spec).onFailure !== 'rollback' || findReleaseOf(context.state, app)) return;
   // The app's deployment has usually finished. The rollback then belongs to none, and does not lock the app.
   const rollout: Rollout = {
     appId,
@@ -172,7 +173,7 @@ function deadlineFailureOf(appEntry: AppEntry, { unready }: InstancesByStatus, r
 function watchDeadline(context: ServicesContext, appEntry: AppEntry): void {
   const { rollout, app } = appEntry;
   const { deadlineSeconds, onFailure } = effectiveRolloutPolicy(app.spec);
-  if (rollout === undefined || onFailure === 'none') return;
+  if (rollout === undefined || onFailure === 'none' || isBeingReleased(context.state, app)) return;
   if (context.state.secrets.findUnavailable(app.spec) !== undefined) {
     appEntry.progress.update(context.now.monotonicMs, false);
     return;
@@ -243,7 +244,7 @@ function fail(context: ServicesContext, appEntry: AppEntry, rollout: Rollout, fa
   if (state === 'returning') setRollout(context, appEntry, { ...rollout, state: 'failed', reason, failure });
   else if (onFailure === 'pause')
     setRollout(context, appEntry, { ...rollout, state: 'paused', pausedFrom: 'rolling', reason, failure });
-  else if (!beginRollback(context, appEntry, rollout, failure))
+  else if (findReleaseOf(context.state, appEntry.app) || !beginRollback(context, appEntry, rollout, failure))
     setRollout(context, appEntry, { ...rollout, state: 'failed', reason, failure });
 }
 

@@ -5,6 +5,7 @@
 
 import { effectiveRolloutPolicy } from '../../spec/app-traits.js';
 import { markConfigurationHealthy } from '../apps/history.js';
+import { isBeingReleased } from '../model/releases.js';
 import type { AppEntry, StabilityPeriod } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 
@@ -18,7 +19,8 @@ export function advanceStabilityPeriod(context: ServicesContext, appEntry: AppEn
   const isObserved = context.state.framework.isConnected && !app.isDeleting;
   // The period of a replaced configuration continues while its instances serve, as they do next to a failing update.
   let period = isObserved && before !== undefined && isUninterrupted(appEntry, before) ? before : undefined;
-  if (isObserved && isAllReady && app.isUnproven === true && period?.configId !== app.lastConfigChangeAt)
+  const needsProof = app.isUnproven === true && !isBeingReleased(context.state, app);
+  if (isObserved && isAllReady && needsProof && period?.configId !== app.lastConfigChangeAt)
     period = beginPeriod(context, appEntry);
   const isOver = period !== undefined && period.endsAtMs - context.now.monotonicMs < 1;
   appEntry.stability = isOver ? undefined : period;

@@ -16,8 +16,11 @@ import type { PlacementInput, PlacementResult } from '../../placement/placement.
 import { DEFAULT_STABILITY_PERIOD_MS } from '../../plan/failure-streak.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { TakenPorts } from '../../spec/network/service-ports.js';
+import { projectNameOf } from '../../spec/project-spec.js';
+import { findOtherOwner } from '../model/releases.js';
 import type { ClaimCandidate, ClaimsView, JobSchedulerContext, JobSchedulerHooks } from '../protocol/job-hooks.js';
-import type { JobRecord } from '../protocol/job-protocol.js';
+import type { JobRecord, JobsView } from '../protocol/job-protocol.js';
+import type { ProjectRecord } from '../protocol/project-protocol.js';
 import type { ClaimResult, ServicesEvent, StoreOrigin } from '../protocol/protocol.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { ServicesState } from '../state/services-state.js';
@@ -31,6 +34,15 @@ import { PortCooldown } from './port-cooldown.js';
  * files, so a slow download does not time out and a stalled one does.
  */
 const DEFAULT_LAUNCH_TIMEOUT_MS = 300_000;
+
+const NO_JOBS: JobsView = {
+  jobs: new Map(),
+  queue: { list: () => [], find: () => undefined, findWithoutPosition: () => undefined },
+  runsOf: () => [],
+  findRun: () => undefined,
+  membersOf: () => [],
+  activeMembersOf: () => new Map(),
+};
 
 export interface ServicesCoreOptions {
   readonly random: Random;
@@ -127,6 +139,8 @@ export class ServicesContext {
   readonly evacuatingAgents = new Set<string>();
   /** Job records buffered during loading, because the job scheduler loads them all at once. */
   readonly jobRecords: JobRecord[] = [];
+  /** Buffered likewise, because a release consists of two records. */
+  readonly projectRecords: ProjectRecord[] = [];
   /** The newest version among the loaded apps that an earlier release stored; '' if there is none. */
   newestLegacyVersion = '';
   reconcileRetry: TimerHandle | undefined;
@@ -171,6 +185,10 @@ export class ServicesContext {
   /** Age of the current master connection, or 0 while disconnected. No status updates arrive while disconnected. */
   get connectedForMs(): number {
     return this.state.framework.isConnected ? this.#now.monotonicMs - this.connectedAtMs : 0;
+  }
+
+  get jobs(): JobsView {
+    return this.options.jobs?.view ?? NO_JOBS;
   }
 
   get capacity(): ClusterCapacity {
@@ -274,7 +292,12 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
     launchTimeoutMs: context.launchTimeoutMs,
     secrets: context.state.secrets,
     watchSecrets: () => context.watchSecrets(),
-    put: (record) => context.outbox.put(record),
+    findOtherOwner: (id, role) => findOtherOwner(context.state, id, role),
+    put(record) {
+      context.outbox.put(record);
+      if (record.kind === 'runs') context.projectChanged(projectNameOf(record.jobId));
+      if (record.kind === 'run') context.projectChanged(projectNameOf(record.run.jobId));
+    },
     remove: (name) => context.outbox.remove(name),
     kill: (kill) => context.kills.enqueue(kill),
     killed: (taskId) => context.kills.ended(context, taskId),

@@ -5,6 +5,7 @@
  * are assumed to be running meanwhile.
  */
 
+import { assertPresent } from '../../../base/assert.js';
 import { effectiveHealthChecks, type HealthResult, type Instance, liveTaskIds } from '../../api/records/instances.js';
 import { isSchedulerCheck } from '../../spec/app-traits.js';
 import { loadArchiveEntry, markArchiveStart } from '../apps/archive.js';
@@ -57,6 +58,7 @@ export function load(
         break;
       case 'release':
       case 'release-plan':
+        context.projectRecords.push(record);
         break;
       default:
         jobRecords.push(record);
@@ -67,6 +69,7 @@ export function load(
   markArchiveStart(context);
   inferLegacyVersionHealth(context);
   beginOrphans(context);
+  loadProjects(context);
   context.options.jobs?.load(jobRecords.splice(0), context.jobsHost);
   state.isLoaded = true;
 }
@@ -99,6 +102,20 @@ function beginOrphans(context: ServicesContext): void {
     const rollout = appEntry?.rollout;
     if (appEntry === undefined || rollout?.state !== 'blocked' || rollout.reason !== undefined) continue;
     if (!context.state.deployments.has(rollout.deploymentId)) beginRollout(context, appEntry, rollout);
+  }
+}
+
+function loadProjects({ changedProjects, projectRecords, state }: ServicesContext): void {
+  const records = projectRecords.splice(0);
+  const plans = new Map(records.flatMap((one) => (one.kind === 'release-plan' ? [[one.id, one.plan] as const] : [])));
+  const releases = records.flatMap((one) =>
+    one.kind === 'release'
+      ? { ...one.release, plan: assertPresent(plans.get(one.id), 'a release is stored with its plan') }
+      : [],
+  );
+  for (const release of releases.sort((a, b) => a.number - b.number)) {
+    state.projects.set(release.project, [release, ...(state.projects.get(release.project) ?? [])]);
+    changedProjects.add(release.project);
   }
 }
 

@@ -1,13 +1,12 @@
 /** GET /mesoctl/v1/queue?role=ROLE&first=100: the waiting runs that the caller may see, with their reasons. */
 
-import type { QueuedRun, WaitReason } from '../../api/records/queues.js';
-import { jobIdFromRunId, runIdFromTaskId } from '../../api/records/run-id.js';
+import type { QueuedRun } from '../../api/records/queues.js';
+import { jobIdFromRunId } from '../../api/records/run-id.js';
+import { redactWaitReason } from '../../core/read/job-facts.js';
 import type { ApiRequest } from '../api-request.js';
 import { toJsonArrayInTimeSlices } from '../in-slices.js';
 import { visibleRuns } from '../metronome/metronome-api.js';
 import { isErrorReply, type Reply } from '../reply.js';
-
-const HIDDEN_WORK = 'work that you may not see';
 
 export async function listQueue(request: ApiRequest): Promise<Reply> {
   const first = request.integer('first', Number.POSITIVE_INFINITY);
@@ -49,15 +48,4 @@ export class VisibleQueue {
     this.#runIds.set(jobId, runIds);
     return runIds.has(id);
   }
-}
-
-/** Removes the apps, runs and tasks that `maySee` rejects. It receives the id of an app or a run. */
-export function redactWaitReason(reason: WaitReason, maySee: (id: string) => boolean): WaitReason {
-  if (reason.type === 'behind' && !maySee(reason.ahead)) return { ...reason, ahead: HIDDEN_WORK };
-  if (reason.type !== 'claim') return reason;
-  const awaited = reason.awaited.map((agent) => ({
-    ...agent,
-    taskIds: agent.taskIds.filter((id) => maySee(runIdFromTaskId(id) ?? '')),
-  }));
-  return { ...reason, awaited, message: undefined };
 }

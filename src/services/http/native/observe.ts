@@ -1,13 +1,12 @@
 /** Judges one app, job or run without a caller, for waits and events. */
-import { findDecidingRun, isRunFinished, type Run } from '../../api/records/jobs.js';
+import { isRunFinished } from '../../api/records/jobs.js';
 import type { Verdict } from '../../api/verdict.js';
 import { ownerOf, type WorkloadOwner } from '../../auth/permissions.js';
 import { appFactsOf } from '../../core/read/app-facts.js';
-import type { RunFacts } from '../../plan/run-verdict.js';
+import { jobFactsOf, runFactsOf } from '../../core/read/job-facts.js';
 import { verdictOf } from '../../plan/verdict.js';
 import type { ActiveScheduler } from '../../shell/services.js';
 import { buildAppReport } from '../extension/apps.js';
-import { redactWaitReason } from '../extension/queue.js';
 
 /** `id` is the stored id. */
 export interface Subject {
@@ -36,7 +35,7 @@ export function observe(services: ActiveScheduler, { id, kind }: Subject, change
   if (kind === 'app') return observeApp(services, id, change);
   if (kind === 'job') return observeJob(services, id);
   const run = services.jobs.findRun(id);
-  return run && { owner: ownerOf(run.spec.run), verdict: verdictOf({ kind, run: withReason(services, run) }) };
+  return run && { owner: ownerOf(run.spec.run), verdict: verdictOf({ kind, run: runFactsOf(services.jobs, run) }) };
 }
 
 function observeApp({ view }: ActiveScheduler, id: string, change: string | undefined): Observation | undefined {
@@ -56,17 +55,11 @@ function observeJob(services: ActiveScheduler, id: string): Observation | undefi
   if (job === undefined) return undefined;
   const { spec, version } = job;
   const { role, users } = ownerOf(spec.run);
-  // The job may have had another role or user when the run began.
-  const run = findDecidingRun(services.jobs.runsOf(id).filter((one) => one.spec.run.role === role));
+  const facts = jobFactsOf(services.jobs, job);
+  const { run } = facts;
   return {
     version,
     owner: { role, users: [...users, ...(run ? ownerOf(run.spec.run).users : [])] },
-    verdict: verdictOf({ kind: 'job', job: { spec, run: run && withReason(services, run) } }),
+    verdict: verdictOf({ kind: 'job', job: facts }),
   };
-}
-
-/** Adds why the run waits, without naming other work, and without ordering the queue. */
-function withReason({ jobs }: ActiveScheduler, run: Run): RunFacts {
-  const queued = jobs.queue.findWithoutPosition(run.id);
-  return { ...run, queued: queued && { ...queued, reason: redactWaitReason(queued.reason, () => false) } };
 }

@@ -1,0 +1,104 @@
+/** Pure functions of releases and their services. Services are identified by the ids of their apps and jobs. */
+
+import type { App } from '../../api/records/apps.js';
+import { isReleaseActive, type Project, type Release, type ReleasePlan } from '../../api/records/projects.js';
+import { isDeepEqual } from '../../spec/configuration.js';
+import { digestOf, imagesOf } from '../../spec/images/image-digests.js';
+import { assignServicePorts } from '../../spec/network/service-ports.js';
+import {
+  type NeedCondition,
+  type ProjectSpec,
+  projectNameOf,
+  type ServiceSpec,
+  serviceNameOf,
+} from '../../spec/project-spec.js';
+import type { ServicesView } from './view.js';
+
+type Projects = Pick<ServicesView, 'projects'>;
+
+export function findOtherOwner({ projects }: Projects, id: string, role: string): string | undefined {
+  const [latest] = projects.get(projectNameOf(id) ?? '') ?? [];
+  if (latest === undefined || latest.plan.spec.role === role) return undefined;
+  return `${id} would be part of the project ${latest.project}, which has another role. Choose another name`;
+}
+
+/** Returns the latest release if the app runs its configuration. The app then never rolls back alone. */
+export function findReleaseOf({ projects }: Projects, { lastConfigChangeAt, spec }: App): Release | undefined {
+  const [latest] = projects.get(projectNameOf(spec.id) ?? '') ?? [];
+  return latest?.steps[spec.id]?.configId === lastConfigChangeAt ? latest : undefined;
+}
+
+/** Whether an active release decides when the app has failed, and when it has proved itself. */
+export function isBeingReleased(view: Projects, app: App): boolean {
+  const release = findReleaseOf(view, app);
+  return release !== undefined && isReleaseActive(release);
+}
+
+export function imagesOfService({
+  imageDigests,
+  kind,
+  spec,
+}: ServiceSpec): readonly { name: string; digest: string | undefined }[] {
+  return imagesOf(kind === 'app' ? spec : spec.run).map(({ name }) => ({ name, digest: digestOf(imageDigests, name) }));
+}
+
+export function findService({ services }: ProjectSpec, id: string): ServiceSpec | undefined {
+  const service = Object.hasOwn(services, serviceNameOf(id)) ? services[serviceNameOf(id)] : undefined;
+  return service?.spec.id === id ? service : undefined;
+}
+
+export function needsOf(spec: ProjectSpec, id: string): readonly (readonly [id: string, NeedCondition])[] {
+  return Object.entries(findService(spec, id)?.needs ?? {}).flatMap(([name, condition]) => {
+    const needed = spec.services[name]?.spec.id;
+    return needed === undefined ? [] : [[needed, condition] as const];
+  });
+}
+
+/** Returns the definition that the release gives the service. A stopped one has no instances, and nothing starts its runs. */
+export function targetOf(
+  { isStopped, spec }: Pick<ReleasePlan, 'isStopped' | 'spec'>,
+  id: string,
+): ServiceSpec | undefined {
+  const service = findService(spec, id);
+  if (service === undefined || isStopped !== true) return service;
+  if (service.kind === 'app') return { ...service, spec: { ...service.spec, instances: 0, allAgents: undefined } };
+  const { dependencies, schedules } = service.spec;
+  const disabled = schedules.map((schedule) => ({ ...schedule, enabled: false }));
+  return { ...service, spec: { ...service.spec, schedules: disabled, suspended: dependencies && true } };
+}
+
+/** Whether deploying `wanted` would leave the definition and the digests as they are. */
+export function isDeployedAs(deployed: ServiceSpec | undefined, wanted: ServiceSpec): boolean {
+  if (deployed === undefined) return false;
+  const spec =
+    wanted.kind === 'app' && deployed.kind === 'app'
+      ? assignServicePorts(wanted.spec, deployed.spec, new Set(), { next: () => 0 })
+      : wanted.spec;
+  return (
+    isDeepEqual(deployed.spec, spec) &&
+    isDeepEqual(deployed.imageDigests ?? {}, wanted.imageDigests ?? deployed.imageDigests ?? {})
+  );
+}
+
+/** Returns the releases that have left their changes in place, newest first. A rollback also undoes the unsuccessful ones before it, except for what they kept. */
+export function releasesInEffect(project: Project): readonly Release[] {
+  let isUndone = false;
+  return project.filter((release) => {
+    const { state, steps } = release;
+    const isBaseline = state === 'succeeded' || Object.values(steps).some((step) => step.state === 'kept');
+    isUndone = state === 'rolled-back' || state === 'rolling-back' || (isUndone && !isBaseline);
+    const hasBegun = Object.values(steps).some((step) => step.change !== 'none' && step.state !== 'waiting');
+    return !isUndone && (state === 'succeeded' || isReleaseActive(release) || hasBegun);
+  });
+}
+
+/** Returns the release that a rollback restores by default: the last successful definition other than the current one. */
+export function rollbackTargetOf(project: Project): Release | undefined {
+  const isDefining = ({ plan }: Release) =>
+    plan.action === 'adopt' || plan.action === 'deploy' || plan.action === 'rollback';
+  const [current] = releasesInEffect(project).filter(isDefining);
+  const succeeded = project.filter((release) => release.state === 'succeeded' && isDefining(release));
+  if (current?.state === 'succeeded')
+    return succeeded.find(({ plan }) => !isDeepEqual(plan.spec.services, current.plan.spec.services));
+  return succeeded.find(({ number }) => number === current?.plan.restores) ?? succeeded[0];
+}

@@ -1,0 +1,124 @@
+/** Starts each service of a release once its needs are met, and follows it. */
+
+import { isRunFinished } from '../../api/records/jobs.js';
+import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
+import { nameOf } from '../../plan/planner.js';
+import { verdictOf } from '../../plan/verdict.js';
+import { needsNewTasks } from '../../spec/configuration.js';
+import type { NeedCondition, ServiceSpec } from '../../spec/project-spec.js';
+import { needsOf, targetOf } from '../model/releases.js';
+import type { ServicesContext } from '../step/context.js';
+import { prerequisitesOf, runsMigrations } from './plan-release.js';
+import { appStatusOf, changeRun, deployService } from './services.js';
+import { awaitPredecessors, watchApp, withStep } from './steps.js';
+
+type Outcome = Partial<ReleaseStep> | ReleaseFailure;
+
+/** Returns the release with the progress of its steps, and the first failure among them. */
+export function applySteps(context: ServicesContext, active: Release): readonly [Release, ReleaseFailure?] {
+  let release = active;
+  const ids = Object.keys(release.steps);
+  for (const id of release.plan.isStopped ? ids.toReversed() : ids) {
+    const [step, target] = [release.steps[id], targetOf(release.plan, id)];
+    if (step === undefined || target === undefined) continue;
+    const outcome =
+      step.state === 'waiting' ? begin(context, release, step, target) : follow(context, release, step, target);
+    if ('code' in outcome) return [release, outcome];
+    release = withStep(release, id, outcome);
+  }
+  return [release];
+}
+
+/** Returns the ids of the services that the release removes, each before those that it needs. */
+export function removedBy({ steps }: Release): readonly string[] {
+  return Object.keys(steps)
+    .filter((id) => steps[id]?.change === 'remove')
+    .toReversed();
+}
+
+function begin(context: ServicesContext, release: Release, step: ReleaseStep, target: ServiceSpec): Outcome {
+  const { id } = target.spec;
+  const { action } = release.plan;
+  if (!isDue(context, release, id) || awaitPredecessors(context, release, target, removedBy(release))) return {};
+  const app = context.state.apps.get(id);
+  const isSame =
+    app !== undefined && target.kind === 'app' && target.spec.instances > 0 && !needsNewTasks(app.spec, target.spec);
+  // New tasks give a repeated definition a fresh count of failures.
+  const restarts = isSame && (action === 'restart' || appStatusOf(context, id)?.verdict.state === 'failed');
+  const options = { isRollback: action !== 'deploy', restarts, restores: step.configId };
+  const refusal = step.change === 'none' ? undefined : deployService(context, release, id, target, options);
+  if (refusal !== undefined) return refusal;
+  if (target.kind === 'app') return { state: 'applying', configId: context.state.apps.get(id)?.lastConfigChangeAt };
+  if (step.migration !== 'due' || !runsMigrations(release.plan)) return { state: 'applied' };
+  const result = changeRun(context, release, { type: 'run-job', jobId: id });
+  const [run] = 'jobs' in result ? (result.jobs ?? []) : [];
+  if (run?.type === 'run') return { state: 'applying', runId: run.run.id };
+  return {
+    code: 'refused',
+    serviceId: id,
+    reason: `${id} could not run: ${result.type === 'refused' ? result.message : 'it was deleted'}.`,
+  };
+}
+
+/** A service starts after those that it needs, and stops before them. */
+function isDue(context: ServicesContext, release: Release, id: string): boolean {
+  const { plan, steps } = release;
+  const isDefined = (other: string) => other.startsWith('/') || steps[other]?.state !== 'waiting';
+  if (plan.isStopped === true) {
+    const isStopping = (other: string) =>
+      steps[other]?.state !== 'applied' && steps[other]?.state !== 'kept' && other.startsWith('/');
+    const isNeeded = Object.keys(steps).some(
+      (other) => isStopping(other) && needsOf(plan.spec, other).some(([needed]) => needed === id),
+    );
+    return id.startsWith('/') ? !isNeeded : prerequisitesOf(plan.spec, id).every(isDefined);
+  }
+  return (
+    prerequisitesOf(plan.spec, id).every(isDefined) &&
+    needsOf(plan.spec, id).every(([needed, condition]) => isMet(context, release, needed, condition))
+  );
+}
+
+function isMet(context: ServicesContext, { steps }: Release, id: string, condition: NeedCondition): boolean {
+  const step = steps[id];
+  if (step === undefined || step.state === 'waiting') return false;
+  if (condition === 'started') return step.state !== 'applying' || step.hasStarted === true;
+  const status = appStatusOf(context, id);
+  if (step.state === 'applying' || status === undefined) return step.state !== 'applying';
+  return condition === 'ready'
+    ? status.isServing
+    : status.verdict.code === 'completed' || status.verdict.code === 'stopped';
+}
+
+function follow(context: ServicesContext, release: Release, step: ReleaseStep, target: ServiceSpec): Outcome {
+  const { id } = target.spec;
+  const overridden = {
+    code: 'superseded',
+    serviceId: id,
+    reason: `${nameOf(id)} was changed outside the release.`,
+  } as const;
+  if (target.kind === 'app') {
+    if (step.change === 'none') return {};
+    const app = context.state.apps.get(id);
+    if (app === undefined || app.isDeleting) return overridden;
+    // A new version of a secret gives the same definition another configuration.
+    const released = context.state.appEntry(id)?.appOf(step.configId ?? '');
+    if (
+      released === undefined ||
+      needsNewTasks(released.spec, app.spec) ||
+      context.state.rolloutOf(id)?.state === 'returning'
+    )
+      return overridden;
+    const areNeedsReady = needsOf(release.plan.spec, id).every(
+      ([needed]) => appStatusOf(context, needed)?.isServing !== false,
+    );
+    return { configId: app.lastConfigChangeAt, ...watchApp(context, release, id, areNeedsReady, 'applied') };
+  }
+  if (step.state !== 'applying') return {};
+  const run = context.jobs.findRun(step.runId ?? '');
+  if (run === undefined) return overridden;
+  const hasStarted = run.startedAt === undefined ? undefined : true;
+  if (!isRunFinished(run)) return { hasStarted };
+  if (run.state === 'succeeded') return { state: 'applied', migration: 'succeeded', hasStarted: true };
+  const { code, message, subject } = verdictOf({ kind: 'run', run });
+  return { code, serviceId: id, reason: message.replace(/\.?$/, '.'), taskId: subject.task };
+}

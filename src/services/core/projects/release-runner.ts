@@ -1,0 +1,230 @@
+/**
+ * Advances the active release of each changed project through its states. A step of a release is stored in the same write
+ * as the deployment or run that it starts, so a takeover repeats nothing. It restarts the clocks and the image pulls.
+ */
+
+import { formatDuration } from '../../../base/text/duration.js';
+import type { TimerHandle } from '../../../base/timers.js';
+import { isReleaseActive, type Release, type ReleaseFailure } from '../../api/records/projects.js';
+import { nameOf } from '../../plan/planner.js';
+import { findAwaitedVerdict } from '../../plan/release-verdict.js';
+import { isResidentApp, isSingleInstance } from '../../spec/app-traits.js';
+import { isDeepEqual } from '../../spec/configuration.js';
+import { markConfigurationHealthy } from '../apps/history.js';
+import { reserveScopeNames } from '../apps/scope-tracker.js';
+import { imagesOfService, targetOf } from '../model/releases.js';
+import type { ServicesEvent } from '../protocol/protocol.js';
+import { releaseFactsOf } from '../read/project-reports.js';
+import { deployedServiceOf } from '../read/projects.js';
+import { ProgressClock } from '../state/progress-clock.js';
+import type { ServicesContext } from '../step/context.js';
+import { findAwaitedVolume } from '../volumes/shared-volumes.js';
+import { applySteps, removedBy } from './apply-release.js';
+import { endRelease, failRelease, rollBack } from './roll-back.js';
+import { appStatusOf, deployService } from './services.js';
+import { awaitMigrations, withObstacle, withStep } from './steps.js';
+import { releaseIdOf, storeRelease } from './store-release.js';
+
+/** A verdict can change with time alone, so an active release is also judged at this interval. */
+const REVIEW_INTERVAL_MS = 1000;
+
+/** The state of an active release that is not stored. */
+interface Progress {
+  readonly plan: Release['plan'];
+  readonly clock: ProgressClock;
+  /** The states of the release and its steps when the clock was last reset. */
+  states?: string;
+  /** Since when the changed services have been ready, in monotonic ms. */
+  stableSinceMs?: number | undefined;
+  /** The pulls that have not succeeded, by their id. A failed one has its cause. */
+  pulls?: Map<string, ReleaseFailure>;
+  timer?: TimerHandle;
+}
+
+export class ReleaseRunner {
+  readonly #context: ServicesContext;
+  readonly #progress = new Map<string, Progress>();
+
+  constructor(context: ServicesContext) {
+    this.#context = context;
+  }
+
+  /** Returns whether a release has changed. */
+  run(): boolean {
+    const { changedProjects, state, timers } = this.#context;
+    let hasChanged = false;
+    for (const name of [...changedProjects]) {
+      changedProjects.delete(name);
+      const [before] = state.projects.get(name) ?? [];
+      timers.cancel(this.#progress.get(name)?.timer);
+      const release = before !== undefined && isReleaseActive(before) ? this.#advance(before) : before;
+      if (release !== undefined && release !== before) storeRelease(this.#context, release);
+      hasChanged ||= release !== before;
+      if ((release === undefined || !isReleaseActive(release)) && this.#progress.delete(name))
+        reserveScopeNames(this.#context, name, []);
+    }
+    return hasChanged;
+  }
+
+  handlePull({ failure, id }: Extract<ServicesEvent, { readonly kind: 'image-pulled' }>): void {
+    const [name = ''] = id.split('/');
+    const pulls = this.#progress.get(name)?.pulls;
+    const serviceId = pulls?.get(id)?.serviceId;
+    if (serviceId === undefined) return;
+    if (failure === undefined) pulls?.delete(id);
+    else
+      pulls?.set(id, {
+        code: 'image-unavailable',
+        serviceId,
+        reason: `${nameOf(serviceId)} cannot get its image: ${failure}.`,
+      });
+    this.#context.projectChanged(name);
+  }
+
+  #advance(active: Release): Release {
+    const context = this.#context;
+    const progress = this.#progressOf(active);
+    progress.timer = context.after(REVIEW_INTERVAL_MS, () => context.projectChanged(active.project));
+    // Without the master's status updates, the state of the tasks is unknown.
+    if (!context.state.framework.isConnected) {
+      progress.stableSinceMs = undefined;
+      progress.clock.update(context.now.monotonicMs, false);
+      return active;
+    }
+    const [release, cause] = this.#step(active, progress);
+    const failure = cause ?? this.#findMissedDeadline(release, progress);
+    if (failure === undefined) return release;
+    if (failure.code === 'superseded') return endRelease(context, { ...release, failure }, 'superseded');
+    return failRelease(context, release, failure, release.plan.spec.release.onFailure);
+  }
+
+  #progressOf({ plan, project, steps }: Release): Progress {
+    const known = this.#progress.get(project);
+    if (known?.plan === plan) return known;
+    const progress = { plan, clock: new ProgressClock() };
+    this.#progress.set(project, progress);
+    const added = Object.keys(steps).flatMap((id) => {
+      const target = targetOf(plan, id);
+      return target?.kind === 'app' && steps[id]?.change === 'create' ? target.spec : [];
+    });
+    reserveScopeNames(this.#context, project, added);
+    return progress;
+  }
+
+  #step(active: Release, progress: Progress): readonly [Release, ReleaseFailure?] {
+    if (active.state === 'rolling-back') {
+      const outcome = rollBack(this.#context, active);
+      return 'code' in outcome ? [active, outcome] : [outcome];
+    }
+    if (active.state === 'preparing') return this.#prepare(active, progress);
+    const [release, failure] = applySteps(this.#context, active);
+    return failure === undefined ? [this.#stabilize(release, progress)] : [release, failure];
+  }
+
+  #prepare(active: Release, progress: Progress): readonly [Release, ReleaseFailure?] {
+    const context = this.#context;
+    const { action, spec } = active.plan;
+    progress.pulls ??= this.#pullAhead(active);
+    const pulls = [...progress.pulls.values()];
+    const failure = pulls.find(({ code }) => code === 'image-unavailable');
+    if (failure !== undefined) return [active, failure];
+    let release = awaitMigrations(context, active);
+    const volume = action === 'stop' ? undefined : findAwaitedVolume(context.state, spec);
+    const obstacle =
+      release.obstacle ??
+      pulls[0] ??
+      (volume === undefined ? undefined : { code: 'volume-unavailable' as const, reason: `${volume.cause}.` });
+    if (obstacle !== undefined) return [withObstacle(release.steps === active.steps ? active : release, obstacle)];
+    for (const [id, { migration }] of Object.entries(release.steps))
+      if (migration === 'due') release = withStep(release, id, { runId: undefined });
+    return [{ ...release, state: 'applying' }];
+  }
+
+  /** An app that stops before its replacement starts would be down while its agent pulls the image, or for good if it cannot. */
+  #pullAhead(release: Release): Map<string, ReleaseFailure> {
+    const { jobs, outbox, state } = this.#context;
+    const pulls = new Map<string, ReleaseFailure>();
+    for (const [serviceId, { change }] of Object.entries(release.steps)) {
+      const [deployed, target] = [deployedServiceOf(state, jobs, serviceId), targetOf(release.plan, serviceId)];
+      if (deployed === undefined || target?.kind !== 'app' || change !== 'update' || target.spec.instances === 0)
+        continue;
+      const { imageDigests, spec } = target;
+      const stopsFirst =
+        isResidentApp(spec) || isSingleInstance(spec) || spec.upgradeStrategy.minimumHealthCapacity < 1;
+      const isSame = isDeepEqual(imagesOfService(target), imagesOfService(deployed));
+      const agentIds = [
+        ...new Set([...state.instancesOf(serviceId).values()].flatMap(({ place }) => place?.agentId ?? [])),
+      ];
+      if (!stopsFirst || isSame || agentIds.length === 0) continue;
+      const id = `${releaseIdOf(release)}${serviceId}`;
+      pulls.set(id, {
+        code: 'starting',
+        serviceId,
+        reason: `The agents of ${nameOf(serviceId)} are pulling its image.`,
+      });
+      outbox.push({ type: 'afterPersist', kind: 'pull-image', id, agentIds, spec, imageDigests });
+    }
+    return pulls;
+  }
+
+  #stabilize(active: Release, progress: Progress): Release {
+    const context = this.#context;
+    const { now, state } = context;
+    const steps = Object.entries(active.steps).filter(([, { change }]) => change !== 'remove');
+    if (steps.some(([, step]) => step.state === 'waiting' || step.state === 'applying')) return active;
+    const changed = steps.flatMap(([id, { change }]) => (change === 'none' ? [] : (state.appEntry(id) ?? [])));
+    const running = changed.filter(({ app }) => app.spec.instances > 0);
+    const isStable = running.every(({ app }) => appStatusOf(context, app.spec.id)?.isSettled);
+    progress.stableSinceMs = isStable ? (progress.stableSinceMs ?? now.monotonicMs) : undefined;
+    const leftMs =
+      (running.length === 0 ? 0 : this.#stableForMs(active)) -
+      now.monotonicMs +
+      (progress.stableSinceMs ?? now.monotonicMs);
+    if (!isStable || leftMs >= 1) {
+      if (isStable && leftMs < REVIEW_INTERVAL_MS) context.after(leftMs, () => context.projectChanged(active.project));
+      return active.state === 'stabilizing' ? active : { ...active, state: 'stabilizing' };
+    }
+    for (const appEntry of running) markConfigurationHealthy(context, appEntry, appEntry.app.lastConfigChangeAt);
+    let release = active;
+    // Nothing is removed before its possible replacement has proved itself.
+    for (const id of removedBy(active))
+      if (deployService(context, active, id, null) === undefined) release = withStep(release, id, { state: 'applied' });
+    if (!steps.some(([, step]) => step.state === 'kept')) return endRelease(context, release, 'succeeded');
+    return endRelease(
+      context,
+      { ...release, failure: { code: 'refused', reason: 'It restored only some services.' } },
+      'failed',
+    );
+  }
+
+  #stableForMs({ plan }: Release): number {
+    const seconds = plan.spec.release.stableForSeconds;
+    return seconds === undefined ? this.#context.stabilityPeriodMs : seconds * 1000;
+  }
+
+  /** Progress is a step's new state, or more ready instances than before. The clock stands during a migration or a pause. */
+  #findMissedDeadline(release: Release, progress: Progress): ReleaseFailure | undefined {
+    if (!isReleaseActive(release)) return undefined;
+    const { jobs, now, state } = this.#context;
+    const steps = Object.entries(release.steps);
+    const states = [release.state, ...steps.map(([, step]) => step.state)].join();
+    if (states !== progress.states) progress.clock.reset();
+    progress.states = states;
+    const begun = steps.flatMap(([id, step]) => (step.state === 'applying' || step.state === 'restoring' ? id : []));
+    progress.clock.noteReady(begun.reduce((sum, id) => sum + (appStatusOf(this.#context, id)?.ready ?? 0), 0));
+    const isMigrating = ({ runId }: Release['steps'][string]) =>
+      ['starting', 'running'].includes(jobs.findRun(runId ?? '')?.state ?? '');
+    const isPaused =
+      begun.length > 0 && begun.every((id) => ['awaiting', 'paused'].includes(state.rolloutOf(id)?.state ?? ''));
+    const isHeld = isPaused || release.obstacle?.code === 'running' || steps.some(([, step]) => isMigrating(step));
+    const elapsedMs = progress.clock.update(now.monotonicMs, !isHeld);
+    const deadlineMs = release.plan.spec.release.deadlineSeconds * 1000;
+    if (elapsedMs < deadlineMs + (release.state === 'stabilizing' ? this.#stableForMs(release) : 0)) return undefined;
+    const facts = releaseFactsOf(state, jobs, release, now.unixMs);
+    const cause = release.state === 'rolling-back' ? facts.services.get(begun[0] ?? '') : findAwaitedVerdict(facts);
+    const serviceId = [...facts.services].find(([, verdict]) => verdict === cause)?.[0];
+    const reason =
+      `It made no progress for ${formatDuration(deadlineMs)}. ${release.obstacle?.reason ?? cause?.message ?? ''}`.trimEnd();
+    return { code: 'deadline-exceeded', serviceId, reason, taskId: cause?.subject.task };
+  }
+}

@@ -1,0 +1,282 @@
+/** Handles the requests that change a project. A release is validated as a whole before it is stored. */
+
+import type { ChangeAuthorAndMessage } from '../../api/records/apps.js';
+import { isReleaseActive, type Project, type Release } from '../../api/records/projects.js';
+import { nameOf } from '../../plan/planner.js';
+import { isObstacle } from '../../plan/superseding.js';
+import { isDeepEqual } from '../../spec/configuration.js';
+import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
+import { handleChangeRequest } from '../changes/requests.js';
+import { findService, rollbackTargetOf, targetOf } from '../model/releases.js';
+import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
+import { releaseFactsOf } from '../read/project-reports.js';
+import {
+  currentReleaseOf,
+  currentServicesOf,
+  currentSpecOf,
+  deployedServiceOf,
+  findProject,
+  roleOfService,
+} from '../read/projects.js';
+import type { ServicesContext } from '../step/context.js';
+import { declareProjectVolumes, deleteProjectVolumes, validateProjectVolumes } from '../volumes/shared-volumes.js';
+import { findKeptServices } from './data-risk.js';
+import { planRelease, type ReleaseRequest } from './plan-release.js';
+import { failRelease, rollsBackOnFailure } from './roll-back.js';
+import { appStatusOf, changeOf, controlRollout, deployService, isReplacedBy } from './services.js';
+import { removeRelease, storeRelease } from './store-release.js';
+
+type Change = Extract<ServicesChange, { readonly type: 'project' }>;
+type Wanted = Omit<ReleaseRequest, 'action' | 'by'>;
+
+export function handleProjectRequest(
+  context: ServicesContext,
+  change: Change,
+  by: ChangeAuthorAndMessage,
+): AppChangeResult {
+  const project = findProject(context.state, context.jobs, change.name);
+  if ((project?.[0].number ?? null) !== change.basedOn) return { type: 'stale' };
+  const begin = (action: ReleaseRequest['action'], wanted: Wanted | string) =>
+    typeof wanted === 'string' ? refuse(wanted) : beginRelease(context, project, change, { ...wanted, action, by });
+  if (change.action === 'deploy') return begin('deploy', prepareDeployment(context, project, change));
+  if (project === undefined) return { type: 'unknown', what: `project "${change.name}"` };
+  switch (change.action) {
+    case 'rollback':
+      return begin('rollback', prepareRollback(context, project, change));
+    case 'restart':
+    case 'stop':
+    case 'start': {
+      const spec = currentSpecOf(context.state, context.jobs, project);
+      const applied = change.action === 'start' ? spec : withServices(spec, (one) => ({ ...one, deferred: undefined }));
+      return begin(change.action, { spec: applied, removed: [], isStopped: change.action === 'stop' || undefined });
+    }
+    case 'promote':
+      return promote(context, project[0]);
+    case 'abort':
+      return abort(context, project[0], by);
+    case 'delete':
+      return deleteProject(context, project, change.deletesVolumes, by);
+  }
+}
+
+function refuse(message: string): AppChangeResult {
+  return { type: 'refused', status: 409, message };
+}
+
+function withServices(spec: ProjectSpec, convert: (service: ServiceSpec) => ServiceSpec): ProjectSpec {
+  return {
+    ...spec,
+    services: Object.fromEntries(Object.entries(spec.services).map(([name, one]) => [name, convert(one)])),
+  };
+}
+
+function prepareDeployment(
+  context: ServicesContext,
+  project: Project | undefined,
+  { force, isStopped, prune, spec }: Extract<Change, { readonly action: 'deploy' }>,
+): Wanted | string {
+  const { jobs, state } = context;
+  const role = project?.[0].plan.spec.role ?? spec.role;
+  if (role !== spec.role)
+    return `cannot change the role of project ${spec.name} from ${role} to ${spec.role}: delete the project first`;
+  const members = project === undefined ? [] : currentServicesOf(state, jobs, project).map(({ service }) => service);
+  const added = Object.values(spec.services).filter(({ spec: { id } }) => !members.some((one) => one.spec.id === id));
+  for (const {
+    spec: { id },
+  } of added) {
+    const existing = deployedServiceOf(state, jobs, id);
+    const isOwn = existing !== undefined && roleOfService(existing) === role;
+    if (existing !== undefined && !(force && isOwn))
+      return `${nameOf(id)} exists and is not part of this project: ${isOwn ? 'take it over with --force, ' : ''}delete it, or choose another project name`;
+  }
+  const others = members.filter((one) => findService(spec, one.spec.id) === undefined);
+  // An app that becomes a job, or the reverse, has the same name under another id.
+  const isRemoved = ({ spec: { id } }: ServiceSpec) =>
+    prune.includes(serviceNameOf(id)) || Object.hasOwn(spec.services, serviceNameOf(id));
+  for (const other of others) {
+    const successor =
+      other.kind === 'app' && !isRemoved(other) && added.find((one) => isReplacedBy(other.spec, one, true));
+    if (successor)
+      return `${serviceNameOf(successor.spec.id)} would use the name or a volume of ${serviceNameOf(other.spec.id)}, which is no longer in the file and would keep running. Deploy with --prune, which stops it first and keeps the data`;
+  }
+  return { spec, removed: others.filter(isRemoved).map((one) => one.spec.id), isStopped: isStopped || undefined };
+}
+
+function prepareRollback(
+  context: ServicesContext,
+  project: Project,
+  change: Extract<Change, { readonly action: 'rollback' }>,
+): Wanted | string {
+  const target =
+    change.release === undefined ? rollbackTargetOf(project) : project.find(({ number }) => number === change.release);
+  if (target?.state !== 'succeeded') {
+    const cause =
+      change.release === undefined
+        ? 'no earlier release has succeeded'
+        : `release ${change.release} ${target ? 'has not succeeded' : 'is not in its history'}`;
+    return `cannot roll back ${change.name}: ${cause}. See: mesoctl project history ${change.name}`;
+  }
+  const current = currentSpecOf(context.state, context.jobs, project);
+  const isAdded = (id: string) => (target.steps[id]?.change ?? 'remove') === 'remove';
+  const restored: Record<string, ServiceSpec | null> = {};
+  for (const { spec } of Object.values(current.services)) if (isAdded(spec.id)) restored[spec.id] = null;
+  for (const service of Object.values(target.plan.spec.services))
+    if (!isDeepEqual(service, findService(current, service.spec.id)))
+      restored[service.spec.id] = { ...service, deferred: undefined };
+  const later = project.filter(({ number }) => number > target.number);
+  const hasStarted = (id: string) =>
+    later.some(({ steps }) => steps[id]?.hasStarted) ||
+    (id.startsWith('/') && appStatusOf(context, id)?.mayHaveRun === true);
+  const kept = change.acceptsDataRisk
+    ? new Map<string, string>()
+    : findKeptServices({ spec: current, restored, hasStarted });
+  const [first] = kept;
+  if (first !== undefined && kept.size === Object.keys(restored).length)
+    return `cannot roll back ${serviceNameOf(first[0])}: ${first[1]}. If release ${target.number} can use the data as it is now, add --accept-data-risk`;
+  const services = [
+    ...Object.keys(restored),
+    ...Object.values(target.plan.spec.services).map(({ spec }) => spec.id),
+  ].flatMap((id) => {
+    const service = id in restored && !kept.has(id) ? restored[id] : findService(current, id);
+    return service ? [[serviceNameOf(id), service] as const] : [];
+  });
+  return {
+    spec: {
+      ...target.plan.spec,
+      services: Object.fromEntries(services),
+      volumes: { ...(kept.size > 0 && current.volumes), ...target.plan.spec.volumes },
+    },
+    removed: Object.keys(restored).filter((id) => restored[id] === null && !kept.has(id)),
+    isStopped: currentReleaseOf(project).plan.isStopped,
+    restores: target.number,
+    target,
+    kept,
+  };
+}
+
+function beginRelease(
+  context: ServicesContext,
+  project: Project | undefined,
+  change: Change,
+  request: ReleaseRequest,
+): AppChangeResult {
+  const release = planRelease(context, project, request);
+  const repeated = project && findRepeatedRelease(project, release);
+  if (repeated !== undefined) return { type: 'release', release: repeated, isNew: false };
+  const active = project !== undefined && isReleaseActive(project[0]) ? project[0] : undefined;
+  if (active !== undefined && !change.force && request.action !== 'rollback' && !isInTrouble(context, active))
+    return refuse(
+      `release ${active.number} of ${active.project} is in progress. Wait for it, or supersede it with --force`,
+    );
+  const refusal = validateRelease(context, release, change);
+  if (refusal !== undefined) return refusal;
+  if (change.action === 'deploy' && change.isDryRun === true) return { type: 'release', release, isNew: true };
+  if (project?.[0].number === 0) storeRelease(context, project[0]);
+  if (active !== undefined) {
+    const failure = active.failure ?? { code: 'superseded', reason: `Release ${release.number} replaced it.` };
+    storeRelease(context, {
+      ...active,
+      state: 'superseded',
+      obstacle: undefined,
+      failure,
+      endedAt: context.now.unixMs,
+    });
+  }
+  storeRelease(context, release);
+  return { type: 'release', release, isNew: true };
+}
+
+/** Returns the release that is doing, or has done, all that `release` would do. */
+function findRepeatedRelease(project: Project, { plan, steps }: Release): Release | undefined {
+  const current = currentReleaseOf(project);
+  const isSame = isDeepEqual([current.plan.spec, current.plan.isStopped], [plan.spec, plan.isStopped]);
+  if (!isSame || (isReleaseActive(project[0]) && project[0] !== current)) return undefined;
+  const pending = Object.entries(steps).filter(([, { state }]) => state === 'waiting');
+  if (current.state === 'succeeded') return pending.length === 0 ? current : undefined;
+  const removesMore = pending.some(([id, { change }]) => change === 'remove' && current.steps[id]?.change !== 'remove');
+  return isReleaseActive(current) &&
+    current.failure === undefined &&
+    current.plan.action === plan.action &&
+    !removesMore
+    ? current
+    : undefined;
+}
+
+/** Whether the release has a failed task, a failing check or an obstacle, so that a correction need not wait for it. */
+function isInTrouble(context: ServicesContext, release: Release): boolean {
+  if (release.failure !== undefined || release.obstacle?.code === 'volume-unavailable') return true;
+  const { services } = releaseFactsOf(context.state, context.jobs, release, context.now.unixMs);
+  return [...services].some(([id, verdict]) =>
+    id.startsWith('/')
+      ? appStatusOf(context, id)?.isFailing
+      : release.steps[id]?.state === 'applying' && isObstacle(verdict.code),
+  );
+}
+
+/** Checks the state in which the release would leave the project. */
+function validateRelease(
+  context: ServicesContext,
+  { plan, steps }: Release,
+  { boundRoles }: Change,
+): AppChangeResult | undefined {
+  const changes = Object.entries(steps).flatMap(([id, { change }]) =>
+    change === 'none'
+      ? []
+      : changeOf(context, id, targetOf(plan, id) ?? null, { isRollback: plan.action !== 'deploy' }),
+  );
+  const refusal =
+    plan.action === 'stop' ? undefined : validateProjectVolumes(context.state, plan.spec, plan.action !== 'deploy');
+  const [apps, jobs] = [changes.flatMap((one) => one.apps), changes.flatMap((one) => one.jobs)];
+  const result =
+    refusal ??
+    handleChangeRequest(context, { type: 'apps', apps, jobs, force: true, isDryRun: true, boundRoles }, plan.by);
+  return result.type === 'planned' ? undefined : result;
+}
+
+function promote(context: ServicesContext, release: Release): AppChangeResult {
+  const promoted = Object.keys(release.steps).filter((id) => controlRollout(context, release, id, 'promote'));
+  if (promoted.length === 0)
+    return refuse(`cannot promote ${release.project}: no service has canaries that await promotion`);
+  return { type: 'release', release, isNew: false };
+}
+
+/** Also rolls back a failed release that `on_failure` has left as it is. */
+function abort(context: ServicesContext, release: Release, { principal }: ChangeAuthorAndMessage): AppChangeResult {
+  const hasRolledBack = Object.values(release.steps).some(
+    ({ state }) => state === 'kept' || state === 'restoring' || state === 'restored',
+  );
+  const isLeft = release.state === 'failed' && rollsBackOnFailure(release) && !hasRolledBack;
+  if (!isLeft && (!isReleaseActive(release) || release.failure !== undefined))
+    return refuse(`cannot abort release ${release.number} of ${release.project}: its state is ${release.state}`);
+  const failure = release.failure ?? { code: 'cancelled', reason: `${principal ?? 'A client'} requested it.` };
+  const aborted = failRelease(context, release, failure, 'rollback');
+  storeRelease(context, aborted);
+  return { type: 'release', release: aborted, isNew: false };
+}
+
+function deleteProject(
+  context: ServicesContext,
+  project: Project,
+  deletesVolumes: boolean,
+  by: ChangeAuthorAndMessage,
+): AppChangeResult {
+  const [latest] = project;
+  const ids = currentServicesOf(context.state, context.jobs, project).map(({ service }) => service.spec.id);
+  const child = [...context.jobs.jobs.values()].find(
+    ({ spec }) => !ids.includes(spec.id) && spec.dependencies?.some((id) => ids.includes(id)),
+  );
+  if (child !== undefined)
+    return {
+      type: 'refused',
+      status: 409,
+      message: `cannot delete ${latest.project}: job "${child.spec.id}" runs after one of its jobs. Change or delete that job first`,
+      jobIds: [child.spec.id],
+    };
+  for (const id of ids.toReversed()) deployService(context, { ...latest, plan: { ...latest.plan, by } }, id, null);
+  if (deletesVolumes) deleteProjectVolumes(context, latest.plan.spec);
+  context.projectChanged(latest.project);
+  for (const release of context.state.projects.get(latest.project) ?? []) removeRelease(context, release);
+  context.state.projects.delete(latest.project);
+  declareProjectVolumes(context);
+  return { type: 'done' };
+}

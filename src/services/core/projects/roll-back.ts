@@ -1,0 +1,147 @@
+/** Ends a failed release, and restores what the project was before it. */
+
+import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
+import type { ReleaseSettings } from '../../spec/project-spec.js';
+import { isDeployedAs, needsOf } from '../model/releases.js';
+import { deployedServiceOf } from '../read/projects.js';
+import { hasRolloutEnded, setRollout } from '../rollouts/rollouts.js';
+import type { ServicesContext } from '../step/context.js';
+import { findKeptServices } from './data-risk.js';
+import { appStatusOf, controlRollout, deployService } from './services.js';
+import { awaitMigrations, awaitPredecessors, watchApp, withStep } from './steps.js';
+
+/** A first release has nothing to return to. A rollback is never rolled back, and neither is a stop or a start. */
+export function rollsBackOnFailure({ plan }: Release): boolean {
+  return plan.before !== undefined && (plan.action === 'deploy' || plan.action === 'restart');
+}
+
+export function mayHaveStarted(context: ServicesContext, { steps }: Release, id: string): boolean {
+  const { hasStarted, hasStartedEarlier, runId, state } = steps[id] ?? {};
+  if (hasStarted || hasStartedEarlier) return true;
+  if (runId !== undefined) return context.jobs.findRun(runId)?.state === 'starting';
+  return (
+    state !== 'waiting' &&
+    state !== 'restoring' &&
+    state !== 'restored' &&
+    appStatusOf(context, id)?.mayHaveRun === true
+  );
+}
+
+export function findKeptByRollback(context: ServicesContext, release: Release): ReadonlyMap<string, string> {
+  const { before = {}, spec } = release.plan;
+  return findKeptServices({ spec, restored: before, hasStarted: (id) => mayHaveStarted(context, release, id) });
+}
+
+export function failRelease(
+  context: ServicesContext,
+  release: Release,
+  failure: ReleaseFailure,
+  action: ReleaseSettings['onFailure'],
+): Release {
+  if (release.state === 'rolling-back') return endRelease(context, { ...release, rollbackFailure: failure }, 'failed');
+  if (action === 'pause') for (const id of Object.keys(release.steps)) controlRollout(context, release, id, 'pause');
+  if (action !== 'rollback' || !rollsBackOnFailure(release))
+    return endRelease(context, { ...release, failure }, 'failed');
+  return { ...release, state: 'rolling-back', failure, obstacle: undefined, endedAt: undefined };
+}
+
+/** The service that has caused a failure keeps restarting, but its deployment ends, so that it no longer locks the app. */
+export function endRelease(context: ServicesContext, release: Release, state: Release['state']): Release {
+  for (const cause of state === 'failed' ? [release.failure, release.rollbackFailure] : []) {
+    const appEntry = context.state.appEntry(cause?.serviceId ?? '');
+    const rollout = appEntry?.rollout;
+    const isCulprit = cause === release.rollbackFailure || release.steps[cause?.serviceId ?? '']?.state !== 'restoring';
+    if (
+      appEntry === undefined ||
+      rollout === undefined ||
+      hasRolloutEnded(rollout) ||
+      rollout.state === 'paused' ||
+      !isCulprit
+    )
+      continue;
+    const reason = `release ${release.number} failed`;
+    const { code = 'deadline-exceeded', message, taskId } = appEntry.currentStreak ?? {};
+    setRollout(context, appEntry, { ...rollout, state: 'failed', reason, failure: { code, message, reason, taskId } });
+  }
+  // The apps judge themselves from now on.
+  for (const id of Object.keys(release.steps)) if (context.state.apps.has(id)) context.changed.add(id);
+  const level = state === 'succeeded' ? 'info' : 'warn';
+  context.outbox.log(level, 'release ended', {
+    project: release.project,
+    release: release.number,
+    state,
+    reason: release.failure?.reason,
+  });
+  return { ...release, state, obstacle: undefined, endedAt: context.now.unixMs };
+}
+
+/** Restores the services in reverse order. */
+export function rollBack(context: ServicesContext, active: Release): Release | ReleaseFailure {
+  let release = awaitMigrations(context, active);
+  if (release.obstacle !== undefined) return release;
+  // The rule is applied once, when nothing has been restored yet.
+  if (!Object.values(release.steps).some(({ state }) => state === 'restoring' || state === 'restored'))
+    for (const [id, keptBecause] of findKeptByRollback(context, release))
+      if (needsRestoring(context, release, id)) release = withStep(release, id, { state: 'kept', keptBecause });
+  const ids = Object.keys(release.steps).toReversed();
+  for (const id of ids) {
+    const step = restore(context, release, id);
+    if ('code' in step) return step;
+    release = withStep(release, id, step);
+  }
+  if (ids.some((id) => isOpen(context, release, id))) return release;
+  const states = Object.values(release.steps).map(({ state }) => state);
+  return endRelease(
+    context,
+    release,
+    states.includes('restored') && !states.includes('kept') ? 'rolled-back' : 'failed',
+  );
+}
+
+function needsRestoring({ jobs, state }: ServicesContext, { plan, steps }: Release, id: string): boolean {
+  const [before, deployed] = [plan.before?.[id], deployedServiceOf(state, jobs, id)];
+  if (before === undefined) return false;
+  if (before === null) return deployed !== undefined;
+  return !isDeployedAs(deployed, before) || (steps[id]?.state !== 'waiting' && deployed?.configId !== before.configId);
+}
+
+function isOpen(context: ServicesContext, release: Release, id: string): boolean {
+  const state = release.steps[id]?.state;
+  return state === 'restoring' || (state !== 'kept' && state !== 'restored' && needsRestoring(context, release, id));
+}
+
+function restore(context: ServicesContext, release: Release, id: string): Partial<ReleaseStep> | ReleaseFailure {
+  const before = release.plan.before?.[id] ?? null;
+  if (!isOpen(context, release, id)) return {};
+  if (release.steps[id]?.state === 'restoring') {
+    if (before === null) return context.state.apps.has(id) ? {} : { state: 'restored' };
+    const areNeedsReady = needsOf(release.plan.spec, id).every(
+      ([needed]) => !isOpen(context, release, needed) && appStatusOf(context, needed)?.isServing !== false,
+    );
+    return watchApp(context, release, id, areNeedsReady, 'restored');
+  }
+  if (!isDue(context, release, id)) return {};
+  const added = Object.keys(release.steps).filter(
+    (other) => release.plan.before?.[other] === null && release.steps[other]?.state !== 'kept',
+  );
+  if (before !== null && awaitPredecessors(context, release, before, added)) return {};
+  const refusal = deployService(context, release, id, before, { isRollback: true, restores: before?.configId });
+  const configId = context.state.apps.get(id)?.lastConfigChangeAt;
+  return refusal ?? { state: id.startsWith('/') ? 'restoring' : 'restored', configId, excusedFailures: undefined };
+}
+
+/**
+ * A service goes back after those that need it, or once they fail without its old version. It does not wait if it is
+ * down, or if its new version has yet to start, which could then upgrade its data.
+ */
+function isDue(context: ServicesContext, release: Release, id: string): boolean {
+  const { spec } = release.plan;
+  const dependents = Object.keys(release.steps).filter((other) =>
+    needsOf(spec, other).some(([needed]) => needed === id),
+  );
+  const hasFailed = (other: string) =>
+    release.steps[other]?.state === 'restoring' && appStatusOf(context, other)?.isFailing === true;
+  const status = appStatusOf(context, id);
+  if (status !== undefined && (!status.isServing || !status.mayHaveRun)) return true;
+  return dependents.every((other) => !isOpen(context, release, other) || hasFailed(other));
+}

@@ -1,0 +1,163 @@
+/** Observes and changes single services on behalf of a release. */
+
+import type { FailureStreak } from '../../api/records/instances.js';
+import type { Release, ReleaseFailure } from '../../api/records/projects.js';
+import type { Verdict } from '../../api/verdict.js';
+import { findLongestStreak } from '../../plan/app-verdict.js';
+import { nameOf } from '../../plan/planner.js';
+import { isFailing } from '../../plan/superseding.js';
+import { verdictOf } from '../../plan/verdict.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { routesOf } from '../../spec/network/routes.js';
+import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
+import { handleChangeRequest } from '../changes/requests.js';
+import { namedScopeClaimOf } from '../model/scope-claims.js';
+import type { ConditionalJobChange, JobChange } from '../protocol/job-protocol.js';
+import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
+import { appFactsOf } from '../read/app-facts.js';
+import { deployedServiceOf } from '../read/projects.js';
+import type { ServicesContext } from '../step/context.js';
+import { shareVolume } from './data-risk.js';
+
+/** One instance in this many may be restarting, as in the stability period of a single app. */
+const INSTANCES_PER_TOLERATED_FAILURE = 10;
+
+export interface AppStatus {
+  readonly verdict: Verdict;
+  /** Its rollout has finished, and its instances are ready or have completed. */
+  readonly isSettled: boolean;
+  /** Other services can use it: an instance is ready, or none has to be. */
+  readonly isServing: boolean;
+  /** A task of its current configuration has run. */
+  readonly hasRun: boolean;
+  /** Also true while an agent starts such a task, unless the last one failed before it ran. */
+  readonly mayHaveRun: boolean;
+  readonly isFailing: boolean;
+  readonly ready: number;
+  readonly streak: FailureStreak | undefined;
+}
+
+export function appStatusOf({ now, state }: ServicesContext, id: string): AppStatus | undefined {
+  const appEntry = state.appEntry(id);
+  if (appEntry === undefined) return undefined;
+  const facts = appFactsOf(state, appEntry.app, now.unixMs);
+  const verdict = verdictOf({ kind: 'app', app: facts, now: now.unixMs });
+  const { ready, rollout, wanted } = facts;
+  const {
+    leaving,
+    ready: passing,
+    starting,
+    unconfirmed,
+    unready,
+  } = appEntry.instanceIndex.of(appEntry.app.lastConfigChangeAt);
+  const streak = findLongestStreak(facts, now.unixMs);
+  const hasCrashed = streak?.code === 'crash-loop' || streak?.code === 'unhealthy';
+  const hasRun = hasCrashed || verdict.code === 'completed' || leaving.size + passing.size + unready.size > 0;
+  const isUp = verdict.state === 'ok' || verdict.code === 'stabilizing';
+  const isMostlyUp =
+    rollout === undefined && ready > 0 && ready >= wanted - Math.floor(wanted / INSTANCES_PER_TOLERATED_FAILURE);
+  return {
+    verdict,
+    isSettled: isUp || (isMostlyUp && verdict.state !== 'failed'),
+    isServing: isUp || ready > 0,
+    hasRun,
+    mayHaveRun: hasRun || (starting.size + unconfirmed.size > 0 && streak === undefined),
+    isFailing: streak !== undefined || isFailing(facts, now.unixMs),
+    ready: passing.size,
+    streak,
+  };
+}
+
+type Changes = { readonly apps: readonly AppChange[]; readonly jobs: readonly ConditionalJobChange[] };
+type AppOptions = Pick<AppChange, 'isRollback' | 'restarts' | 'restores'>;
+
+/** The change that gives a service this definition, or removes it and keeps its data. */
+export function changeOf(
+  { jobs, state }: ServicesContext,
+  id: string,
+  service: ServiceSpec | null,
+  options: AppOptions = {},
+): Changes {
+  if (service?.kind === 'job' || !id.startsWith('/')) {
+    const change: JobChange =
+      service?.kind === 'job'
+        ? { type: 'put-job', spec: service.spec, imageDigests: service.imageDigests }
+        : { type: 'delete-job', jobId: id, stopsRuns: true };
+    return { apps: [], jobs: [{ change, basedOn: jobs.jobs.get(id)?.version ?? null }] };
+  }
+  const basedOn = state.apps.get(id)?.version ?? null;
+  const app: AppChange = {
+    id,
+    spec: service?.spec ?? null,
+    basedOn,
+    imageDigests: service?.imageDigests,
+    keepsVolumes: true,
+    ...options,
+  };
+  return { apps: [app], jobs: [] };
+}
+
+/** Deploys or removes a service. It takes the routes and aliases that it needs from the project's other apps. */
+export function deployService(
+  context: ServicesContext,
+  release: Release,
+  id: string,
+  service: ServiceSpec | null,
+  options?: AppOptions,
+): ReleaseFailure | undefined {
+  if (service === null && deployedServiceOf(context.state, context.jobs, id) === undefined) return undefined;
+  for (const other of service?.kind === 'app' ? Object.keys(release.steps) : []) {
+    const donor = other === id ? undefined : deployedServiceOf(context.state, context.jobs, other);
+    const spec =
+      donor?.kind === 'app' && service?.kind === 'app' ? withoutClaimsOf(service.spec, donor.spec) : undefined;
+    if (spec !== undefined)
+      submit(context, release, changeOf(context, other, { kind: 'app', spec, needs: {} }, { isRollback: true }));
+  }
+  const result = submit(context, release, changeOf(context, id, service, options));
+  if (result.type === 'refused')
+    return { code: 'refused', serviceId: id, reason: `${nameOf(id)} was refused: ${result.message}.` };
+  if (context.state.rolloutOf(id)?.state === 'paused') controlRollout(context, release, id, 'resume');
+  return undefined;
+}
+
+export function controlRollout(
+  context: ServicesContext,
+  { plan }: Release,
+  appId: string,
+  action: 'pause' | 'promote' | 'resume',
+): boolean {
+  return handleChangeRequest(context, { type: 'rollout', appId, action }, plan.by).type === 'done';
+}
+
+/** Starts or stops the run of a migration. */
+export function changeRun(
+  context: ServicesContext,
+  release: Release,
+  change: Extract<JobChange, { readonly type: 'run-job' | 'stop-run' }>,
+): AppChangeResult {
+  return submit(context, release, {
+    apps: [],
+    jobs: [{ change, basedOn: context.jobs.jobs.get(change.jobId)?.version ?? null }],
+  });
+}
+
+function submit(context: ServicesContext, { number, plan, state }: Release, change: Changes): AppChangeResult {
+  const message = `${state === 'rolling-back' ? 'rollback of ' : ''}release ${number}`;
+  return handleChangeRequest(context, { type: 'apps', ...change, force: true }, { ...plan.by, message });
+}
+
+/** Returns `donor` without the routes and aliases of `taker`, or undefined if it has none of them. */
+function withoutClaimsOf(taker: AppSpec, donor: AppSpec): AppSpec | undefined {
+  const keys = routesOf(taker).map(({ key }) => key);
+  const names = taker.scope === donor.scope ? (namedScopeClaimOf(taker)?.names ?? []) : [];
+  const routes = donor.routes?.filter((_, i) => !keys.includes(routesOf(donor)[i]?.key ?? ''));
+  const aliases = donor.aliases?.filter((alias) => !names.includes(alias));
+  if (routes?.length === donor.routes?.length && aliases?.length === donor.aliases?.length) return undefined;
+  return { ...donor, routes: routes?.length ? routes : undefined, aliases: aliases?.length ? aliases : undefined };
+}
+
+/** Whether the app `leaving` must be gone before the new service starts, because that takes over its name or its data. */
+export function isReplacedBy(leaving: AppSpec, service: ServiceSpec, isNew: boolean): boolean {
+  const hasName = service.kind === 'app' && service.spec.aliases?.includes(serviceNameOf(leaving.id)) === true;
+  return hasName || (isNew && shareVolume({ kind: 'app', spec: leaving, needs: {} }, service));
+}

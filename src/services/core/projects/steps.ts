@@ -1,0 +1,92 @@
+/** What applying a release and rolling it back have in common. */
+
+import { simplifyFailureMessage } from '../../api/messages/plain-cause.js';
+import { isRunFinished } from '../../api/records/jobs.js';
+import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
+import { LOOP_FAILURES } from '../../plan/failure-streak.js';
+import { nameOf } from '../../plan/planner.js';
+import { isDeepEqual } from '../../spec/configuration.js';
+import type { ServiceSpec } from '../../spec/project-spec.js';
+import type { ServicesContext } from '../step/context.js';
+import { appStatusOf, changeRun, deployService, isReplacedBy } from './services.js';
+
+/** Returns the same release if the step has these values already. */
+export function withStep(release: Release, id: string, changes: Partial<ReleaseStep>): Release {
+  const before = release.steps[id];
+  const step = before && { ...before, ...changes };
+  return step === undefined || isDeepEqual(step, before)
+    ? release
+    : { ...release, steps: { ...release.steps, [id]: step } };
+}
+
+export function withObstacle(release: Release, obstacle: ReleaseFailure | undefined): Release {
+  return isDeepEqual(release.obstacle, obstacle) ? release : { ...release, obstacle };
+}
+
+/** Sets `obstacle` while a migration of any release runs, and records its success. A run without a task is stopped instead. */
+export function awaitMigrations(context: ServicesContext, active: Release): Release {
+  let [release, obstacle]: [Release, ReleaseFailure?] = [active];
+  for (const { steps } of context.state.projects.get(release.project) ?? [])
+    for (const [id, { runId }] of Object.entries(steps)) {
+      const run = runId === undefined ? undefined : context.jobs.findRun(runId);
+      if (run === undefined) continue;
+      if (release.steps[id]?.runId === runId && run.startedAt !== undefined)
+        release = withStep(release, id, {
+          hasStarted: true,
+          migration: run.state === 'succeeded' ? 'succeeded' : 'due',
+        });
+      if (isRunFinished(run)) continue;
+      if (run.state === 'waiting' && run.ending === undefined)
+        changeRun(context, release, { type: 'stop-run', jobId: id, runId: run.id });
+      obstacle = {
+        code: 'running',
+        serviceId: id,
+        reason: `It waits for a run of ${id}. To stop that: mesoctl job stop ${id}`,
+        taskId: run.taskId,
+      };
+    }
+  return withObstacle(release, obstacle);
+}
+
+/** Removes those of the apps `leaving` whose name or data `service` takes over. Returns whether one has yet to stop. */
+export function awaitPredecessors(
+  context: ServicesContext,
+  release: Release,
+  service: ServiceSpec,
+  leaving: readonly string[],
+): boolean {
+  const isNew = context.state.apps.get(service.spec.id)?.isDeleting !== false;
+  const replaced = leaving.filter((id) => {
+    const app = context.state.apps.get(id);
+    return app !== undefined && isReplacedBy(app.spec, service, isNew);
+  });
+  for (const id of replaced) deployService(context, release, id, null);
+  return replaced.length > 0;
+}
+
+/** Follows the deployment of an app. Its failures count only while its dependencies are ready. */
+export function watchApp(
+  context: ServicesContext,
+  release: Release,
+  id: string,
+  areNeedsReady: boolean,
+  done: ReleaseStep['state'],
+): Partial<ReleaseStep> | ReleaseFailure {
+  const status = appStatusOf(context, id);
+  if (status === undefined) return { state: done };
+  const { hasRun, isSettled, streak, verdict } = status;
+  const count = streak?.count ?? 0;
+  const excused = areNeedsReady ? Math.min(count, release.steps[id]?.excusedFailures ?? 0) : count;
+  if (streak !== undefined && count - excused >= LOOP_FAILURES) {
+    const reason = `${nameOf(id)} failed ${count} times: ${simplifyFailureMessage(streak.message)}`;
+    return { code: streak.code, serviceId: id, reason: reason.replace(/\.?$/, '.'), taskId: streak.taskId };
+  }
+  // The app will not try again, because its deployment was cancelled or it never restarts.
+  if (verdict.state === 'failed' && count < LOOP_FAILURES)
+    return { code: verdict.code, serviceId: id, reason: verdict.message, taskId: verdict.subject.task };
+  return {
+    ...(isSettled && { state: done }),
+    ...(hasRun && done === 'applied' && { hasStarted: true }),
+    excusedFailures: excused || undefined,
+  };
+}

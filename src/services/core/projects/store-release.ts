@@ -1,0 +1,31 @@
+/** Stores the releases of a project: the newest 20, and always the last one that succeeded. */
+
+import type { Release } from '../../api/records/projects.js';
+import type { ServicesContext } from '../step/context.js';
+import { declareProjectVolumes } from '../volumes/shared-volumes.js';
+
+const MAX_RELEASES = 20;
+
+/** Adds a release, or replaces the latest one. */
+export function storeRelease(context: ServicesContext, release: Release): void {
+  const { outbox, state } = context;
+  const { plan, ...progress } = release;
+  const stored = state.projects.get(release.project) ?? [];
+  const older = stored.filter(({ number }) => number !== release.number);
+  if (older.length === stored.length) outbox.put({ kind: 'release-plan', id: releaseIdOf(release), plan });
+  outbox.put({ kind: 'release', id: releaseIdOf(release), release: progress });
+  const lastSuccess = older.find((one) => one.state === 'succeeded');
+  const evicted = older.length < MAX_RELEASES ? undefined : older.findLast((one) => one !== lastSuccess);
+  if (evicted !== undefined) removeRelease(context, evicted);
+  state.projects.set(release.project, [release, ...older.filter((one) => one !== evicted)]);
+  context.projectChanged(release.project);
+  if (stored[0]?.plan !== plan || release.endedAt !== undefined) declareProjectVolumes(context);
+}
+
+export function removeRelease({ outbox }: ServicesContext, release: Release): void {
+  for (const kind of ['release', 'release-plan'] as const) outbox.remove({ kind, id: releaseIdOf(release) });
+}
+
+export function releaseIdOf({ number, project }: Release): string {
+  return `${project}/${number}`;
+}

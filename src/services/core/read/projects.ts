@@ -1,0 +1,137 @@
+/** Finds projects, including those that await adoption, and compares their services with their releases. Pure. */
+
+import type { DeployedService, Project, Release, ReleaseStep } from '../../api/records/projects.js';
+import { isDeepEqual } from '../../spec/configuration.js';
+import {
+  COMPOSE_PROJECT_LABEL,
+  DEFAULT_RELEASE_SETTINGS,
+  type ProjectSpec,
+  projectNameOf,
+  type ServiceSpec,
+  serviceNameOf,
+} from '../../spec/project-spec.js';
+import { findService, isDeployedAs, releasesInEffect, targetOf } from '../model/releases.js';
+import type { ServicesView } from '../model/view.js';
+import type { JobsView } from '../protocol/job-protocol.js';
+
+export function findProject(view: ServicesView, jobs: JobsView, name: string): Project | undefined {
+  return view.projects.get(name) ?? findAdoptable(view, jobs, name)[0];
+}
+
+export function listProjects(view: ServicesView, jobs: JobsView): readonly Project[] {
+  return [...view.projects.values(), ...findAdoptable(view, jobs)];
+}
+
+/** Returns the app or job as it is defined now. It has no `needs`. */
+export function deployedServiceOf(view: ServicesView, jobs: JobsView, id: string): DeployedService | undefined {
+  const [app, job] = [view.apps.get(id), jobs.jobs.get(id)];
+  if (job !== undefined) return { kind: 'job', spec: job.spec, imageDigests: job.imageDigests ?? {}, needs: {} };
+  if (app === undefined || app.isDeleting) return undefined;
+  return {
+    kind: 'app',
+    spec: app.spec,
+    imageDigests: app.imageDigests ?? {},
+    configId: app.lastConfigChangeAt,
+    needs: {},
+  };
+}
+
+export function roleOfService({ kind, spec }: ServiceSpec): string {
+  return kind === 'app' ? spec.role : spec.run.role;
+}
+
+export interface CurrentService {
+  readonly deployed: DeployedService;
+  /** The definition of the release that deployed it, or `deployed` with that release's `needs` if it is modified. */
+  readonly service: ServiceSpec;
+  readonly isModified: boolean;
+}
+
+/** Returns the project's services that exist, each after those that it needs. */
+export function currentServicesOf(view: ServicesView, jobs: JobsView, project: Project): readonly CurrentService[] {
+  const [{ plan, steps }] = project;
+  return Object.keys(steps).flatMap((id): CurrentService[] => {
+    const deployed = deployedServiceOf(view, jobs, id);
+    if (deployed === undefined || roleOfService(deployed) !== plan.spec.role) return [];
+    const release = findDeployingRelease(project, id);
+    const [service, target] = [release && findService(release.plan.spec, id), release && targetOf(release.plan, id)];
+    const isUnmodified =
+      target !== undefined &&
+      (target.deferred === undefined
+        ? isDeployedAs(deployed, target)
+        : isStillDeferred(deployed, target, release?.steps[id]));
+    if (service !== undefined && isUnmodified) return [{ deployed, service, isModified: false }];
+    const { configId: _, ...modified } = deployed;
+    return [
+      {
+        deployed,
+        service: { ...service, ...modified, needs: service?.needs ?? {}, deferred: undefined },
+        isModified: service !== undefined,
+      },
+    ];
+  });
+}
+
+function isStillDeferred(deployed: DeployedService, target: ServiceSpec, step: ReleaseStep | undefined): boolean {
+  if (deployed.kind !== 'app' || target.kind !== 'app') return true;
+  return deployed.configId === step?.configId && deployed.spec.instances === target.spec.instances;
+}
+
+/** Returns the newest release whose definition of the service has not been rolled back. */
+function findDeployingRelease(project: Project, id: string): Release | undefined {
+  let isUndone = false;
+  return project.find(({ plan, state, steps }) => {
+    const { change, state: progress } = steps[id] ?? {};
+    isUndone =
+      progress === 'restoring' || progress === 'restored' || (isUndone && state !== 'succeeded' && progress !== 'kept');
+    return !isUndone && (progress !== 'waiting' || change === 'none') && findService(plan.spec, id) !== undefined;
+  });
+}
+
+/** Returns the definition that a restart would deploy. A stopped project has the instance counts for its start. */
+export function currentSpecOf(view: ServicesView, jobs: JobsView, project: Project): ProjectSpec {
+  const services = currentServicesOf(view, jobs, project).map(({ service }) => [
+    serviceNameOf(service.spec.id),
+    service,
+  ]);
+  return { ...currentReleaseOf(project).plan.spec, services: Object.fromEntries(services) };
+}
+
+/** Returns the release whose settings apply. */
+export function currentReleaseOf(project: Project): Release {
+  return releasesInEffect(project)[0] ?? project[0];
+}
+
+/** Groups the apps and jobs that 0.2.0 deployed from Compose files into projects at release 0. */
+function findAdoptable(view: ServicesView, jobs: JobsView, only?: string): readonly Project[] {
+  const groups = new Map<string, DeployedService[]>();
+  for (const workloads of [view.apps, jobs.jobs])
+    for (const [id, { spec }] of workloads) {
+      const name = spec.labels[COMPOSE_PROJECT_LABEL];
+      if (name === undefined || name !== (only ?? name) || name !== projectNameOf(id) || view.projects.has(name))
+        continue;
+      const service = deployedServiceOf(view, jobs, id);
+      if (service !== undefined) groups.set(name, [...(groups.get(name) ?? []), service]);
+    }
+  return [...groups].map(([name, services]) => [adoptionOf(view, jobs, name, services)]);
+}
+
+function adoptionOf(view: ServicesView, jobs: JobsView, name: string, labelled: readonly DeployedService[]): Release {
+  const [role = '*'] = labelled.map(roleOfService);
+  const members = labelled.filter((service) => roleOfService(service) === role);
+  const services = Object.fromEntries(
+    members.map(({ configId: _, ...service }) => [serviceNameOf(service.spec.id), service]),
+  );
+  const steps = members.map(({ configId, spec: { id, labels } }): [string, ReleaseStep] => {
+    const run = jobs.runsOf(id).find(({ given }) => given === undefined);
+    // 0.2.0 put a digest of the definition into the labels.
+    const hasSucceeded = run?.state === 'succeeded' && isDeepEqual(run.spec.labels, labels);
+    return [id, { change: 'none', state: 'applied', configId, migration: hasSucceeded ? 'succeeded' : undefined }];
+  });
+  const createdAt = Math.max(
+    ...members.map(({ spec: { id } }) => Date.parse((view.apps.get(id) ?? jobs.jobs.get(id))?.version ?? '')),
+  );
+  const spec = { name, role, labels: {}, services, volumes: {}, secrets: {}, release: DEFAULT_RELEASE_SETTINGS };
+  const plan = { action: 'adopt', createdAt, by: {}, spec } as const;
+  return { project: name, number: 0, plan, state: 'succeeded', steps: Object.fromEntries(steps), endedAt: createdAt };
+}

@@ -1,0 +1,161 @@
+/** The verdicts of a release and of its project. Use them through `verdictOf`. Pure. */
+
+import { sh } from '../../base/text/shell-word.js';
+import { isReleaseActive, type Release, type ReleaseFailure } from '../api/records/projects.js';
+import { STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../api/verdict.js';
+import { serviceNameOf } from '../spec/project-spec.js';
+import { GENERAL_ADVICE } from './app-advice.js';
+
+export interface ReleaseFacts {
+  readonly release: Release;
+  /** The current verdicts of the services that exist, by id. */
+  readonly services: ReadonlyMap<string, Verdict>;
+  needsOf(id: string): readonly string[];
+}
+
+/** From the least to the most telling. Other pending codes are obstacles, which rank between these and a failure. */
+const ROUTINE_CODES: readonly VerdictCode[] = [
+  'awaiting-promotion',
+  'paused',
+  'stabilizing',
+  'stopping',
+  'starting',
+  'running',
+  'queued',
+];
+
+function rankOf({ code, state }: Verdict): number {
+  if (state === 'ok') return -1;
+  return ROUTINE_CODES.includes(code)
+    ? ROUTINE_CODES.indexOf(code)
+    : ROUTINE_CODES.length + (state === 'failed' ? 1 : 0);
+}
+
+function findWorst(verdicts: readonly Verdict[]): Verdict | undefined {
+  return verdicts.filter(({ state }) => state !== 'ok').sort((a, b) => rankOf(b) - rankOf(a))[0];
+}
+
+export function judgeProject(facts: ReleaseFacts): Verdict {
+  const { release, services } = facts;
+  const steps = Object.entries(release.steps);
+  const isIncomplete =
+    release.state !== 'rolled-back' && steps.some(([id, { change }]) => change === 'create' && !services.has(id));
+  if (isReleaseActive(release) || (isIncomplete && release.plan.before === undefined && release.state !== 'succeeded'))
+    return judgeRelease(facts);
+  // A job counts only when it has failed, and not if that failure was rolled back.
+  const counts = (id: string, { state, subject }: Verdict) =>
+    subject.kind === 'app' ||
+    (state === 'failed' && !(release.state === 'rolled-back' && release.steps[id]?.runId !== undefined));
+  const verdicts = [...services].flatMap(([id, verdict]) => (counts(id, verdict) ? verdict : []));
+  const isStopped = verdicts.length === 0 ? release.plan.isStopped : verdicts.every(({ code }) => code === 'stopped');
+  const start = sh`mesoctl project start ${release.project}`;
+  return (
+    findWorst(verdicts) ??
+    (isStopped
+      ? toVerdict(release, 'stopped', ' is stopped.', { advice: undefined, try: [start] })
+      : toVerdict(release, 'ready', ' is ready.'))
+  );
+}
+
+export function judgeRelease(facts: ReleaseFacts): Verdict {
+  const { release } = facts;
+  const { failure, number, obstacle, plan, project, state } = release;
+  const name = `: release ${number}`;
+  if (state === 'succeeded')
+    return toVerdict(release, plan.isStopped ? 'stopped' : 'ready', `${name} succeeded.`, { advice: undefined });
+  if (state === 'rolling-back')
+    return toVerdict(
+      release,
+      'rolling-back',
+      `${name} is rolling back. ${failure?.reason}${obstacle ? ` ${obstacle.reason}` : ''}`,
+      subjectOf(failure),
+    );
+  if (failure !== undefined) return judgeFailure(release, failure);
+  if (state === 'preparing')
+    return toVerdict(
+      release,
+      obstacle?.code ?? 'starting',
+      `${name} is preparing. ${obstacle?.reason ?? ''}`.trimEnd(),
+      subjectOf(obstacle),
+    );
+  const worst = findAwaitedVerdict(facts);
+  if (worst === undefined || worst.code === 'stabilizing')
+    return state === 'stabilizing'
+      ? toVerdict(release, 'stabilizing', `${name} must stay ready for the stability period.`)
+      : toVerdict(release, 'starting', `${name} is in progress.`);
+  const commands =
+    worst.code === 'awaiting-promotion'
+      ? [sh`mesoctl project promote ${project}`, sh`mesoctl project abort ${project}`]
+      : worst.try;
+  // The scheduler decides when a release has failed. Until then, a service that fails is one that it waits for.
+  const code = worst.state === 'failed' ? 'awaiting-dependency' : worst.code;
+  return toVerdict(release, code, `${name} is in progress. ${worst.message}`, {
+    subject: worst.subject,
+    advice: worst.advice,
+    try: commands,
+  });
+}
+
+/** Returns the worst verdict among the services that the release has begun, and the apps that the others need. */
+export function findAwaitedVerdict({ needsOf, release, services }: ReleaseFacts): Verdict | undefined {
+  const ids = Object.entries(release.steps).flatMap(([id, { change, state }]) => {
+    const apps = needsOf(id).filter((needed) => needed.startsWith('/') && release.steps[needed]?.state === 'applied');
+    if (state === 'waiting') return apps;
+    return state === 'applying' || (change !== 'none' && id.startsWith('/')) ? [id, ...apps] : [];
+  });
+  return findWorst(ids.flatMap((id) => services.get(id) ?? []));
+}
+
+function judgeFailure(release: Release, failure: ReleaseFailure): Verdict {
+  const { number, plan, project, rollbackFailure, state, steps } = release;
+  const kept = Object.entries(steps).flatMap(([id, { keptBecause }]) =>
+    keptBecause === undefined ? [] : `${serviceNameOf(id)} was not rolled back: ${keptBecause}.`,
+  );
+  const outcome =
+    state === 'superseded'
+      ? 'was superseded'
+      : `${failure.code === 'cancelled' ? 'was aborted' : 'failed'}${state === 'rolled-back' ? ' and was rolled back' : ''}`;
+  const sentences = [
+    `: release ${number} ${outcome}.`,
+    failure.reason,
+    ...kept,
+    rollbackFailure && `The rollback failed too. ${rollbackFailure.reason}`,
+  ];
+  const service = failure.serviceId === undefined ? '' : sh` ${serviceNameOf(failure.serviceId)}`;
+  const commands = [
+    service === '' ? sh`mesoctl project history ${project}` : sh`mesoctl project logs ${project}` + service,
+  ];
+  const canReturn = state === 'failed' && plan.before !== undefined && kept.length > 0;
+  if (canReturn)
+    commands.push(
+      [sh`mesoctl project rollback ${project}`, plan.restores ?? [], '--accept-data-risk'].flat().join(' '),
+    );
+  const advice = canReturn
+    ? 'Deploy a corrected definition. Roll back only if the earlier version can use the data as it is now.'
+    : 'Deploy a corrected definition.';
+  return toVerdict(release, failure.code, sentences.filter(Boolean).join(' '), {
+    ...subjectOf(failure),
+    advice: state === 'superseded' ? undefined : advice,
+    try: commands,
+  });
+}
+
+function subjectOf(cause: ReleaseFailure | undefined): Partial<Verdict> {
+  const id = cause?.serviceId;
+  if (id === undefined) return {};
+  return { subject: { kind: id.startsWith('/') ? 'app' : 'job', name: id.replace(/^\//, ''), task: cause?.taskId } };
+}
+
+/** `text` follows the project's name. */
+function toVerdict({ project }: Release, code: VerdictCode, text: string, details: Partial<Verdict> = {}): Verdict {
+  const subject = { kind: 'project', name: project } as const;
+  return {
+    state: STATE_OF_VERDICT_CODE[code],
+    code,
+    subject,
+    message: `${project}${text}`,
+    advice: GENERAL_ADVICE[code],
+    try: [],
+    ...details,
+  };
+}
