@@ -22,6 +22,9 @@ import { ResidentSimulation } from '../resident-simulation.js';
 import type { ServicesSimulationOptions } from '../services-simulation.js';
 import { appSpec } from '../specs.js';
 
+/** When a serving task passes its health check, if it has one. */
+const HEALTHY_AFTER_MS = 3000;
+
 type Needs = ServiceSpec['needs'];
 type Request = ProjectChange extends infer One
   ? One extends ProjectChange
@@ -148,6 +151,8 @@ export class ProjectSimulation extends ResidentSimulation {
       return;
     }
     const [verb, seconds] = (this.overrides.get(task.cmd) ?? task.cmd).split(' ');
+    if (verb === 'serve' && this.elapsedMs - task.sinceMs === HEALTHY_AFTER_MS)
+      this.cluster.update(id, 'TASK_RUNNING', { healthy: true });
     if (verb === 'serve' || this.elapsedMs - task.sinceMs < Number(seconds) * 1000) return;
     this.cluster.update(id, verb === 'exit' ? 'TASK_FINISHED' : 'TASK_FAILED', {
       message: `Command exited with status ${verb === 'exit' ? 0 : 1}`,

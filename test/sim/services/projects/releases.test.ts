@@ -6,13 +6,21 @@ import {
   type ServiceSpec,
 } from '../../../../src/services/spec/project-spec.js';
 import { schedule } from '../job-simulation.js';
-import { appSpec } from '../specs.js';
+import { appSpec, httpCheck } from '../specs.js';
 import { app, job, ProjectSimulation, shop } from './project-simulation.js';
 
 const db = (cmd = 'serve db', given: Partial<AppSpec> = {}) => app('db', cmd, {}, given);
 const migrate = (cmd = 'exit 3 migrate') => job('migrate', cmd, { db: 'ready' });
 const web = (cmd = 'serve web', given: Partial<AppSpec> = {}) => app('web', cmd, { migrate: 'succeeded' }, given);
 const worker = (cmd = 'serve worker') => app('worker', cmd, { migrate: 'succeeded' });
+const SLOW = { healthChecks: [httpCheck({ protocol: 'COMMAND', command: { value: 'true' } })] };
+const ROLLOUT = {
+  canary: 0,
+  autoPromote: false,
+  minHealthySeconds: 0,
+  onFailure: 'rollback',
+  drainSeconds: 0,
+} as const;
 const FIRST = shop([web(), worker(), migrate(), db()]);
 const RUNNING = ['serve db', 'serve web', 'serve worker'];
 const count = (world: ProjectSimulation, cmd: string) => world.started.filter((one) => one === cmd).length;
@@ -114,13 +122,7 @@ describe('a release', () => {
 
   test('does not count the failures of a service whose dependency is not ready', () => {
     const world = new ProjectSimulation();
-    const rollout = {
-      canary: 0,
-      autoPromote: false,
-      minHealthySeconds: 30,
-      onFailure: 'rollback',
-      drainSeconds: 0,
-    } as const;
+    const rollout = { ...ROLLOUT, minHealthySeconds: 30 };
     world.overrides.set('serve api', 'crash 1');
     world.deploy(shop([db('serve db', { rollout }), app('api', 'serve api', { db: 'started' })]));
     world.run(29);
@@ -169,13 +171,7 @@ describe('a release', () => {
 
   test('waits for the promotion of canaries without a deadline', () => {
     const world = deployed();
-    const rollout = {
-      canary: 1,
-      autoPromote: false,
-      minHealthySeconds: 0,
-      onFailure: 'rollback',
-      drainSeconds: 0,
-    } as const;
+    const rollout = { ...ROLLOUT, canary: 1 };
     world.deploy(shop([web('serve web2', { rollout }), worker(), migrate(), db()]));
     world.run(700);
     expect(world.summary.verdict).toMatchObject({ state: 'paused', code: 'awaiting-promotion' });
@@ -271,38 +267,36 @@ describe('a failed release', () => {
   });
 
   test('stops if the old version fails too', () => {
-    const world = deployed();
-    world.deploy(broken);
+    const world = deployed(shop([app('api', 'serve api', {}, SLOW), app('worker', 'serve worker')]));
+    world.deploy(shop([app('api', 'serve api2', {}, SLOW), app('worker', 'crash 5')]));
     world.run(8);
-    world.overrides.set('serve web', 'crash 0').set('serve worker', 'crash 0');
-    world.finish();
-    world.run(30);
-    expect(world.summary.verdict.state).toBe('failed');
+    world.overrides.set('serve api', 'crash 0');
+    expect(world.finish()).toBe('failed');
+    expect(world.core.view.projects.get('shop')?.[0]).toMatchObject({
+      failure: { serviceId: '/shop/worker' },
+      rollbackFailure: { serviceId: '/shop/api' },
+    });
+    expect([world.core.view.rolloutOf('/shop/api')?.state, world.core.view.deployments.size]).toEqual(['failed', 0]);
   });
 
-  test('restores the old version of a dependency that a restored service fails without', () => {
-    const rollout = {
-      canary: 0,
-      autoPromote: false,
-      minHealthySeconds: 3,
-      onFailure: 'rollback',
-      drainSeconds: 0,
-    } as const;
-    const api = (cmd: string) => app('api', cmd, { db: 'ready' }, { rollout });
-    const world = deployed(shop([db(), api('serve api'), app('worker', 'serve worker')]));
-    world.deploy(shop([db('serve db2'), api('serve api2'), app('worker', 'crash 5')]));
-    for (let left = 200; left > 0 && world.summary.release.ended_at === undefined; left--) {
-      world.overrides.set(
-        'serve api',
-        world.commands.includes('serve db2') &&
-          world.commands.includes('serve api2') &&
-          world.summary.release.state === 'rolling-back'
-          ? 'crash 0'
-          : 'serve',
-      );
-      world.run(1);
-    }
-    expect(world.summary.release.state).toBe('rolled-back');
+  test.each([
+    ['after the services that need it', 'serve', ['restoring', 'applied']],
+    ['at once if they fail without it', 'crash 0', ['restoring', 'restoring']],
+  ])('restores a dependency %s', (_, behaviour, states) => {
+    const services = (version: string) => [
+      db(`serve db${version}`, SLOW),
+      app('api', `serve api${version}`, { db: 'ready' }, SLOW),
+    ];
+    const world = deployed(shop(services('1')));
+    world.deploy(shop(services('2')));
+    world.run(10);
+    world.overrides.set('serve api1', behaviour);
+    world.request({ action: 'abort' });
+    world.run(2);
+    expect([world.steps.api, world.steps.db]).toEqual(states);
+    world.run(3);
+    world.overrides.clear();
+    expect([world.finish(), world.commands]).toEqual(['rolled-back', ['serve api1', 'serve db1']]);
   });
 });
 
