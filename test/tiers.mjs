@@ -70,7 +70,7 @@ export const SYSTEM_TIERS = [
   {
     name: 'images',
     summary: 'real servers run from images, and containers are compared with those of docker run',
-    needs: [...DOCKER, 'nftables', ...SERVERS],
+    needs: [...DOCKER, 'nftables', 'docker-registry', ...SERVERS],
     sources: ['src/runtime/', 'src/daemon/agent/', 'src/services/placement/', 'src/cli/launch/', 'src/wire/docker-'],
     seconds: 30,
     hasPrivateNetwork: true,

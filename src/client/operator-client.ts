@@ -109,7 +109,13 @@ const LOOKUPS: ReadonlySet<string> = new Set([
   'LIST_CLAIMS',
 ]);
 /** Idempotent calls, which are safe to retry. */
-const REPEATABLE: ReadonlySet<string> = new Set(['LEASE_TAKE', 'LEASE_RELEASE', 'CLAIM', 'RELEASE_CLAIM']);
+const REPEATABLE: ReadonlySet<string> = new Set([
+  'LEASE_TAKE',
+  'LEASE_RELEASE',
+  'CLAIM',
+  'RELEASE_CLAIM',
+  'RESOLVE_IMAGE',
+]);
 /** Raft membership changes. Their 503 responses carry the leader's reason and are not retried. */
 const MEMBERSHIP_CHANGES: ReadonlySet<string> = new Set(['ADD_MEMBER', 'REMOVE_MEMBER', 'TRANSFER_LEADERSHIP']);
 /** Maximum response size. The state of a cluster with 100,000 tasks is about 100 MB as JSON. */

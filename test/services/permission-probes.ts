@@ -126,6 +126,7 @@ const extensionCalls: Payloads = ({ agentId, member, role, spareFrameworkId, tas
     RELEASE_CLAIM: { framework_id: { value: spareFrameworkId }, role },
     SET_PREEMPTIBLE: { role, preemptible: true, dry_run: true },
     OWN_DRIVER_VOLUMES: { volumes: [{ name: `volume-${role}`, role }], dry_run: true },
+    RESOLVE_IMAGE: { name: 'not an image', role },
     SET_SECRET: { name: `secret-${role}`, value: '', dry_run: true },
     READ_SECRET: { name: `secret-${role}` },
     DELETE_SECRET: { name: `secret-${role}`, dry_run: true },

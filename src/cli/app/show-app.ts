@@ -82,6 +82,7 @@ export function appDetailsToJson(report: AppReport): Readonly<Record<string, unk
     events: (report.events ?? []).map(appEventToJson),
     secrets: (report.secrets ?? []).map(secretStatusToJson),
     image_semantics: effectiveImageSemantics(spec),
+    image_digests: report.imageDigests ?? {},
     warnings: collectTaskWarnings(report).map(({ code, message, remedy }) => ({ code, message, remedy })),
     definition: spec,
   };

@@ -15,7 +15,10 @@ import type { ComposeDeployFlags } from '../compose/deploy-project.js';
 import { withServicesSession } from '../services/services-session.js';
 
 /** Deploys the files and returns the exit status. */
-export async function deployFiles(paths: readonly string[], flags: ComposeDeployFlags): Promise<number> {
+export async function deployFiles(
+  paths: readonly string[],
+  flags: ComposeDeployFlags & { readonly pull?: boolean },
+): Promise<number> {
   const sources = await readDefinitionSources(paths);
   if (sources.some(isComposeSource))
     return (await import('../compose/deploy-project.js')).deployProject(sources, flags);
@@ -23,7 +26,7 @@ export async function deployFiles(paths: readonly string[], flags: ComposeDeploy
   if (flag !== undefined) throw invalidFlagError(`--${flag}`, 'applies only to a Compose file: remove the flag');
   const documents = [...new Set(definitionsOf(sources).map(({ source }) => source))];
   return withServicesSession(flags, async (session) => {
-    const { force } = flags;
+    const { force, pull } = flags;
     let changes: readonly Change[] = [];
     const submit = async <Response extends ApplyResponse | PlanResponse>(sent: Promise<Response>) => {
       const response = await sent;
@@ -32,9 +35,9 @@ export async function deployFiles(paths: readonly string[], flags: ComposeDeploy
       printChanges(changes, session, { showsDiff: true });
       return response;
     };
-    if (flags['dry-run']) await submit(planDocuments(documents, { force }, session));
+    if (flags['dry-run']) await submit(planDocuments(documents, { force, pull }, session));
     else {
-      const apply = async () => (await submit(applyDocuments(documents, { force }, session))).changes;
+      const apply = async () => (await submit(applyDocuments(documents, { force, pull }, session))).changes;
       const status = await applyAndWait(session, flags, apply);
       if (status !== 0) return status;
     }

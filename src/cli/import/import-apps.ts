@@ -88,7 +88,7 @@ async function acceptsRoutes(
   const documents = apps.map((app) => ({ ...documentOf(app), dependencies: [] }));
   try {
     await withinTimeout(cluster.timeoutMs, 'the response', (signal) =>
-      services.native.plan({ documents, force, allow_missing_secrets: true }, signal),
+      services.native.plan({ documents, force, allow_missing_secrets: true, skip_images: true }, signal),
     );
     return true;
   } catch (error) {

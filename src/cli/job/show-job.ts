@@ -94,6 +94,7 @@ export function jobDetailsToJson(report: JobReport): Readonly<Record<string, unk
     ...jobToJson(report),
     runs: report.runs.map(jobRunToJson),
     image_semantics: effectiveImageSemantics(report.spec.run),
+    image_digests: report.imageDigests ?? {},
     definition: report.spec,
   };
 }

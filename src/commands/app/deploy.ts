@@ -36,6 +36,7 @@ export default class AppDeploy extends BaseCommand {
     ...rolloutFlags,
     ...membershipFlags,
     ...composeFlags,
+    pull: Flags.boolean({ summary: 'resolve image tags again, and restart the apps whose tag has moved' }),
     prune: Flags.boolean({ summary: 'delete the services that the Compose file no longer has' }),
     ...confirmationFlags,
   };

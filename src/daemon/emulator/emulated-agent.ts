@@ -102,6 +102,7 @@ export class EmulatedAgent {
       ip: ipOf(number),
       capabilities: CAPABILITIES,
       preempts_tasks: true,
+      resolves_images: true,
     };
     if (this.#id === undefined) {
       this.#send({ register });
@@ -128,6 +129,8 @@ export class EmulatedAgent {
     else if (frame.ping !== undefined) this.#onPing(frame.ping);
     else if (frame.registered !== undefined) this.#onRegistered(frame.registered);
     else if (frame.kill_task !== undefined) this.#kill(frame.kill_task);
+    else if (frame.resolve_image !== undefined)
+      this.#send({ image_resolved: { id: frame.resolve_image.id, image: { outcome: 'FOUND' } } });
     else if (frame.reconcile_tasks !== undefined) this.#reconcile(frame.reconcile_tasks);
     else if (frame.update_framework !== undefined) this.#resendUpdates(frame.update_framework.framework_info.id?.value);
     else if (frame.shutdown_framework !== undefined)

@@ -1,6 +1,7 @@
 /** Pulls images through the Docker daemon, which stores them. Registry credentials are passed with each pull. */
 
 import { MesoError } from '../../base/error.js';
+import { ImageRefusal } from '../provision/image-source.js';
 import { parseImageReference } from '../provision/reference.js';
 import {
   type CredentialSources,
@@ -27,15 +28,39 @@ const HUB = 'docker.io';
 /** Makes Docker pull the image. Throws IMAGE_FAILED if Docker refuses, with advice if credentials are the cause. */
 export async function pullDockerImage(
   engine: Pick<DockerEngine, 'pull'>,
-  { credentialSources, image, onProgress }: DockerImageRequest,
+  request: DockerImageRequest,
   signal: AbortSignal,
 ): Promise<void> {
+  await withRegistryCredentials(request, signal, (pull) => engine.pull(pull, signal));
+}
+
+/** Makes Docker ask the registry for the image's digest. Throws like `pullDockerImage`, with an ImageRefusal among the causes if the failure is definite. */
+export async function resolveDockerDigest(
+  engine: Pick<DockerEngine, 'resolveDigest'>,
+  request: DockerImageRequest,
+  signal: AbortSignal,
+): Promise<string> {
+  return withRegistryCredentials(request, signal, (pull) =>
+    engine.resolveDigest(pull, signal).catch((error: unknown) => {
+      if (!(error instanceof MesoError) || error.code !== 'ENGINE_REFUSED') throw error;
+      const isDefinite = [401, 403, 404].includes(Number(error.details.status)) || isPullDenied(error.message);
+      const message = `image ${request.image}: ${error.message}`;
+      throw new MesoError(error.code, message, { cause: isDefinite ? new ImageRefusal(message) : error });
+    }),
+  );
+}
+
+async function withRegistryCredentials<T>(
+  { credentialSources, image, onProgress }: DockerImageRequest,
+  signal: AbortSignal,
+  send: (request: EnginePullRequest) => Promise<T>,
+): Promise<T> {
   const { registry: name = HUB, repository } = parseImageReference(image);
   const found =
     (await queryCredentialHelper(credentialSources, { name, repository }, signal)) ??
     findCredentials(dockerConfigsByPrecedence(credentialSources), { name, repository });
   try {
-    await engine.pull({ image, credentials: found && credentialsOf(found, name), onProgress }, signal);
+    return await send({ image, credentials: found && credentialsOf(found, name), onProgress });
   } catch (error) {
     if (!(error instanceof MesoError) || error.code !== 'ENGINE_REFUSED') throw error;
     const missing = `provide credentials for ${name}: set a pull secret, fetch .docker/config.json with the task, or set --docker-config on the agent`;

@@ -50,7 +50,7 @@ export function parseImageDockerSettings(config: unknown): ImageDockerSettings {
 }
 
 /** Reads keys such as `80/tcp`, `53/udp` and `80`, which means TCP. */
-function readExposedPorts(fields: Fields): readonly ExposedPort[] | undefined {
+export function readExposedPorts(fields: Fields): readonly ExposedPort[] | undefined {
   const keys = new Set(Object.keys(fields).map((key) => (key.includes('/') ? key.toLowerCase() : `${key}/tcp`)));
   const ports = [...keys].sort().flatMap((key) => {
     const [, port, protocol] = /^([1-9]\d*)\/(tcp|udp|sctp)$/.exec(key) ?? [];

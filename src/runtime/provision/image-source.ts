@@ -13,6 +13,8 @@ export interface ImageSource {
 export interface ResolvedImage {
   /** The `sha256:...` digest of the manifest, or of the configuration if an archive has no manifest. */
   readonly digest: string;
+  /** The digest that the registry has for the reference: that of the index, or `digest` if there is none. */
+  readonly indexDigest?: string | undefined;
   /** The raw image configuration, verified against its digest. */
   readonly config: Buffer;
   /** The layers, base layer first. */
@@ -48,3 +50,6 @@ export class ImageFailure extends Error {
     super(message, cause === undefined ? undefined : { cause });
   }
 }
+
+/** A definite failure: the name is invalid, or the registry lacks the image or denies access to it. */
+export class ImageRefusal extends ImageFailure {}

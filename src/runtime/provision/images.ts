@@ -118,6 +118,20 @@ export interface StoredImage {
   readonly exposedPorts?: readonly ExposedPort[] | undefined;
 }
 
+/** What a scheduler needs to know about an image before it launches a task. */
+export interface ImageSummary {
+  /** The digest by which other agents find the image in its registry. Undefined if there is none, or if it is not known. */
+  readonly digest?: string | undefined;
+  readonly exposedPorts?: readonly ExposedPort[] | undefined;
+  /** True if the image does not come from a registry, so that its tag cannot be resolved there. */
+  readonly isLocal?: boolean | undefined;
+}
+
+export interface ImageLookupRequest extends Pick<ImageRequest, 'dockerConfig' | 'name'> {
+  readonly roles: readonly string[];
+  readonly wantsPorts?: boolean | undefined;
+}
+
 export interface ImageProvisioner {
   /**
    * Prepares an image for a container, pulling it if necessary. Concurrent requests share one pull. Throws
@@ -136,6 +150,10 @@ export interface ImageProvisioner {
   /** Loads the store and releases the images of all containers except these. Call it before the first `provide`. */
   recover(containerIds: ReadonlySet<string>): Promise<void>;
   pull(request: Omit<ImageRequest, 'containerId'>, signal: AbortSignal): Promise<StoredImage>;
+  /** Describes the cached image that the roles may use. Throws IMAGE_FAILED if the name is invalid. */
+  findCached(request: ImageLookupRequest): ImageSummary | undefined;
+  /** Describes an image without pulling it. Throws IMAGE_FAILED, whose cause is an ImageRefusal if the failure is definite. */
+  lookUp(request: ImageLookupRequest, signal: AbortSignal): Promise<ImageSummary>;
   list(): Promise<readonly StoredImage[]>;
   /** Removes all unused images except `excludedNames`, and returns the removed ones. */
   prune(excludedNames: readonly string[]): Promise<readonly StoredImage[]>;

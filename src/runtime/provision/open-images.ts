@@ -10,14 +10,16 @@ import { describeSystemError } from '../util/system-error.js';
 import { mayUseCachedImage } from './image-owners.js';
 import { ImageFailure } from './image-source.js';
 import type {
+  ImageLookupRequest,
   ImageProvisioner,
   ImageProvisionerOptions,
   ImageRequest,
+  ImageSummary,
   ProvisionedImage,
   StoredImage,
 } from './images.js';
 import { ImagePuller, type PullRequest } from './pulls.js';
-import { canonicalName, parseImageReference } from './reference.js';
+import { canonicalName, parseImageReference, repositoryOf } from './reference.js';
 import { Flusher, readBootId } from './store/flusher.js';
 import { ImageList, type ListedImage } from './store/image-list.js';
 import { ImageUses } from './store/image-uses.js';
@@ -139,6 +141,27 @@ class LocalImages implements ImageProvisioner {
     }
   }
 
+  findCached(request: ImageLookupRequest): ImageSummary | undefined {
+    const name = nameOf(request);
+    const digest = name.split('@')[1] ?? this.#list.findDigestOf(name, request.roles);
+    const image = this.#list.find(digest === undefined ? name : `${repositoryOf(name)}@${digest}`);
+    if (image === undefined || !mayUseCachedImage(image.owners, request.roles)) return undefined;
+    const isLocal = this.#options.registry.startsWith('/');
+    return { digest: isLocal ? undefined : digest, exposedPorts: image.runtime.exposedPorts, isLocal };
+  }
+
+  async lookUp(request: ImageLookupRequest, signal: AbortSignal): Promise<ImageSummary> {
+    // Reading an archive can take long, and yields no digest.
+    if (this.#options.registry.startsWith('/') && request.wantsPorts !== true) return {};
+    try {
+      await this.#makeDirectories();
+      const { indexDigest, runtime } = await this.#pulls.lookUp({ ...request, cached: false }, signal);
+      return { digest: indexDigest, exposedPorts: runtime.exposedPorts };
+    } catch (error) {
+      throw asMesoError(request.name, error);
+    }
+  }
+
   async list(): Promise<readonly StoredImage[]> {
     return this.#list.all().map((image) => this.#describe(image));
   }
@@ -201,8 +224,12 @@ class LocalImages implements ImageProvisioner {
 
   #unused(excludedNames: readonly string[]): readonly ListedImage[] {
     const excluded = new Set([...excludedNames, ...this.#options.excludedImages].map((name) => nameOf({ name })));
-    const isRetained = ({ digest, names }: ListedImage) =>
-      this.#uses.containersOf(digest).length > 0 || names.some((name) => excluded.has(name));
+    const isRetained = ({ digest, names, tagDigests = [] }: ListedImage) =>
+      this.#uses.containersOf(digest).length > 0 ||
+      names.some((name) => excluded.has(name)) ||
+      tagDigests.some(
+        (one) => excluded.has(one.tag) && this.#list.findDigestOf(one.tag, one.roles ?? []) === one.digest,
+      );
     return this.#list.all().filter((image) => !isRetained(image));
   }
 

@@ -28,7 +28,7 @@ export async function runPullJob(job: PullJob, source: ImageSource, listener: Pu
   const abort = new AbortController();
   const image = await source.resolve(abort.signal);
   const config = parseImageConfig(image.config);
-  const layers = withoutDuplicates(image.layers);
+  const layers = job.skipsLayers === true ? [] : withoutDuplicates(image.layers);
   const progress = new Progress(layers, listener);
   const semaphore = new Semaphore(MAX_CONCURRENT_LAYERS);
   const pullLayer = async (layer: LayerDescriptor): Promise<LayerMetadata> => {
@@ -53,6 +53,7 @@ export async function runPullJob(job: PullJob, source: ImageSource, listener: Pu
   return {
     ...config,
     digest: image.digest,
+    indexDigest: image.indexDigest,
     layers: layers.map(({ diffId }) => diffId),
     bytes: known.reduce((sum, { metadata }) => sum + metadata.bytes, 0),
     directories: findInheritedDirectories(job.layersDir, known),

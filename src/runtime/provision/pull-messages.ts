@@ -16,6 +16,8 @@ export interface PullJob {
   readonly stagingDir: string;
   /** The layer store, on the same file system as `stagingDir`. */
   readonly layersDir: string;
+  /** Reads only the manifest and the configuration. The result then has no layers. */
+  readonly skipsLayers?: boolean | undefined;
 }
 
 export type PullWorkerCommand =
@@ -43,11 +45,14 @@ export type PullWorkerMessage =
       readonly message: string;
       readonly remedy?: string | undefined;
       readonly lacksRoom: boolean;
+      readonly isRefusal: boolean;
     };
 
 export interface PulledImage {
   /** The image's `sha256:...` digest. */
   readonly digest: string;
+  /** See `ResolvedImage`. Undefined for an archive. */
+  readonly indexDigest?: string | undefined;
   /** Deduplicated layer diff ids, base layer first. */
   readonly layers: readonly string[];
   /** Disk usage of the unpacked layers. */

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { deferred } from '../../base/system/deferred.js';
 import { DiskFullError } from '../archive/disk-reserve.js';
 import { type ChildProcess, captureStderrTail, killGroup, startWorkerProcess } from '../process/start-process.js';
-import { ImageFailure } from './image-source.js';
+import { ImageFailure, ImageRefusal } from './image-source.js';
 import type { CopyJob } from './layers/copy-layers.js';
 import type { PulledImage, PullJob, PullWorkerCommand, PullWorkerMessage } from './pull-messages.js';
 
@@ -30,7 +30,7 @@ export interface PullProcessCallbacks {
 /** Runs a pull in a worker process. Throws ImageFailure, or the abort reason soon after `signal` is aborted. */
 export async function runPullProcess(
   job: PullJob,
-  watcher: PullProcessCallbacks,
+  watcher: PullProcessCallbacks | undefined,
   signal: AbortSignal,
 ): Promise<PulledImage> {
   const image = await runProcess({ command: { kind: 'pull', job }, watcher, signal });
@@ -73,7 +73,7 @@ function endOf(child: ChildProcess): Promise<ImageFailure> {
 
 interface JobContext {
   readonly command: PullWorkerCommand;
-  /** The callbacks of a pull. Undefined for a copy job. */
+  /** The callbacks of a pull. Undefined for a job that downloads no layers. */
   readonly watcher?: PullProcessCallbacks | undefined;
   readonly signal: AbortSignal;
 }
@@ -124,10 +124,12 @@ async function superviseJob(
 }
 
 function failureOf({
+  isRefusal,
   lacksRoom,
   message,
   remedy,
 }: Extract<PullWorkerMessage, { readonly kind: 'failed' }>): ImageFailure {
+  if (isRefusal) return new ImageRefusal(message, remedy);
   return new ImageFailure(message, remedy, lacksRoom ? new DiskFullError(message) : undefined);
 }
 

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { Semaphore } from '../../base/system/semaphore.js';
 import { mayUseCachedImage, ownersAfterPull, type PullRequester } from './image-owners.js';
 import type { ImageProvisionerOptions, ImageRequest } from './images.js';
-import type { ImageLocation } from './pull-messages.js';
+import type { ImageLocation, PulledImage } from './pull-messages.js';
 import { runPullProcess } from './pull-process.js';
-import { canonicalName, parseImageReference } from './reference.js';
+import { parseImageReference, repositoryOf } from './reference.js';
 import { dockerConfigsByPrecedence, queryCredentialHelper } from './registry/credential-helper.js';
 import type { Credentials } from './registry/docker-config.js';
 import { registryEndpointsOf } from './registry/endpoints.js';
@@ -28,6 +28,8 @@ type LayerOrigin = Pick<ListedImage, 'names' | 'owners'>;
 
 /** Maximum number of concurrent pulls. It allows for a slow registry tying some of them up. */
 const MAX_PULLS = 8;
+/** A lookup has a short deadline, and should report the registry's own error before that. */
+const LOOKUP_STALL_TIMEOUT_MS = 5_000;
 
 export interface ImagePullerOptions
   extends Pick<
@@ -48,6 +50,8 @@ export class ImagePuller {
   readonly #claims = new LayerClaims();
   readonly #shared = new SharedPulls();
   readonly #semaphore = new Semaphore(MAX_PULLS);
+  /** Lookups do not wait behind pulls, which can take minutes. */
+  readonly #lookups = new Semaphore(MAX_PULLS);
   /** The origins of stored layers whose pull is still running or has failed, by diff id. */
   readonly #unlisted = new Map<string, LayerOrigin>();
 
@@ -89,6 +93,21 @@ export class ImagePuller {
     );
   }
 
+  /** Reads an image's manifest and configuration, and stores nothing. Throws like `pull`. */
+  async lookUp(request: PullRequest, signal: AbortSignal): Promise<PulledImage> {
+    const releasePermit = await this.#lookups.take(signal);
+    const stagingDir = join(this.#options.stagingDir, randomUUID());
+    try {
+      await mkdir(stagingDir, { mode: 0o700 });
+      const place = await this.#locate(request, signal, LOOKUP_STALL_TIMEOUT_MS);
+      const job = { place, stagingDir, layersDir: this.#options.layers.directory, skipsLayers: true };
+      return await runPullProcess(job, undefined, signal);
+    } finally {
+      releasePermit();
+      this.#options.trash.take(stagingDir);
+    }
+  }
+
   async #run(name: string, request: PullRequest, waiter: PullWaiter, signal: AbortSignal): Promise<ListedImage> {
     const { flusher, layers, list, trash } = this.#options;
     const releasePermit = await this.#semaphore.take(signal);
@@ -111,7 +130,7 @@ export class ImagePuller {
         },
         signal,
       );
-      const image = list.add(name, pulled, requester, Date.now());
+      const image = list.add(request.name, pulled, requester, Date.now());
       for (const diffId of image.layers) this.#unlisted.delete(diffId);
       waiter.onImage(image);
       await list.save();
@@ -143,8 +162,12 @@ export class ImagePuller {
     );
   }
 
-  async #locate(request: PullRequest, signal: AbortSignal): Promise<ImageLocation> {
-    const { certsDir, mirrors, readDockerConfig, registry, runsHelpers, stallTimeoutMs } = this.#options;
+  async #locate(
+    request: PullRequest,
+    signal: AbortSignal,
+    stallTimeoutMs = this.#options.stallTimeoutMs,
+  ): Promise<ImageLocation> {
+    const { certsDir, mirrors, readDockerConfig, registry, runsHelpers } = this.#options;
     const reference = parseImageReference(request.name);
     if (registry.startsWith('/')) return { kind: 'archive', directory: registry, reference };
     const choice = { defaultRegistry: registry, mirrors };
@@ -164,11 +187,6 @@ export class ImagePuller {
       stallTimeoutMs,
     };
   }
-}
-
-function repositoryOf(name: string): string {
-  const { registry, repository } = parseImageReference(name);
-  return canonicalName({ registry, repository });
 }
 
 function taskConfigsOf({ dockerConfig, fetchedConfigs = [] }: PullRequest): readonly string[] {

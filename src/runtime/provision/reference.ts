@@ -1,5 +1,5 @@
 /** Parses image references in the same order as Mesos, so that every name has the same meaning. Pure. */
-import { ImageFailure } from './image-source.js';
+import { ImageRefusal } from './image-source.js';
 
 export interface ImageReference {
   /** `host` or `host:port`. Undefined selects the agent's default registry. */
@@ -17,12 +17,12 @@ const REGISTRY = /^([A-Za-z0-9][\w.-]*|\[[0-9a-fA-F:.]+\])(:\d{1,5})?$/;
 const REPOSITORY = /^(?!.*(^|\/)\.{1,2}(\/|$))[\w.-]+(\/[\w.-]+)*$/;
 const MAX_CHARS = 512;
 
-/** Parses an image reference. Throws ImageFailure if it is invalid. */
+/** Parses an image reference. Throws ImageRefusal if it is invalid. */
 export function parseImageReference(name: string): ImageReference {
   if (name.length > MAX_CHARS)
-    throw new ImageFailure(`is not a valid image reference: it has more than ${MAX_CHARS} characters`);
+    throw new ImageRefusal(`is not a valid image reference: it has more than ${MAX_CHARS} characters`);
   const [location = '', digest, ...more] = name.split('@');
-  if (more.length > 0) throw new ImageFailure('is not a valid image reference: it has more than one @');
+  if (more.length > 0) throw new ImageRefusal('is not a valid image reference: it has more than one @');
   const colon = location.lastIndexOf(':');
   const hasTag = colon >= 0 && !location.includes('/', colon);
   const tag = hasTag ? location.slice(colon + 1) : undefined;
@@ -38,6 +38,12 @@ export function parseImageReference(name: string): ImageReference {
 export function canonicalName({ digest, registry, repository, tag }: ImageReference): string {
   const version = digest === undefined ? tag && `:${tag}` : `@${digest}`;
   return `${registry === undefined ? '' : `${registry}/`}${repository}${version ?? ''}`;
+}
+
+/** Returns the registry and repository of a valid name. */
+export function repositoryOf(name: string): string {
+  const { registry, repository } = parseImageReference(name);
+  return canonicalName({ registry, repository });
 }
 
 export function isDigest(text: unknown): text is string {
@@ -56,5 +62,5 @@ function splitRegistry(location: string): Pick<ImageReference, 'registry' | 'rep
 }
 
 function refuseUnless(isGood: boolean, what: string, text: string | undefined): void {
-  if (!isGood) throw new ImageFailure(`is not a valid image reference: invalid ${what} ${JSON.stringify(text)}`);
+  if (!isGood) throw new ImageRefusal(`is not a valid image reference: invalid ${what} ${JSON.stringify(text)}`);
 }

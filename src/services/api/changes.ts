@@ -48,6 +48,10 @@ export const applyRequestSchema = z.strictObject({
   prune: z.boolean().optional().describe("Removes a project's services that its document lacks. Their data stays."),
   keep: z.array(name).optional().describe('The services that `prune` leaves, such as those of an inactive profile.'),
   pull: z.boolean().optional().describe('Resolves the tags of images again, although they are pinned.'),
+  skip_images: z
+    .boolean()
+    .optional()
+    .describe('Neither checks nor pins the images of apps and jobs. Projects ignore it.'),
   no_start: z.boolean().optional().describe("Creates a project's volumes and definitions, and starts nothing."),
   allow_missing_secrets: z
     .boolean()

@@ -36,6 +36,7 @@ export interface AppReport {
   /** Schedulers before 0.3.0 report no verdicts, so `ServicesClient` adds them. */
   readonly verdict: Verdict;
   readonly spec: AppSpec;
+  readonly imageDigests?: App['imageDigests'];
   readonly version: string;
   readonly versions: readonly VersionReport[];
   readonly wanted: number;

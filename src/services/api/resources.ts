@@ -19,6 +19,12 @@ export const listOf = <Item extends z.ZodType>(item: Item, description: string) 
 
 export const role = text('The role whose resources it uses.');
 export const labels = z.record(z.string(), z.string()).describe('The labels of the definition.');
+const imageDigests = z
+  .record(z.string(), z.string())
+  .optional()
+  .describe(
+    'The digests that tasks run, by the image references of the definition. An image without one is not pinned.',
+  );
 const version = text('Identifies the stored definition. It is opaque, and changes with every accepted change.');
 const next = text('The `after` of the next page. Absent on the last page. A page may be short although more follow.');
 
@@ -96,6 +102,7 @@ export const appResource = appSummary
   .extend({
     ready_outdated: count('How many of the ready instances run an earlier definition.'),
     definition: definitionSchema,
+    image_digests: imageDigests,
     tasks: listOf(task, 'The tasks of the current instances, oldest first.'),
     ended_tasks: listOf(task, 'The last 20 tasks that ended, newest first.'),
   })
@@ -135,6 +142,7 @@ const runSummary = z
 export const runResource = runSummary
   .extend({
     definition: definitionSchema,
+    image_digests: imageDigests,
     tasks: listOf(
       task,
       'The task of each attempt, oldest first. For an array or gang, one page with the latest task of each index that has had one.',
@@ -157,6 +165,7 @@ const jobSummary = z
 export const jobResource = jobSummary
   .extend({
     definition: definitionSchema,
+    image_digests: imageDigests,
     runs: listOf(runSummary, 'At most 20 runs: the active ones, and then the ended ones, newest first.'),
   })
   .meta({ id: 'Job', description: 'A job.' });

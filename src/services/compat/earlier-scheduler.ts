@@ -148,6 +148,7 @@ export class EarlierScheduler implements NativeClient {
 
   async #plan(request: PlanRequest, signal: AbortSignal): Promise<Plan> {
     const { allow_missing_secrets, documents, if_version, pending_secrets } = request;
+    if (request.pull === true) throw this.#unsupported('the request uses --pull');
     const { reports } = this;
     const definitions = documents.flatMap((document) => readDocument(document, []).definitions);
     const apps = new Map<string, AppReport | undefined>();

@@ -95,7 +95,7 @@ export class DependencyTracker {
   }
 
   /** Creates a run that waits for the job's active runs, unless such a run is already waiting. */
-  #startChild({ account, spec }: Job, host: JobSchedulerContext): void {
+  #startChild({ account, imageDigests, spec }: Job, host: JobSchedulerContext): void {
     const live = [...this.table.liveOf(spec.id).values()];
     if (live.some((run) => run.isTriggered && isRunBlocked(run))) return;
     const blockedBy = live
@@ -105,7 +105,7 @@ export class DependencyTracker {
     const dueAt = host.now.unixMs;
     const startBy = dueAt + spec.run.maxLaunchDelaySeconds * 1000;
     const run: Run = {
-      ...newRun({ id: manualRunId(spec.id, dueAt, this.random), spec, account, dueAt, startBy }),
+      ...newRun({ id: manualRunId(spec.id, dueAt, this.random), spec, imageDigests, account, dueAt, startBy }),
       isTriggered: true,
       ...(blockedBy.length > 0 && { blockedBy, startBy: undefined }),
     };

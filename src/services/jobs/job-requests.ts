@@ -7,6 +7,8 @@ import { manualRunId } from '../api/records/run-id.js';
 import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobChange, JobChangeResult } from '../core/protocol/job-protocol.js';
+import { isDeepEqual } from '../spec/configuration.js';
+import { selectPins } from '../spec/images/image-digests.js';
 import type { JobSpec, RunSettings, RunSpec, Schedule } from '../spec/job-spec.js';
 import { cycleMessage, hasChildrenMessage, parentsFirst, unknownParentMessage } from '../spec/jobs/dependency-graph.js';
 import { validateBatchSettings, validateJobDependencies } from '../spec/rules/batch-rules.js';
@@ -86,7 +88,7 @@ export function checkJobChanges(
 }
 
 function putJob(
-  { account, basedOn, isDryRun = false, isNew = false, isTemporary, spec }: PutJob,
+  { account, basedOn, imageDigests, isDryRun = false, isNew = false, isTemporary, spec }: PutJob,
   context: JobRequestContext,
 ): JobChangeResult {
   const { dependencies, table, host, nextDue } = context;
@@ -115,7 +117,10 @@ function putJob(
   const serial = before === undefined ? table.lastSerial + 1 : before.serial;
   const version = new Date(changedAt).toISOString();
   const changed = { spec: retained, version, serial, served: before?.served, account, succeededParents, isTemporary };
-  const job = withNextDueTime(changed, nextDueAt, nextDue);
+  // A request without pins cannot resolve a tag, so it leaves that to the runs if it makes them always pull it.
+  const omitsAlwaysPulled = imageDigests === undefined && !isDeepEqual(before?.spec.run.container, spec.run.container);
+  const pins = selectPins(spec.run, imageDigests ?? before?.imageDigests, { omitsAlwaysPulled });
+  const job = withNextDueTime({ ...changed, imageDigests: pins }, nextDueAt, nextDue);
   if (before !== undefined) host.countRole(before.spec.run.role, -1);
   host.countRole(spec.run.role, 1);
   table.putJob(job, host);
@@ -203,12 +208,13 @@ function deleteJob(
   return { type: 'done' };
 }
 
-function runJob({ spec }: Job, request: RunRequest, context: JobRequestContext): JobChangeResult {
+function runJob({ imageDigests, spec }: Job, request: RunRequest, context: JobRequestContext): JobChangeResult {
   const result = prepareRun(spec, request, context);
   if (result.type !== 'run') return result;
-  context.dependencies.runCreated(result.run);
-  context.tracker.put(result.run, context.host);
-  return result;
+  const run = { ...result.run, imageDigests };
+  context.dependencies.runCreated(run);
+  context.tracker.put(run, context.host);
+  return { type: 'run', run };
 }
 
 /** Builds and validates a new run, without storing it. */

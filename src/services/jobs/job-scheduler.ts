@@ -238,7 +238,14 @@ export class JobScheduler implements JobSchedulerHooks {
     const { restoredAt = 0 } = host;
     let served = job;
     for (const { at, isMissed, schedule } of times) {
-      const run = { id: scheduledRunId(spec.id, at), spec, account, dueAt: at, startBy: at + maxLatenessMs(schedule) };
+      const run = {
+        id: scheduledRunId(spec.id, at),
+        spec,
+        imageDigests: job.imageDigests,
+        account,
+        dueAt: at,
+        startBy: at + maxLatenessMs(schedule),
+      };
       if (isServed(job, at) || this.#table.hasRun(run)) continue;
       // The time of a restore is ignored while it is in the future, because then it came from a wrong clock.
       const mayHaveRun = at <= restoredAt && restoredAt <= now;

@@ -18,7 +18,7 @@ export function buildRunPlacementDemand(
 ): PlacementDemand {
   const spec = appSpecOf(run.spec);
   const waiting = units.map((unit) => buildWaitingTask(run, unit, spec.id));
-  return { id: run.id, spec, configId: version, waiting, placed, launching: 0 };
+  return { id: run.id, spec, configId: version, imageDigests: run.imageDigests, waiting, placed, launching: 0 };
 }
 
 function buildWaitingTask(run: Run, unit: Run, appId: string): WaitingTask {

@@ -36,6 +36,7 @@ type TaskResult = Pick<Run, 'exitStatus' | 'message' | 'cause' | 'isImageUnavail
 export interface NewRunOptions {
   readonly id: string;
   readonly spec: JobSpec;
+  readonly imageDigests?: Run['imageDigests'];
   readonly dueAt: number;
   readonly startBy: number;
   readonly isReplacing?: boolean | undefined;

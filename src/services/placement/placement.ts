@@ -5,6 +5,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { InstancePlacement } from '../api/records/instances.js';
 import type { OfferRejectionCount, OfferRejectionReason } from '../api/records/queues.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import type { ImageDigests } from '../spec/images/image-digests.js';
 import type { ReservingFramework } from './reserved-resources.js';
 import type { SchedulerAgent } from './scheduler-agent.js';
 import type { ConstraintValues } from './spread.js';
@@ -20,6 +21,7 @@ export interface PlacementDemand {
   readonly enforcesRole?: boolean | undefined;
   /** The secret versions that the configuration runs with, by normalized name. Other secrets resolve to their newest version. */
   readonly secretVersions?: Readonly<Record<string, number>> | undefined;
+  readonly imageDigests?: ImageDigests | undefined;
   /** The tasks to place, oldest first. */
   readonly waiting: readonly WaitingTask[];
   /** Further waiting tasks that already have persistent volumes and can run only on those. */

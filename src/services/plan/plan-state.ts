@@ -4,6 +4,7 @@ import type { Job } from '../api/records/jobs.js';
 import type { AppReport } from '../api/reports.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { ReadAppOptions } from '../spec/apps/read-app.js';
+import type { ImageDigests } from '../spec/images/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import type { Definition } from './read-documents.js';
 
@@ -21,6 +22,8 @@ export interface PlanState {
 
 interface Planned extends Pick<PlanResponse['changes'][number], 'change' | 'restarts' | 'summary' | 'warnings'> {
   readonly definition: Definition;
+  /** Set by `withPins`. */
+  readonly imageDigests?: ImageDigests | undefined;
 }
 
 export interface PlannedApp extends Planned {

@@ -75,6 +75,7 @@ export function toAppResource(report: AppReport, current = report.rollout?.to): 
     ...toAppSummary(report),
     ready_outdated: instances.filter((one) => one.isReady && one.phase === 'running' && isOutdated(one)).length,
     definition: toNativeDocument(spec),
+    image_digests: report.imageDigests,
     tasks: instances.flatMap((instance) =>
       toInstanceTasks(instance, spec).map((task) => ({
         ...task,
@@ -128,6 +129,7 @@ export function toJobResource(report: JobReport): JobResource {
   return {
     ...toJobSummary(report),
     definition: toNativeDocument(report.spec),
+    image_digests: report.imageDigests,
     runs: report.runs.slice(0, MAX_RUNS_IN_JOB).map(toRunSummary),
   };
 }
@@ -156,6 +158,7 @@ export function toRunResource(run: RunReport, { members, next }: RunMembersPage)
   return {
     ...toRunSummary(run),
     definition: toNativeDocument(run.spec),
+    image_digests: run.imageDigests,
     tasks: run.members === undefined ? toRunTasks(run) : members.map(toMemberTask),
     next: next?.toString(),
   };

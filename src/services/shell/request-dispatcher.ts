@@ -43,6 +43,8 @@ export interface RequestDispatcherOptions {
   /** Returns the masters' `--roles`, or undefined if any role is allowed. */
   listedRoles(): ReadonlySet<string> | undefined;
   readonly listSecrets?: ActiveScheduler['listSecrets'] | undefined;
+  /** Undefined if there are no agents to ask. Images then stay unpinned. */
+  readonly resolveImage?: ActiveScheduler['resolveImage'] | undefined;
   post(event: ServicesEvent): void;
 }
 
@@ -88,6 +90,9 @@ export class RequestDispatcher implements ActiveScheduler {
   get termEnded(): AbortSignal {
     return this.#term.signal;
   }
+
+  readonly resolveImage: ActiveScheduler['resolveImage'] = async (...request) =>
+    this.#options.resolveImage?.(...request) ?? { outcome: 'FOUND' };
 
   async submitChange(
     change: ServicesChange,

@@ -23,6 +23,7 @@ import { DriverVolumeGate } from './driver-volume-gate.js';
 import { EventLoop, type ShellEffect } from './event-loop.js';
 import { FeatureGate } from './feature-gate.js';
 import { FrameworkConnection } from './framework.js';
+import { ImageCalls, type PullEffect } from './image-calls.js';
 import { Prober } from './prober.js';
 import { RequestDispatcher } from './request-dispatcher.js';
 import { ScopePublisher } from './scope-publisher.js';
@@ -110,7 +111,9 @@ export async function runSchedulingTerm(
     const result = await sendClaim(effect, { operator, frameworkId: machine.view.framework.id ?? '', epoch, signal });
     post({ kind: 'claim-result', role: effect.role, result });
   };
-  const pull = async ({ id }: PullEffect) => post({ kind: 'image-pulled', id });
+  const images = new ImageCalls(operator);
+  const pull = async (effect: PullEffect) =>
+    post({ kind: 'image-pulled', id: effect.id, failure: await images.pull(effect, signal) });
   const prober = new Prober({
     clock,
     logger,
@@ -128,6 +131,7 @@ export async function runSchedulingTerm(
     driverVolumes,
     records,
     listedRoles: () => framework.listedRoles,
+    resolveImage: (...request) => images.resolve(...request),
     listSecrets: (names) =>
       operator.listSecrets({ names: [...names] }, { signal: AbortSignal.timeout(LIST_SECRETS_MS) }),
     post,
@@ -171,8 +175,6 @@ export async function runSchedulingTerm(
     operator.close();
   }
 }
-
-type PullEffect = Extract<ShellEffect, { readonly kind: 'pull-image' }>;
 
 interface Parts {
   readonly claim: (effect: ClaimEffect) => Promise<void>;

@@ -1,5 +1,6 @@
 /** The interface of the active scheduler for HTTP routes. A standby has none and forwards requests. */
 
+import type { ResolvedImage, ResolveImage } from '../../wire/gen/mesoctl-images.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
 import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
 import type { ServicesView } from '../core/model/view.js';
@@ -27,6 +28,8 @@ export interface ActiveScheduler {
   submitJobChange(change: JobChange, onAccepted?: OnAccepted): Promise<JobChangeResult>;
   /** Asks the leading master for the metadata of these secrets, of all roles. The core's copy may lag behind. */
   listSecrets(names: readonly string[]): Promise<readonly SecretInfo[]>;
+  /** Asks agents about an image. Each `queue` has its own limit of concurrent calls. Never rejects. */
+  resolveImage(call: ResolveImage, queue: string, signal: AbortSignal): Promise<ResolvedImage>;
   /** Resolves to true once everything decided so far is stored, or to false if this process stops scheduling first. */
   whenDurable(): Promise<boolean>;
   findReceipt(key: string): IdempotencyReceipt | undefined;

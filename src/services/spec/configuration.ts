@@ -4,6 +4,7 @@
  * rollout. An instance's checks therefore never change, and their results can be stored by index.
  */
 import type { AppSpec } from './app-spec.js';
+import type { ImageDigests } from './images/image-digests.js';
 
 const IN_PLACE: ReadonlySet<string> = new Set<keyof AppSpec>([
   'instances',
@@ -24,6 +25,13 @@ const IN_PLACE: ReadonlySet<string> = new Set<keyof AppSpec>([
 
 export function needsNewTasks(before: AppSpec, after: AppSpec): boolean {
   return !isDeepEqual(partOfTasks(before), partOfTasks(after));
+}
+
+type PinnedSpec = { readonly spec: AppSpec; readonly imageDigests?: ImageDigests | undefined };
+
+/** Whether two versions of an app have the same tasks, apart from the versions of their secrets. */
+export function haveSameTasks(a: PinnedSpec, b: PinnedSpec): boolean {
+  return isDeepEqual(a.imageDigests, b.imageDigests) && !needsNewTasks(a.spec, b.spec);
 }
 
 function partOfTasks(spec: AppSpec): Record<string, unknown> {

@@ -3,6 +3,7 @@ import type { Int64 } from '../int64.js';
 import { enumType, type EnumType, messageType, type MessageType } from '../schema.js';
 import * as master from './master.js';
 import * as mesoctl_claims from './mesoctl-claims.js';
+import * as mesoctl_images from './mesoctl-images.js';
 import * as mesoctl_scopes from './mesoctl-scopes.js';
 import * as mesoctl_secrets from './mesoctl-secrets.js';
 import * as mesoctl_security from './mesoctl-security.js';
@@ -51,6 +52,7 @@ export interface Call {
   set_preemptible?: mesoctl_claims.SetPreemptible | undefined;
   list?: Call_List | undefined;
   own_driver_volumes?: Call_OwnDriverVolumes | undefined;
+  resolve_image?: mesoctl_images.ResolveImage | undefined;
 }
 export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -88,10 +90,11 @@ export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => 
   { no: 33, name: "set_preemptible", label: 'optional', kind: 'message', message: mesoctl_claims.SetPreemptible },
   { no: 34, name: "list", label: 'optional', kind: 'message', message: Call_List },
   { no: 35, name: "own_driver_volumes", label: 'optional', kind: 'message', message: Call_OwnDriverVolumes },
+  { no: 36, name: "resolve_image", label: 'optional', kind: 'message', message: mesoctl_images.ResolveImage },
 ]);
 
-export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE' | 'CLAIM' | 'RELEASE_CLAIM' | 'LIST_CLAIMS' | 'SET_PREEMPTIBLE' | 'LIST' | 'OWN_DRIVER_VOLUMES';
-export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35, CLAIM: 36, RELEASE_CLAIM: 37, LIST_CLAIMS: 38, SET_PREEMPTIBLE: 39, LIST: 40, OWN_DRIVER_VOLUMES: 41 }, 'UNKNOWN');
+export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE' | 'CLAIM' | 'RELEASE_CLAIM' | 'LIST_CLAIMS' | 'SET_PREEMPTIBLE' | 'LIST' | 'OWN_DRIVER_VOLUMES' | 'RESOLVE_IMAGE';
+export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35, CLAIM: 36, RELEASE_CLAIM: 37, LIST_CLAIMS: 38, SET_PREEMPTIBLE: 39, LIST: 40, OWN_DRIVER_VOLUMES: 41, RESOLVE_IMAGE: 42 }, 'UNKNOWN');
 
 /** Makes roles owners of driver volumes, as the launch of a task does. */
 export interface Call_OwnDriverVolumes {
@@ -308,6 +311,7 @@ export interface Response {
   preemptible_roles?: string[] | undefined;
   /** LIST, which also sets `info` */
   list?: Response_List | undefined;
+  resolve_image?: mesoctl_images.ResolvedImage | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -335,6 +339,7 @@ export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Respo
   { no: 23, name: "claims", label: 'repeated', kind: 'message', message: mesoctl_claims.ClaimStatus },
   { no: 24, name: "preemptible_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 25, name: "list", label: 'optional', kind: 'message', message: Response_List },
+  { no: 26, name: "resolve_image", label: 'optional', kind: 'message', message: mesoctl_images.ResolvedImage },
 ]);
 
 export interface Response_List {

@@ -6,6 +6,7 @@
 import { type Rejection, reject } from '../../base/rejection.js';
 import { quotedExcerpt } from '../decode-error.js';
 import type * as api from '../gen/mesoctl-api.js';
+import type { ResolveImage } from '../gen/mesoctl-images.js';
 import {
   missingFieldError,
   type PayloadFieldByCallType,
@@ -27,6 +28,7 @@ export const MAX_LIST_LIMIT = 1000;
 const MAX_LIST_FILTER_CHARS = 512;
 export const MAX_WHY_FINDINGS = 1000;
 export const MAX_OWNED_DRIVER_VOLUMES = 1000;
+export const MAX_PREFERRED_AGENTS = 100;
 /** Sanity limit for resource amounts, far above any real machine. */
 const MAX_AMOUNT = 1e12;
 /** Matches valid Raft member names. */
@@ -76,6 +78,7 @@ const PAYLOADS: PayloadFieldByCallType<api.Call_Type, api.Call> = {
   LIST_CLAIMS: null,
   SET_PREEMPTIBLE: 'set_preemptible',
   OWN_DRIVER_VOLUMES: 'own_driver_volumes',
+  RESOLVE_IMAGE: 'resolve_image',
 };
 
 /**
@@ -102,7 +105,21 @@ function validatePayload(call: api.Call): Rejection | undefined {
   if (call.type === 'ADD_MEMBER' && call.add_member !== undefined) return validateNewMember(call.add_member);
   if (call.type === 'SET_SCOPE' && call.set_scope !== undefined) return validateSetScope(call.set_scope);
   if (call.type === 'OWN_DRIVER_VOLUMES') return validateDriverVolumes(call.own_driver_volumes ?? {});
+  if (call.type === 'RESOLVE_IMAGE' && call.resolve_image !== undefined) return validateImageLookup(call.resolve_image);
   return validateSecurityCall(call) ?? validateStoreCall(call) ?? validateClaimCall(call);
+}
+
+function validateImageLookup({ agent_ids = [], name, pull, role, timeout_ms }: ResolveImage): Rejection | undefined {
+  if (name === '' || name.length > MAX_ENTITY_REFERENCE_CHARS)
+    return reject('invalid', `Expecting 'resolve_image.name' to have 1 to ${MAX_ENTITY_REFERENCE_CHARS} characters`);
+  if (pull === true ? agent_ids.length !== 1 : agent_ids.length > MAX_PREFERRED_AGENTS)
+    return reject(
+      'invalid',
+      `Expecting at most ${MAX_PREFERRED_AGENTS} 'resolve_image.agent_ids', and one with 'pull'`,
+    );
+  if (timeout_ms !== undefined && (timeout_ms < 1000 || timeout_ms > 3_600_000))
+    return reject('invalid', "Expecting 'resolve_image.timeout_ms' to be 1000 to 3600000");
+  return validateRole(role);
 }
 
 function validateDriverVolumes({ volumes = [] }: api.Call_OwnDriverVolumes): Rejection | undefined {

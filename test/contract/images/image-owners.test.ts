@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { ImageProvisioner } from '../../../src/runtime/provision/images.js';
-import { type FakeImage, FakeRegistry } from '../../unit/images/fake-registry.js';
+import { digestOf, type FakeImage, FakeRegistry, OCI } from '../../unit/images/fake-registry.js';
 import { base, createScratchPerTest, failure, inStore, never, open, upper } from './store-fixture.js';
 
 createScratchPerTest();
@@ -92,4 +92,28 @@ test("a role's private repositories share their layers", async () => {
   const before = layerRequests();
   await pull('private/other:1', 'b', login());
   expect(layerRequests()).toBe(before);
+});
+
+test('finds a cached tag by both of its digests, also after the tag has moved and after a restart', async () => {
+  const platform = { os: 'linux', architecture: process.arch === 'x64' ? 'amd64' : process.arch };
+  const manifests = [{ mediaType: `${OCI}.manifest.v1+json`, digest: image.digest, size: 1, platform }];
+  const index = digestOf(registry.putManifest('private/app', '1', { manifests }, `${OCI}.index.v1+json`));
+  await pull('private/app:1', 'b', login());
+  expect(images.findCached({ name: 'private/app:1', roles: ['b'] })).toMatchObject({ digest: index });
+  expect(images.findCached({ name: 'private/app:1', roles: ['a'] })).toBeUndefined();
+  const moved = registry.putImage('private/app', '1', [base]);
+  await pull('private/app:1', 'b', login(), false);
+  registry.close();
+  images = await reopen();
+  expect(await pull(`private/app:1@${index}`, 'b')).toMatchObject({ digest: image.digest });
+  expect(await pull(`private/app@${moved.digest}`, 'b')).toMatchObject({ digest: moved.digest });
+  await expect(pull(`private/other@${index}`, 'b')).rejects.toEqual(failure(/cannot be pulled/));
+});
+
+test('the tag in a pinned name counts only for the role that wrote it', async () => {
+  const { digest } = registry.putImage('public/app', 'old', [base]);
+  await pull(`public/app:1@${digest}`, 'a');
+  const digestFor = (role: string) => images.findCached({ name: 'public/app:1', roles: [role] })?.digest;
+  expect([digestFor('a'), digestFor('b')]).toEqual([digest, undefined]);
+  expect(await images.prune(['public/app:1'])).toEqual([]);
 });

@@ -53,7 +53,7 @@ import { OfferOperationProcessor } from './operations/operations.js';
 import type { AgentCoreOptions } from './options.js';
 import type { AgentEffect, AgentEvent } from './protocol.js';
 import { Registration } from './registration/registration.js';
-import { type AgentStepContext, type AgentTimer, updateAgentAddress } from './step/context.js';
+import { type AgentStepContext, type AgentTimer, sendWhenDurable, updateAgentAddress } from './step/context.js';
 import { Outbox } from './step/outbox.js';
 import type { TaskContext } from './tasks/context.js';
 import { UpdateStreams } from './updates/update-streams.js';
@@ -155,6 +155,10 @@ class AgentSteps implements AgentCore {
       case 'task-resized':
         onTaskResized(context, event.uuid, event.failure);
         break;
+      case 'image-resolved':
+        if (context.state.registered)
+          sendWhenDurable(context, { image_resolved: { id: event.id, image: event.image } });
+        break;
       case 'executor-call':
         handleExecutorCall(context, event.id, event.call);
         break;
@@ -216,6 +220,8 @@ class AgentSteps implements AgentCore {
     else if (frame.resize_task !== undefined) resizeTask(context, frame.resize_task);
     else if (frame.update_scope !== undefined)
       context.out.emit({ type: 'now', kind: 'update-scope', ...frame.update_scope });
+    else if (frame.resolve_image !== undefined)
+      context.out.emit({ type: 'now', kind: 'resolve-image', ...frame.resolve_image });
     else if (frame.acknowledge_update !== undefined) acknowledgeUpdate(context, frame.acknowledge_update);
     else if (frame.reconcile_tasks !== undefined) reconcileTasks(context, frame.reconcile_tasks);
     else if (frame.shutdown_framework !== undefined)

@@ -10,7 +10,11 @@ export interface AgentCoreOptions {
     Partial<
       Pick<
         AgentConfig,
-        'enableCfs' | 'containerizers' | 'executorRegistrationTimeoutMs' | 'executorReregistrationTimeoutMs'
+        | 'enableCfs'
+        | 'dockerRegistry'
+        | 'containerizers'
+        | 'executorRegistrationTimeoutMs'
+        | 'executorReregistrationTimeoutMs'
       >
     >;
   /** Must have no id, which comes from the checkpoint or the master. */

@@ -169,6 +169,7 @@ export type AgentEvent =
       /** Volume attach errors, keyed by task id. */
       readonly volumeFailures?: ReadonlyMap<string, string> | undefined;
     }
+  | ({ readonly kind: 'image-resolved' } & link.ImageResolved)
   /** The result of `resize-task`. If `failure` is set, nothing changed. */
   | { readonly kind: 'task-resized'; readonly uuid: Uint8Array; readonly failure: string | undefined }
   /**
@@ -315,6 +316,7 @@ export type AgentEffect =
     }
   | { readonly type: 'afterPersist' | 'now'; readonly kind: 'remove-secrets'; readonly containerId: string }
   | ({ readonly type: 'now'; readonly kind: 'update-scope' } & link.UpdateScope)
+  | ({ readonly type: 'now'; readonly kind: 'resolve-image' } & link.ResolveImage)
   | { readonly type: 'now'; readonly kind: 'reconnect'; readonly detail: string }
   | { readonly type: 'now'; readonly kind: 'registered' }
   /** Allows garbage collection of the sandbox. `over` is the highest directory level that is no longer in use. */

@@ -3,7 +3,7 @@
  *
  * Invariant: every provisioned image is released when its container exits or fails to launch.
  */
-import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { getErrorMessage } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { randomUuid } from '../../../base/system/random.js';
@@ -20,6 +20,8 @@ import type {
   PullProgress,
   StoredImage,
 } from '../../../runtime/provision/images.js';
+import type { ResolvedImage } from '../../../wire/gen/mesoctl-images.js';
+import type * as link from '../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { imageOfContainer, isSystemContainer, pullSecretOf } from '../../../wire/system-container.js';
 import type { Histogram } from '../../metrics/histogram.js';
@@ -27,6 +29,7 @@ import { TimingWindow } from '../../metrics/timing-window.js';
 import type { RecoveredContainerState } from '../core/protocol.js';
 import type { DockerEngineImages } from './engine-images.js';
 import { readSandboxDockerConfigs } from './fetched-logins.js';
+import { engineImageSource, explained, resolveImage } from './resolve-image.js';
 
 export interface ImageProgress extends PullProgress {
   readonly name: string;
@@ -35,7 +38,7 @@ export interface ImageProgress extends PullProgress {
 
 export interface ContainerImagesOptions {
   readonly images: ImageProvisioner;
-  readonly engineImages: Pick<DockerEngineImages, 'declarationsOf' | 'provide'>;
+  readonly engineImages: Pick<DockerEngineImages, 'declarationsOf' | 'findCached' | 'provide' | 'resolveDigest'>;
   /** The enabled containerizers. A launch that needs another one fails before pulling. */
   readonly containerizers: readonly string[];
   readonly logger: Logger;
@@ -158,6 +161,25 @@ export class ContainerImages {
     );
   }
 
+  /** Answers the master's ResolveImage with the containerizer that would run the task. Never rejects. */
+  resolve({ docker_config, request }: link.ResolveImage): Promise<ResolvedImage> {
+    const { name, prefers_engine, pull, role, timeout_ms = 0, wants_ports: wantsPorts } = request;
+    const lookup = { name, roles: [role], dockerConfig: textOf(docker_config), wantsPorts };
+    const usesEngine = prefers_engine === true && this.#containerizers.includes('docker');
+    const source = usesEngine ? engineImageSource(this.#engineImages, this.#images) : this.#images;
+    const pullAhead = async (_: unknown, signal: AbortSignal) => {
+      const owners = ownersAfterPull({ ...lookup, hasCredentials: docker_config !== undefined });
+      const pulls = usesEngine ? this.#enginePulls : this.#pulls;
+      await this.#measure<unknown>({ key: randomUuid(), name, owners, pulls, signal }, (onProgress) =>
+        usesEngine
+          ? this.#engineImages.provide({ type: 'DOCKER', docker: { image: name } }, { ...lookup, onProgress }, signal)
+          : this.#images.pull({ ...lookup, cached: true, onProgress }, signal),
+      );
+      return {};
+    };
+    return resolveImage(pull === true ? { lookUp: pullAhead } : source, lookup, timeout_ms);
+  }
+
   list(): Promise<readonly StoredImage[]> {
     return this.#images.list();
   }
@@ -252,12 +274,6 @@ export class ContainerImages {
     into.set('containerizer/mesos/provisioner/docker_store/image_pull_failures', this.#failed);
     into.set('containerizer/mesos/provisioner/remove_container_errors', this.#leftOver);
   }
-}
-
-/** Appends an error's suggestions to its message, because only the message leaves the agent. */
-function explained(error: unknown): unknown {
-  if (!(error instanceof MesoError) || error.suggestions.length === 0) return error;
-  return new MesoError(error.code, `${error.message}. Try: ${error.suggestions.join(', or ')}`, { cause: error });
 }
 
 /** Decodes a Docker configuration. Invalid text becomes an empty string, which the pull rejects. */

@@ -3,23 +3,29 @@
  * agent's.
  */
 import { readFile } from 'node:fs/promises';
+import { fieldsOf } from '../../../base/json-object.js';
 import { writeDurably } from '../../../base/system/durable-file.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
 import type { DockerEngine } from '../../../runtime/docker/engine/engine.js';
-import { type DockerImageRequest, pullDockerImage } from '../../../runtime/docker/engine-images.js';
-import { parseImageDockerSettings } from '../../../runtime/provision/image-config.js';
+import {
+  type DockerImageRequest,
+  pullDockerImage,
+  resolveDockerDigest,
+} from '../../../runtime/docker/engine-images.js';
+import { parseImageDockerSettings, readExposedPorts } from '../../../runtime/provision/image-config.js';
 import {
   type ImageOwners,
   mayUseCachedImage,
   ownersAfterPull,
   type PullRequester,
 } from '../../../runtime/provision/image-owners.js';
-import type { ImageDockerSettings } from '../../../runtime/provision/images.js';
+import type { ImageDockerSettings, ImageLookupRequest, ImageSummary } from '../../../runtime/provision/images.js';
+import { repositoryOf } from '../../../runtime/provision/reference.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { readSandboxDockerConfigs } from './fetched-logins.js';
 
 export interface DockerEngineImagesOptions {
-  readonly engine: Pick<DockerEngine, 'findImage' | 'pull'>;
+  readonly engine: Pick<DockerEngine, 'findImage' | 'pull' | 'resolveDigest'>;
   /** The file that records the owners of images, by Docker's image id. */
   readonly ownersFile: string;
   /** Returns the agent's Docker configuration with registry credentials, if any. */
@@ -59,15 +65,8 @@ export class DockerEngineImages {
     { dockerConfig, onProgress, roles = [], sandboxDir }: EngineImageRequest,
     signal: AbortSignal,
   ): Promise<void> {
-    const { engine, readAgentConfig, runsHelpers } = this.#options;
-    const credentialSources = {
-      taskConfigs: [
-        ...(dockerConfig === undefined ? [] : [dockerConfig]),
-        ...(await readSandboxDockerConfigs(sandboxDir)),
-      ],
-      agentConfig: await readAgentConfig(),
-      runsHelpers,
-    };
+    const { engine } = this.#options;
+    const credentialSources = await this.#credentialSourcesOf(dockerConfig, sandboxDir);
     const { force_pull_image: isForced = false, image = '' } = container.docker ?? {};
     const cachedId = (await engine.findImage(image, signal))?.Id;
     const isPending = [...this.#privatePulls].some((pull) => pull.image === image);
@@ -88,6 +87,34 @@ export class DockerEngineImages {
     } finally {
       this.#privatePulls.delete(pull);
     }
+  }
+
+  /** Describes the cached image that the roles may use. One without a digest in its repository was built or loaded locally. */
+  async findCached({ name, roles }: ImageLookupRequest, signal: AbortSignal): Promise<ImageSummary | undefined> {
+    const { engine } = this.#options;
+    const image = await engine.findImage(name, signal);
+    const isPending = [...this.#privatePulls].some((pull) => pull.image.startsWith(repositoryOf(name)));
+    if (image === undefined || isPending || !mayUseCachedImage((await this.#readOwners())[image.Id], roles))
+      return undefined;
+    const exposedPorts = readExposedPorts(fieldsOf(fieldsOf(image.Config).ExposedPorts));
+    // Docker abbreviates the repositories, so it has to compare them itself.
+    for (const digest of (image.RepoDigests ?? []).flatMap((one) => one.split('@').slice(1)))
+      if ((await engine.findImage(`${repositoryOf(name)}@${digest}`, signal))?.Id === image.Id)
+        return { digest, exposedPorts };
+    return { exposedPorts, isLocal: true };
+  }
+
+  /** Uses the registry settings of Docker, which reports no ports. Throws the errors of `resolveDockerDigest`. */
+  async resolveDigest({ dockerConfig, name }: ImageLookupRequest, signal: AbortSignal): Promise<string> {
+    const credentialSources = await this.#credentialSourcesOf(dockerConfig);
+    return resolveDockerDigest(this.#options.engine, { image: name, credentialSources }, signal);
+  }
+
+  async #credentialSourcesOf(dockerConfig: string | undefined, sandboxDir?: string) {
+    const { readAgentConfig, runsHelpers } = this.#options;
+    const fetched = await readSandboxDockerConfigs(sandboxDir);
+    const taskConfigs = dockerConfig === undefined ? fetched : [dockerConfig, ...fetched];
+    return { taskConfigs, agentConfig: await readAgentConfig(), runsHelpers };
   }
 
   #recordOwners(id: string, requester: PullRequester, wasCached: boolean): Promise<void> {

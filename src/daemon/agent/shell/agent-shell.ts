@@ -318,6 +318,11 @@ export class AgentShell {
       case 'update-scope':
         this.#options.scopes?.update(agentScopeKey(effect.framework_id.value, effect.scope.id), effect.scope);
         break;
+      case 'resolve-image':
+        void this.#options.images
+          .resolve(effect)
+          .then((image) => this.#driver.post({ kind: 'image-resolved', id: effect.id, image }));
+        break;
       case 'registered':
         // The master could not delete the scopes of tasks that ended while it was away.
         this.#options.scopes?.retain(liveScopeKeysIn(core.view));

@@ -133,4 +133,5 @@ export const MASTER_EXTENSION_CALL_PERMISSIONS: CallPermissions<api.Call_Type> =
   LIST_CLAIMS: 'filtered',
   SET_PREEMPTIBLE: authorizedPerObject('update_quotas'),
   OWN_DRIVER_VOLUMES: authorizedPerObject('register_frameworks'),
+  RESOLVE_IMAGE: authorizedPerObject('register_frameworks'),
 };

@@ -75,12 +75,18 @@ export class DockerEngineClient implements DockerEngine {
     return (await this.#request({ method: 'GET', path, signal }, NOT_FOUND)).body as EngineImage | undefined;
   }
 
+  async resolveDigest({ credentials, image }: EnginePullRequest, signal: AbortSignal): Promise<string> {
+    const path = `/distribution/${encodeURIComponent(withTag(image))}/json`;
+    const { body } = await this.#request({ method: 'GET', path, headers: authHeaders(credentials), signal });
+    return (body as { readonly Descriptor: { readonly digest: string } }).Descriptor.digest;
+  }
+
   async pull({ credentials, image, onProgress }: EnginePullRequest, signal: AbortSignal): Promise<void> {
     const options: DockerRequestOptions = {
       method: 'POST',
       path: '/images/create',
       query: { fromImage: withTag(image) },
-      headers: credentials === undefined ? {} : { 'x-registry-auth': encodeCredentials(credentials) },
+      headers: authHeaders(credentials),
       signal,
     };
     const call = await this.#begin(options, this.#timeouts.pullMs).catch((error: unknown) => {
@@ -304,6 +310,10 @@ function sizeOf(rows: number, columns: number): { readonly h: string; readonly w
 /** Adds `:latest` if there is no tag or digest. Docker would otherwise pull all tags. */
 function withTag(image: string): string {
   return /[:@][^/]*$/.test(image) ? image : `${image}:latest`;
+}
+
+function authHeaders(credentials: EngineRegistryCredentials | undefined): Record<string, string> {
+  return credentials === undefined ? {} : { 'x-registry-auth': encodeCredentials(credentials) };
 }
 
 /** Encodes the X-Registry-Auth header as base64url with padding, which Docker requires. */

@@ -119,6 +119,8 @@ export interface EngineContainer {
 export interface EngineImage {
   readonly Id: string;
   readonly RepoTags: readonly string[] | null;
+  /** `REPOSITORY@DIGEST` for each registry that it was pulled from or pushed to. */
+  readonly RepoDigests?: readonly string[] | null;
   /** The `config` of the image, unvalidated. */
   readonly Config?: unknown;
 }
@@ -171,6 +173,8 @@ export interface DockerEngine {
   info(): Promise<EngineInfo>;
 
   findImage(image: string, signal?: AbortSignal): Promise<EngineImage | undefined>;
+  /** Asks the image's registry for the digest of its index, or of its manifest if it has none. */
+  resolveDigest(request: EnginePullRequest, signal: AbortSignal): Promise<string>;
   /** Pulls an image. Fails if Docker reports no progress for too long. */
   pull(pull: EnginePullRequest, signal: AbortSignal): Promise<void>;
 

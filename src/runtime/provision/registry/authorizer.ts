@@ -3,7 +3,7 @@
  * anonymous request.
  */
 import type { IncomingMessage } from 'node:http';
-import { ImageFailure } from '../image-source.js';
+import { ImageFailure, ImageRefusal } from '../image-source.js';
 import { type Challenge, parseChallenges } from './challenge.js';
 import { type Credentials, hasPasswordOrToken } from './docker-config.js';
 import type { RegistryEndpoint } from './endpoints.js';
@@ -93,7 +93,7 @@ export class Authorizer {
       limits,
     });
     if (token === undefined)
-      throw new ImageFailure(
+      throw new ImageRefusal(
         `refused by ${name}: the token service returned no token (${status})`,
         credentialsAdvice(this),
       );

@@ -7,7 +7,7 @@ import { backoffMs } from '../../../base/backoff.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { clampTimerDelay } from '../../../base/timer-delay.js';
 import { describeSystemError } from '../../util/system-error.js';
-import { ImageFailure } from '../image-source.js';
+import { ImageFailure, ImageRefusal } from '../image-source.js';
 import type { RegistryClient } from './registry-client.js';
 import { RetryableStatus } from './registry-error.js';
 import { errorCodeOf, type RequestLimits } from './transport.js';
@@ -113,9 +113,11 @@ export class Failover {
     const main = this.#sources.find(({ client }) => client === this.registry)?.failure ?? failures[0];
     if (main === undefined) return new ImageFailure('not found in any registry');
     const others = failures.filter((failure) => failure !== main).map(({ message }) => message);
+    // A mirror that has failed for another reason may have the image.
+    const Failure = failures.every((failure) => failure instanceof ImageRefusal) ? ImageRefusal : ImageFailure;
     return others.length === 0
       ? main
-      : new ImageFailure(`${main.message}; mirrors: ${others.join('; ')}`, main.remedy, main);
+      : new Failure(`${main.message}; mirrors: ${others.join('; ')}`, main.remedy, main);
   }
 }
 

@@ -1,5 +1,5 @@
 /** Builds the error for a missing image, with suggestions from the repository's tags. */
-import { ImageFailure } from '../image-source.js';
+import { ImageRefusal } from '../image-source.js';
 import { canonicalName, type ImageReference, isTag } from '../reference.js';
 import type { RegistryClient } from './registry-client.js';
 import { findSimilarTags } from './similar-tags.js';
@@ -11,16 +11,16 @@ export async function explainMissingImage(
   reference: ImageReference,
   registry: RegistryClient,
   limits: RequestLimits,
-): Promise<ImageFailure> {
+): Promise<ImageRefusal> {
   const { digest, tag = 'latest' } = reference;
   const missing = `not found (404) in ${registry.name}`;
   const tags = await readTags(registry, limits);
-  if (tags === undefined) return new ImageFailure(missing, 'check the image name');
+  if (tags === undefined) return new ImageRefusal(missing, 'check the image name');
   const near = findSimilarTags(tag, tags);
   const [nearest] = near;
-  if (nearest === undefined) return new ImageFailure(`${missing}. The repository exists, but has no tags`);
+  if (nearest === undefined) return new ImageRefusal(`${missing}. The repository exists, but has no tags`);
   const name = canonicalName({ ...reference, tag: nearest, digest: undefined });
-  return new ImageFailure(
+  return new ImageRefusal(
     `${missing}. The repository exists; similar tags: ${near.join(', ')}`,
     `check the ${digest === undefined ? 'tag' : 'digest'}: the closest match is ${name}`,
   );

@@ -36,6 +36,7 @@ export interface RegistryImageOptions extends RegistryAndMirrorSettings {
  */
 interface PartialImage {
   readonly digest: string;
+  readonly indexDigest: string;
   readonly manifest: ImageManifest;
   readonly configDownload: BlobDownload;
   readonly configChunks: Buffer[];
@@ -109,13 +110,21 @@ class RegistryImage implements ImageSource {
   async #fetchManifest(registry: RegistryClient, limits: RequestLimits): Promise<PartialImage> {
     const { digest, tag = 'latest' } = this.#options.reference;
     let wanted: { readonly digest?: string | undefined } = { digest };
+    let indexDigest: string | undefined;
     for (let indexes = 0; indexes <= MAX_INDEXES; indexes++) {
       const bytes = await this.#readManifest(registry, wanted.digest ?? tag, limits);
       const found = computeSha256Digest(bytes);
+      indexDigest ??= found;
       if (wanted.digest !== undefined) verify(bytes, wanted.digest, registry);
       const manifest = parseManifestOrIndex(bytes);
       if (manifest.kind === 'manifest')
-        return { digest: found, manifest, configDownload: new BlobDownload(manifest.config), configChunks: [] };
+        return {
+          digest: found,
+          indexDigest,
+          manifest,
+          configDownload: new BlobDownload(manifest.config),
+          configChunks: [],
+        };
       wanted = chooseManifestForPlatform(manifest);
     }
     throw new ImageFailure(`has more than ${MAX_INDEXES} nested indexes`);
@@ -134,11 +143,11 @@ async function fetchConfig(
   registry: RegistryClient,
   limits: RequestLimits,
 ): Promise<ResolvedImage> {
-  const { configChunks, configDownload, digest, manifest } = partial;
+  const { configChunks, configDownload, digest, indexDigest, manifest } = partial;
   for await (const chunk of configDownload.restFrom(registry, limits)) configChunks.push(chunk);
   const config = Buffer.concat(configChunks);
   verify(config, manifest.config.digest, registry);
-  return { digest, config, layers: buildLayerDescriptors(manifest, config) };
+  return { digest, indexDigest, config, layers: buildLayerDescriptors(manifest, config) };
 }
 
 function verify(bytes: Buffer, digest: string, registry: RegistryClient): void {

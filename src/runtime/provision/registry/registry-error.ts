@@ -1,6 +1,6 @@
 /** Converts error responses of a registry to errors. Callers prefix the messages with the image name. */
 import type { IncomingMessage } from 'node:http';
-import { ImageFailure } from '../image-source.js';
+import { ImageFailure, ImageRefusal } from '../image-source.js';
 import { type Credentials, hasPasswordOrToken } from './docker-config.js';
 import { type RequestLimits, readResponseBody } from './transport.js';
 
@@ -47,7 +47,7 @@ export async function readRegistryErrorResponse(
   if (status !== 401 && status !== 403)
     return new ImageFailure(`cannot be pulled: ${name} returned ${status}${output}`);
   const reason = hasPasswordOrToken(credentials) ? output : ': the repository is private or does not exist';
-  return new ImageFailure(`refused by ${name} (${status})${reason}`, credentialsAdvice(identity));
+  return new ImageRefusal(`refused by ${name} (${status})${reason}`, credentialsAdvice(identity));
 }
 
 /** Returns advice for an authentication failure. */

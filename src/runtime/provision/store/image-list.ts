@@ -2,11 +2,22 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeDurably } from '../../../base/system/durable-file.js';
-import { type ImageOwners, ownersAfterPull, type PullRequester } from '../image-owners.js';
+import { type ImageOwners, mayUseCachedImage, ownersAfterPull, type PullRequester } from '../image-owners.js';
 import type { PulledImage } from '../pull-messages.js';
+import { canonicalName, parseImageReference, repositoryOf } from '../reference.js';
 
-export interface ListedImage extends PulledImage {
+/** Records that a tag stood for an index digest. The tag may have moved since. */
+interface TagDigest {
+  readonly tag: string;
+  readonly digest: string;
+  /** Set if a task named both, as in `web:1@sha256:...`. No registry has confirmed that, so only these roles rely on it. */
+  readonly roles?: ImageOwners;
+}
+
+export interface ListedImage extends Omit<PulledImage, 'indexDigest'> {
   readonly names: readonly string[];
+  /** Releases before 0.3.0 ignore this field, and drop it when they pull the image again. */
+  readonly tagDigests?: readonly TagDigest[] | undefined;
   readonly owners?: ImageOwners;
   readonly pulledAtMs: number;
   readonly lastUsedAtMs: number;
@@ -53,18 +64,47 @@ export class ImageList {
     return this.all().some(({ layers }) => layers.includes(diffId));
   }
 
+  /** `REPOSITORY@DIGEST` also finds an image that was pulled by its tag, with the digest of its index or its manifest. */
   find(name: string): ListedImage | undefined {
-    return this.all().find(({ names }) => names.includes(name));
+    const [repository, wanted] = name.split('@');
+    const hasDigest = ({ digest, names, tagDigests = [] }: ListedImage) =>
+      [...tagDigests, ...names.map((tag) => ({ tag, digest }))].some(
+        (one) => one.digest === wanted && repositoryOf(one.tag) === repository,
+      );
+    return this.all().find(({ names }) => names.includes(name)) ?? this.all().find(hasDigest);
   }
 
-  /** Adds an image and moves `name` to it. */
-  add(name: string, image: PulledImage, requester: PullRequester, nowMs: number): ListedImage {
+  /** Returns the last digest that `roles` have seen for a tag. */
+  findDigestOf(tag: string, roles: readonly string[]): string | undefined {
+    return [...this.all()]
+      .sort((a, b) => a.pulledAtMs - b.pulledAtMs)
+      .flatMap(({ tagDigests = [] }) => tagDigests)
+      .findLast((one) => one.tag === tag && mayUseCachedImage(one.roles, roles))?.digest;
+  }
+
+  /** Adds an image and moves the canonical form of `written` to it. */
+  add(written: string, { indexDigest, ...image }: PulledImage, requester: PullRequester, nowMs: number): ListedImage {
+    const reference = parseImageReference(written);
+    const name = canonicalName(reference);
     for (const other of this.all())
       this.#images.set(other.digest, { ...other, names: other.names.filter((known) => known !== name) });
     const cached = this.#images.get(image.digest);
     const names = [...(cached?.names ?? []), name];
     const owners = ownersAfterPull(requester, cached);
-    const listed = { ...image, names, owners, pulledAtMs: nowMs, lastUsedAtMs: nowMs, unflushedIn: this.#bootId };
+    const tag = canonicalName({ ...reference, digest: undefined });
+    const roles = reference.digest === undefined ? undefined : requester.roles;
+    const added = indexDigest === undefined ? [] : [{ tag, digest: indexDigest, roles }];
+    const others = cached?.tagDigests?.filter((one) => JSON.stringify(one) !== JSON.stringify(added[0])) ?? [];
+    const tagDigests = [...others, ...added];
+    const listed = {
+      ...image,
+      names,
+      tagDigests,
+      owners,
+      pulledAtMs: nowMs,
+      lastUsedAtMs: nowMs,
+      unflushedIn: this.#bootId,
+    };
     this.#images.set(image.digest, listed);
     return listed;
   }

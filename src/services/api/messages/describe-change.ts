@@ -24,16 +24,18 @@ export interface DescribedChange {
   readonly hasChanges: boolean;
 }
 
-export function describeChange(report: AppReport | undefined, after: AppSpec): DescribedChange {
+/** `digests` is the result of `describeDigestChanges`. */
+export function describeChange(report: AppReport | undefined, after: AppSpec, digests = ''): DescribedChange {
   if (report === undefined) {
     const where = after.allAgents === true ? ' on each agent' : '';
     return { text: `new, ${formatCountWithNoun(after.instances, 'instance')}${where}.`, hasChanges: true };
   }
   const before = report.spec;
   const wanted = keepServicePorts(after, before);
-  const words = formatAppSpecDiff(before, wanted);
+  const words = [formatAppSpecDiff(before, wanted), digests].filter(Boolean).join(', ');
   if (words === '') return describeUnchanged(report);
-  const restart = needsNewTasks(before, wanted) ? restartText(report, wanted) : noRestartText(before, wanted);
+  const restart =
+    digests !== '' || needsNewTasks(before, wanted) ? restartText(report, wanted) : noRestartText(before, wanted);
   return { text: [`${words}.`, restart, ownershipWarning(before, wanted)].filter(Boolean).join(' '), hasChanges: true };
 }
 

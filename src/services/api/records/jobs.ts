@@ -53,8 +53,9 @@ export interface Run {
   readonly id: string;
   readonly jobId: string;
   readonly dueAt: number;
-  /** The job definition when the run was created. */
+  /** The job's definition and pins when the run was created. */
   readonly spec: JobSpec;
+  readonly imageDigests?: ImageDigests | undefined;
   /**
    * Which parts of `spec` were overridden for this run: the command, environment variables by name, and settings. A
    * retry reuses them.

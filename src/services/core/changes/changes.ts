@@ -12,7 +12,7 @@ import { publishEvent } from '../events/publish.js';
 import type { Deployment, Group, GroupBeforeDeployment } from '../model/records.js';
 import { findOtherOwner } from '../model/releases.js';
 import type { AppChange, AppChangeResult, ServicesChange } from '../protocol/protocol.js';
-import { type AppChangeOutcome, changeApp, predictOutcome } from '../rollouts/change-app.js';
+import { type AppChangeOutcome, changeApp, changesPins, predictOutcome } from '../rollouts/change-app.js';
 import { beginDeployment, cancelDeployment, planDeploymentSteps } from '../rollouts/deployments.js';
 import { ServicePorts } from '../state/service-ports.js';
 import type { ServicesContext } from '../step/context.js';
@@ -62,17 +62,22 @@ export function changeApps(
 /** Restarts an unlocked app in a new deployment. Nothing needs validation, because its definition stays the same. */
 export function beginRestartDeployment(
   context: ServicesContext,
-  { spec, version }: App,
+  { imageDigests, spec, version }: App,
   by: ChangeAuthorAndMessage,
 ): void {
   const { id } = spec;
-  applyPlan(context, { type: 'apps', apps: [{ id, spec, basedOn: version, restarts: true }], force: false }, by, {
-    specs: new Map([[id, spec]]),
-    groups: new Map(),
-    depths: new Map(),
-    running: undefined,
-    rollouts: new Map([[id, context.state.rolloutOf(id)]]),
-  });
+  applyPlan(
+    context,
+    { type: 'apps', apps: [{ id, spec, basedOn: version, restarts: true, imageDigests }], force: false },
+    by,
+    {
+      specs: new Map([[id, spec]]),
+      groups: new Map(),
+      depths: new Map(),
+      running: undefined,
+      rollouts: new Map([[id, context.state.rolloutOf(id)]]),
+    },
+  );
 }
 
 function tryChange(
@@ -134,10 +139,10 @@ function conflictsOf(context: ServicesContext, { apps }: AppsChange): Set<string
   return new Set(changed.flatMap(({ id }) => state.lockOf(id) ?? []));
 }
 
-function isUnchanged({ state, options }: ServicesContext, { id, spec, restarts }: AppChange): boolean {
+function isUnchanged({ state, options }: ServicesContext, { id, imageDigests, spec, restarts }: AppChange): boolean {
   const before = state.apps.get(id);
   if (before === undefined || before.isDeleting) return spec === null;
-  if (spec === null || restarts === true) return false;
+  if (spec === null || restarts === true || changesPins(before, imageDigests)) return false;
   // A service port that the request does not specify keeps its current number.
   return isDeepEqual(before.spec, options.assignServicePorts(spec, before.spec, new Set(), options.random));
 }
@@ -148,7 +153,7 @@ function predictOutcomes(context: ServicesContext, { apps }: AppsChange): readon
   const version = 'dry-run';
   return apps
     .filter((app) => !isUnchanged(context, app))
-    .map(({ id: appId, spec: requested, restarts = false, restores }) => {
+    .map(({ id: appId, spec: requested, restarts = false, restores, imageDigests }) => {
       const appEntry = state.appEntry(appId);
       const withPorts =
         requested && options.assignServicePorts(requested, appEntry?.app.spec, new Set(), options.random);
@@ -158,6 +163,7 @@ function predictOutcomes(context: ServicesContext, { apps }: AppsChange): readon
         spec,
         restarts,
         restores,
+        imageDigests,
         version,
         previous: appEntry?.rollout,
       });
@@ -194,13 +200,14 @@ function applyPlan(
   const originalGroups = putGroups(context, groups, version);
   const original: Record<string, App | null> = {};
   const outcomes: AppChangeOutcome[] = [];
-  for (const { id: appId, keepsVolumes, restarts = false, restores } of change.apps) {
+  for (const { id: appId, imageDigests, keepsVolumes, restarts = false, restores } of change.apps) {
     const before = context.state.apps.get(appId);
     const spec = specs.get(appId) ?? null;
     const previous = rollouts.get(appId);
     const outcome = changeApp(context, {
       appId,
       spec,
+      imageDigests,
       keepsVolumes,
       restarts,
       restores,

@@ -12,7 +12,8 @@ export function buildAppRevertChanges(
 ): readonly AppChange[] {
   return Object.entries(original).map(([id, before]) => {
     const spec = before === null || before.isDeleting ? null : before.spec;
-    return { id, spec, basedOn: apps.get(id)?.version ?? null, restores: before?.lastConfigChangeAt };
+    const basedOn = apps.get(id)?.version ?? null;
+    return { id, spec, basedOn, restores: before?.lastConfigChangeAt, imageDigests: before?.imageDigests ?? {} };
   });
 }
 

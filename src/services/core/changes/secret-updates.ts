@@ -6,7 +6,7 @@
 import { describeSecretChanges } from '../../api/messages/secret-messages.js';
 import type { App, ChangeAuthorAndMessage, Rollout } from '../../api/records/apps.js';
 import { LOOP_FAILURES } from '../../plan/failure-streak.js';
-import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
+import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import { storeApp } from '../apps/history.js';
 import { publishEvent } from '../events/publish.js';
 import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from '../model/pinned-versions.js';
@@ -113,7 +113,13 @@ export function addDueSecretUpdate(context: ServicesContext, appEntry: AppEntry,
   const { app, rollout: previous } = appEntry;
   const by = dueUpdateOf(context, app);
   if (by === undefined) return false;
-  const restart = { appId: app.spec.id, spec: app.spec, restarts: true, restores: undefined };
+  const restart = {
+    appId: app.spec.id,
+    spec: app.spec,
+    restarts: true,
+    restores: undefined,
+    imageDigests: app.imageDigests,
+  };
   changeApp(context, { ...restart, version: context.newVersion(), by, deploymentId, previous });
   if (appEntry.rollout !== undefined) beginRollout(context, appEntry, appEntry.rollout);
   return true;
@@ -158,5 +164,5 @@ function isObsoleteSecretUpdate(appEntry: AppEntry, { from, state, to }: Rollout
   const before = from === undefined ? undefined : appEntry.appOf(from);
   const { ready, unconfirmed } = instanceIndex.of(to);
   if (state !== 'rolling' || before === undefined || ready.size + unconfirmed.size > 0) return false;
-  return !isDeepEqual(before.secretVersions, app.secretVersions) && !needsNewTasks(before.spec, app.spec);
+  return !isDeepEqual(before.secretVersions, app.secretVersions) && haveSameTasks(before, app);
 }

@@ -3,7 +3,7 @@
 import { findLastHealthyVersion } from '../../api/records/app-versions.js';
 import type { App, Rollout } from '../../api/records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
+import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
 import type { SecretCatalogView } from './secret-catalog.js';
 
@@ -54,12 +54,10 @@ export function inheritSecretState(
   target: App,
   reason: string,
 ): Pick<App, 'failedSecretUpdate' | 'secretVersions'> {
-  const { failedSecretUpdate, secretVersions, spec } = target;
+  const { failedSecretUpdate, secretVersions } = target;
   const undone = history
     .slice(0, history.indexOf(target))
-    .find(
-      (app) => !isDeepEqual(app.secretVersions ?? secretVersions, secretVersions) && !needsNewTasks(app.spec, spec),
-    );
+    .find((app) => !isDeepEqual(app.secretVersions ?? secretVersions, secretVersions) && haveSameTasks(app, target));
   const versions = undone?.secretVersions;
   return { secretVersions, failedSecretUpdate: versions === undefined ? failedSecretUpdate : { versions, reason } };
 }
@@ -87,5 +85,5 @@ export function isSecretUpdateHeld(history: readonly App[], rollout: Rollout | u
 function replacesHealthyDefinition(history: readonly App[]): boolean {
   const [current] = history;
   const healthy = findLastHealthyVersion(history);
-  return current !== undefined && healthy !== undefined && needsNewTasks(healthy.spec, current.spec);
+  return current !== undefined && healthy !== undefined && !haveSameTasks(healthy, current);
 }

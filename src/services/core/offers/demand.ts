@@ -37,13 +37,13 @@ export function buildAppPlacementDemands(
   appEntry: AppEntry,
   { state, monotonicMs, limit, agentIds, spreadOver }: DemandOptions,
 ): readonly PlacementDemand[] {
-  const demands = wantedOf(state, appEntry, monotonicMs).map(({ secretVersions, spec, configId }): PlacementDemand => {
+  const demands = wantedOf(state, appEntry, monotonicMs).map(({ configId, spec, ...pins }): PlacementDemand => {
     const byStatus = appEntry.instanceIndex.of(configId);
     return {
       id: spec.id,
       spec,
       configId,
-      secretVersions,
+      ...pins,
       traits: { priority: priorityOf(appEntry.app.spec), claimKey: claimKeyOf(spec, configId), isLongRunning: true },
       ...(appEntry.slots === undefined
         ? {
@@ -201,6 +201,7 @@ interface Wanted {
   readonly configId: string;
   readonly spec: AppSpec;
   readonly secretVersions: PlacementDemand['secretVersions'];
+  readonly imageDigests: PlacementDemand['imageDigests'];
 }
 
 /** Returns the configurations that have waiting instances and all their secrets, and are not in backoff. */
@@ -210,7 +211,12 @@ function wantedOf({ secrets }: ServicesState, appEntry: AppEntry, monotonicMs: n
     if (!hasLaunchableInstance(appEntry, configId, monotonicMs)) continue;
     const app = appEntry.appOf(configId);
     if (app !== undefined && secrets.findUnavailable(app.spec) === undefined)
-      wanted.push({ configId, spec: app.spec, secretVersions: requestedSecretVersions(secrets, app) });
+      wanted.push({
+        configId,
+        spec: app.spec,
+        secretVersions: requestedSecretVersions(secrets, app),
+        imageDigests: app.imageDigests,
+      });
   }
   return wanted;
 }

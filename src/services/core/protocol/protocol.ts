@@ -167,7 +167,7 @@ export interface AppChange {
   readonly basedOn: string | null;
   /**
    * Replaces the app's pins, and a difference replaces its tasks. Entries for other images are ignored. Undefined keeps
-   * the pins of unchanged images, or restores those of `restores`.
+   * the pins of a configuration that continues or returns. A new one inherits those of images that are not always pulled.
    */
   readonly imageDigests?: ImageDigests | undefined;
   /** Replaces all tasks even if the spec is unchanged. */

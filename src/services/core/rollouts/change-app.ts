@@ -5,6 +5,7 @@ import type { App, ChangeAuthorAndMessage, Rollout } from '../../api/records/app
 import type { AppSpec } from '../../spec/app-spec.js';
 import { volumeKindOf } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
+import { type ImageDigests, selectPins } from '../../spec/images/image-digests.js';
 import { instanceCountOf } from '../../spec/rules/instance-count.js';
 import { archiveApp } from '../apps/archive.js';
 import { setCurrentAppVersion, storeApp } from '../apps/history.js';
@@ -27,6 +28,8 @@ export interface AppChangeRequest {
   readonly keepsVolumes?: boolean | undefined;
   readonly restarts: boolean;
   readonly restores: string | undefined;
+  /** See `AppChange.imageDigests`. */
+  readonly imageDigests: ImageDigests | undefined;
   readonly version: string;
   readonly by: ChangeAuthorAndMessage;
   readonly deploymentId: string;
@@ -43,9 +46,15 @@ export function changeApp(context: ServicesContext, wanted: AppChangeRequest): A
   if (spec === null) return before && deleteApp(context, before, wanted);
   if (before === undefined) return createApp(context, wanted, spec);
   const isSettled = before.rollout === undefined || before.rollout.state === 'returned';
-  const isUntouched = isSettled && !before.app.isDeleting && !wanted.restarts;
+  const isUntouched =
+    isSettled && !before.app.isDeleting && !wanted.restarts && !changesPins(before.app, wanted.imageDigests);
   if (isUntouched && isDeepEqual(before.app.spec, spec)) return undefined;
   return updateApp(context, before, wanted, spec);
+}
+
+/** Whether `wanted` pins the images of `app` differently. Undefined accepts any pins. */
+export function changesPins({ imageDigests, spec }: App, wanted: ImageDigests | undefined): boolean {
+  return wanted !== undefined && !isDeepEqual(imageDigests, selectPins(spec, wanted));
 }
 
 /** Returns what `changeApp` would return for an app that the request changes, without changing it. */
@@ -76,12 +85,18 @@ function deleteApp(
 
 function createApp(
   context: ServicesContext,
-  { appId, version, by, deploymentId }: AppChangeRequest,
+  { appId, version, by, deploymentId, imageDigests }: AppChangeRequest,
   spec: AppSpec,
 ): AppChangeOutcome {
   const app = { spec, version, lastScalingAt: version, lastConfigChangeAt: version, isDeleting: false, by };
   const secretVersions = context.state.secrets.newestVersionsFor(spec);
-  const appEntry = setCurrentAppVersion(context, { ...app, createdAt: version, isUnproven: true, secretVersions });
+  const appEntry = setCurrentAppVersion(context, {
+    ...app,
+    createdAt: version,
+    isUnproven: true,
+    secretVersions,
+    imageDigests: selectPins(spec, imageDigests),
+  });
   setRollout(context, appEntry, {
     appId,
     deploymentId,
@@ -127,6 +142,7 @@ function updateApp(
     lastConfigChangeAt: configuration,
     isDeleting: false,
     isUnproven: configuration !== healthy,
+    imageDigests: existing === undefined ? pinsOfNewConfiguration(before, wanted, spec) : existing.imageDigests,
     ...(existing === undefined
       ? { secretVersions: context.state.secrets.newestVersionsFor(spec) }
       : inheritSecretState([before, ...appEntry.older], existing, unfinished?.reason ?? 'reverted')),
@@ -161,6 +177,12 @@ function updateApp(
   return { appId, isNew: false, action };
 }
 
+/** A request without pins cannot resolve tags. Its tasks therefore pull the tag of an image that is always pulled. */
+function pinsOfNewConfiguration(before: App, { imageDigests }: PlannedApp, spec: AppSpec): ImageDigests | undefined {
+  if (imageDigests !== undefined || before.isDeleting) return selectPins(spec, imageDigests);
+  return selectPins(spec, before.imageDigests, { omitsAlwaysPulled: true });
+}
+
 /**
  * Returns the configuration version for `spec`. An existing configuration is reused if it matches, so that a rollback
  * keeps the tasks that still run it. An earlier one with outdated secrets is reused only if the change names it.
@@ -169,7 +191,7 @@ function configurationOf(
   { state }: ServicesContext,
   appEntry: AppEntry,
   spec: AppSpec,
-  { restores, version }: PlannedApp,
+  { imageDigests, restores, version }: PlannedApp,
 ): string {
   const known = [
     restores ?? appEntry.app.lastConfigChangeAt,
@@ -178,7 +200,7 @@ function configurationOf(
   ];
   const isIt = (candidate: string): boolean => {
     const app = appEntry.appOf(candidate);
-    if (app === undefined || needsNewTasks(app.spec, spec)) return false;
+    if (app === undefined || needsNewTasks(app.spec, spec) || changesPins(app, imageDigests)) return false;
     return app === appEntry.app || candidate === restores || newerSecretVersions(state.secrets, app) === undefined;
   };
   return known.find(isIt) ?? version;

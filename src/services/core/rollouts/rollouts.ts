@@ -274,6 +274,7 @@ export function beginRollback(
     version,
     lastConfigChangeAt: from,
     isUnproven: before.isUnproven === true,
+    imageDigests: before.imageDigests,
     ...inheritSecretState(context.state.versionsOf(rollout.appId), before, reason),
     by,
   };

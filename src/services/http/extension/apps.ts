@@ -13,7 +13,7 @@ import { asReported, deploymentsOf } from '../../core/read/app-facts.js';
 import { appStatusOf } from '../../core/read/problems.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../../core/read/secret-reports.js';
 import { findReachableEndpoint } from '../../placement/task/task-addresses.js';
-import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
+import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import { mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import type { ApiRequest } from '../api-request.js';
 import { forEachInTimeSlices, toJsonArrayInTimeSlices } from '../in-slices.js';
@@ -113,6 +113,7 @@ export function buildAppReport(view: ServicesView, app: App, now = Date.now()): 
     state,
     verdict,
     spec: mapFiles(app.spec, withoutContent),
+    imageDigests: app.imageDigests,
     version: app.version,
     versions: withVersionNumbers(view.versionsOf(id).map(toVersionReport)),
     wanted: app.isDeleting ? 0 : desiredInstancesOf(view, app.spec),
@@ -139,7 +140,7 @@ function toVersionReport(app: App, at: number, versions: readonly App[]): AppRep
   const isContinuation =
     before !== undefined &&
     (before.lastConfigChangeAt === app.lastConfigChangeAt ||
-      (!isDeepEqual(before.secretVersions, app.secretVersions) && !needsNewTasks(before.spec, app.spec)));
+      (!isDeepEqual(before.secretVersions, app.secretVersions) && haveSameTasks(before, app)));
   return {
     version,
     number,

@@ -169,7 +169,7 @@ function updateOf(
   if (older === undefined) return appNotFoundReply(id, wanted);
   // Marathon restores the instance count, too. `keepInstances` is our extension for `app rollback`.
   const spec = request.flag('keepInstances') ? withInstanceCount(older.spec, app.spec) : older.spec;
-  return { id, spec, basedOn, isRollback: true };
+  return { id, spec, basedOn, isRollback: true, imageDigests: older.imageDigests ?? {} };
 }
 
 /** Returns the complete, validated definition. */

@@ -20,6 +20,8 @@ import { groupVersionsOf, reconstructGroupAtVersion, visibleGroupSettingsWithin 
 import { groupExists, groupNotFoundReply, latestGroupVersion, visibleAppsInGroup } from './groups.js';
 
 type Tree = Extract<GroupUpdate, { readonly kind: 'tree' }> & {
+  /** The pins of the apps that a rollback restores, by app id. */
+  readonly pins?: ReadonlyMap<string, AppChange['imageDigests']>;
   /** The groups as they were at the version that a rollback restores. They keep their roles. */
   readonly restored?: ReadonlyMap<string, Group>;
 };
@@ -169,7 +171,8 @@ function treeAt(request: ApiRequest, id: string, version: string): Tree | ErrorR
     if (current === undefined || !isDeepEqual(withoutVersion(current), withoutVersion(group)))
       groups.set(groupId, group);
   }
-  return { kind: 'tree', apps, groups, restored: past.groups };
+  const pins = new Map(past.apps.map(({ imageDigests = {}, spec }) => [spec.id, imageDigests]));
+  return { kind: 'tree', apps, groups, pins, restored: past.groups };
 }
 
 function changeOf(request: ApiRequest, view: ServicesView, tree: Tree): AppsChange {
@@ -182,6 +185,7 @@ function changeOf(request: ApiRequest, view: ServicesView, tree: Tree): AppsChan
       spec,
       basedOn: before?.version ?? null,
       isRollback: tree.restored && true,
+      imageDigests: tree.pins?.get(id),
       at: tree.paths?.get(id),
     });
   }

@@ -69,10 +69,10 @@ function appChangeOf(request: ApiRequest, app: App, action: Action<'app'>): Serv
     }
     case 'restart':
       return changeTo(app.spec, { restarts: true });
-    case 'rollback':
-      return changeTo(withInstanceCount(rollbackTarget(app, versions, action.version).spec, app.spec), {
-        isRollback: true,
-      });
+    case 'rollback': {
+      const { imageDigests = {}, spec } = rollbackTarget(app, versions, action.version);
+      return changeTo(withInstanceCount(spec, app.spec), { isRollback: true, imageDigests });
+    }
     default:
       return { type: 'rollout', appId: id, action: action.action };
   }

@@ -18,11 +18,12 @@ import type { ApiRequest } from '../api-request.js';
 import { buildAppReport } from '../extension/apps.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import type { Reply } from '../reply.js';
+import { pinPlan } from './pin-plan.js';
 import { type AppsChange, outcomeOfApp, submit } from './submit.js';
 
 export function planDocuments(request: ApiRequest, body: PlanRequest): Promise<Reply> {
   return submit(request, async () => {
-    const { change, entries, plan } = await prepare(request, body, describePlannedObject);
+    const { change, entries, plan } = await prepare(request, body, true, describePlannedObject);
     return {
       change: { ...change, isDryRun: true },
       respond: (_, warnings): PlanResponse => ({
@@ -35,7 +36,7 @@ export function planDocuments(request: ApiRequest, body: PlanRequest): Promise<R
 
 export function applyDocuments(request: ApiRequest, body: ApplyRequest): Promise<Reply> {
   return submit(request, async () => {
-    const { change, entries, plan } = await prepare(request, body, (planned) => ({
+    const { change, entries, plan } = await prepare(request, body, false, (planned) => ({
       planned,
       ...describeObject(planned),
     }));
@@ -58,17 +59,30 @@ export function applyDocuments(request: ApiRequest, body: ApplyRequest): Promise
 }
 
 /** A large request yields to other work. The core detects what has changed meanwhile by the versions that were planned against. */
-async function prepare<Entry>(request: ApiRequest, body: PlanRequest, describe: (planned: PlannedObject) => Entry) {
+async function prepare<Entry>(
+  request: ApiRequest,
+  body: PlanRequest,
+  isPlan: boolean,
+  describe: (planned: PlannedObject) => Entry,
+) {
   const planner = new Planner(planStateOf(request));
   const definitions: (readonly Definition[])[] = [];
   await forEachInTimeSlices(body.documents.entries(), ([i, one]) =>
     definitions.push(planner.read(one, ['documents', i])),
   );
   await forEachInTimeSlices(definitions.flat(), (definition) => planner.plan(definition));
-  const plan = planner.finish(body.if_version);
+  const unpinned = planner.finish(body.if_version);
+  if (body.allow_missing_secrets !== true) await checkSecrets(request, unpinned, body.pending_secrets);
+  const plan =
+    body.skip_images === true
+      ? unpinned
+      : await pinPlan(request, unpinned, {
+          pull: body.pull === true,
+          isPlan,
+          pendingSecrets: body.pending_secrets,
+        });
   const entries: Entry[] = [];
   await forEachInTimeSlices(plan.objects, (planned) => entries.push(describe(planned)));
-  if (body.allow_missing_secrets !== true) await checkSecrets(request, plan, body.pending_secrets);
   return { change: changeOf(request, plan, body.force === true), entries, plan };
 }
 
@@ -121,7 +135,7 @@ export async function checkSecrets(
 function changeOf(request: ApiRequest, { objects }: Plan, force: boolean): AppsChange {
   const { view } = request.services;
   const changed = objects.filter(({ change }) => change !== 'none');
-  const apps = changed.flatMap(({ before, definition, kind, spec }): AppChange[] => {
+  const apps = changed.flatMap(({ before, definition, imageDigests, kind, spec }): AppChange[] => {
     if (kind !== 'app') return [];
     const stored = view.apps.get(spec.id);
     // The planner treats an app that is being deleted as absent. A hidden app fails the authorization.
@@ -129,13 +143,16 @@ function changeOf(request: ApiRequest, { objects }: Plan, force: boolean): AppsC
       {
         id: spec.id,
         spec,
+        imageDigests,
         at: definition.at,
         basedOn: before?.version ?? (stored?.isDeleting ? stored.version : null),
       },
     ];
   });
-  const jobs = changed.flatMap(({ before, kind, spec }) =>
-    kind === 'job' ? { change: { type: 'put-job', spec } as const, basedOn: before?.version ?? null } : [],
+  const jobs = changed.flatMap(({ before, imageDigests, kind, spec }) =>
+    kind === 'job'
+      ? { change: { type: 'put-job', spec, imageDigests } as const, basedOn: before?.version ?? null }
+      : [],
   );
   return { type: 'apps', jobs, ...resolveLocks(request, apps, force) };
 }

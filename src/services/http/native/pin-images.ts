@@ -1,7 +1,14 @@
 /** Decides which digests the apps and jobs of a request run, and asks the agents for those that are not known yet. */
+import type { ResolvedImage } from '../../../wire/gen/mesoctl-images.js';
+import { MAX_PREFERRED_AGENTS } from '../../../wire/validation/extension-call.js';
+import { invalidFieldsError } from '../../api/invalid-fields.js';
+import { shortDigest } from '../../api/messages/image-messages.js';
+import type { ServicesView } from '../../core/model/view.js';
+import { agentMeetsConstraint, isAgentOnlyConstraint } from '../../placement/fixed-constraints.js';
+import { buildImageCall, mayFetchLogin } from '../../shell/image-calls.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import type { ImageDigests } from '../../spec/images/image-digests.js';
-import type { JobSpec } from '../../spec/job-spec.js';
+import { digestOf, type ImageDigests, type ImageUse, imagesOf, pinnedName } from '../../spec/images/image-digests.js';
+import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import type { FieldPath } from '../../spec/spec-errors.js';
 import type { SpecWarning } from '../../spec/warnings.js';
 import type { ApiRequest } from '../api-request.js';
@@ -23,6 +30,8 @@ export interface PinOptions {
   readonly isPlan: boolean;
   /** Also reads the ports of pinned images, and refuses a new tag that cannot be resolved instead of leaving it unpinned. */
   readonly isProject: boolean;
+  /** The secrets that the client will set before it applies the plan. A failure with their present values is only a warning. */
+  readonly pendingSecrets?: readonly { readonly name: string }[] | undefined;
 }
 
 export interface PinnedImages {
@@ -33,11 +42,139 @@ export interface PinnedImages {
   readonly warnings: readonly SpecWarning[];
 }
 
+interface Decision {
+  readonly digest?: string | undefined;
+  /** The answer that describes the chosen image. */
+  readonly image?: ResolvedImage | undefined;
+  readonly warning?: string | undefined;
+  readonly error?: string | undefined;
+}
+
+/** Clients and standbys wait 30 s for a response. */
+const REQUEST_TIMEOUT_MS = 25_000;
+/** The timeout of a lookup whose failure changes nothing. */
+const OPTIONAL_TIMEOUT_MS = 5_000;
+
+/** The lookups of each request. Its workloads share them, and so does its next attempt after a concurrent change. */
+const lookups = new WeakMap<
+  ApiRequest,
+  { readonly signal: AbortSignal; readonly answers: Map<string, Promise<ResolvedImage>> }
+>();
+
 /** Throws BAD_INPUT with the path of every image that cannot be used. A workload that the caller may not run is left to the authorization. */
 export async function pinImages(
-  _request: ApiRequest,
+  request: ApiRequest,
   workloads: readonly WorkloadToPin[],
-  _options: PinOptions,
+  options: PinOptions,
 ): Promise<PinnedImages> {
-  return { digests: workloads.map(({ pinned }) => pinned ?? {}), exposedPorts: new Map(), warnings: [] };
+  const decideAll = (workload: WorkloadToPin) => {
+    const spec = runnableOf(workload);
+    const at = 'pod' in spec && spec.pod !== undefined ? workload.at : [...workload.at, 'image'];
+    const images = request.permissions.whyNotRun(spec) === undefined ? imagesOf(spec) : [];
+    return Promise.all(
+      images.map(async (image) => ({ at, name: image.name, ...(await decide(request, workload, image, options)) })),
+    );
+  };
+  const decisions = await Promise.all(workloads.map(decideAll));
+  const all = decisions.flat();
+  const errors = all.flatMap(({ at, error }) => (error === undefined ? [] : { at, why: error }));
+  if (errors.length > 0) throw invalidFieldsError(errors);
+  return {
+    digests: decisions.map((own) =>
+      Object.fromEntries(own.flatMap(({ digest, name }) => (digest ? [[name, digest]] : []))),
+    ),
+    exposedPorts: new Map(
+      all.flatMap(({ image, name }) =>
+        image?.outcome === 'FOUND' || image?.is_cached ? [[name, image.exposed_ports ?? []]] : [],
+      ),
+    ),
+    warnings: all.flatMap(({ at, warning }) => (warning === undefined ? [] : { at, why: warning })),
+  };
+}
+
+async function decide(
+  request: ApiRequest,
+  workload: WorkloadToPin,
+  use: ImageUse,
+  options: PinOptions,
+): Promise<Decision> {
+  const { name } = use;
+  const pin = digestOf(workload.pinned, name);
+  const ask = (reference: string, timeoutMs?: number) =>
+    lookUp(request, workload, { ...use, name: reference }, options, timeoutMs);
+  const isResolved = options.pull || (pin === undefined ? !workload.isUnchanged : use.isAlwaysPulled);
+  const isChecked = !isResolved && options.isPlan && pin !== undefined;
+  const current = isResolved || isChecked ? await ask(name, isChecked ? OPTIONAL_TIMEOUT_MS : undefined) : undefined;
+  let decision: Decision = { digest: pin };
+  if (current !== undefined && isResolved) decision = decideByAnswer(current, workload, use, options);
+  else if (current?.outcome === 'FOUND' && current.digest !== undefined && current.digest !== pin)
+    decision = {
+      digest: pin,
+      warning: `the tag ${name} has moved to ${shortDigest(current.digest)}. Deploy with --pull to run that image`,
+    };
+  if (decision.image !== undefined || decision.error !== undefined || !options.isProject || 'run' in workload.spec)
+    return decision;
+  return { ...decision, image: await ask(pinnedName(workload.pinned, name), OPTIONAL_TIMEOUT_MS) };
+}
+
+function decideByAnswer(image: ResolvedImage, workload: WorkloadToPin, use: ImageUse, options: PinOptions): Decision {
+  const { is_cached: isCached = false, message = 'the agents gave no reason', outcome } = image;
+  const digest = use.name.includes('@') ? undefined : image.digest;
+  if (outcome === 'FOUND') return { digest, image };
+  const spec = runnableOf(workload);
+  const secret = buildImageCall(spec, use).pull_secret?.name;
+  const isDoubtful = mayFetchLogin(spec) || options.pendingSecrets?.some(({ name }) => name === secret) === true;
+  const pin = digestOf(workload.pinned, use.name);
+  // A registry also refuses the name of an image that was built on the agents.
+  const isRefused = outcome === 'REFUSED' && (options.isProject || !isCached);
+  if (!isDoubtful && (isRefused || (options.isProject && pin === undefined && !isCached))) return { error: message };
+  if (pin !== undefined)
+    return { digest: pin, warning: `${use.name} keeps the digest ${shortDigest(pin)}: ${message}` };
+  if (digest !== undefined && outcome !== 'REFUSED' && !workload.isUnchanged)
+    return {
+      digest,
+      image,
+      warning: `${use.name} takes the digest ${shortDigest(digest)} from an agent's cache: ${message}`,
+    };
+  return { image, warning: `${use.name} is not pinned to a digest, so each agent resolves it: ${message}` };
+}
+
+function lookUp(
+  request: ApiRequest,
+  workload: WorkloadToPin,
+  use: ImageUse,
+  { isProject }: PinOptions,
+  timeoutMs?: number,
+): Promise<ResolvedImage> {
+  const { permissions, services } = request;
+  const { answers, signal } = lookups.get(request) ?? {
+    answers: new Map<string, Promise<ResolvedImage>>(),
+    signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
+  };
+  lookups.set(request, { answers, signal });
+  const call = { ...buildImageCall(runnableOf(workload), use), wants_ports: isProject, timeout_ms: timeoutMs };
+  const key = JSON.stringify(call);
+  const answer =
+    answers.get(key) ??
+    services.resolveImage(
+      { ...call, agent_ids: preferredAgentsOf(services.view, workload) },
+      `lookup ${permissions.caller.roles?.join()}`,
+      signal,
+    );
+  answers.set(key, answer);
+  return answer;
+}
+
+/** Returns the agents that run the app, or else those that meet its constraints. Their credentials and caches are the ones that count. */
+function preferredAgentsOf(view: ServicesView, workload: WorkloadToPin) {
+  const constraints = runnableOf(workload).constraints.filter(isAgentOnlyConstraint);
+  const ids = new Set([...view.instancesOf(workload.spec.id).values()].flatMap(({ place }) => place?.agentId ?? []));
+  if (ids.size === 0 && constraints.length > 0)
+    for (const [id, agent] of view.agents)
+      if (constraints.every((one) => agentMeetsConstraint(one, agent))) ids.add(id);
+  return [...ids].slice(0, MAX_PREFERRED_AGENTS).map((value) => ({ value }));
+}
+
+function runnableOf({ spec }: WorkloadToPin): AppSpec | RunSpec {
+  return 'run' in spec ? spec.run : spec;
 }

@@ -5,6 +5,7 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasDockerSemantics } from '../../spec/app-traits.js';
 import { type AgentDockerSupport, mayUseDockerEngine } from '../../spec/images/docker-requirements.js';
+import { type ImageDigests, pinnedName } from '../../spec/images/image-digests.js';
 import { ROOT_USER } from '../../spec/images/image-semantics.js';
 
 interface ImageLaunch {
@@ -12,6 +13,15 @@ interface ImageLaunch {
   /** The value of `command.user`. */
   readonly hostUser: string | undefined;
   readonly labels: readonly mesos.Label[];
+}
+
+/** A digest cannot move, so a pinned image may come from the agent's cache even if its tag is always pulled. */
+export function withPinnedImage(spec: AppSpec, digests: ImageDigests | undefined): AppSpec {
+  const { container } = spec;
+  if (container?.docker === undefined) return spec;
+  const image = pinnedName(digests, container.docker.image);
+  if (image === container.docker.image) return spec;
+  return { ...spec, container: { ...container, docker: { ...container.docker, image, forcePullImage: false } } };
 }
 
 export function buildImageLaunchSettings(spec: AppSpec, agent: AgentDockerSupport, isJob: boolean): ImageLaunch {

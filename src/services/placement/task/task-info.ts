@@ -14,12 +14,15 @@ import { withClaimLabels } from './claim-labels.js';
 import { buildMesosCheckInfo, buildMesosHealthCheck } from './task-checks.js';
 import { buildContainerInfo, toMesosLabels } from './task-container.js';
 import { buildTaskEnvironment } from './task-environment.js';
-import { buildImageLaunchSettings } from './task-image.js';
+import { buildImageLaunchSettings, withPinnedImage } from './task-image.js';
 import { resolveTaskPorts, type TaskPort } from './task-ports.js';
 import { withSecretsAndFiles } from './task-secrets.js';
 
 export interface TaskBuildInput extends AgentDockerSupport {
-  readonly demand: Pick<PlacementDemand, 'spec' | 'configId' | 'enforcesRole' | 'secretVersions' | 'traits'>;
+  readonly demand: Pick<
+    PlacementDemand,
+    'spec' | 'configId' | 'enforcesRole' | 'imageDigests' | 'secretVersions' | 'traits'
+  >;
   readonly waiting: Pick<WaitingTask, 'taskId' | 'extraEnv' | 'extraLabels'>;
   readonly place: Pick<InstancePlacement, 'agentId' | 'host' | 'ports'>;
   readonly resources: mesos.Resource[];
@@ -46,9 +49,10 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
     secretVersions,
   });
   const image = buildImageLaunchSettings(spec, order, extraEnv !== undefined);
+  const pinned = withPinnedImage(spec, demand.imageDigests);
   const container = withSecretsAndFiles(
-    buildContainerInfo(spec, { taskId, ports, hasEngine: image.usesEngine }),
-    spec,
+    buildContainerInfo(pinned, { taskId, ports, hasEngine: image.usesEngine }),
+    pinned,
     secretVersions,
   );
   const command = commandOf(spec, environment, image.hostUser);

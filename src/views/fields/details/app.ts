@@ -94,7 +94,7 @@ function definitionFields(report: AppReport): readonly FieldEntry[] {
   return [
     ['Instances', spec.allAgents && 'all (one on each agent)'],
     ['Command', codeSpan(formatSpecCommand(spec))],
-    ...buildImageDetailFields(spec),
+    ...buildImageDetailFields(spec, report.imageDigests),
     workloadGraceField(spec),
     ['Per instance', workloadResourcesText(spec)],
     ['Volumes', formatVolumeSizes(report)],

@@ -26,7 +26,7 @@ import {
 
 const MAX_ARRAY_TEXT = 100;
 
-export function jobDetails({ nextDueAt, runs: [last], secrets, spec, verdict }: JobReport): Details {
+export function jobDetails({ imageDigests, nextDueAt, runs: [last], secrets, spec, verdict }: JobReport): Details {
   const { dependencies, id, run, schedules, suspended } = spec;
   const parents = joinSpans((dependencies ?? []).map((parent) => linkSpan('jobs', parent)));
   const { array, maxFailures, nodes, preemptible, priority, retries, retryDeadlineSeconds, timeoutSeconds } = run;
@@ -37,7 +37,7 @@ export function jobDetails({ nextDueAt, runs: [last], secrets, spec, verdict }: 
     fields: detailFields([
       ['Verdict', verdict.state !== 'ok' && `${verdict.code}: ${verdict.message}`, 'headline'],
       ['Command', codeSpan(formatSpecCommand(run))],
-      ...buildImageDetailFields(run),
+      ...buildImageDetailFields(run, imageDigests),
       workloadGraceField(run),
       ['Resources', workloadResourcesText(run)],
       ['Array', codeSpan(array && truncateEnd(array, MAX_ARRAY_TEXT))],

@@ -1,6 +1,7 @@
 /** Fields of `app show` and `job show` that describe how an image runs. Pure. */
 
 import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../../../services/api/definitions.js';
+import type { AppReport } from '../../../services/api/reports.js';
 import { codeSpan, type FieldEntry } from '../details/details.js';
 
 /** Returns the image semantics in effect, or null if the workload has no image. */
@@ -8,11 +9,18 @@ export function effectiveImageSemantics({ container, imageSemantics }: ImageWork
   return container?.docker === undefined ? null : (imageSemantics ?? 'mesos');
 }
 
-export function buildImageDetailFields(spec: ImageWorkload): readonly FieldEntry[] {
+export function buildImageDetailFields(
+  spec: ImageWorkload,
+  digests: AppReport['imageDigests'] = {},
+): readonly FieldEntry[] {
   const docker = spec.container?.docker;
-  if (docker === undefined) return [];
+  const pins = Object.entries(digests).map(
+    ([name, digest]): FieldEntry => ['Digest', codeSpan(docker ? digest : `${name}@${digest}`)],
+  );
+  if (docker === undefined) return pins;
   return [
     ['Image', codeSpan(docker.image)],
+    ...pins,
     [
       'Semantics',
       hasDockerSemantics(spec) ? 'docker' : 'mesos; "imageSemantics: docker" runs the image as Docker does',

@@ -5,6 +5,7 @@ import { withInstanceCount } from '../../../services/api/definition-formats.js';
 import { type AppSpec, isDeepEqual, mapFiles, withoutContent } from '../../../services/api/definitions.js';
 import { formatAppSpecDiff } from '../../../services/api/messages/describe-change.js';
 import { formatFileDiff } from '../../../services/api/messages/describe-files.js';
+import { describeDigestChanges } from '../../../services/api/messages/image-messages.js';
 import { describeSecretChanges } from '../../../services/api/messages/secret-messages.js';
 import { withVersionNumbers } from '../../../services/api/records/app-versions.js';
 import type { App } from '../../../services/api/records/apps.js';
@@ -35,12 +36,14 @@ export function describeVersions(history: readonly App[]): readonly AppVersion[]
 }
 
 /** Summarizes a version in one line, such as `mem 256 -> 512`. */
-export function describeVersionChange(
-  before: App | undefined,
-  { createdAt, lastConfigChangeAt, secretVersions, spec, version }: App,
-): string {
+export function describeVersionChange(before: App | undefined, app: App): string {
+  const { createdAt, lastConfigChangeAt, secretVersions, spec, version } = app;
   if (before === undefined) return createdAt === version ? 'created' : 'oldest retained version';
-  const changes = [formatAppSpecDiff(before.spec, spec), describeSecretChanges(before.secretVersions, secretVersions)];
+  const changes = [
+    formatAppSpecDiff(before.spec, spec),
+    describeDigestChanges(before, app),
+    describeSecretChanges(before.secretVersions, secretVersions),
+  ];
   return changes.filter(Boolean).join(', ') || (lastConfigChangeAt === version ? 'restart' : 'no change');
 }
 

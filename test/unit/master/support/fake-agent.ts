@@ -14,6 +14,7 @@ import type { AgentMessageKind, Harness } from './harness.js';
 import { cpusMem } from './harness.js';
 
 export interface FakeAgentOptions {
+  readonly images?: Pick<link.Register, 'containerizers' | 'resolves_images' | 'uses_image_archives'>;
   readonly hostname?: string;
   readonly machineName?: string;
   readonly resources?: mesos.Resource[];
@@ -88,6 +89,7 @@ export class FakeAgent {
     this.ip = options.ip;
     this.resizesTasks = options.resizesTasks === true;
     this.#own = {
+      ...options.images,
       instance: options.instance,
       machine_name: options.machineName,
       checkpointed_resources: options.checkpointed,

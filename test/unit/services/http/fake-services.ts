@@ -105,6 +105,10 @@ export class FakeServices implements ActiveScheduler {
     };
   }
 
+  async resolveImage() {
+    return { outcome: 'FOUND' } as const;
+  }
+
   async listSecrets(): Promise<[]> {
     return [];
   }

@@ -12,7 +12,7 @@ import { FeatureGate } from '../../../../src/services/shell/feature-gate.js';
 import { RequestDispatcher } from '../../../../src/services/shell/request-dispatcher.js';
 import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
 import type { SecretInfo } from '../../../../src/wire/gen/mesoctl-secrets.js';
-import type { TaskState } from '../../../../src/wire/gen/mesos.js';
+import type { Offer_Operation, TaskState } from '../../../../src/wire/gen/mesos.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { ResidentSimulation } from '../../../sim/services/resident-simulation.js';
 import { startPort } from './fixture.js';
@@ -27,10 +27,12 @@ const ACCOUNTS: Readonly<Record<string, Partial<Caller>>> = {
   vic: { level: 'view' },
 };
 
-export async function startNativePort() {
+export async function startNativePort(resolveImage?: RequestDispatcher['resolveImage']) {
+  const operations: Offer_Operation[] = [];
   const world = new ResidentSimulation({
     jobs: () => new JobScheduler({ random: seededRandom(1), nextDue }),
     onEffect: (effect) => {
+      if (effect.kind === 'accept') operations.push(...effect.operations);
       if (effect.kind === 'answer' || effect.kind === 'job-answer') void dispatcher.answer(effect);
       if (effect.kind === 'publish') dispatcher.publish(effect.event);
     },
@@ -49,6 +51,7 @@ export async function startNativePort() {
     machine,
     gate: new FeatureGate({ machine, listMasters: async () => masters, agentLacksSecretSupport: () => false }),
     listedRoles: () => undefined,
+    resolveImage,
     listSecrets: async (names) => secrets.filter(({ name }) => names.includes(name)),
     post: (event) => {
       world.post(event);
@@ -100,5 +103,19 @@ export async function startNativePort() {
       world.advance(5_000);
     }
   };
-  return { ...as('ops'), accounts, as, audit, converge, dispatcher, machine, masters, port, report, secrets, world };
+  return {
+    ...as('ops'),
+    accounts,
+    as,
+    audit,
+    converge,
+    dispatcher,
+    machine,
+    masters,
+    operations,
+    port,
+    report,
+    secrets,
+    world,
+  };
 }

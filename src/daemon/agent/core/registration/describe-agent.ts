@@ -40,6 +40,8 @@ export function buildRegistrationMessages(context: TaskContext): RegistrationMes
     tells_executor_ends: true,
     resizes_tasks: true,
     preempts_tasks: true,
+    resolves_images: true,
+    ...(options.config.dockerRegistry?.startsWith('/') === true ? { uses_image_archives: true } : {}),
     docker_semantics: true,
     supports_secrets: true,
     ...(options.supportsScopes === true ? { supports_scopes: true } : {}),

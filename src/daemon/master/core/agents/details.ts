@@ -41,6 +41,8 @@ export function parseAgentDetails(
     | 'tells_executor_ends'
     | 'resizes_tasks'
     | 'preempts_tasks'
+    | 'resolves_images'
+    | 'uses_image_archives'
     | 'oversubscribed_resources'
     | 'containerizers'
     | 'docker_semantics'
@@ -79,6 +81,8 @@ export function parseAgentDetails(
     full,
     reportsExecutorExits: message.tells_executor_ends === true,
     preemptsTasks: message.preempts_tasks === true,
+    resolvesImages: message.resolves_images === true,
+    usesImageArchives: message.uses_image_archives === true,
     resizesTasks: message.resizes_tasks === true,
     containerizers: message.containerizers ?? [],
     hasDockerSemantics: message.docker_semantics === true,

@@ -51,6 +51,8 @@ function handleFrameOf(context: Context, agent: AgentRecord, { frame, isCaughtUp
   else if (frame.executor_exited !== undefined) handleExecutorExited(context, agent, frame.executor_exited);
   else if (frame.operation_update !== undefined) handleOperationUpdate(context, agent, frame.operation_update);
   else if (frame.task_resized !== undefined) handleTaskResized(context, agent, frame.task_resized);
+  else if (frame.image_resolved !== undefined)
+    context.state.imageLookups.get(`${agent.id} ${frame.image_resolved.id}`)?.(frame.image_resolved.image);
   else if (frame.update_agent !== undefined) handleUpdateAgent(context, agent, frame.update_agent);
   else if (frame.unregister !== undefined) {
     context.counters.add('messages_unregister_slave');

@@ -66,6 +66,9 @@ export interface AgentDetails {
   readonly resizesTasks: boolean;
   /** Whether the agent reports victims as preempted. Older agents do not. */
   readonly preemptsTasks: boolean;
+  /** Whether the agent answers RESOLVE_IMAGE, and finds a cached tag by its digest. Older agents do neither. */
+  readonly resolvesImages: boolean;
+  readonly usesImageArchives: boolean;
   /** Names of the agent's containerizers. Empty if it did not report them. */
   readonly containerizers: readonly string[];
   /** Whether the agent honours the labels of wire/docker-semantics.ts. */
@@ -197,6 +200,12 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   }
   get preemptsTasks(): boolean {
     return this.#details.preemptsTasks;
+  }
+  get resolvesImages(): boolean {
+    return this.#details.resolvesImages;
+  }
+  get usesImageArchives(): boolean {
+    return this.#details.usesImageArchives;
   }
   get containerizers(): readonly string[] {
     return this.#details.containerizers;

@@ -18,6 +18,7 @@ import { dryRunOperatorCall } from './check-call.js';
 import { handleClaim, handleReleaseClaim, listClaims } from './claim-calls.js';
 import { killTask } from './kill-task.js';
 import { handleResizeTask } from './resize-task.js';
+import { handleResolveImage } from './resolve-image.js';
 import { handleResourceCall, parseResourceCall } from './resource-calls.js';
 import { handleSetScope } from './set-scope.js';
 
@@ -105,6 +106,8 @@ export function handleExtensionCall(context: Context, event: Extract<MasterEvent
   else if (call.type === 'RELEASE_CLAIM' && call.release_claim !== undefined)
     handleReleaseClaim(context, event, call.release_claim);
   else if (call.type === 'LIST_CLAIMS') context.work.add(listClaims(context, event));
+  else if (call.type === 'RESOLVE_IMAGE' && call.resolve_image !== undefined)
+    handleResolveImage(context, event, call.resolve_image);
   else if (call.check !== undefined) dryRunOperatorCall(context, requestId, caller, call.check);
   else if (call.kill_task !== undefined) killTask(context, event, call.kill_task);
   else if (call.resize_task !== undefined) handleResizeTask(context, event, call.resize_task);

@@ -5,6 +5,7 @@
 import type { TimerHandle } from '../../../../base/timers.js';
 import type { Caller } from '../../../../security/caller.js';
 import type * as maintenance from '../../../../wire/gen/maintenance.js';
+import type { ResolvedImage } from '../../../../wire/gen/mesoctl-images.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as quota from '../../../../wire/gen/quota.js';
 import type { AgentCapabilities, AgentChannelRef, AgentRecord } from '../model/agent.js';
@@ -105,6 +106,8 @@ export class MasterState {
   /** Number of live tasks in each state. */
   readonly taskCounts = new Map<mesos.TaskState, number>();
   /** All claims, oldest first. Each is also in its framework's record. */
+  /** The handlers of the answers that RESOLVE_IMAGE calls wait for, by agent id and request id. */
+  readonly imageLookups = new Map<string, (image: ResolvedImage) => void>();
   readonly claims = new Set<ClaimRecord>();
   readonly preemption = new PreemptionIndex();
   /** Number of changes to the preemptible roles that `preemption` does not fully reflect yet. */

@@ -25,7 +25,7 @@ import { getLeaseHolder, handleStoreCall, isStoreCall } from './store-calls.js';
 import { createWhyHandler, type WhyHandler } from './why.js';
 
 /** Version of the extension API. Increment it with every addition. */
-const API_VERSION = 13;
+const API_VERSION = 14;
 const CORE_CALLS: ReadonlySet<api.Call_Type> = new Set([
   'KILL_TASK',
   'RESIZE_TASK',
@@ -34,9 +34,16 @@ const CORE_CALLS: ReadonlySet<api.Call_Type> = new Set([
   'CLAIM',
   'RELEASE_CLAIM',
   'LIST_CLAIMS',
+  'RESOLVE_IMAGE',
 ]);
 /** The core calls that a client can safely retry on the next leader. */
-const REPEATABLE_CALLS: ReadonlySet<api.Call_Type> = new Set(['CHECK', 'CLAIM', 'RELEASE_CLAIM', 'LIST_CLAIMS']);
+const REPEATABLE_CALLS: ReadonlySet<api.Call_Type> = new Set([
+  'CHECK',
+  'CLAIM',
+  'RELEASE_CLAIM',
+  'LIST_CLAIMS',
+  'RESOLVE_IMAGE',
+]);
 
 export function createExtensionApi(context: MasterHandlerContext): CallApiDefinition<api.Call, api.Response> {
   const why = createWhyHandler();

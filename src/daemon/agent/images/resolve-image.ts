@@ -1,0 +1,70 @@
+/** Looks up an image for RESOLVE_IMAGE, in the image store or in Docker Engine, and falls back to a cached copy. */
+import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { formatElapsedMs } from '../../../base/text/format.js';
+import { ImageRefusal } from '../../../runtime/provision/image-source.js';
+import type { ImageLookupRequest, ImageProvisioner, ImageSummary } from '../../../runtime/provision/images.js';
+import { canonicalName, parseImageReference } from '../../../runtime/provision/reference.js';
+import type { ResolvedImage } from '../../../wire/gen/mesoctl-images.js';
+import type { DockerEngineImages } from './engine-images.js';
+
+interface LookupSource extends Pick<ImageProvisioner, 'lookUp'> {
+  findCached?(
+    request: ImageLookupRequest,
+    signal: AbortSignal,
+  ): ImageSummary | undefined | Promise<ImageSummary | undefined>;
+}
+
+/** Never rejects. */
+export async function resolveImage(
+  source: LookupSource,
+  request: ImageLookupRequest,
+  timeoutMs: number,
+): Promise<ResolvedImage> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  let cached: ImageSummary | undefined;
+  try {
+    cached = await source.findCached?.(request, signal);
+    // A digest cannot move, and a launch would use a local image without asking a registry.
+    const final = cached?.isLocal === true || request.name.includes('@') ? cached : undefined;
+    return { outcome: 'FOUND', ...toWire(final ?? (await source.lookUp(request, signal))) };
+  } catch (error) {
+    const message = signal.aborted
+      ? `image ${request.name} cannot be read within ${formatElapsedMs(timeoutMs)}`
+      : getErrorMessage(explained(error));
+    const outcome = isRefusal(error) ? 'REFUSED' : 'UNAVAILABLE';
+    return { outcome, message, ...(cached && { ...toWire(cached), is_cached: true }) };
+  }
+}
+
+/** Docker reports the ports only of an image that it has. Those of another are read from the registry, if the agent can reach it. */
+export function engineImageSource(
+  engine: Pick<DockerEngineImages, 'findCached' | 'resolveDigest'>,
+  store: Pick<ImageProvisioner, 'lookUp'>,
+): LookupSource {
+  return {
+    findCached: (request, signal) => engine.findCached(request, signal),
+    async lookUp(request, signal) {
+      const digest = await engine.resolveDigest(request, signal);
+      if (request.wantsPorts !== true) return { digest };
+      const { registry = 'docker.io', repository } = parseImageReference(request.name);
+      const exact = { ...request, name: canonicalName({ registry, repository, digest }) };
+      const image =
+        (await engine.findCached(exact, signal)) ?? (await store.lookUp(exact, signal).catch(() => undefined));
+      return { digest, exposedPorts: image?.exposedPorts };
+    },
+  };
+}
+
+/** Appends an error's suggestions to its message, because only the message leaves the agent. */
+export function explained(error: unknown): unknown {
+  if (!(error instanceof MesoError) || error.suggestions.length === 0) return error;
+  return new MesoError(error.code, `${error.message}. Try: ${error.suggestions.join(', or ')}`, { cause: error });
+}
+
+function isRefusal(error: unknown): boolean {
+  return error instanceof ImageRefusal || (error instanceof Error && isRefusal(error.cause));
+}
+
+function toWire({ digest, exposedPorts = [] }: ImageSummary): Pick<ResolvedImage, 'digest' | 'exposed_ports'> {
+  return { digest, exposed_ports: [...exposedPorts] };
+}

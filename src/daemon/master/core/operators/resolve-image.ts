@@ -1,0 +1,100 @@
+/**
+ * RESOLVE_IMAGE of the extension API: agents look up or pull an image as for a task of the role, so the caller never sees
+ * credentials. Agents differ in their credentials, networks and caches, so one failure is not final. Source: mesoctl/images.proto.
+ */
+import { formatUuid, randomUuidBytes } from '../../../../base/random.js';
+import { isRejection } from '../../../../base/rejection.js';
+import { FORBIDDEN } from '../../../../security/rules/approver.js';
+import type { ResolvedImage, ResolveImage } from '../../../../wire/gen/mesoctl-images.js';
+import { sendToAgent } from '../events/agent.js';
+import type { AgentRecord } from '../model/agent.js';
+import type { MasterEvent } from '../protocol.js';
+import type { Context } from '../step/context.js';
+
+type CallEvent = Extract<MasterEvent, { kind: 'extension-call' }>;
+
+const MAX_AGENTS = 3;
+const DEFAULT_TIMEOUT_MS = 12_000;
+
+export function handleResolveImage(context: Context, { caller, requestId }: CallEvent, call: ResolveImage): void {
+  const { approver, outbox, secrets, state } = context;
+  if (!approver.approves(caller, 'register_frameworks', { value: call.role })) {
+    outbox.refuse(requestId, 403, FORBIDDEN);
+    return;
+  }
+  const respond = (resolve_image: ResolvedImage) =>
+    outbox.respondExtension(requestId, { type: 'RESOLVE_IMAGE', resolve_image });
+  const connected = [...state.agents.values()].filter((agent) => agent.connected);
+  const agents = chooseAgents(context, connected, call);
+  const secret = call.pull_secret && secrets.resolve(call.pull_secret, call.role);
+  if (isRejection(secret)) respond({ outcome: 'UNAVAILABLE', message: secret.message });
+  else if (agents.length === 0)
+    respond({ outcome: 'NO_AGENT', message: 'no agent of release 0.3.0 or later is connected' });
+  else
+    askAgents(context, agents, call, secret?.value, (image) =>
+      respond(connected.every((agent) => findsByDigest(agent, call, image)) ? image : { ...image, digest: undefined }),
+    );
+}
+
+/** An older agent needs the registry to find an image by its digest, and an archive has a digest of its own. */
+function findsByDigest(agent: AgentRecord, call: ResolveImage, { outcome }: ResolvedImage): boolean {
+  const usesEngine = call.prefers_engine === true && agent.containerizers.includes('docker');
+  return agent.resolvesImages ? usesEngine || !agent.usesImageArchives : outcome === 'FOUND';
+}
+
+/** Takes the preferred agents first, then those with the task's containerizer, and otherwise chooses at random. */
+function chooseAgents({ random }: Context, connected: readonly AgentRecord[], call: ResolveImage): AgentRecord[] {
+  const preferred = new Set(call.agent_ids?.map(({ value }) => value));
+  const containerizer = call.prefers_engine === true ? 'docker' : 'mesos';
+  const ranks: AgentRecord[][] = [[], [], []];
+  for (const agent of connected)
+    if (agent.resolvesImages)
+      ranks[preferred.has(agent.id) ? 0 : agent.containerizers.includes(containerizer) ? 1 : 2]?.push(agent);
+  const chosen: AgentRecord[] = [];
+  for (const rank of call.pull === true ? ranks.slice(0, 1) : ranks)
+    while (rank.length > 0 && chosen.length < MAX_AGENTS)
+      chosen.push(...rank.splice(Math.floor(random.next() * rank.length), 1));
+  return chosen;
+}
+
+/** Asks the next agent when one has failed, or after a quarter of the time. Calls `done` exactly once. */
+function askAgents(
+  context: Context,
+  agents: readonly AgentRecord[],
+  call: ResolveImage,
+  docker_config: Uint8Array | undefined,
+  done: (image: ResolvedImage) => void,
+): void {
+  const { state, timers } = context;
+  const { timeout_ms: timeoutMs = DEFAULT_TIMEOUT_MS } = call;
+  const id = formatUuid(randomUuidBytes(context.random));
+  // The agents give up a little earlier, so that they can still report their cached copies.
+  const agentsEndAtMs = context.now.monotonicMs + timeoutMs * 0.9;
+  const unasked = [...agents];
+  const answers: ResolvedImage[] = [];
+  const finish = () => {
+    for (const timer of armed) timers.cancel(timer);
+    for (const agent of agents) state.imageLookups.delete(`${agent.id} ${id}`);
+    const silent = `agent ${agents[0]?.info.hostname} did not respond within ${timeoutMs / 1000} s`;
+    done(answers.sort((a, b) => worthOf(b) - worthOf(a))[0] ?? { outcome: 'UNAVAILABLE', message: silent });
+  };
+  const askNext = () => {
+    const agent = unasked.shift();
+    if (agent === undefined) return;
+    state.imageLookups.set(`${agent.id} ${id}`, (image) => {
+      if (answers.push(image) === agents.length || image.outcome === 'FOUND') finish();
+      else askNext();
+    });
+    const request = { ...call, timeout_ms: Math.max(0, Math.floor(agentsEndAtMs - context.now.monotonicMs)) };
+    sendToAgent(context, agent, { resolve_image: { id, request, docker_config } });
+  };
+  const armed = [
+    ...[0.25, 0.5].map((part) => context.after(timeoutMs * part, askNext)),
+    context.after(timeoutMs, finish),
+  ];
+  askNext();
+}
+
+function worthOf({ digest, is_cached, outcome }: ResolvedImage): number {
+  return [outcome === 'REFUSED', is_cached === true, digest !== undefined, outcome === 'FOUND'].lastIndexOf(true);
+}

@@ -1,0 +1,35 @@
+/** Pins the images of apps and jobs that are deployed without a project. */
+import { canUpdateWithoutRestart } from '../../api/messages/describe-change.js';
+import { findLastHealthyVersion } from '../../api/records/app-versions.js';
+import type { PlannedObject } from '../../plan/plan-state.js';
+import type { Plan } from '../../plan/planner.js';
+import { withPins } from '../../plan/with-pins.js';
+import { selectPins } from '../../spec/images/image-digests.js';
+import type { ApiRequest } from '../api-request.js';
+import { type PinOptions, pinImages, type WorkloadToPin } from './pin-images.js';
+
+export async function pinPlan(request: ApiRequest, plan: Plan, options: Omit<PinOptions, 'isProject'>): Promise<Plan> {
+  const workloads = plan.objects.map((planned) => toWorkload(request, planned));
+  const { digests, warnings } = await pinImages(request, workloads, { ...options, isProject: false });
+  const objects = plan.objects.map((planned, i) =>
+    // A job with `pull: always` expects the newest image at each run, which may be months after its deployment.
+    withPins(
+      planned,
+      (planned.kind === 'job' ? selectPins(planned.spec.run, digests[i], { omitsAlwaysPulled: true }) : digests[i]) ??
+        {},
+    ),
+  );
+  return { ...plan, objects, warnings: [...plan.warnings, ...warnings] };
+}
+
+/** An earlier file returns to the last healthy version with its pins, so that the tasks that still run it stay. */
+function toWorkload(
+  { services: { view } }: ApiRequest,
+  { before, change, definition: { at }, kind, spec }: PlannedObject,
+): WorkloadToPin {
+  if (kind === 'job') return { spec, at, pinned: before?.imageDigests, isUnchanged: change === 'none' };
+  const healthy = before && findLastHealthyVersion(view.versionsOf(spec.id));
+  const same = [before, healthy].find((app) => app !== undefined && canUpdateWithoutRestart(app.spec, spec));
+  const pinned = same === undefined ? { ...healthy?.imageDigests, ...before?.imageDigests } : same.imageDigests;
+  return { spec, at, pinned, isUnchanged: same !== undefined };
+}

@@ -1,0 +1,24 @@
+/** Adds the digests of its images to the plan of an app or job. Pure. */
+import { describeChange } from '../api/messages/describe-change.js';
+import { describeDigestChanges } from '../api/messages/image-messages.js';
+import type { ImageDigests } from '../spec/images/image-digests.js';
+import type { PlannedObject } from './plan-state.js';
+
+/** A different digest is a change, even if the definition is the same. */
+export function withPins(planned: PlannedObject, imageDigests: ImageDigests): PlannedObject {
+  const pinned = { ...planned, imageDigests };
+  if (pinned.before === undefined) return pinned;
+  if (pinned.kind === 'job') {
+    const words = describeDigestChanges(
+      { ...pinned.before, spec: pinned.before.spec.run },
+      { spec: pinned.spec.run, imageDigests },
+    );
+    return words === '' || pinned.change !== 'none'
+      ? pinned
+      : { ...pinned, change: 'update', summary: `changed job, ${words}.` };
+  }
+  const words = describeDigestChanges(pinned.before, pinned);
+  if (words === '') return pinned;
+  const summary = describeChange(pinned.before, pinned.spec, words).text;
+  return { ...pinned, change: 'restart', restarts: pinned.before.wanted !== 0, summary };
+}

@@ -1,0 +1,75 @@
+/** Sends RESOLVE_IMAGE: for requests that pin tags, and for the core's `pull-image` effects. */
+import { setMaxListeners } from 'node:events';
+import { getErrorMessage, MesoError } from '../../base/error.js';
+import { Semaphore } from '../../base/system/semaphore.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import type { ResolvedImage, ResolveImage } from '../../wire/gen/mesoctl-images.js';
+import type { ServicesEffect } from '../core/protocol/protocol.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import { mayUseDockerEngine } from '../spec/images/docker-requirements.js';
+import { type ImageUse, imagesOf, pinnedName } from '../spec/images/image-digests.js';
+import type { RunSpec } from '../spec/job-spec.js';
+import { buildSecretReference } from '../spec/secrets/secret-volumes.js';
+
+export type PullEffect = Extract<ServicesEffect, { readonly kind: 'pull-image' }>;
+
+const MAX_CALLS_PER_QUEUE = 8;
+/** Below the ten minutes after which a release fails without a cause. */
+const PULL_TIMEOUT_MS = 9 * 60_000;
+const RESPONSE_MARGIN_MS = 5_000;
+const NOT_IMPLEMENTED = 501;
+
+export function buildImageCall(spec: AppSpec | RunSpec, { name, pullSecret }: ImageUse): ResolveImage {
+  const pull_secret = pullSecret === undefined ? undefined : buildSecretReference(spec, pullSecret).reference;
+  return { name, role: spec.role, pull_secret, prefers_engine: mayUseDockerEngine(spec) };
+}
+
+/** Fetched files can contain a registry login, which only a launch has. A failed call then proves nothing. */
+export function mayFetchLogin(spec: AppSpec | RunSpec): boolean {
+  return (
+    spec.fetch.length > 0 ||
+    ('pod' in spec && spec.pod?.containers.some(({ artifacts }) => artifacts.length > 0) === true)
+  );
+}
+
+export class ImageCalls {
+  readonly #queues = new Map<string, Semaphore>();
+
+  constructor(private readonly operator: Pick<OperatorClient, 'callExtension'>) {}
+
+  /** Never rejects. Calls in different queues do not delay each other. */
+  async resolve(call: ResolveImage, queue: string, signal: AbortSignal): Promise<ResolvedImage> {
+    const permits = this.#queues.get(queue) ?? new Semaphore(MAX_CALLS_PER_QUEUE);
+    this.#queues.set(queue, permits);
+    setMaxListeners(0, signal);
+    const options = { signal, timeoutMs: call.timeout_ms && call.timeout_ms + RESPONSE_MARGIN_MS };
+    try {
+      const send = () => this.operator.callExtension({ type: 'RESOLVE_IMAGE', resolve_image: call }, options);
+      return (await permits.run(send, signal)).resolve_image ?? { outcome: 'UNKNOWN' };
+    } catch (error) {
+      if (error instanceof MesoError && error.details.status === NOT_IMPLEMENTED)
+        return { outcome: 'NO_AGENT', message: 'the leading master is older than 0.3.0' };
+      return {
+        outcome: 'UNAVAILABLE',
+        message: `cannot ask the agents for image ${call.name}: ${getErrorMessage(error)}`,
+      };
+    }
+  }
+
+  /** Resolves to the first failure, or to undefined. */
+  async pull({ agentIds, imageDigests, spec }: PullEffect, termEnded: AbortSignal): Promise<string | undefined> {
+    const signal = AbortSignal.any([termEnded, AbortSignal.timeout(PULL_TIMEOUT_MS + RESPONSE_MARGIN_MS)]);
+    const pulls = imagesOf(spec).flatMap((image) => {
+      const call = buildImageCall(spec, { ...image, name: pinnedName(imageDigests, image.name) });
+      return agentIds.map((value) =>
+        this.resolve(
+          { ...call, agent_ids: [{ value }], pull: true, timeout_ms: PULL_TIMEOUT_MS },
+          `pull ${spec.role}`,
+          signal,
+        ),
+      );
+    });
+    const failed = (await Promise.all(pulls)).find(({ outcome }) => outcome !== 'FOUND' && outcome !== 'NO_AGENT');
+    return mayFetchLogin(spec) ? undefined : failed?.message;
+  }
+}

@@ -1,0 +1,259 @@
+/** How `plan` and `apply` pin images, and what later changes do with the pins. */
+import { describe, expect, it, vi } from 'vitest';
+import type { ApiRequest } from '../../../../src/services/http/api-request.js';
+import { pinImages } from '../../../../src/services/http/native/pin-images.js';
+import { ImageCalls } from '../../../../src/services/shell/image-calls.js';
+import type { Call } from '../../../../src/wire/gen/mesoctl-api.js';
+import type { ResolvedImage, ResolveImage } from '../../../../src/wire/gen/mesoctl-images.js';
+import { ROLE } from '../../../sim/services/reserving-cluster.js';
+import { startNativePort } from './native-fixture.js';
+
+const [A, B] = [`sha256:${'a'.repeat(64)}`, `sha256:${'b'.repeat(64)}`];
+const WEB = { kind: 'app', name: 'web', image: 'web:1', role: ROLE, user: 'nobody' };
+const JOB = { kind: 'job', name: 'report', image: 'web:1', role: ROLE };
+const ALWAYS = { image: { name: 'web:1', pull: 'always' } };
+const found = (digest?: string): ResolvedImage => ({ outcome: 'FOUND', digest });
+const DOWN = { outcome: 'UNAVAILABLE', message: 'the registry is down' } as const;
+const REFUSED = { outcome: 'REFUSED', message: 'not found (404)' } as const;
+
+async function start() {
+  const resolve = vi.fn(async (_: ResolveImage) => found(A));
+  const fixture = await startNativePort(resolve);
+  const { apply, converge, machine, operations, port } = fixture;
+  const tasks = () => operations.flatMap((one) => one.launch?.task_infos ?? one.launch_group?.task_group.tasks ?? []);
+  return {
+    ...fixture,
+    resolve,
+    tasks,
+    /** Returns the images of all tasks that have been launched. */
+    launched: () => tasks().map(({ container }) => container?.mesos?.image?.docker?.name),
+    app: () => machine.view.apps.get('/web'),
+    async deploy(document: object, more = {}) {
+      const { json } = await apply([document], more);
+      converge();
+      return json;
+    },
+    async put(path: string, body: object, method = 'PUT') {
+      expect((await port.ask(method, path, body, { authorization: 'ops' })).status).toBeLessThan(300);
+      converge();
+    },
+  };
+}
+
+describe('an app', () => {
+  it('runs one digest although its tag moves, until it is pulled', async () => {
+    const { act, ask, converge, deploy, launched, plan, resolve } = await start();
+    await deploy(WEB);
+    resolve.mockClear().mockResolvedValue(found(B));
+    expect((await deploy(WEB)).changes).toMatchObject([{ change: 'none' }]);
+    await deploy({ ...WEB, instances: 2 });
+    await act('app', 'web', 'restart');
+    converge();
+    expect([launched(), resolve.mock.calls]).toEqual([Array(4).fill(`web:1@${A}`), []]);
+    expect((await ask('GET', 'apps/web')).json).toMatchObject({ definition: WEB, image_digests: { 'web:1': A } });
+    expect((await plan([WEB])).json).toMatchObject({
+      changes: [{ change: 'none' }],
+      warnings: [{ path: ['documents', 0, 'image'], message: expect.stringContaining('has moved to bbbbbbbbbbbb') }],
+    });
+    expect((await deploy(WEB, { pull: true })).changes).toMatchObject([
+      { change: 'restart', summary: 'web:1 aaaaaaaaaaaa -> bbbbbbbbbbbb. Restarts 2 instances, new ones first.' },
+    ]);
+    expect(launched().slice(4)).toEqual(Array(2).fill(`web:1@${B}`));
+    expect((await deploy(WEB, { pull: true })).changes).toMatchObject([{ change: 'none' }]);
+  });
+
+  it.each(['native', 'Marathon', 'group'])('returns to its digest in a %s rollback', async (kind) => {
+    const { act, app, converge, deploy, launched, put, resolve } = await start();
+    await deploy(WEB);
+    const version = app()?.version;
+    resolve.mockResolvedValue(found(B));
+    await deploy(WEB, { pull: true });
+    if (kind === 'native') await act('app', 'web', 'rollback');
+    else await put(kind === 'group' ? '/v2/groups/' : '/v2/apps/web', { version });
+    converge();
+    expect(launched()).toEqual([A, B, A].map((digest) => `web:1@${digest}`));
+  });
+
+  it('returns to its digest and its tasks if the update is aborted', async () => {
+    const { act, app, apply, converge, deploy, launched, resolve } = await start();
+    await deploy(WEB);
+    resolve.mockResolvedValue(found(B));
+    await apply([WEB], { pull: true });
+    await act('app', 'web', 'abort');
+    converge();
+    expect([app()?.imageDigests, launched().length]).toEqual([{ 'web:1': A }, 2]);
+  });
+
+  it('keeps its tasks if the earlier file is applied during an update, with the registry down', async () => {
+    const { apply, deploy, launched, resolve } = await start();
+    await deploy(WEB);
+    await apply([{ ...WEB, image: 'web:2' }]);
+    resolve.mockResolvedValue(DOWN);
+    expect((await deploy(WEB, { force: true })).warnings).toEqual([]);
+    expect(launched()).toEqual([`web:1@${A}`, `web:2@${A}`]);
+  });
+
+  it('keeps its pin in a Marathon request unless that changes the image', async () => {
+    const { deploy, launched, put } = await start();
+    await deploy(WEB);
+    await put('/v2/apps/web', { mem: 64 });
+    await put('/v2/apps/web', { container: { type: 'MESOS', docker: { image: 'web:2' } } });
+    expect(launched()).toEqual([`web:1@${A}`, `web:1@${A}`, 'web:2']);
+  });
+
+  it.each([{}, ALWAYS])('is not restarted merely to get a pin: %j', async (more) => {
+    const { deploy, launched } = await start();
+    await deploy({ ...WEB, ...more }, { skip_images: true });
+    await deploy({ ...WEB, ...more, priority: 70 });
+    await deploy({ ...WEB, ...more, mem: '64M' });
+    expect(launched()).toEqual(['web:1', `web:1@${A}`]);
+  });
+
+  it('with pull: always resolves its tag in each deployment, and pulls it in a restart', async () => {
+    const { deploy, put, resolve, tasks } = await start();
+    await deploy({ ...WEB, ...ALWAYS });
+    resolve.mockResolvedValue(found(B));
+    await deploy({ ...WEB, ...ALWAYS });
+    await put('/v2/apps/web/restart', {}, 'POST');
+    expect(tasks().map(({ container }) => container?.mesos?.image)).toMatchObject([
+      { docker: { name: `web:1@${A}` }, cached: true },
+      { docker: { name: `web:1@${B}` }, cached: true },
+      { docker: { name: 'web:1' }, cached: false },
+    ]);
+  });
+
+  it('is refused with a mistyped image, and nothing stops', async () => {
+    const { app, deploy, launched, resolve } = await start();
+    await deploy(WEB);
+    const before = app();
+    resolve.mockResolvedValue(REFUSED);
+    expect((await deploy({ ...WEB, image: 'wbe:1' })).error).toMatchObject({
+      code: 'BAD_INPUT',
+      details: { fields: [{ path: ['documents', 0, 'image'], message: 'not found (404)' }] },
+    });
+    expect([app(), launched().length]).toEqual([before, 1]);
+  });
+
+  it.each<[ResolvedImage, object, string, string]>([
+    [DOWN, {}, 'web:1', 'is not pinned'],
+    [{ outcome: 'NO_AGENT' }, {}, 'web:1', 'is not pinned'],
+    [{ ...DOWN, is_cached: true, digest: B }, {}, `web:1@${B}`, "from an agent's cache"],
+    [{ ...REFUSED, is_cached: true, digest: B }, {}, 'web:1', 'is not pinned'],
+    [REFUSED, { fetch: ['file:///etc/docker.tar.gz'] }, 'web:1', 'is not pinned'],
+  ])('deploys with a warning after %j, %j', async (answer, more, image, warning) => {
+    const { deploy, launched, resolve } = await start();
+    resolve.mockResolvedValue(answer);
+    expect((await deploy({ ...WEB, ...more })).warnings).toMatchObject([{ message: expect.stringContaining(warning) }]);
+    expect(launched()).toEqual([image]);
+  });
+
+  it('keeps its pin if the registry is down during a pull', async () => {
+    const { deploy, resolve } = await start();
+    await deploy(WEB);
+    resolve.mockResolvedValue({ ...DOWN, is_cached: true, digest: B });
+    expect(await deploy(WEB, { pull: true })).toMatchObject({
+      changes: [{ change: 'none' }],
+      warnings: [{ message: 'web:1 keeps the digest aaaaaaaaaaaa: the registry is down' }],
+    });
+  });
+});
+
+it('pins each image of a pod except one that names its digest, and asks once for each', async () => {
+  const { deploy, launched, resolve } = await start();
+  resolve.mockImplementation(async ({ name }) => found(name === 'web:1' ? A : B));
+  const images = ['web:1', 'constructor', 'web:1', `log@${B}`];
+  const containers = Object.fromEntries(images.map((image, i) => [`c${i}`, { image }]));
+  await deploy({ kind: 'pod', name: 'web', role: ROLE, containers });
+  expect(launched()).toEqual([`web:1@${A}`, `constructor@${B}`, `web:1@${A}`, `log@${B}`]);
+  expect(resolve).toHaveBeenCalledTimes(3);
+});
+
+it('asks with the role and its pull secret, and not for a role that the caller may not use', async () => {
+  const { as, resolve } = await start();
+  const documents = [{ ...WEB, image: { name: 'web:1', pull_secret: 'shop/login' } }];
+  const more = { allow_missing_secrets: true };
+  expect((await as('bob').plan(documents, more)).status).toBe(403);
+  await as('ann').plan(documents, more);
+  expect(resolve.mock.calls.map(([call]) => call)).toMatchObject([{ role: ROLE, pull_secret: { name: 'shop/login' } }]);
+});
+
+describe('a job', () => {
+  it('gives each run the digest that it had then', async () => {
+    const { act, ask, converge, deploy, launched, resolve } = await start();
+    await deploy({ ...JOB, schedule: { cron: '0 0 1 1 *' } });
+    await act('job', 'report', 'pause');
+    const { name } = (await ask('POST', 'runs', { job: 'report' })).json;
+    resolve.mockResolvedValue(found(B));
+    await deploy(JOB);
+    expect((await deploy(JOB, { pull: true })).changes).toMatchObject([{ change: 'update' }]);
+    await ask('POST', 'runs', { job: 'report' });
+    converge();
+    expect(launched()).toEqual([`web:1@${A}`, `web:1@${B}`]);
+    expect((await ask('GET', `runs/${name}`)).json.image_digests).toEqual({ 'web:1': A });
+  });
+
+  it('pins the runs that its schedule and its parents start', async () => {
+    const { apply, converge, launched, report, world } = await start();
+    await apply([
+      { ...JOB, schedule: '* * * * *' },
+      { ...JOB, name: 'mail', image: 'mail:1', after: ['report'] },
+    ]);
+    world.advance(60_000);
+    converge();
+    report('TASK_FINISHED');
+    converge();
+    expect(new Set(launched())).toEqual(new Set([`web:1@${A}`, `mail:1@${A}`]));
+  });
+
+  it('with pull: always pulls its tag in each run', async () => {
+    const { ask, converge, deploy, launched } = await start();
+    await deploy({ ...JOB, ...ALWAYS });
+    await ask('POST', 'runs', { job: 'report' });
+    converge();
+    expect(launched()).toEqual(['web:1']);
+  });
+});
+
+describe('a project', () => {
+  const ports = [{ port: 80, protocol: 'tcp' }];
+  async function pin(answer: ResolvedImage, pinned?: Record<string, string>) {
+    const { app, deploy, dispatcher, resolve } = await start();
+    await deploy(WEB);
+    resolve.mockClear().mockResolvedValue(answer);
+    const permissions = { caller: {}, whyNotRun: () => undefined };
+    const request = { permissions, services: dispatcher } as unknown as ApiRequest;
+    const workloads = [app()].flatMap((one) => (one ? { spec: one.spec, at: [], pinned, isUnchanged: false } : []));
+    const result = await pinImages(request, workloads, { pull: false, isPlan: false, isProject: true });
+    return { ...result, calls: resolve.mock.calls.map(([call]) => call) };
+  }
+
+  it.each([DOWN, { ...REFUSED, is_cached: true }])('is refused if a new tag ends in %j', async (answer) => {
+    await expect(pin(answer)).rejects.toMatchObject({ code: 'BAD_INPUT' });
+  });
+
+  it('reads the ports of the pinned digest from the agents that run it', async () => {
+    expect(await pin({ ...found(A), exposed_ports: ports }, { 'web:1': A })).toMatchObject({
+      digests: [{ 'web:1': A }],
+      exposedPorts: new Map([['web:1', ports]]),
+      calls: [{ name: `web:1@${A}`, wants_ports: true, agent_ids: [{ value: 'a1' }] }],
+    });
+  });
+
+  it('pulls ahead on each agent, and skips those that cannot', async () => {
+    const { app, deploy } = await start();
+    await deploy(WEB);
+    const answers: Record<string, ResolvedImage> = { old: { outcome: 'NO_AGENT' }, good: found(), bad: DOWN };
+    const callExtension = vi.fn(async ({ resolve_image, type }: Call) => ({
+      type,
+      resolve_image: answers[resolve_image?.agent_ids?.[0]?.value ?? ''],
+    }));
+    const { imageDigests, spec } = app() ?? expect.fail();
+    const pull = (...agentIds: string[]) =>
+      new ImageCalls({ callExtension }).pull(
+        { type: 'afterPersist', kind: 'pull-image', id: '1', agentIds, imageDigests, spec },
+        new AbortController().signal,
+      );
+    expect([await pull('old', 'good'), await pull('good', 'bad')]).toEqual([undefined, DOWN.message]);
+    expect(callExtension.mock.calls[0]?.[0].resolve_image).toMatchObject({ name: `web:1@${A}`, pull: true });
+  });
+});
