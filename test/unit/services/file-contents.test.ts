@@ -54,13 +54,13 @@ const RECORDS = [
   { kind: 'job', job: { spec: job } },
   { kind: 'run', run },
   { kind: 'runs', jobId: 'report', runs: [run, run] },
-  { kind: 'deployment', deployment: { id: 'd1', original: { '/web': app, '/new': null } } },
   { kind: 'release-plan', id: 'shop/1', plan: { spec: { services: { web: { kind: 'app', spec: app.spec } } } } },
   {
     kind: 'release-plan',
     id: 'shop/2',
     plan: { spec: { services: {} }, before: { report: { kind: 'job', spec: job }, added: null } },
   },
+  { kind: 'deployment', deployment: { id: 'd1', original: { '/web': app, '/new': null } } },
 ] as readonly StoredRecord[];
 
 it.each(RECORDS)('keeps a content until its last record, of kind $kind, is removed', (last) => {

@@ -342,6 +342,20 @@ describe('data that a new version may have changed', () => {
     expect(world.commands).toEqual(['serve cache', 'serve db']);
   });
 
+  test.each([
+    ['during its rollout', SLOW],
+    ['after its rollout', {}],
+  ])('does not let a kept service roll back alone %s', (_, checks) => {
+    const version = (image: string, cmd: string) =>
+      db(cmd, { ...(withImage(image, cmd).spec as AppSpec), ...checks, rollout: ROLLOUT });
+    const world = deployed(withDb(version('postgres:16', 'serve db')));
+    world.deploy(withDb(version('postgres:17', 'crash 2')));
+    world.run(2);
+    world.request({ action: 'abort' });
+    world.run(120);
+    expect([world.steps.db, count(world, 'serve db')]).toEqual(['kept', 1]);
+  });
+
   test('lets the other services of a rollback go back', () => {
     const world = deployed(withDb(old));
     world.release(withDb(withImage('postgres:17', 'serve db17'), 'serve cache2'));
