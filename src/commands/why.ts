@@ -18,7 +18,7 @@ export default class Why extends BaseCommand {
     'mesoctl why framework shop --agents              why it gets no offers, agent by agent',
     "mesoctl why agent node-17 --json | jq '.reasons[0].code'",
   ];
-  static override usage = 'app|job|route|task|framework|role|agent ID | --cpus N --mem MB ... [flags]';
+  static override usage = 'project|app|job|route|task|framework|role|agent ID | --cpus N ... [flags]';
   static override helpExtras = {
     next: 'mesoctl agent list · mesoctl role list · mesoctl framework show FRAMEWORK',
     exits: '0 explanation printed · 3 no such object, or ambiguous · 5 no master',
@@ -27,7 +27,7 @@ export default class Why extends BaseCommand {
   static override args = {
     kind: Args.string({
       description: 'kind of object to explain',
-      options: ['app', 'job', 'route', 'task', 'framework', 'role', 'agent'],
+      options: ['project', 'app', 'job', 'route', 'task', 'framework', 'role', 'agent'],
     }),
     id: Args.string({ description: 'name or ID of the object; for a route, a URL or port' }),
   };
@@ -53,6 +53,11 @@ export default class Why extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Why);
+    if (args.kind === 'project') {
+      const { runWhyProject } = await import('../cli/project/show-project.js');
+      await runWhyProject(args.id, flags);
+      return;
+    }
     if (args.kind === 'app') {
       const { runWhyApp } = await import('../cli/app/why-app.js');
       await runWhyApp(args.id, flags);

@@ -17,11 +17,19 @@ export const SCHEMA_NAMES: readonly string[] = readdirSync(DIRECTORY)
   .filter((name) => name.endsWith('.json') && name !== 'openapi.json')
   .map((name) => name.slice(0, -'.json'.length));
 
+/** Lets a schema refer to the resources of the HTTP API. */
+function addApiSchemas(): void {
+  if (ajv.schemas['openapi.json'] !== undefined) return;
+  const { components } = JSON.parse(readFileSync(join(DIRECTORY, 'openapi.json'), 'utf8'));
+  ajv.addKeyword('components').addSchema({ components: closed(components) }, 'openapi.json');
+}
+
 /** Returns the validation errors of `value`, or an empty list if it is valid. */
 export function schemaErrors(name: string, value: unknown): readonly string[] {
   let validate = validators.get(name);
   if (validate === undefined) {
     const schema: unknown = JSON.parse(readFileSync(join(DIRECTORY, `${name}.json`), 'utf8'));
+    if (JSON.stringify(schema).includes('openapi.json#')) addApiSchemas();
     validate = ajv.compile(closed(schema) as object);
     validators.set(name, validate);
   }

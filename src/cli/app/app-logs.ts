@@ -3,7 +3,7 @@
  * follows later instances, so a new version is shown from its first line.
  */
 
-import { getErrorMessage, MesoError } from '../../base/error.js';
+import { MesoError } from '../../base/error.js';
 import { formatAgeSince } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { formatContainerTaskId, parseTaskId } from '../../services/api/records/instance-id.js';
@@ -22,23 +22,16 @@ import { refuseUnknownContainer } from '../../views/fields/services/pod-containe
 import { replaceControlChars } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
-import { PrefixedLineWriter } from '../launch/labelled-lines.js';
 import { createTaskOutputWriter } from '../sandbox/task-output.js';
 import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { ServicesWatch } from '../services/services-watch.js';
-import { type LogStreamName, selectLogStreams, streamTaskLogs, type TaskLogSink } from '../task/task-logs.js';
+import type { TaskLogSink } from '../task/task-logs.js';
+import { type LogFlags, LogReader } from './log-reader.js';
 
-export interface AppLogFlags extends ServicesSessionFlags {
-  readonly follow: boolean;
+export interface AppLogFlags extends ServicesSessionFlags, LogFlags {
   readonly previous?: boolean | undefined;
-  readonly stdout: boolean;
-  readonly stderr: boolean;
-  readonly tail?: number | undefined;
   readonly container?: string | undefined;
 }
-
-/** Maximum number of tasks that are followed concurrently. Others are picked up as these terminate. */
-const MAX_FOLLOWED = 100;
 
 /** Prints the logs of `target` (APP or APP/INSTANCE) and returns the exit status. */
 export function showAppLogs(target: string, flags: AppLogFlags): Promise<number> {
@@ -69,14 +62,14 @@ class AppLogs {
   readonly #out: TaskLogSink;
   /** UUID prefix of the selected instance. Undefined selects all instances. */
   readonly #instance: string | undefined;
-  readonly #names: readonly LogStreamName[];
+  readonly #reader: LogReader;
 
   constructor(session: ServicesSession, flags: AppLogFlags, out: TaskLogSink, instance: string | undefined) {
     this.#session = session;
     this.#flags = flags;
     this.#out = out;
     this.#instance = instance;
-    this.#names = selectLogStreams(flags);
+    this.#reader = new LogReader(session, flags, out);
   }
 
   /** Prints the current logs without following them. */
@@ -136,7 +129,8 @@ class AppLogs {
 
   async #readAll(report: AppReport, tasks: readonly LabelledTaskId[]): Promise<void> {
     for (const task of tasks)
-      if (!this.#out.interrupt.aborted) await this.#read(task, tasks.length > 1 ? maxLogLabelWidth(report) : undefined);
+      if (!this.#out.interrupt.aborted)
+        await this.#reader.read(task, tasks.length > 1 ? maxLogLabelWidth(report) : undefined);
   }
 
   /** Follows the logs until a signal arrives or the app is deleted. */
@@ -147,8 +141,6 @@ class AppLogs {
       signal: this.#out.interrupt,
       subjectOf: ({ body: { appId, runSpecId } }) => [appId, runSpecId].find((id) => typeof id === 'string'),
     });
-    const known = new Set<string>();
-    const readers = new Set<Promise<void>>();
     const isAlone =
       this.#instance !== undefined && (report.spec.pod === undefined || this.#flags.container !== undefined);
     try {
@@ -156,21 +148,14 @@ class AppLogs {
       await watch.until(report.id, fetchApp, (now) => {
         if (now === undefined) return true;
         const tasks = [...findNewlyFailedTask(report, now, this.#instance), ...listTasksWithLogs(now, this.#instance)];
-        for (const task of this.#chosen(tasks)) {
-          if (known.has(task.taskId) || readers.size >= MAX_FOLLOWED) continue;
-          known.add(task.taskId);
-          const reader = this.#read(task, isAlone ? undefined : maxLogLabelWidth(now))
-            .catch((error) => this.#out.printMessage(`${task.label}: ${getErrorMessage(error)}`))
-            .finally(() => readers.delete(reader));
-          readers.add(reader);
-        }
+        this.#reader.start(this.#chosen(tasks), isAlone ? undefined : maxLogLabelWidth(now));
         return undefined;
       });
     } catch (error) {
       if (!this.#out.interrupt.aborted) throw error;
     } finally {
       watch.close();
-      await Promise.all(readers);
+      await this.#reader.settled();
     }
   }
 
@@ -201,17 +186,5 @@ class AppLogs {
   #missing({ id }: AppReport): string {
     const name = appDisplayName(id);
     return this.#instance === undefined ? `${name} has not run yet` : `${name} has no instance ${this.#instance}`;
-  }
-
-  /** Copies one task's logs. Lines have no label if `labelWidth` is undefined. */
-  async #read({ label, taskId }: LabelledTaskId, labelWidth: number | undefined): Promise<void> {
-    const { follow, tail } = this.#flags;
-    const options = { reference: taskId, framework: undefined, names: this.#names, follow, tail };
-    const lines = new PrefixedLineWriter(label, labelWidth ?? 0, this.#out.write);
-    const write: TaskLogSink['write'] =
-      labelWidth === undefined ? this.#out.write : (name, data) => lines.write(name, data);
-    const { cluster, services } = this.#session;
-    await streamTaskLogs(options, { ...cluster, services }, { ...this.#out, write });
-    await lines.flush();
   }
 }

@@ -32,8 +32,15 @@ export async function readDefinitionSources(paths: readonly string[]): Promise<r
   return sources;
 }
 
+export function isProjectSource({ documents }: DefinitionSource): boolean {
+  return documents.some(({ document }) => document.get('kind') === 'project');
+}
+
 export function isComposeSource({ documents }: DefinitionSource): boolean {
-  return documents.some(({ document }) => !document.has('id') && (document.has('services') || document.has('include')));
+  return documents.some(
+    ({ document }) =>
+      !document.has('id') && !document.has('kind') && (document.has('services') || document.has('include')),
+  );
 }
 
 /** Returns the definitions of all files. Throws BAD_INPUT. */

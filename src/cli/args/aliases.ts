@@ -6,6 +6,7 @@
 
 /** Noun aliases: plurals and the terms of other tools. */
 const NOUNS: Readonly<Record<string, string>> = {
+  projects: 'project',
   apps: 'app',
   jobs: 'job',
   secrets: 'secret',
@@ -77,7 +78,8 @@ const SUGGESTIONS: Readonly<Record<string, readonly string[]>> = {
   apply: DEPLOY,
   create: [...DEPLOY, 'mesoctl app run NAME -- COMMAND'],
   deploy: DEPLOY,
-  up: DEPLOY,
+  up: ['mesoctl project deploy', ...DEPLOY],
+  compose: ['mesoctl project deploy'],
   scale: ['mesoctl app scale APP N'],
   rollback: ['mesoctl app history APP', 'mesoctl app rollback APP'],
   rollout: ['mesoctl app show APP', 'mesoctl app history APP'],
@@ -93,6 +95,12 @@ const VERB_SUGGESTIONS: Readonly<Record<string, typeof SUGGESTIONS>> = {
     ...SUGGESTIONS,
     update: ['mesoctl task resize TASK --mem 2G'],
     restart: ['mesoctl app restart APP', 'mesoctl task launch -- COMMAND'],
+  },
+  project: {
+    ...each(['up', 'apply', 'create', 'update'], ['mesoctl project deploy']),
+    down: ['mesoctl project stop PROJECT', 'mesoctl project delete PROJECT'],
+    ps: ['mesoctl project show PROJECT'],
+    config: ['mesoctl project convert'],
   },
   app: {
     ...each(['update', 'edit', 'patch', 'upgrade', 'change'], ['mesoctl app set APP', ...DEPLOY]),

@@ -100,9 +100,9 @@ async function fetchNames(
       const paths = await completeSandboxPaths(client, task ?? '', reference, signal);
       return { known: paths.map((path) => ({ names: [path], description: '' })), isWhole: true };
     }
-    if (kind === 'APPS' || kind === 'JOBS') {
-      const { fetchAppOrJobNames } = await import('../services/services-names.js');
-      return { known: await fetchAppOrJobNames(client, access, kind, signal), isWhole: true };
+    if (kind === 'PROJECTS' || kind === 'APPS' || kind === 'JOBS') {
+      const { fetchWorkloadNames } = await import('../services/services-names.js');
+      return { known: await fetchWorkloadNames(client, access, kind, signal), isWhole: true };
     }
     if (kind === 'SECRETS') {
       const secrets = await client.listSecrets({ prefix: reference }, { signal });
@@ -129,7 +129,7 @@ async function fetchNames(
 
 type Findable = Exclude<
   EntityCompletionQuery['kind'],
-  'APPS' | 'JOBS' | 'MACHINES' | 'MASTERS' | 'SANDBOX_PATHS' | 'SECRETS' | 'USERS' | 'TOKENS' | 'NODES'
+  'PROJECTS' | 'APPS' | 'JOBS' | 'MACHINES' | 'MASTERS' | 'SANDBOX_PATHS' | 'SECRETS' | 'USERS' | 'TOKENS' | 'NODES'
 >;
 
 /** Returns the users, tokens or nodes of a secured cluster, or undefined for any other `kind`. */

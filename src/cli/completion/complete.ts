@@ -27,6 +27,7 @@ export type DynamicCompletionKind =
   | 'USERS'
   | 'TOKENS'
   | 'NODES'
+  | 'PROJECTS'
   | 'APPS'
   | 'JOBS'
   | 'SECRETS'
@@ -105,6 +106,7 @@ const LIVE_KINDS: Readonly<Record<string, DynamicCompletionKind>> = {
   ACCOUNT: 'USERS',
   TOKEN: 'TOKENS',
   NODE: 'NODES',
+  PROJECT: 'PROJECTS',
   APP: 'APPS',
   JOB: 'JOBS',
   SECRET: 'SECRETS',

@@ -23,3 +23,13 @@ export const composeFlags = {
     helpValue: 'ROLE',
   }),
 };
+
+export const projectFileFlags = {
+  file: Flags.string({
+    char: 'f',
+    summary: 'Compose files to merge, or one project file; - reads stdin (default: compose.yaml)',
+    helpValue: 'FILE',
+    ...repeatable,
+  }),
+  ...composeFlags,
+};

@@ -32,6 +32,8 @@ export interface ComposeConversion {
   readonly secrets: ReadonlyMap<string, Uint8Array>;
   /** The services of profiles that are not selected, named as in the document. They must be neither changed nor pruned. */
   readonly inactiveServices: readonly string[];
+  /** The container ports in each service's `ports`, and whether it has `expose`, by its name in the document. */
+  readonly ports: ReadonlyMap<string, { readonly published: readonly number[]; readonly hasExpose: boolean }>;
   /** Each begins with its file and line, and is printed at every deployment. */
   readonly warnings: readonly string[];
   readonly notes: readonly ComposeNote[];
@@ -85,6 +87,12 @@ export function convertCompose(
   return {
     ...{ name, composeName, source: { value, locate }, warnings, notes: [] },
     secrets: new Map([...secrets].map(([secret, bytes]) => [secret.slice(name.length + 1), bytes])),
+    ports: new Map(
+      allServices.map((one) => [
+        keyOf(one),
+        { published: (one.keys.ports ?? []).flatMap(({ target }) => target), hasExpose: one.keys.expose !== undefined },
+      ]),
+    ),
     inactiveServices: allServices.filter(({ id }) => !services.some(({ service }) => service.id === id)).map(keyOf),
   };
 }

@@ -1,4 +1,4 @@
-/** Implements `app deploy`. It loads the Compose converter only for a Compose file. */
+/** Implements `app deploy`. It loads the Compose converter only for a project. */
 import type { ApplyResponse, PlanResponse } from '../../services/api/changes.js';
 import type { Change } from '../app/app-json.js';
 import {
@@ -9,19 +9,16 @@ import {
   printRecords,
   printWarnings,
 } from '../app/apply-documents.js';
-import { definitionsOf, isComposeSource, readDefinitionSources } from '../app/definition-files.js';
+import { definitionsOf, isComposeSource, isProjectSource, readDefinitionSources } from '../app/definition-files.js';
 import { invalidFlagError } from '../args/bad-flag.js';
-import type { ComposeDeployFlags } from '../compose/deploy-project.js';
+import type { ProjectDeployFlags } from '../project/deploy-project.js';
 import { withServicesSession } from '../services/services-session.js';
 
 /** Deploys the files and returns the exit status. */
-export async function deployFiles(
-  paths: readonly string[],
-  flags: ComposeDeployFlags & { readonly pull?: boolean },
-): Promise<number> {
+export async function deployFiles(paths: readonly string[], flags: ProjectDeployFlags): Promise<number> {
   const sources = await readDefinitionSources(paths);
-  if (sources.some(isComposeSource))
-    return (await import('../compose/deploy-project.js')).deployProject(sources, flags);
+  if (sources.some((source) => isComposeSource(source) || isProjectSource(source)))
+    return (await import('../project/deploy-project.js')).deployProject(sources, flags, { printsApps: true });
   const flag = (['project', 'profile', 'env-file', 'role', 'prune'] as const).find((name) => flags[name]);
   if (flag !== undefined) throw invalidFlagError(`--${flag}`, 'applies only to a Compose file: remove the flag');
   const documents = [...new Set(definitionsOf(sources).map(({ source }) => source))];

@@ -20,7 +20,7 @@ export interface ServicesListSpec<Row> {
   /** The message and hint for an empty list. */
   readonly empty: { readonly text: string; readonly hint: string };
   /** The command that explains a problem. The row's name is appended. */
-  readonly explain: string;
+  readonly explain?: string;
 }
 
 /** Fetches and prints a list. Throws BAD_INPUT for invalid flags before sending any request. */
@@ -51,6 +51,6 @@ export function createListPrinter<Row extends { readonly severity: Severity }>(
     const table = new ListTable(rows, context, { columns, available, color: console.color });
     const lines = [...(flags['no-header'] ? [] : [table.header()]), ...rows.map((row) => table.line(row, context))];
     await console.print(`${lines.join('\n')}\n`);
-    if (first.severity === 'bad') console.hint(`\nNext: ${explain} ${sh`${nameOf(first)}`}`);
+    if (first.severity === 'bad' && explain !== undefined) console.hint(`\nNext: ${explain} ${sh`${nameOf(first)}`}`);
   };
 }

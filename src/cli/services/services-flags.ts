@@ -1,4 +1,4 @@
-/** Flags shared by the app and job commands. */
+/** Flags shared by the project, app and job commands. */
 import { clientFlagsWithTimeout } from '../args/client-flags.js';
 import { Args, Flags } from '../oclif.js';
 
@@ -30,6 +30,22 @@ export const rolloutFlags = {
     default: '10mins',
     helpGroup: 'GLOBAL',
   }),
+};
+
+export const projectArgs = { project: Args.string({ description: 'name of the project', required: true }) };
+
+/** Flags of commands that create a release. */
+export const releaseFlags = {
+  ...rolloutFlags,
+  force: Flags.boolean({ summary: 'replace a release that is in progress' }),
+};
+
+/** Flags of commands that print the logs of several tasks. */
+export const logFlags = {
+  follow: Flags.boolean({ char: 'f', summary: 'stream the logs until Ctrl-C' }),
+  stdout: Flags.boolean({ summary: 'print only stdout' }),
+  stderr: Flags.boolean({ summary: 'print only stderr' }),
+  tail: Flags.integer({ char: 'n', summary: 'start with the last N lines of each log', helpValue: 'N', min: 0 }),
 };
 
 export const readyTimeoutFlag = Flags.string({

@@ -1,4 +1,4 @@
-/** Names of apps and jobs, for completion. */
+/** Names of projects, apps and jobs, for completion. */
 import type { Access } from '../../client/access.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { waitForSchedulerAddress } from '../../services/api/connection/find-services.js';
@@ -9,13 +9,18 @@ interface Named {
   readonly description: string;
 }
 
-export async function fetchAppOrJobNames(
+export async function fetchWorkloadNames(
   client: Pick<OperatorClient, 'callExtension'>,
   access: Access | undefined,
-  kind: 'APPS' | 'JOBS',
+  kind: 'PROJECTS' | 'APPS' | 'JOBS',
   signal: AbortSignal,
 ): Promise<readonly Named[]> {
   const services = new ServicesClient({ address: await waitForSchedulerAddress(client, signal), access });
+  if (kind === 'PROJECTS')
+    return (await services.native.projects(signal)).map(({ name, verdict }) => ({
+      names: [name],
+      description: verdict.code,
+    }));
   if (kind === 'JOBS')
     return (await services.jobs(signal)).map(({ runs, spec }) => ({
       names: [spec.id],

@@ -28,7 +28,7 @@ export interface ServicesSession {
   readonly services: ServicesClient;
   /** The session with the masters. */
   readonly cluster: ClusterSession<
-    ClusterClient & Pick<OperatorClient, 'listSecrets' | 'readSecret' | 'setSecret' | 'why'>
+    ClusterClient & Pick<OperatorClient, 'deleteSecret' | 'listSecrets' | 'readSecret' | 'setSecret' | 'why'>
   >;
   readonly console: ClusterSession['console'];
   readonly nowMs: () => number;

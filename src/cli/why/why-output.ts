@@ -9,7 +9,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { formatTable } from '../output/table.js';
 
 export interface WhySubject {
-  readonly kind: 'app' | 'job' | 'route' | 'task' | 'framework' | 'role' | 'agent' | 'request';
+  readonly kind: 'project' | 'app' | 'job' | 'route' | 'task' | 'framework' | 'role' | 'agent' | 'request';
   /** The full ID, or null for a hypothetical resource request and for a URL without a route. */
   readonly id: string | null;
   /** The state of an app, job, route, task, framework or agent. Null for other subjects. */

@@ -13,8 +13,8 @@ import type { OutputFormat } from '../output/output-format.js';
 import type { ServicesSessionFlags } from '../services/services-session.js';
 
 export type WhySubjectKind = 'task' | 'framework' | 'role' | 'agent';
-/** All subject kinds, including apps, jobs and routes, which the master does not know. */
-type AnyKind = WhySubjectKind | 'app' | 'job' | 'route';
+/** All subject kinds, including projects, apps, jobs and routes, which the master does not know. */
+type AnyKind = WhySubjectKind | 'project' | 'app' | 'job' | 'route';
 
 export interface WhyArgs {
   readonly kind?: string | undefined;

@@ -34,7 +34,7 @@ export default class AppConvert extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppConvert);
-    const { printConversion } = await import('../../cli/compose/print-conversion.js');
+    const { printConversion } = await import('../../cli/deploy/print-conversion.js');
     await printConversion(args.file, flags);
   }
 }

@@ -12,7 +12,7 @@ export default class AppDeploy extends BaseCommand {
     'Files of Marathon, Metronome and Chronos work too. All documents are accepted, or none. Prints what changes and',
     'restarts. If "instances" is omitted, an app keeps its current count. Ctrl-C only stops waiting.',
     '--dry-run also prints a diff of the configuration files, and with --json, the "change" of each app and job.',
-    'A file with a top-level "services" is a Compose file. Its services become the apps of one group and scope.',
+    'A Compose file, which has a top-level "services", or a file of "kind" project is released as by project deploy.',
   ].join('\n');
   static override examples = [
     'mesoctl app deploy web.yaml',
@@ -30,14 +30,17 @@ export default class AppDeploy extends BaseCommand {
   static override baseFlags = servicesFlags;
   static override strict = false;
   static override args = {
-    file: Args.string({ description: 'definition files, or one Compose file; - reads stdin', required: true }),
+    file: Args.string({
+      description: 'definition files, Compose files, or one project file; - reads stdin',
+      required: true,
+    }),
   };
   static override flags = {
     ...rolloutFlags,
     ...membershipFlags,
     ...composeFlags,
     pull: Flags.boolean({ summary: 'resolve image tags again, and restart the apps whose tag has moved' }),
-    prune: Flags.boolean({ summary: 'delete the services that the Compose file no longer has' }),
+    prune: Flags.boolean({ summary: "remove the services that a project's files lack" }),
     ...confirmationFlags,
   };
 

@@ -1,6 +1,6 @@
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
-import { servicesFlags } from '../../cli/services/services-flags.js';
+import { logFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Prints the output of an app's tasks. */
 export default class AppLogs extends BaseCommand {
@@ -21,16 +21,13 @@ export default class AppLogs extends BaseCommand {
   static override baseFlags = servicesFlags;
   static override args = { app: Args.string({ description: 'APP, or APP/INSTANCE', required: true }) };
   static override flags = {
-    follow: Flags.boolean({ char: 'f', summary: 'stream the logs until Ctrl-C' }),
+    ...logFlags,
     previous: Flags.boolean({
       char: 'p',
       summary: 'print the logs of the task that terminated last',
       exclusive: ['follow'],
     }),
-    stdout: Flags.boolean({ summary: 'print only stdout' }),
-    stderr: Flags.boolean({ summary: 'print only stderr' }),
     container: Flags.string({ summary: "print only this pod container's logs", helpValue: 'NAME' }),
-    tail: Flags.integer({ char: 'n', summary: 'start with the last N lines of each log', helpValue: 'N', min: 0 }),
   };
 
   async run(): Promise<void> {

@@ -14,6 +14,7 @@ export type {
   ServiceDocument,
   VolumeKeys,
 } from '../spec/native/document-schema.js';
+export { IMAGE_PORTS_LABEL } from '../spec/native/image-ports.js';
 export { isProjectDocument } from '../spec/native/parse-document.js';
 export { defaultNetworkOf } from '../spec/native/ports.js';
 export { toNativeDocument } from '../spec/native/print-document.js';
@@ -32,4 +33,9 @@ export interface DocumentError {
 /** Returns every error that can be found without a cluster, for documents with and without `kind`. */
 export function checkDocuments(values: readonly unknown[]): readonly DocumentError[] {
   return parseDefinitionDocument(values, () => undefined).errors.map(({ at, why }) => ({ path: at, message: why }));
+}
+
+/** Converts a project to separate apps and jobs, for a cluster without releases. */
+export async function splitProject(value: Readonly<Record<string, unknown>>) {
+  return (await import('../compat/split-project.js')).splitProject(value);
 }

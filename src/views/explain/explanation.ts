@@ -11,7 +11,7 @@ export function explainVerdict(
   { advice, message, subject, try: commands }: Verdict,
   name = subject.name,
 ): WhyExplanation {
-  const self = sh`mesoctl why ${subject.kind === 'app' ? 'app' : 'job'} ${name}`;
+  const self = sh`mesoctl why ${subject.kind === 'run' ? 'job' : subject.kind} ${name}`;
   return {
     summary: message,
     first_step: advice ?? 'No action needed.',

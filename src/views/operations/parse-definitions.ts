@@ -39,13 +39,24 @@ interface Inliner {
 const NO_LOCAL_FILES: Inliner = { errors: [], inline: (value) => value, writtenPath: (at) => at };
 
 /** Parses the app and job definitions in a YAML file. Throws BAD_INPUT if any is invalid. */
-export function parseDefinitions(
+export function parseDefinitions(...args: Parameters<typeof parseDefinitionFile>): readonly LocatedDefinition[] {
+  const { definitions, projects } = parseDefinitionFile(...args);
+  if (projects[0] === undefined) return definitions;
+  throw new MesoError(
+    'BAD_INPUT',
+    projects[0].locate([], 'a project must be the only document of its file: deploy it with "mesoctl project deploy"'),
+  );
+}
+
+/** Like `parseDefinitions`, but also accepts projects. */
+export function parseDefinitionFile(
   yaml: string | readonly ParsedYamlDocument[],
   file: string,
   warn?: Warn,
   createInliner = () => NO_LOCAL_FILES,
-): readonly LocatedDefinition[] {
+): { readonly definitions: readonly LocatedDefinition[]; readonly projects: readonly SourceDocument[] } {
   const definitions: LocatedDefinition[] = [];
+  const projects: SourceDocument[] = [];
   const errors: MesoError[] = [];
   let errorCount = 0;
   for (const written of typeof yaml === 'string' ? parseYamlDocuments(yaml, file) : yaml) {
@@ -60,16 +71,17 @@ export function parseDefinitions(
     const offsetOf = (at: FieldPath) => nodeAt(written, inliner.writtenPath(at), true)?.range?.[0] ?? 0;
     const locate = (at: FieldPath, why: string) => yamlErrorAtOffset({ file, lines }, offsetOf(at), why);
     const sources = new Map<unknown, SourceDocument>();
+    const sourceAt = (base: FieldPath): SourceDocument => ({
+      value: valueAt(value, base) as SourceDocument['value'],
+      locate: (at, why) => locate([...base, ...at], formatWarning({ at, why })).message,
+    });
+    projects.push(...read.projects.map(sourceAt));
     for (const definition of read.definitions) {
       // Each item of a top-level list is a document.
       const firstKey = definition.at.findIndex((step) => typeof step === 'string');
       const base = firstKey < 0 ? definition.at : definition.at.slice(0, firstKey);
-      const item = valueAt(value, base) as SourceDocument['value'];
-      const source = sources.get(item) ?? {
-        value: item,
-        locate: (at, why) => locate([...base, ...at], formatWarning({ at, why })).message,
-      };
-      sources.set(item, source);
+      const source = sources.get(valueAt(value, base)) ?? sourceAt(base);
+      sources.set(source.value, source);
       definitions.push({ ...definition, source });
     }
     for (const warning of read.warnings) warn?.(locate(warning.at, formatWarning(warning)).message);
@@ -83,7 +95,7 @@ export function parseDefinitions(
       errors.push(locate(at, formatWarning({ at: nativePathOf(value, inliner.writtenPath(at)), why })));
   }
   const [first] = errors;
-  if (first === undefined) return definitions;
+  if (first === undefined) return { definitions, projects };
   // An error in the entry of a directory is found once for each of its files.
   const shown = [...new Set(errors.map(({ message }) => message))];
   if (errorCount > MAX_REPORTED_ERRORS) shown.push(`and ${errorCount - MAX_REPORTED_ERRORS} more`);

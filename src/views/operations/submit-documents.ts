@@ -16,7 +16,7 @@ export async function submitDocuments<Response extends Pick<ChangeResponse, 'war
   return { ...response, warnings };
 }
 
-function locateError(error: unknown, sources: readonly SourceDocument[]): unknown {
+export function locateError(error: unknown, sources: readonly SourceDocument[]): unknown {
   if (!(error instanceof MesoError)) return error;
   const { fields = [] } = error.details as ErrorResponse['error']['details'];
   if (fields.length === 0) return error;

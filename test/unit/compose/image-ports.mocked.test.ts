@@ -1,9 +1,10 @@
 import { expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { readDefinitionSources } from '../../../src/cli/app/definition-files.js';
-import { ComposeFile } from '../../../src/cli/compose/compose-file.js';
-import { findImagePorts } from '../../../src/cli/compose/image-ports.js';
 import { callAgents } from '../../../src/cli/image/call-agents.js';
+import { findImagePorts } from '../../../src/cli/project/fallback/image-ports.js';
+import { splitServices } from '../../../src/cli/project/fallback/inspect-cluster.js';
+import { readProject } from '../../../src/cli/project/read-project.js';
 import type { ServicesSession } from '../../../src/cli/services/services-session.js';
 import { writeProject } from './compose-directory.js';
 
@@ -16,17 +17,18 @@ const CREDENTIALS = Buffer.from('credentials');
 const client = {
   readSecret: async ({ name }: { name: string }) => ({ value: name === 'stored' ? CREDENTIALS : undefined }),
 };
-const session = { cluster: { client, timeoutMs: 60_000 }, console: { printMessage: () => undefined } };
 
 async function inspect(services: string) {
-  const file = new ComposeFile(await readDefinitionSources([writeProject(`services: {${services}}`)]), {}, {});
-  const ports = await findImagePorts(
-    file,
-    [],
-    new Map([['shop/new', CREDENTIALS]]),
-    session as unknown as ServicesSession,
+  const path = writeProject(`services: {${services}}`);
+  const project = readProject(await readDefinitionSources([path]), {});
+  const messages: string[] = [];
+  const console = { printMessage: (message: string) => messages.push(message) };
+  const session = { cluster: { client, timeoutMs: 60_000 }, console } as unknown as ServicesSession;
+  const withSecret = { ...project, secrets: new Map([['new', CREDENTIALS]]) };
+  const ports = await findImagePorts(withSecret, await splitServices(project.source), [], session).catch(
+    (error: Error) => error,
   );
-  return { ports, ...file.report };
+  return { ports, warnings: messages.filter((message) => message.startsWith('warning')) };
 }
 
 test.each(['stored', 'shop/new'])(
@@ -37,14 +39,17 @@ test.each(['stored', 'shop/new'])(
       const images = [{ digest: '', size: 0, last_used_at: 0, exposed_ports: [{ port: 53, protocol: 'udp' }] }];
       return [{ agent, response: { type: 'PULL_IMAGE', images } }];
     });
-    const { errors, ports } = await inspect(`a: {image: a, x-mesoctl: {pull_secret: ${name}}}`);
-    expect({ errors, ports: ports.get('/shop/a') }).toEqual({ errors: [], ports: ['53/udp'] });
+    const { ports } = await inspect(`a: {image: a, x-mesoctl: {pull_secret: ${name}}}`);
+    expect(ports).toEqual(new Map([['/shop/a', ['53/udp']]]));
   },
 );
 
 test('without permission to pull, refuses only a dependency that would have no port', async () => {
   vi.mocked(callAgents).mockRejectedValue(new MesoError('NOT_ALLOWED', 'forbidden'));
-  const { errors, warnings } = await inspect('db: {image: a}, web: {image: b, depends_on: [db]}');
-  expect(errors).toEqual([{ at: ['services', 'db', 'image'], why: expect.stringContaining('"expose"') }]);
-  expect(warnings).toMatchObject([{ at: ['services', 'web', 'image'] }]);
+  const { ports, warnings } = await inspect('db: {image: a},\n web: {image: b, depends_on: [db]}');
+  expect(ports).toMatchObject({
+    code: 'BAD_INPUT',
+    message: expect.stringMatching(/^[^\n]*line 1.*ports of a.*"expose"[^\n]*$/),
+  });
+  expect(warnings).toEqual([expect.stringMatching(/line 2.*ports of b/)]);
 });

@@ -41,16 +41,16 @@ export interface WaitOptions<Change> {
 }
 
 /** How long the scheduler holds one read. It is the interval of progress reports. */
-const HOLD_MS = 1_000;
+export const HOLD_MS = 1_000;
 const RETRY_MS = 250;
 /** How long the reads after the end of the wait may take. */
-const LAST_READ_MS = 5_000;
+export const LAST_READ_MS = 5_000;
 /** One command may wait for thousands of apps. */
 const MAX_CONCURRENT_READS = 32;
 const MAX_NAMED_APPS = 3;
 /** The longest launch backoff after which the next attempt of an app that was already failing is still awaited. */
 const NEXT_ATTEMPT_MS = 30_000;
-const OBSTACLES: readonly VerdictCode[] = [
+export const OBSTACLES: readonly VerdictCode[] = [
   'unplaced',
   'over-quota',
   'secret-unavailable',
@@ -253,25 +253,14 @@ class ChangeWait {
     return this.#withRetries(() => this.change.session.services.app(`/${name}`, signal), signal);
   }
 
-  /** Repeats a read while no scheduler responds, because a takeover can last longer than the client's own retries. */
-  async #withRetries<Result>(read: (signal: AbortSignal) => Promise<Result>, signal: AbortSignal): Promise<Result> {
-    for (; ; await pause(RETRY_MS, signal)) {
-      signal.throwIfAborted();
-      try {
-        return await this.#reads.run(() => read(signal));
-      } catch (error) {
-        const code = error instanceof MesoError ? error.code : undefined;
-        if (code !== 'NO_LEADER' && code !== 'CONNECTION_LOST' && code !== 'OVERLOADED') throw error;
-      }
-    }
+  #withRetries<Result>(read: (signal: AbortSignal) => Promise<Result>, signal: AbortSignal): Promise<Result> {
+    return readWithRetries(() => this.#reads.run(() => read(signal)), signal);
   }
 
   #show(name: string, app: AppResource | undefined): void {
     if (app === undefined) this.#pending.delete(name);
     else this.#pending.set(name, `${name}: ${progressOf(app)}`);
-    const [texts, more] = [this.#pending.values(), this.#pending.size - MAX_NAMED_APPS];
-    const named = Array.from({ length: Math.min(this.#pending.size, MAX_NAMED_APPS) }, () => texts.next().value);
-    if (named.length > 0) this.#progress.update(`${named.join('; ')}${more > 0 ? `; ${more} more` : ''}`);
+    if (this.#pending.size > 0) this.#progress.update(summarizeProgress(this.#pending.values(), this.#pending.size));
   }
 
   async #explain(name: string): Promise<void> {
@@ -290,6 +279,25 @@ class ChangeWait {
     );
     return undefined;
   }
+}
+
+/** Repeats a read while no scheduler responds, because a takeover can last longer than the client's own retries. */
+export async function readWithRetries<Result>(read: () => Promise<Result>, signal: AbortSignal): Promise<Result> {
+  for (; ; await pause(RETRY_MS, signal)) {
+    signal.throwIfAborted();
+    try {
+      return await read();
+    } catch (error) {
+      const code = error instanceof MesoError ? error.code : undefined;
+      if (code !== 'NO_LEADER' && code !== 'CONNECTION_LOST' && code !== 'OVERLOADED') throw error;
+    }
+  }
+}
+
+/** Joins the progress of the first few changes. */
+export function summarizeProgress(texts: Iterator<string>, count: number): string {
+  const named = Array.from({ length: Math.min(count, MAX_NAMED_APPS) }, () => texts.next().value);
+  return `${named.join('; ')}${count > named.length ? `; ${count - named.length} more` : ''}`;
 }
 
 function progressOf({ ready, ready_outdated: old, verdict: { code }, wanted }: AppResource): string {

@@ -53,18 +53,23 @@ export async function toVerdictError(
   const { name, task } = verdict.subject;
   const isUnplaced = wait?.delayLeftMs === 0 && ready === 0 && verdict.code !== 'secret-unavailable';
   const timeout = `${name} was not ${isUnplaced ? 'placed' : 'ready'} within ${formatElapsedMs(timeoutMs ?? 0)}. ${isUnplaced ? 'It stays queued' : 'The deployment continues'}.`;
+  const { lines: output, log } = await describeLastOutput(task, cluster);
+  const lines = [...(timeoutMs === undefined ? [] : [timeout]), verdict.message, ...output];
+  const code = timeoutMs === undefined ? 'TASK_FAILED' : isUnplaced ? 'NO_FIT' : 'TIMEOUT';
+  const details = { app, ready, wanted, verdict, failure, rollout, ...(task !== undefined && { task, log }) };
+  return new MesoError(code, lines.join('\n'), { details, suggestions: suggestionsOf(verdict) });
+}
+
+/** Returns the end of a task's log, and lines that show it after the output of its failed check. Never rejects. */
+export async function describeLastOutput(task: string | undefined, cluster: ServicesSession['cluster']) {
   const { describeCheckOutput } = await import('../../task/check-output.js');
   const [log = [], checkOutput] =
     task === undefined ? [] : await Promise.all([readLastLines(task, cluster), describeCheckOutput(task, cluster)]);
   const lines = [
-    ...(timeoutMs === undefined ? [] : [timeout]),
-    verdict.message,
     ...(checkOutput === undefined ? [] : [checkOutput]),
     ...(log.length === 0 ? [] : [`Last log lines of task ${task}:`, ...log.map((line) => `  ${line}`)]),
   ];
-  const code = timeoutMs === undefined ? 'TASK_FAILED' : isUnplaced ? 'NO_FIT' : 'TIMEOUT';
-  const details = { app, ready, wanted, verdict, failure, rollout, ...(task !== undefined && { task, log }) };
-  return new MesoError(code, lines.join('\n'), { details, suggestions: suggestionsOf(verdict) });
+  return { lines, log };
 }
 
 /** Returns one error that describes all of them. A failure takes precedence over a timeout. */
@@ -98,6 +103,6 @@ async function readLastLines(taskId: string, session: ClusterSession): Promise<r
 }
 
 /** The remedies for volumes can destroy data, so only `why`, which prints their conditions, may suggest them. */
-function suggestionsOf({ code, try: commands }: Verdict): string[] {
+export function suggestionsOf({ code, try: commands }: Verdict): string[] {
   return commands.slice(0, code === 'volume-unavailable' ? 1 : undefined);
 }

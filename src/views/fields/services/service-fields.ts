@@ -1,5 +1,5 @@
 /**
- * The table fields of apps, jobs, instances, runs and versions. `top` sorts and filters by the `*_FIELDS`, in the default
+ * The table fields of projects, releases, apps, jobs, instances, runs and versions. `top` sorts and filters by the `*_FIELDS`, in the default
  * orders of the web UI. List commands print the `*_COLUMNS`, whose keys, order and values scripts rely on.
  */
 import { formatAge, formatCount, formatElapsedMs } from '../../../base/text/format.js';
@@ -22,6 +22,7 @@ import { appDisplayName } from './app-name.js';
 import { appRollout, appRow, jobRow } from './app-rows.js';
 import { shortInstanceId } from './headlines.js';
 import { earlierSuccessCount } from './job.js';
+import { describeReleaseAction, type ProjectRow, type ReleaseRow } from './project-rows.js';
 import type {
   AppRow,
   AppVersion,
@@ -192,6 +193,26 @@ export const APP_COLUMNS: readonly Column<ListedApp>[] = [
   listColumn('address', 'text', 2, ({ address }) => address),
   listColumn('age', 'age', 5, ({ createdAt }) => createdAt),
   listColumn('verdict', 'text', 2, ({ verdict }) => verdict, { isState: true }),
+];
+
+export const PROJECT_COLUMNS: readonly Column<ProjectRow>[] = [
+  listColumn('project', 'text', 1, ({ name }) => name, NAME),
+  listColumn('verdict', 'text', 1, ({ verdict }) => verdict.code, { isState: true }),
+  listColumn('ready', 'number', 1, ({ ready, wanted }) => `${ready}/${wanted}`),
+  listColumn('services', 'number', 4, ({ services }) => services.length),
+  listColumn('release', 'number', 2, ({ release }) => String(release.number)),
+  listColumn('state', 'text', 2, ({ release }) => release.state),
+  listColumn('age', 'age', 3, ({ release }) => Date.parse(release.created_at) / 1000),
+  listColumn('modified', 'text', 5, ({ modified }) => (modified ? 'yes' : 'no')),
+];
+
+export const RELEASE_COLUMNS: readonly Column<ReleaseRow>[] = [
+  listColumn('release', 'number', 1, ({ key }) => key),
+  listColumn('action', 'text', 1, (release) => describeReleaseAction(release)),
+  listColumn('state', 'text', 1, ({ state }) => state, { isState: true }),
+  listColumn('age', 'age', 2, ({ created_at }) => Date.parse(created_at) / 1000),
+  listColumn('by', 'text', 3, ({ by }) => by),
+  listColumn('note', 'text', 1, ({ note }) => note, { isFlexible: true, isProse: true, maxWidth: 200 }),
 ];
 
 export const JOB_COLUMNS: readonly Column<ListedJob>[] = [

@@ -1,40 +1,50 @@
-/** Deploys a Compose project with the steps of an ordinary `app deploy`, once for each stage. Every check precedes the first change. */
+/**
+ * Deploys a Compose project to a cluster without releases, with the steps of an ordinary `app deploy`, once for each stage. Every check precedes the
+ * first change.
+ */
+import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
-import { MesoError } from '../../base/error.js';
-import { formatCountWithNoun } from '../../base/text/format.js';
-import { sh } from '../../base/text/shell-word.js';
-import type { PlanResponse } from '../../services/api/changes.js';
-import { type AppSpec, absoluteId, hasPersistentVolumes, routesOf } from '../../services/api/definitions.js';
-import type { AppDocument } from '../../services/api/documents.js';
-import { withVersionNumbers } from '../../services/api/records/app-versions.js';
-import { isRunFinished, type Run } from '../../services/api/records/jobs.js';
-import type { AppReport, JobReport } from '../../services/api/reports.js';
-import { describeSetResult, UNSEALED_WARNING } from '../../views/fields/details/secret.js';
-import { appDisplayName } from '../../views/fields/services/app-name.js';
-import type { SourceDocument } from '../../views/operations/parse-definitions.js';
-import { callSecretsApi } from '../../views/operations/secrets.js';
+import { MesoError } from '../../../base/error.js';
+import { formatCountWithNoun } from '../../../base/text/format.js';
+import { sh } from '../../../base/text/shell-word.js';
+import type { PlanResponse, ProjectChangeResponse } from '../../../services/api/changes.js';
+import {
+  type AppSpec,
+  absoluteId,
+  hasPersistentVolumes,
+  isSpecErrors,
+  routesOf,
+} from '../../../services/api/definitions.js';
+import { type AppDocument, readNativeDocument } from '../../../services/api/documents.js';
+import { withVersionNumbers } from '../../../services/api/records/app-versions.js';
+import { isRunFinished, type Run } from '../../../services/api/records/jobs.js';
+import type { AppReport, JobReport } from '../../../services/api/reports.js';
+import { appDisplayName } from '../../../views/fields/services/app-name.js';
+import type { SourceDocument } from '../../../views/operations/parse-definitions.js';
 import {
   type AppDeployFlags,
   applyAndWait,
   applyDocuments,
   planDocuments,
   printChanges,
-  printRecords,
-} from '../app/apply-documents.js';
-import { type AppDeleteFlags, describeDeletion } from '../app/change-apps.js';
-import type { DefinitionSource } from '../app/definition-files.js';
-import { setForeignSetting } from '../app/foreign-settings.js';
-import { confirm } from '../input/confirm.js';
-import { followNewRun } from '../job/run-job.js';
-import { type ServicesSession, send, withServicesSession } from '../services/services-session.js';
-import { ComposeFile, type ComposeFlags, type Conversion } from './compose-file.js';
-import { DIGEST_LABEL } from './convert-project.js';
-import { changesSecret, checkOffline, inspectCluster, type SecretPlan } from './inspect-cluster.js';
-import type { Project } from './project.js';
+} from '../../app/apply-documents.js';
+import { type AppDeleteFlags, describeDeletion } from '../../app/change-apps.js';
+import { setForeignSetting } from '../../app/foreign-settings.js';
+import { confirm } from '../../input/confirm.js';
+import { followNewRun } from '../../job/run-job.js';
+import { type ServicesSession, send } from '../../services/services-session.js';
+import { pendingSecretsOf, printSecretPlan, type SecretPlan, setSecrets } from '../project-secrets.js';
+import { type LocalProject, printNotes, withServiceLines } from '../read-project.js';
+import { inspectCluster, type SplitService } from './inspect-cluster.js';
 
-export interface ComposeDeployFlags extends AppDeployFlags, AppDeleteFlags, ComposeFlags {
+interface ComposeDeployFlags extends AppDeployFlags, AppDeleteFlags {
   readonly prune: boolean;
+  readonly pull?: boolean | undefined;
+  readonly 'no-start'?: boolean | undefined;
 }
+
+/** Identifies the definition with which a run started. The run itself does not report the contents of its files. */
+const DIGEST_LABEL = 'mesoctl.compose.digest';
 
 interface Workloads {
   readonly apps: readonly AppReport[];
@@ -50,8 +60,8 @@ interface Step {
 }
 
 interface ProjectPlan {
-  readonly project: Project;
-  readonly secrets: readonly SecretPlan[];
+  readonly services: readonly SplitService[];
+  readonly secrets: SecretPlan;
   readonly stages: readonly (readonly Step[])[];
   /** The scheduler's plan for the services of the file. */
   readonly changes: PlanResponse['changes'];
@@ -60,33 +70,47 @@ interface ProjectPlan {
   readonly removed: Workloads;
 }
 
-/** Returns the exit status. */
-export function deployProject(sources: readonly DefinitionSource[], flags: ComposeDeployFlags): Promise<number> {
-  const file = new ComposeFile(sources, flags);
-  const values = checkOffline(file);
-  return withServicesSession(flags, async (session) => {
-    const plan = await planProject(file, values, session, flags).catch((error) => {
-      throw withProjectHint(error, file.project);
-    });
-    printProjectPlan(plan, session, flags);
-    if (!flags['dry-run']) {
-      if (flags.prune && !(await confirmPrune(plan.removed, session, flags))) return 1;
-      await setSecrets(plan.secrets, session);
-      const status = await applyStages(plan, session, flags);
-      if (status !== 0) return status;
-      if (flags.prune) await prune(plan.removed, session);
-      if (!flags.detach) await printAddresses(plan.project, session);
-    }
-    await printRecords(plan.changes, session, flags);
-    return 0;
-  });
+/** Returns the exit status, and the plan in the form in which a scheduler with releases reports it. */
+export async function deployInStages(project: LocalProject, session: ServicesSession, flags: ComposeDeployFlags) {
+  const feature =
+    project.composeName === undefined
+      ? 'kind: project'
+      : ['--pull', '--no-start'].find((flag) => Reflect.get(flags, flag.slice(2)));
+  if (feature !== undefined)
+    throw new MesoError(
+      'REFUSED',
+      `${feature} needs releases, which the cluster does not have yet: upgrade all masters and an agent first`,
+      { suggestions: ['mesoctl upgrade check'] },
+    );
+  const plan = await planProject(project, session, flags);
+  const summary = summarize(project, plan, flags);
+  printNotes(project, summary, session.console);
+  printProjectPlan(plan, session, flags);
+  if (flags['dry-run']) return { status: 0, plan: summary };
+  if (flags.prune && !(await confirmPrune(plan.removed, session, flags))) return { status: 1, plan: summary };
+  await setSecrets(plan.secrets, session);
+  const status = await applyStages(plan, session, flags);
+  if (status === 0 && flags.prune) await prune(plan.removed, session);
+  return { status, plan: summary };
 }
 
-/** The apps, jobs and secrets of another role are hidden, so a taken project name shows only as a denied permission. */
-function withProjectHint(error: unknown, { name }: Project): unknown {
-  if (!(error instanceof MesoError) || error.code !== 'NOT_ALLOWED') return error;
-  const hint = `The project's apps, jobs and secrets are named after it. If another role uses the project name ${name}, choose another with --project`;
-  return new MesoError(error.code, `${error.message}\n${hint}`, error);
+function summarize({ name }: LocalProject, plan: ProjectPlan, { prune }: ComposeDeployFlags): ProjectChangeResponse {
+  const keyOf = (id: string) => id.replace(/^\//, '').slice(name.length + 1);
+  const services = plan.changes.map(({ definition: _, deployment: __, version: ___, ...change }) => ({
+    ...change,
+    name: keyOf(change.name),
+    deferred: [],
+  }));
+  const migrations = plan.stages
+    .flat()
+    .filter((step) => step.kind === 'job' && isDue(step, plan))
+    .map(({ id }) => keyOf(id));
+  const [removed, left_over] = prune ? [idsOf(plan.removed).map(keyOf), []] : [[], idsOf(plan.removed).map(keyOf)];
+  return { name, release: 0, new: false, services, migrations, volumes: [], removed, left_over };
+}
+
+function isDue(job: Step, plan: ProjectPlan): boolean {
+  return !hasCompleted(job, plan.existing.jobs.find(({ spec }) => spec.id === job.id)?.runs[0], plan);
 }
 
 function idsOf({ apps, jobs }: Workloads): readonly string[] {
@@ -94,55 +118,95 @@ function idsOf({ apps, jobs }: Workloads): readonly string[] {
 }
 
 async function planProject(
-  file: ComposeFile,
-  values: Conversion['secrets'],
+  project: LocalProject,
   session: ServicesSession,
   flags: ComposeDeployFlags,
 ): Promise<ProjectPlan> {
-  const { project, report } = file;
-  const { all, inputs, owned, secrets } = await inspectCluster(file, values, flags, session);
+  const { all, owned, role: ownRole, secrets, services } = await inspectCluster(project, session);
   const foreign = new Set(idsOf(all));
   for (const id of idsOf(owned)) foreign.delete(id);
-  for (const { id, name } of project.services.filter((service) => foreign.has(service.id)))
-    report
-      .at('services', name)
-      .fail(`${id} exists and is not part of this project: delete it, or use another --project`);
-  const isRemoved = (id: string, role: string) =>
-    role === inputs.role && !project.allServices.some((one) => one.id === id);
+  const errors = services
+    .filter(({ id }) => foreign.has(id))
+    .map(({ id, source }) =>
+      source.locate([], `${id} exists and is not part of this project: delete it, or use another --project`),
+    );
+  const ids = [
+    ...services.map(({ id }) => id),
+    ...project.inactiveServices.flatMap((one) => [`/${project.name}/${one}`, `${project.name}.${one}`]),
+  ];
+  const isRemoved = (id: string, role: string) => role === ownRole && !ids.includes(id);
   const removed = {
     apps: owned.apps.filter(({ id, spec }) => isRemoved(id, spec.role)),
     jobs: owned.jobs.filter(({ spec }) => isRemoved(spec.id, spec.run.role)),
   };
   const pruned = flags.prune ? removed.apps : [];
-  const replaced = new Set([...project.services, ...pruned].map(({ id }) => id));
-  const takenRoutes = all.apps
-    .filter(({ id }) => !replaced.has(id))
-    .flatMap((app) =>
-      routesOf(app.spec).map(
-        ({ key }) => [key, removed.apps.includes(app) ? `${app.id}, which --prune would delete,` : app.id] as const,
-      ),
-    );
-  const { services, warnings } = file.convert(inputs, takenRoutes);
-  for (const warning of warnings) session.console.printMessage(`warning: ${warning}`);
+  const replaced = new Set([...services, ...pruned].map(({ id }) => id));
+  const owners = new Map(
+    all.apps
+      .filter(({ id }) => !replaced.has(id))
+      .flatMap((app) => routesOf(app.spec).map(({ key }) => [key, app] as const)),
+  );
+  for (const { source } of services)
+    for (const [i, { key }] of [specOf(source) ?? []].flat().flatMap(routesOf).entries()) {
+      const owner = owners.get(key);
+      if (owner === undefined) continue;
+      const id = removed.apps.includes(owner) ? `${owner.id}, which --prune would delete,` : owner.id;
+      errors.push(
+        source.locate(
+          ['routes', i],
+          `${id} already has the route ${key}: use another port or host, or remove it there`,
+        ),
+      );
+    }
+  if (errors.length > 0) throw new MesoError('BAD_INPUT', errors.join('\n'));
   const steps = [
     ...(await releaseSteps(pruned, services, session)),
-    ...services.map(({ service: { id, kind, stage }, source }) => ({ kind, id, stage, source })),
+    ...(await withDigests(services, secrets, all, session)),
   ];
   const length = Math.max(...steps.map(({ stage }) => stage)) + 1;
   const stages = Array.from({ length }, (_, stage) => steps.filter((step) => step.stage === stage));
-  const planned = await planStages(stages, secrets, session, flags).catch((error) => {
-    throw file.locateRejection(error);
-  });
-  const changes = services.flatMap(({ service }) =>
+  const planned = await withServiceLines(project, planStages(stages, secrets, session, flags));
+  const changes = services.flatMap((service) =>
     planned.filter(({ kind, name }) => service.id === (kind === 'app' ? absoluteId(name) : name)),
   );
-  return { project, secrets, stages, changes, existing: all, removed };
+  return { services, secrets, stages, changes, existing: all, removed };
+}
+
+/** Labels each job with a digest of its definition. An unchanged job keeps its digest, because 0.2.0 computed it from another format. */
+async function withDigests(
+  steps: readonly Step[],
+  secrets: SecretPlan,
+  { jobs }: Workloads,
+  session: ServicesSession,
+): Promise<readonly Step[]> {
+  const result: Step[] = [];
+  for (const step of steps) {
+    const { value } = step.source;
+    const labelled = (digest: string) => ({
+      ...step.source,
+      value: { ...value, labels: { ...(value.labels as object), [DIGEST_LABEL]: digest } },
+    });
+    const stored = jobs.find(({ spec }) => spec.id === step.id)?.spec.labels[DIGEST_LABEL];
+    const plan =
+      stored && (await planDocuments([labelled(stored)], { pending_secrets: pendingSecretsOf(secrets) }, session));
+    const digest =
+      stored && plan && plan.changes[0]?.change === 'none'
+        ? stored
+        : createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
+    result.push(step.kind === 'job' ? { ...step, source: labelled(digest) } : step);
+  }
+  return result;
+}
+
+function specOf({ value }: SourceDocument): AppSpec | undefined {
+  const spec = readNativeDocument(value);
+  return isSpecErrors(spec) || 'run' in spec ? undefined : spec;
 }
 
 /** A pruned app is deleted last, so it stops and gives up its routes and aliases in the stage in which another app takes one of them. */
 async function releaseSteps(
   pruned: readonly AppReport[],
-  services: Conversion['services'],
+  services: readonly Step[],
   session: ServicesSession,
 ): Promise<readonly Step[]> {
   const claimsOf = (spec: AppSpec) => [
@@ -152,15 +216,18 @@ async function releaseSteps(
   ];
   const steps: Step[] = [];
   for (const { id, spec } of pruned) {
-    const successors = services.filter(
-      (one) => one.spec && claimsOf(one.spec).some((claim) => claimsOf(spec).includes(claim)),
+    const successors = services.filter(({ source }) =>
+      [specOf(source) ?? []]
+        .flat()
+        .flatMap(claimsOf)
+        .some((claim) => claimsOf(spec).includes(claim)),
     );
     if (successors.length === 0) continue;
     const app = await send(session, (signal) => session.services.native.app({ name: appDisplayName(id) }, signal));
     if (app === undefined) continue;
     const value = { ...(app.definition as AppDocument), routes: undefined, aliases: undefined, instances: 0 };
     setForeignSetting(value, 'routes', undefined);
-    const stage = Math.min(...successors.map(({ service }) => service.stage));
+    const stage = Math.min(...successors.map(({ stage }) => stage));
     steps.push({ kind: 'app', id, stage, source: { value, locate: (_at, message) => `${id}: ${message}` } });
   }
   return steps;
@@ -169,15 +236,11 @@ async function releaseSteps(
 /** Has the scheduler check the state after each stage, because a route may be free only after a later one. Returns the changes of all stages. */
 async function planStages(
   stages: ProjectPlan['stages'],
-  secrets: readonly SecretPlan[],
+  secrets: SecretPlan,
   session: ServicesSession,
   { force }: AppDeployFlags,
 ): Promise<PlanResponse['changes']> {
-  const pending_secrets = secrets.filter(changesSecret).map(({ expected: { secret } }) => ({
-    name: secret.name,
-    roles: [...(secret.roles ?? [])],
-    version: secret.version,
-  }));
+  const pending_secrets = pendingSecretsOf(secrets);
   const plan = (count: number) =>
     planDocuments(
       stages.slice(0, count).flatMap((steps) => steps.map(({ source }) => source)),
@@ -191,10 +254,7 @@ async function planStages(
 
 function printProjectPlan(plan: ProjectPlan, session: ServicesSession, flags: ComposeDeployFlags): void {
   const { console } = session;
-  const secrets = plan.secrets.filter(changesSecret);
-  if (secrets.some(({ expected }) => expected.unsealed)) console.printMessage(UNSEALED_WARNING);
-  for (const { expected, request } of secrets)
-    console.printMessage(`secret ${request.name}: ${describeSetResult(request, expected)}`);
+  printSecretPlan(plan.secrets, session);
   const showsDiff = flags['dry-run'];
   printChanges(
     plan.changes.filter(({ kind }) => kind === 'app'),
@@ -207,8 +267,7 @@ function printProjectPlan(plan: ProjectPlan, session: ServicesSession, flags: Co
       session,
       { showsDiff },
     );
-    const last = plan.existing.jobs.find(({ spec }) => spec.id === job.id)?.runs[0];
-    if (!hasCompleted(job, last, plan)) console.printMessage(`${job.id}: would run.`);
+    if (isDue(job, plan)) console.printMessage(`${job.id}: would run.`);
   }
   for (const item of describeRemoved(plan.removed))
     console.printMessage(
@@ -230,17 +289,6 @@ async function confirmPrune(
   if (items.length === 0 || (!hasData && cluster.context?.confirm !== 'name')) return true;
   const text = `Delete ${formatCountWithNoun(items.length, 'service')}${hasData ? ' with all data' : ''}?`;
   return confirm({ text, items }, { ...flags, noInput: flags['no-input'] }, cluster);
-}
-
-async function setSecrets(plans: readonly SecretPlan[], { cluster }: ServicesSession): Promise<void> {
-  for (const { expected, request } of plans.filter(changesSecret)) {
-    const { secret } = await callSecretsApi(cluster, (options) => cluster.client.setSecret(request, options));
-    if (secret.version !== expected.secret.version)
-      throw new MesoError(
-        'REFUSED',
-        `another client changed the secret ${secret.name}, so no app was deployed: repeat the command`,
-      );
-  }
 }
 
 async function applyStages(plan: ProjectPlan, session: ServicesSession, flags: ComposeDeployFlags): Promise<number> {
@@ -272,13 +320,13 @@ async function applyStages(plan: ProjectPlan, session: ServicesSession, flags: C
 }
 
 /** Whether `run` succeeded with the job's current definition. A dependency that is newer than the run, such as a recreated database, needs another run. */
-function hasCompleted({ id, source }: Step, run: Run | undefined, { existing, project }: ProjectPlan): boolean {
+function hasCompleted({ id, source }: Step, run: Run | undefined, { existing, services }: ProjectPlan): boolean {
   const needed = new Set([id]);
   // Each service follows its dependencies, so one backward pass also finds the indirect ones.
-  for (const service of project.services.toReversed())
+  for (const service of services.toReversed())
     if (needed.has(service.id)) for (const other of service.dependencies) needed.add(other.id);
   if (run?.state !== 'succeeded' || run.given !== undefined) return false;
-  const apps = project.services.filter((one) => one.kind === 'app' && needed.has(one.id));
+  const apps = services.filter((one) => one.kind === 'app' && needed.has(one.id));
   if (
     apps.some((app) =>
       isCreatedAfter(
@@ -343,18 +391,5 @@ async function prune({ apps, jobs }: Workloads, session: ServicesSession): Promi
   for (const { spec } of jobs) {
     await send(session, (signal) => services.native.delete({ kind: 'job', name: spec.id }, signal));
     console.printMessage(`${spec.id} is deleted.`);
-  }
-}
-
-/** Prints where one instance serves each published port, so that a first try needs no ingress. */
-async function printAddresses({ services }: Project, session: ServicesSession): Promise<void> {
-  for (const { id, keys } of services.filter((one) => one.kind === 'app' && one.keys.ports !== undefined)) {
-    const report = await send(session, (signal) => session.services.app(id, signal));
-    const place = report?.instances?.find(({ isReady }) => isReady)?.place;
-    for (const [i, { containerPort, protocol }] of (report?.spec.container?.portMappings ?? []).entries())
-      if (place !== undefined && keys.ports?.some(({ target }) => target.includes(containerPort)))
-        session.console.printMessage(
-          `${appDisplayName(id)}: port ${containerPort}/${protocol} is at ${place.host}:${place.ports[i]}`,
-        );
   }
 }

@@ -1,5 +1,6 @@
 /** Implements `app convert`. */
 import { assert } from '../../base/assert.js';
+import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { stringify } from '../../base/text/yaml.js';
 import {
@@ -8,6 +9,8 @@ import {
   isChronosJob,
   readAppOrPod,
   readJob,
+  toAppRequest,
+  toJobRequest,
 } from '../../services/api/definition-formats.js';
 import { DEFAULT_RESIDENT_ROLE, servicePortsOf } from '../../services/api/definition-rules.js';
 import { type AppSpec, isDeepEqual, isSpecErrors } from '../../services/api/definitions.js';
@@ -20,11 +23,12 @@ import {
   isComposeSource,
   readDefinitionSources,
 } from '../app/definition-files.js';
+import type { ComposeFlags } from '../compose/compose-file.js';
 import { openConsole } from '../output/console.js';
 import { formatJsonOrYaml } from '../output/output-format.js';
+import { inspectCluster, splitServices } from '../project/fallback/inspect-cluster.js';
+import { printNotes, readProject } from '../project/read-project.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
-import { ComposeFile, type ComposeFlags } from './compose-file.js';
-import { changesSecret, checkOffline, inspectCluster } from './inspect-cluster.js';
 
 interface ConvertFlags extends ComposeFlags, ServicesSessionFlags {
   readonly offline: boolean;
@@ -77,17 +81,26 @@ async function convertCompose(
   flags: ConvertFlags,
   print: PrintMessage,
 ): Promise<readonly object[]> {
-  const file = new ComposeFile(sources, flags);
-  const values = checkOffline(file);
+  const project = readProject(sources, flags);
+  const { name, source } = project;
   const found = flags.offline
     ? undefined
-    : await withServicesSession(flags, (session) => inspectCluster(file, values, flags, session));
-  const inputs = found?.inputs ?? { role: flags.role ?? DEFAULT_RESIDENT_ROLE, imagePortsOf: () => undefined };
-  const { services, warnings } = file.convert(inputs);
-  for (const warning of warnings) print(`warning: ${warning}`);
-  for (const name of found?.secrets.filter(changesSecret).map(({ request }) => request.name) ?? values.keys())
-    print(`The definitions need a secret: ${sh`mesoctl secret set ${name} --role ${inputs.role} --file FILE`}`);
-  for (const { service } of services.filter((one) => one.service.kind === 'job'))
-    print(`Deploying the definitions runs no job. Run it with: ${sh`mesoctl job run ${service.id}`}`);
-  return services.map(({ document }) => document);
+    : await withServicesSession(flags, (session) => inspectCluster(project, session));
+  const services =
+    found?.services ??
+    (await splitServices(source)).map((one) => ({ ...one, source: { ...source, value: one.document } }));
+  printNotes(project, undefined, openConsole(flags));
+  const role = found?.role ?? flags.role ?? DEFAULT_RESIDENT_ROLE;
+  for (const secret of found?.secrets.changes.map(({ request }) => request.name) ??
+    [...project.secrets.keys()].map((key) => `${name}/${key}`))
+    print(`The definitions need a secret: ${sh`mesoctl secret set ${secret} --role ${role} --file FILE`}`);
+  for (const { id } of services.filter(({ kind }) => kind === 'job'))
+    print(`Deploying the definitions runs no job. Run it with: ${sh`mesoctl job run ${id}`}`);
+  return services.map(({ source: { locate, value } }) => {
+    const spec = readNativeDocument(value);
+    if (isSpecErrors(spec))
+      throw new MesoError('BAD_INPUT', spec.errors.map(({ at, why }) => locate(at, why)).join('\n'));
+    const request = 'run' in spec ? toJobRequest(spec) : toAppRequest(spec);
+    return JSON.parse(JSON.stringify(request, (_key, one) => one ?? undefined));
+  });
 }

@@ -1,53 +1,61 @@
 /** Finds the ports that the images of a project expose. */
-import { getErrorMessage, MesoError } from '../../base/error.js';
-import { canonicalName, parseImageReference } from '../../runtime/provision/reference.js';
-import { parseSecretReference } from '../../security/secrets/secret-rules.js';
-import type { AppReport } from '../../services/api/reports.js';
-import { callSecretsApi, unwrapSecretName } from '../../views/operations/secrets.js';
-import type { Call, Image } from '../../wire/gen/mesoctl-agent.js';
-import type { Agent } from '../../wire/gen/mesoctl-api.js';
-import { withinTimeout } from '../cluster/session.js';
-import { callAgents, findAgents } from '../image/call-agents.js';
-import type { ServicesSession } from '../services/services-session.js';
-import type { ComposeFile, Conversion } from './compose-file.js';
-import { EXTENSION_KEY } from './compose-schema.js';
-import { hasDependents, isInScope } from './convert-network.js';
-import { IMAGE_PORTS_LABEL, imageOf } from './convert-project.js';
+import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { canonicalName, parseImageReference } from '../../../runtime/provision/reference.js';
+import { parseSecretReference } from '../../../security/secrets/secret-rules.js';
+import { type AppDocument, IMAGE_PORTS_LABEL, type splitProject } from '../../../services/api/documents.js';
+import type { AppReport } from '../../../services/api/reports.js';
+import { callSecretsApi, unwrapSecretName } from '../../../views/operations/secrets.js';
+import type { Call, Image } from '../../../wire/gen/mesoctl-agent.js';
+import type { Agent } from '../../../wire/gen/mesoctl-api.js';
+import { withinTimeout } from '../../cluster/session.js';
+import { callAgents, findAgents } from '../../image/call-agents.js';
+import type { ServicesSession } from '../../services/services-session.js';
+import type { LocalProject } from '../read-project.js';
 
 /** The number of agents that are tried for one image. */
 const MAX_AGENTS = 3;
 
-/** Returns entries such as `80/tcp` by app id. An image that cannot be inspected is reported to `file`, and keeps the app's previous ports. */
+/** Returns entries such as `80/tcp` by app id. An image that cannot be inspected keeps the app's previous ports, or is refused with BAD_INPUT. */
 export async function findImagePorts(
-  { project, report }: ComposeFile,
+  project: LocalProject,
+  services: Awaited<ReturnType<typeof splitProject>>,
   deployed: readonly AppReport[],
-  secrets: Conversion['secrets'],
   session: ServicesSession,
 ): Promise<ReadonlyMap<string, readonly string[]>> {
   const result = new Map<string, readonly string[]>();
-  const inspector = new ImageInspector(session, secrets);
-  for (const service of project.services.filter((one) => one.kind === 'app' && isInScope(one))) {
-    const { expose, ports, [EXTENSION_KEY]: overrides } = service.keys;
-    const image = imageOf(service);
+  const inspector = new ImageInspector(session, project);
+  const errors: string[] = [];
+  for (const service of services.filter(({ withPorts }) => withPorts !== undefined)) {
+    const { image: written = '', ports = {} } = service.document as AppDocument;
+    const { name: image, pull_secret } =
+      typeof written === 'string' ? { name: written, pull_secret: undefined } : written;
     const before = deployed.find(({ id }) => id === service.id)?.spec;
     const recorded = before?.labels[IMAGE_PORTS_LABEL];
     result.set(service.id, recorded?.match(/\d+\/\w+/g) ?? []);
     if (recorded !== undefined && before?.container?.docker?.image === image) continue;
     try {
-      result.set(service.id, await inspector.portsOf(image, overrides?.pull_secret?.toString()));
+      result.set(service.id, await inspector.portsOf(image, pull_secret));
     } catch (error) {
-      const { fail, warn } = report.at('services', service.name, 'image');
-      const problem = `cannot read the ports of ${image}: ${getErrorMessage(error)}.`;
-      if (expose === undefined && !isForbidden(error))
-        fail(`${problem} Correct the image or x-mesoctl.pull_secret, or list its ports in "expose" to deploy anyway`);
-      else if ((expose ?? ports) === undefined && !recorded && hasDependents(service, project))
-        fail(`${problem} List them in "expose", so that other services can reach it`);
+      const describe = (advice: string) =>
+        project.source.locate(
+          ['services', service.name, 'image'],
+          `cannot read the ports of ${image}: ${getErrorMessage(error)}. ${advice}`,
+        );
+      const isNeeded = services.some(({ dependencies }) => dependencies.includes(service));
+      const hasExpose = project.ports.get(service.name)?.hasExpose === true;
+      if (!hasExpose && !isForbidden(error))
+        errors.push(
+          describe('Correct the image or x-mesoctl.pull_secret, or list its ports in "expose" to deploy anyway'),
+        );
+      else if (!hasExpose && Object.keys(ports).length === 0 && !recorded && isNeeded)
+        errors.push(describe('List them in "expose", so that other services can reach it'));
       else
-        warn(
-          `${problem} The service has only the ports in "ports" and "expose"${recorded ? `, and ${recorded} as before` : ''}`,
+        session.console.printMessage(
+          `warning: ${describe(`The service has only the ports in "ports" and "expose"${recorded ? `, and ${recorded} as before` : ''}`)}`,
         );
     }
   }
+  if (errors.length > 0) throw new MesoError('BAD_INPUT', errors.join('\n'));
   return result;
 }
 
@@ -57,13 +65,13 @@ function isForbidden(error: unknown): boolean {
 
 class ImageInspector {
   readonly #session: ServicesSession;
-  readonly #secrets: Conversion['secrets'];
+  readonly #project: LocalProject;
   readonly #found = new Map<string, readonly string[]>();
   #agents: readonly Agent[] | undefined;
 
-  constructor(session: ServicesSession, secrets: Conversion['secrets']) {
+  constructor(session: ServicesSession, project: LocalProject) {
     this.#session = session;
-    this.#secrets = secrets;
+    this.#project = project;
   }
 
   async portsOf(name: string, pullSecret: string | undefined): Promise<readonly string[]> {
@@ -107,8 +115,9 @@ class ImageInspector {
   async #readSecret(text: string): Promise<Uint8Array | undefined> {
     const { cluster } = this.#session;
     const reference = unwrapSecretName(parseSecretReference(text));
+    const { name, secrets } = this.#project;
     return (
-      this.#secrets.get(text) ??
+      [...secrets].find(([key]) => `${name}/${key}` === reference.name)?.[1] ??
       (await callSecretsApi(cluster, (options) => cluster.client.readSecret(reference, options))).value
     );
   }

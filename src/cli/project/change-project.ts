@@ -1,0 +1,66 @@
+/** Implements `project promote`, `abort`, `restart`, `stop`, `start`, `rollback` and `delete`. */
+import { getErrorMessage } from '../../base/error.js';
+import type { ActionRequest } from '../../services/api/changes.js';
+import { callSecretsApi } from '../../views/operations/secrets.js';
+import { printWarnings } from '../app/apply-documents.js';
+import type { AppDeleteFlags, RolloutControlFlags } from '../app/change-apps.js';
+import { withChangeSession } from '../app/change-session.js';
+import { waitForDeletions } from '../app/rollout/wait-for-changes.js';
+import { confirm, confirmByName } from '../input/confirm.js';
+import { send } from '../services/services-session.js';
+import { fetchProject } from './show-project.js';
+import { awaitRelease } from './wait-for-release.js';
+
+/** Sends the action, waits for its release, and returns the exit status. */
+export function actOnProject(
+  request: Extract<ActionRequest, { kind: 'project' }>,
+  flags: RolloutControlFlags,
+): Promise<number> {
+  return withChangeSession(flags, async (change) => {
+    const { session } = change;
+    const response = await send(session, (signal) => session.services.native.act(request, signal));
+    printWarnings(response, session);
+    const { release, status } = await awaitRelease(change, response.name, response.release ?? 0, {
+      detach: flags.detach,
+      isNew: response.new !== false || request.action === 'promote',
+      isAborted: request.action === 'abort',
+    });
+    if (status === 0 && flags.json) await session.console.print(`${JSON.stringify(release)}\n`);
+    return status;
+  });
+}
+
+export function deleteProject(name: string, flags: AppDeleteFlags & { readonly volumes: boolean }): Promise<number> {
+  return withChangeSession(flags, async (change) => {
+    const { session } = change;
+    const { cluster, console } = session;
+    const { definition, services } = await fetchProject(name, session);
+    const volumes = Object.keys(definition.volumes ?? {}).map((key) => `${name}:${key}`);
+    const secrets = Object.keys(definition.secrets ?? {}).map((key) => `${name}/${key}`);
+    const data = [...volumes.map((one) => `volume ${one}`), ...secrets.map((one) => `secret ${one}`)];
+    const items = [...services.map(({ id, kind }) => `${kind} ${id}`), ...(flags.volumes ? data : [])];
+    const options = { yes: flags.yes, confirm: flags.confirm, noInput: flags['no-input'] };
+    const question = {
+      text: `Delete the project ${name}${flags.volumes ? ' with all its data' : ''}?`,
+      items,
+      name,
+      hasDryRun: false,
+    };
+    if (!(await (flags.volumes ? confirmByName(question, options, console) : confirm(question, options, cluster))))
+      return 1;
+    await send(session, (signal) =>
+      session.services.native.delete({ kind: 'project', name, volumes: flags.volumes }, signal),
+    );
+    for (const secret of flags.volumes ? secrets : [])
+      await callSecretsApi(cluster, (options) => cluster.client.deleteSecret({ name: secret }, options)).catch(
+        (error) => console.printMessage(`warning: the secret ${secret} was not deleted: ${getErrorMessage(error)}`),
+      );
+    const apps = flags.detach ? [] : services.filter(({ kind }) => kind === 'app').map(({ id }) => ({ name: id }));
+    const status = await waitForDeletions(change, apps, () => undefined);
+    if (status !== 0) return status;
+    console.printMessage(`${name} is ${flags.detach ? 'being ' : ''}deleted.`);
+    if (!flags.volumes && data.length > 0) console.printMessage(`Kept for its next deployment: ${data.join(', ')}.`);
+    if (flags.json) await console.print(`${JSON.stringify({ name })}\n`);
+    return 0;
+  });
+}

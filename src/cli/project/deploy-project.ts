@@ -1,0 +1,177 @@
+/** Implements `project deploy`, and `app deploy` of a project. The command stores the secrets, and the scheduler does everything else. */
+import { MesoError } from '../../base/error.js';
+import { formatCountWithNoun, formatMegabytes } from '../../base/text/format.js';
+import type { PlanResponse, ProjectChangeResponse } from '../../services/api/changes.js';
+import type { ProjectDocument } from '../../services/api/documents.js';
+import type { ReleaseResource } from '../../services/api/projects.js';
+import {
+  type AppDeployFlags,
+  applyDocuments,
+  planDocuments,
+  printChanges,
+  printRecords,
+  printWarnings,
+} from '../app/apply-documents.js';
+import type { AppDeleteFlags } from '../app/change-apps.js';
+import type { DefinitionSource } from '../app/definition-files.js';
+import { waitForChanges } from '../app/rollout/wait-for-changes.js';
+import { printTaskWarnings } from '../app/rollout/wait-reports.js';
+import { confirm } from '../input/confirm.js';
+import { InterruptSignalListener } from '../input/interrupts.js';
+import { formatAppUrls } from '../route/route-messages.js';
+import { type ServicesSession, send, withServicesSession } from '../services/services-session.js';
+import { pendingSecretsOf, planSecrets, printSecretPlan, setSecrets } from './project-secrets.js';
+import {
+  type LocalProject,
+  type ProjectFileFlags,
+  printNotes,
+  readProject,
+  readProjectSources,
+  requireSameProject,
+  withServiceLines,
+} from './read-project.js';
+import { awaitRelease } from './wait-for-release.js';
+
+export interface ProjectDeployFlags extends AppDeployFlags, AppDeleteFlags, ProjectFileFlags {
+  readonly prune: boolean;
+  readonly pull?: boolean | undefined;
+  readonly 'no-start'?: boolean | undefined;
+}
+
+interface Outcome {
+  readonly status: number;
+  readonly plan: ProjectChangeResponse;
+  readonly release?: ReleaseResource | undefined;
+}
+
+export async function deployProjectFiles(flags: ProjectDeployFlags): Promise<number> {
+  return deployProject(await readProjectSources(flags), flags, { printsApps: false });
+}
+
+/** Returns the exit status. `printsApps` selects the JSON of `app deploy`. */
+export function deployProject(
+  sources: readonly DefinitionSource[],
+  flags: ProjectDeployFlags,
+  { printsApps }: { readonly printsApps: boolean },
+): Promise<number> {
+  const project = readProject(sources, flags);
+  return withServicesSession(flags, async (session) => {
+    const { features } = await send(session, (signal) => session.services.native.info(signal));
+    const deploy = features.includes('releases')
+      ? release
+      : (await import('./fallback/deploy-in-stages.js')).deployInStages;
+    const outcome: Outcome = await deploy(project, session, flags).catch((error) => {
+      throw withProjectHint(error, project);
+    });
+    const { plan, status } = outcome;
+    if (status !== 0) return status;
+    if (!flags['dry-run'] && !flags.detach) await printAddresses(project, session);
+    if (printsApps) await printRecords(changesOf(plan), session, flags);
+    else if (flags.json) await session.console.print(`${JSON.stringify({ plan, release: outcome.release ?? null })}\n`);
+    return 0;
+  });
+}
+
+/** The apps, jobs and secrets of another role are hidden, so a taken project name shows only as a denied permission. */
+function withProjectHint(error: unknown, { composeName, name }: LocalProject): unknown {
+  if (!(error instanceof MesoError) || error.code !== 'NOT_ALLOWED') return error;
+  const hint = `The project's apps, jobs and secrets are named after it. If another role uses the project name ${name}, choose another${composeName === undefined ? '' : ' with --project'}`;
+  return new MesoError(error.code, `${error.message}\n${hint}`, error);
+}
+
+async function release(project: LocalProject, session: ServicesSession, flags: ProjectDeployFlags): Promise<Outcome> {
+  const { cluster, services } = session;
+  const { inactiveServices, name } = project;
+  const current = await send(session, (signal) => services.native.project({ name }, signal));
+  requireSameProject(project, Object.values((current?.definition as ProjectDocument | undefined)?.services ?? {}));
+  const secrets = await planSecrets(project, current?.role, session);
+  const { force, prune, pull } = flags;
+  const options = { force, prune, pull, keep: [...inactiveServices], no_start: flags['no-start'] };
+  const printPlanOf = async (sent: Promise<Pick<PlanResponse, 'project' | 'warnings'>>) => {
+    const response = await withServiceLines(project, sent);
+    const plan = response.project as ProjectChangeResponse;
+    printNotes(project, plan, session.console);
+    printWarnings(response, session);
+    printSecretPlan(secrets, session);
+    printPlan(plan, session, flags['dry-run']);
+    return plan;
+  };
+  const asksToPrune = prune && cluster.context?.confirm === 'name';
+  // `apply` accepts all or nothing, so a separate plan is needed only before a secret is stored or a question is asked.
+  const planned =
+    flags['dry-run'] || asksToPrune || secrets.changes.length > 0
+      ? await printPlanOf(
+          planDocuments([secrets.source], { ...options, pending_secrets: pendingSecretsOf(secrets) }, session),
+        )
+      : undefined;
+  if (planned !== undefined && flags['dry-run']) return { status: 0, plan: planned };
+  if (asksToPrune && planned !== undefined && planned.removed.length > 0) {
+    const question = {
+      text: `Delete ${formatCountWithNoun(planned.removed.length, 'service')}?`,
+      items: planned.removed,
+    };
+    if (!(await confirm(question, { ...flags, noInput: flags['no-input'] }, cluster)))
+      return { status: 1, plan: planned };
+  }
+  await setSecrets(secrets, session);
+  const interrupts = new InterruptSignalListener(1);
+  try {
+    const sent = applyDocuments([secrets.source], options, session);
+    const plan =
+      planned === undefined
+        ? await printPlanOf(sent)
+        : ((await withServiceLines(project, sent)).project as ProjectChangeResponse);
+    const change = { session, interrupts, timeoutMs: cluster.timeoutMs };
+    const { release, status } = await awaitRelease(change, name, plan.release, {
+      detach: flags.detach,
+      isNew: plan.new,
+    });
+    if (status !== 0 || flags.detach || release?.verdict.state !== 'ok') return { status, plan, release };
+    // A release judges only what it changes, but the command must not report success while another service fails.
+    const apps = changesOf(plan).filter(({ kind }) => kind === 'app');
+    const unchanged = apps.filter((app) => app.change === 'none');
+    const last = await waitForChanges(change, unchanged, { onSettled: () => undefined });
+    for (const app of last === 0 ? apps.filter((one) => !unchanged.includes(one)) : []) {
+      const report = await send(session, (signal) => services.app(`/${app.name}`, signal));
+      if (report !== undefined) await printTaskWarnings(report, undefined, change);
+      for (const line of report === undefined ? [] : formatAppUrls(report)) session.console.printMessage(line);
+    }
+    return { status: last, plan, release };
+  } finally {
+    interrupts.close();
+  }
+}
+
+/** Names the services as the apps and jobs that they are. */
+function changesOf({ name, services }: ProjectChangeResponse) {
+  return services.map((service) => ({
+    ...service,
+    name: `${name}${service.kind === 'job' ? '.' : '/'}${service.name}`,
+  }));
+}
+
+function printPlan(plan: ProjectChangeResponse, session: ServicesSession, isDryRun: boolean): void {
+  const { left_over, migrations, name, removed, volumes } = plan;
+  const print = (message: string) => session.console.printMessage(message);
+  for (const { change, name: volume, size_mb } of volumes)
+    if (change !== 'none')
+      print(`volume ${name}:${volume}: ${change === 'grow' ? 'grows to' : 'new,'} ${formatMegabytes(size_mb)}.`);
+  printChanges(changesOf(plan), session, { showsDiff: isDryRun });
+  for (const job of migrations) print(`${name}.${job}: ${isDryRun ? 'would run' : 'runs'}.`);
+  for (const one of removed) print(`No longer in the file, and to be deleted: ${name}/${one}. Its data stays.`);
+  for (const one of left_over) print(`No longer in the file, and kept without --prune: ${name}/${one}.`);
+}
+
+/** Prints where one instance serves each published port, so that a first try needs no ingress. */
+async function printAddresses({ name, ports, source }: LocalProject, session: ServicesSession): Promise<void> {
+  for (const [service, { published }] of ports) {
+    if (published.length === 0 || !Object.hasOwn(source.value.services as object, service)) continue;
+    const report = await send(session, (signal) => session.services.app(`/${name}/${service}`, signal));
+    const place = report?.instances?.find(({ isReady }) => isReady)?.place;
+    for (const [i, { containerPort, protocol }] of (report?.spec.container?.portMappings ?? []).entries())
+      if (place !== undefined && published.includes(containerPort))
+        session.console.printMessage(
+          `${name}/${service}: port ${containerPort}/${protocol} is at ${place.host}:${place.ports[i]}`,
+        );
+  }
+}

@@ -1,0 +1,104 @@
+/** Implements `project logs`: prints the output of a project's tasks, each line after the name of its service. */
+import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
+import { projectNameOf } from '../../services/api/definitions.js';
+import { isRunFinished, type Run } from '../../services/api/records/jobs.js';
+import {
+  findNewlyFailedTask,
+  INSTANCE_LABEL_LENGTH,
+  type LabelledTaskId,
+  lastEndedTasks,
+  listTasksWithLogs,
+} from '../../views/fields/services/log-tasks.js';
+import type { ProjectService } from '../../views/fields/services/project-rows.js';
+import { withChangeSession } from '../app/change-session.js';
+import { type LogFlags, LogReader } from '../app/log-reader.js';
+import { createTaskOutputWriter } from '../sandbox/task-output.js';
+import { type ServicesSession, type ServicesSessionFlags, send } from '../services/services-session.js';
+import { ServicesWatch } from '../services/services-watch.js';
+import { fetchProject } from './show-project.js';
+
+/** Prints the logs of the named services, or of all. Returns the exit status. */
+export function showProjectLogs(
+  name: string,
+  selected: readonly string[],
+  flags: LogFlags & ServicesSessionFlags,
+): Promise<number> {
+  return withChangeSession(flags, async ({ interrupts, session }) => {
+    const { services } = session;
+    const known = (await fetchProject(name, session)).services.map((service) => service.name);
+    const unknown = selected.find((one) => !known.includes(one));
+    if (unknown !== undefined)
+      throw new MesoError('NOT_FOUND', `project "${name}" has no service "${unknown}". It has: ${known.join(', ')}`);
+    const interrupt = interrupts.stage(0);
+    const reader = new LogReader(session, flags, {
+      ...createTaskOutputWriter(interrupts),
+      interrupt,
+      callerReportsExit: !flags.follow,
+    });
+    const failures = new Map<string, Parameters<typeof findNewlyFailedTask>[0]>();
+    const fetchTasks = async (signal: AbortSignal) => {
+      const all = (await services.native.project({ name }, signal))?.services;
+      const chosen = all?.filter((service) => selected.length === 0 || selected.includes(service.name));
+      return chosen && (await Promise.all(chosen.map((one) => fetchTasksOf(one, failures, session, signal)))).flat();
+    };
+    const widthOf = (tasks: readonly LabelledTaskId[]) =>
+      Math.max(...[...known, ...tasks.map(({ label }) => label)].map(({ length }) => length));
+    if (flags.follow) {
+      const watch = await ServicesWatch.open({
+        services,
+        signal: interrupt,
+        subjectOf: ({ body: { appId, runId, runSpecId } }) => projectNameOf(String(appId ?? runSpecId ?? runId)),
+      });
+      await watch
+        .until(name, fetchTasks, (tasks) => (tasks === undefined ? true : void reader.start(tasks, widthOf(tasks))))
+        .catch((error) => {
+          if (!interrupt.aborted) throw error;
+        })
+        .finally(() => watch.close());
+    } else {
+      const tasks = (await send(session, fetchTasks)) ?? [];
+      if (tasks.length === 0)
+        throw new MesoError('NOT_FOUND', `${name} has no task with logs`, {
+          suggestions: [sh`mesoctl project show ${name}`],
+        });
+      // An unreachable agent hides only its own tasks.
+      for (const task of tasks) {
+        if (!interrupt.aborted) reader.start([task], widthOf(tasks));
+        await reader.settled();
+      }
+    }
+    await reader.settled();
+    return interrupts.first === undefined ? 0 : 128 + interrupts.first.signal;
+  });
+}
+
+/** Returns the tasks of a run that have reached an agent, oldest first. An array or gang has none of its own. */
+export function tasksOfRun(run: Run | undefined, label: string): LabelledTaskId[] {
+  if (run === undefined || run.members !== undefined) return [];
+  const hasLogs = run.isSeen === true || (isRunFinished(run) && run.place !== undefined);
+  return [...(run.earlierTasks ?? []).toReversed(), ...(hasLogs ? [run] : [])].map(({ taskId }) => ({ taskId, label }));
+}
+
+/** Returns the running tasks, or else the last one. `earlier` has each app's previous report, to find a task that has failed in between. */
+async function fetchTasksOf(
+  { id, kind, name }: ProjectService,
+  earlier: Map<string, Parameters<typeof findNewlyFailedTask>[0]>,
+  { services }: ServicesSession,
+  signal: AbortSignal,
+): Promise<readonly LabelledTaskId[]> {
+  if (kind === 'job') return tasksOfRun((await services.job(id.replace('/', '.'), signal))?.runs[0], name);
+  const report = await services.app(`/${id}`, signal);
+  if (report === undefined) return [];
+  const running = listTasksWithLogs(report, undefined);
+  const ended =
+    running.length === 0
+      ? lastEndedTasks(report, undefined)
+      : findNewlyFailedTask(earlier.get(id) ?? report, report, undefined);
+  earlier.set(id, report);
+  // The instance is named only if there are several.
+  return [...ended, ...running].map(({ label, taskId }) => ({
+    taskId,
+    label: name + (report.wanted > 1 ? ` ${label}` : label.slice(INSTANCE_LABEL_LENGTH)),
+  }));
+}

@@ -1,0 +1,124 @@
+/** Reads a project from Compose files or from a project file. It contacts no cluster. */
+import { resolve } from 'node:path';
+import { assert } from '../../base/assert.js';
+import { MesoError } from '../../base/error.js';
+import { isRejection, reject } from '../../base/rejection.js';
+import { sh } from '../../base/text/shell-word.js';
+import type { ProjectChangeResponse } from '../../services/api/changes.js';
+import { COMPOSE_PROJECT_LABEL } from '../../services/api/definitions.js';
+import type { ProjectDocument } from '../../services/api/documents.js';
+import { parseDefinitionFile } from '../../views/operations/parse-definitions.js';
+import { type DefinitionSource, isProjectSource, readDefinitionSources } from '../app/definition-files.js';
+import { invalidFlagError } from '../args/bad-flag.js';
+import { type ComposeFlags, localFiles } from '../compose/compose-file.js';
+import { type ComposeConversion, convertCompose, findComposeFiles } from '../compose/convert-compose.js';
+import { FileInliner } from '../config-files/inline-files.js';
+import { type Console, openConsole } from '../output/console.js';
+import { formatJsonOrYaml } from '../output/output-format.js';
+
+export interface ProjectFileFlags extends ComposeFlags {
+  readonly file?: readonly string[] | undefined;
+}
+
+/** A project file has no name under Compose. */
+export type LocalProject = Omit<ComposeConversion, 'composeName'> & { readonly composeName?: string };
+
+export function readProjectSources(flags: ProjectFileFlags): Promise<readonly DefinitionSource[]> {
+  return readDefinitionSources(flags.file ?? findComposeFiles(flags));
+}
+
+/** Throws BAD_INPUT with all errors and their lines. */
+export function readProject(sources: readonly DefinitionSource[], flags: ComposeFlags): LocalProject {
+  const native = sources.find(isProjectSource);
+  if (native === undefined) return convertCompose(sources, flags);
+  const flag = (['project', 'profile', 'env-file', 'role'] as const).find((name) => flags[name]);
+  if (flag !== undefined) throw invalidFlagError(`--${flag}`, 'applies only to a Compose file: remove the flag');
+  if (sources.flatMap(({ documents }) => documents).length > 1)
+    throw new MesoError(
+      'BAD_INPUT',
+      `${native.file}: a project cannot be combined with other files or documents: deploy them separately`,
+    );
+  const [source] = parseDefinitionFile(
+    native.documents,
+    native.file,
+    undefined,
+    () => new FileInliner(native.directory),
+  ).projects;
+  assert(source !== undefined, 'the file has a project');
+  const { name, secrets: declared = {} } = source.value as ProjectDocument;
+  const secrets = new Map<string, Uint8Array>();
+  const errors: string[] = [];
+  for (const [key, { env, from }] of Object.entries(declared)) {
+    const value =
+      from === undefined ? env && readVariable(env) : localFiles().secret(resolve(native.directory, String(from)));
+    if (isRejection(value))
+      errors.push(source.locate(['secrets', key], `cannot read ${from ?? 'the variable'}: ${value.message}`));
+    else if (value) secrets.set(key, value);
+  }
+  if (errors.length > 0) throw new MesoError('BAD_INPUT', errors.join('\n'));
+  return { name, source, secrets, inactiveServices: [], warnings: [], notes: [], ports: new Map() };
+}
+
+/** The error omits the name, because `env: $NAME` in a template puts the value in its place. */
+function readVariable(name: string) {
+  const value = process.env[name];
+  return value === undefined ? reject('invalid', 'it is not set: export it') : new TextEncoder().encode(value);
+}
+
+/** Prints the warnings, and the harmless differences from Docker of the services that the plan creates or changes. */
+export function printNotes(
+  { notes, warnings }: LocalProject,
+  plan: Pick<ProjectChangeResponse, 'services'> | undefined,
+  console: Console,
+): void {
+  for (const warning of warnings) console.printMessage(`warning: ${warning}`);
+  const isChanged = (name: string | undefined) =>
+    plan?.services.some((one) =>
+      name === undefined ? one.change === 'create' : one.name === name && one.change !== 'none',
+    ) ?? true;
+  for (const { message, service } of notes) if (isChanged(service)) console.printMessage(`note: ${message}`);
+}
+
+/** Compose keeps `my_shop` and `my-shop` apart, but here they would share apps, volumes and secrets. */
+export function requireSameProject(
+  { composeName, name }: LocalProject,
+  deployed: readonly { readonly labels?: Readonly<Record<string, string>> | undefined }[],
+): void {
+  const owner = deployed
+    .map(({ labels }) => labels?.[COMPOSE_PROJECT_LABEL])
+    .find((one) => one !== undefined && one !== composeName);
+  if (owner !== undefined && composeName !== undefined)
+    throw new MesoError(
+      'REFUSED',
+      `the project ${composeName} needs the group /${name}, which belongs to the project ${owner}. Choose another name with --project, or update that project with --project ${owner}`,
+    );
+}
+
+/** Adds a position to each line of a scheduler's rejection that names a service. A conflict has no field path, only ids in its text. */
+export function withServiceLines<Response>({ name, source }: LocalProject, sent: Promise<Response>): Promise<Response> {
+  return sent.catch((error) => {
+    if (!(error instanceof MesoError) || error.details.fields !== undefined) throw error;
+    const keys = Object.keys(source.value.services as object);
+    const names = new Map(
+      keys.flatMap((key) => [`/${name}/${key}`, `${name}/${key}`, `${name}.${key}`].map((id) => [id, key] as const)),
+    );
+    const lines = error.message.split('\n').map((why) => {
+      const [key] = why.match(/[\w./-]*\w/g)?.flatMap((word) => names.get(word) ?? []) ?? [];
+      return key === undefined ? why : source.locate(['services', key], why);
+    });
+    throw new MesoError(error.code, lines.join('\n'), error);
+  });
+}
+
+/** Implements `project convert`. */
+export async function printProjectDocument(
+  flags: ProjectFileFlags & Parameters<typeof openConsole>[0] & { readonly json: boolean },
+): Promise<void> {
+  const project = readProject(await readProjectSources(flags), flags);
+  const { name, secrets, source } = project;
+  const console = openConsole(flags);
+  printNotes(project, undefined, console);
+  for (const key of 'secrets' in source.value ? [] : secrets.keys())
+    console.printMessage(`The project needs a secret: ${sh`mesoctl secret set ${`${name}/${key}`} --file FILE`}`);
+  await console.print(await formatJsonOrYaml(flags.json ? 'json' : 'yaml', source.value));
+}

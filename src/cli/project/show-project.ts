@@ -1,0 +1,83 @@
+/** Implements `project list`, `show` and `history`, and `why project`. */
+import { MesoError } from '../../base/error.js';
+import type { ProjectResource } from '../../services/api/projects.js';
+import { explainVerdict } from '../../views/explain/explanation.js';
+import { projectDetails } from '../../views/fields/details/project.js';
+import { projectRow, releaseRow } from '../../views/fields/services/project-rows.js';
+import { PROJECT_COLUMNS, RELEASE_COLUMNS } from '../../views/fields/services/service-fields.js';
+import { suggestionsOf } from '../app/rollout/wait-reports.js';
+import type { AppShowFlags } from '../app/show-app.js';
+import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
+import { printList, type ServicesListFlags } from '../services/print-list.js';
+import { type ServicesSession, send, withServicesSession } from '../services/services-session.js';
+import { formatDetails } from '../show/format-details.js';
+import { formatWhyExplanation, whyExplanationToJson } from '../why/why-output.js';
+import { parseWhySubject, rejectInapplicableTaskFlags, type TaskFlags, type WhyAppFlags } from '../why/why-request.js';
+
+/** `--json` prints the resources of the API unchanged. */
+const ROW_PARTS = {
+  nameOf: ({ key }: { readonly key: string }) => key,
+  recordOf: ({ record }: { readonly record: object }) => record,
+  empty: { text: 'No projects yet.', hint: 'Try: mesoctl project deploy -f compose.yaml' },
+};
+
+export async function fetchProject(name: string, session: ServicesSession): Promise<ProjectResource> {
+  return (await send(session, (signal) => session.services.native.project({ name }, signal))) ?? notFound(name);
+}
+
+function notFound(name: string): never {
+  throw new MesoError('NOT_FOUND', `project "${name}" not found`, { suggestions: ['mesoctl project list'] });
+}
+
+export function listProjects(flags: ServicesListFlags): Promise<void> {
+  const fetchRows = async (session: ServicesSession) =>
+    (await send(session, (signal) => session.services.native.projects(signal)))
+      .map((record) => ({ ...projectRow(record), record }))
+      .sort((a, b) => a.rank - b.rank);
+  return printList<Awaited<ReturnType<typeof fetchRows>>[number]>(
+    { columns: PROJECT_COLUMNS, fetchRows, ...ROW_PARTS, explain: 'mesoctl why project' },
+    flags,
+  );
+}
+
+export function listReleases(name: string, flags: ServicesListFlags): Promise<void> {
+  const fetchRows = async (session: ServicesSession) =>
+    ((await send(session, (signal) => session.services.native.releases(name, signal))) ?? notFound(name)).map(
+      (record) => ({ ...releaseRow(record), record }),
+    );
+  return printList<Awaited<ReturnType<typeof fetchRows>>[number]>(
+    { columns: RELEASE_COLUMNS, fetchRows, ...ROW_PARTS },
+    flags,
+  );
+}
+
+export function showProject(name: string, flags: AppShowFlags & { readonly definition?: boolean }): Promise<void> {
+  const format = resolveOutputFormat(flags);
+  return withServicesSession(flags, async (session) => {
+    const { console, nowMs } = session;
+    const project = await fetchProject(name, session);
+    if (flags.definition) return console.print(await formatJsonOrYaml('yaml', project.definition));
+    if (format === 'name') return console.print(`${project.name}\n`);
+    if (format === 'json' || format === 'yaml') return console.print(await formatJsonOrYaml(format, project));
+    await console.print(formatDetails(projectDetails(project), nowMs() / 1000));
+    const next = project.verdict.state === 'ok' ? [] : suggestionsOf(project.verdict).slice(0, 2);
+    if (next.length > 0) console.hint(`\nNext: ${next.join('   or   ')}`);
+  });
+}
+
+export function runWhyProject(name: string | undefined, flags: WhyAppFlags & TaskFlags): Promise<void> {
+  const { reference } = parseWhySubject({ kind: 'project', id: name }) ?? { reference: '' };
+  rejectInapplicableTaskFlags('project', flags);
+  const format = resolveOutputFormat(flags);
+  return withServicesSession(flags, async (session) => {
+    const { name: id, release, verdict: current } = await fetchProject(reference, session);
+    // After a rollback the services are well, and the question is why the release failed.
+    const verdict = current.state === 'ok' && release.verdict.state !== 'ok' ? release.verdict : current;
+    const explanation = explainVerdict(verdict);
+    const json = { ...whyExplanationToJson({ kind: 'project', id, state: release.state }, explanation), verdict };
+    if (format === 'json' || format === 'yaml') return session.console.print(await formatJsonOrYaml(format, json));
+    return session.console.print(
+      format === 'name' ? `${verdict.code}\n` : formatWhyExplanation(explanation, { agents: false }),
+    );
+  });
+}

@@ -1,0 +1,43 @@
+import { confirmationFlags, membershipFlags } from '../../cli/args/client-flags.js';
+import { BaseCommand } from '../../cli/base-command.js';
+import { projectFileFlags } from '../../cli/compose/compose-flags.js';
+import { Flags } from '../../cli/oclif.js';
+import { releaseFlags, servicesFlags } from '../../cli/services/services-flags.js';
+
+/** Releases a project from its files. */
+export default class ProjectDeploy extends BaseCommand {
+  static override summary = 'Release a Compose file or a project file as a whole, and wait for the outcome.';
+  static override description = [
+    'Without -f, reads compose.yaml and its override file, which it finds as Docker Compose does. Stores the secrets,',
+    'prints the plan, and shows the output of migrations. The scheduler starts each service once its needs are met,',
+    'and rolls all of them back if one fails. Ctrl-C only stops waiting, and repeating the command waits again.',
+    '--timeout starts again after a migration, and never ends while one runs.',
+  ].join('\n');
+  static override examples = [
+    'mesoctl project deploy',
+    'mesoctl project deploy -f compose.yaml -f production.yaml --dry-run',
+    'mesoctl project deploy -f shop.yaml --pull --prune',
+  ];
+  static override helpExtras = {
+    next: 'mesoctl project show PROJECT · mesoctl project logs -f PROJECT · mesoctl project rollback PROJECT',
+    exits:
+      '1 failed or rolled back · 2 bad file · 3 no such secret · 5 no services · 6 refused, or another release is in progress · 7 not done within --timeout (the release continues)',
+  };
+  static override changes = 'unless --dry-run' as const;
+  static override baseFlags = servicesFlags;
+  static override flags = {
+    ...projectFileFlags,
+    ...membershipFlags,
+    pull: Flags.boolean({ summary: 'resolve the tags of images again, although they are pinned' }),
+    prune: Flags.boolean({ summary: 'remove the services that the files lack, and keep their data' }),
+    'no-start': Flags.boolean({ summary: 'create the volumes and definitions, and start nothing' }),
+    ...releaseFlags,
+    ...confirmationFlags,
+  };
+
+  async run(): Promise<void> {
+    const { flags } = await this.parse(ProjectDeploy);
+    const { deployProjectFiles } = await import('../../cli/project/deploy-project.js');
+    process.exitCode = await deployProjectFiles(flags);
+  }
+}

@@ -1,0 +1,27 @@
+import { listFlags, showFlags } from '../../cli/args/client-flags.js';
+import { BaseCommand } from '../../cli/base-command.js';
+import { servicesFlags } from '../../cli/services/services-flags.js';
+import { PROJECT_COLUMNS } from '../../views/fields/services/service-fields.js';
+
+/** Lists the projects. */
+export default class ProjectList extends BaseCommand {
+  static override summary = 'List projects, those with problems first: verdict, ready instances, latest release.';
+  static override description = [
+    "VERDICT is that of the project's worst service, and STATE that of its latest release. MODIFIED means that a",
+    'service was changed outside a release, for example by app scale.',
+  ].join('\n');
+  static override examples = ['mesoctl project list', "mesoctl project list --json | jq -r '.[].verdict.message'"];
+  static override helpExtras = {
+    next: 'mesoctl project show PROJECT · mesoctl why project PROJECT',
+    exits: '0 even if the list is empty · 5 no services · 7 no response within --timeout',
+    columns: PROJECT_COLUMNS.map(({ key }) => key),
+  };
+  static override baseFlags = servicesFlags;
+  static override flags = { ...showFlags, columns: listFlags.columns, 'no-header': listFlags['no-header'] };
+
+  async run(): Promise<void> {
+    const { flags } = await this.parse(ProjectList);
+    const { listProjects } = await import('../../cli/project/show-project.js');
+    await listProjects(flags);
+  }
+}

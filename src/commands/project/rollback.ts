@@ -1,0 +1,37 @@
+import { BaseCommand } from '../../cli/base-command.js';
+import { Args, Flags } from '../../cli/oclif.js';
+import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
+import { projectArgs, releaseFlags, servicesFlags } from '../../cli/services/services-flags.js';
+
+/** Returns a project to an earlier release. */
+export default class ProjectRollback extends BaseCommand {
+  static override summary = 'Restore the definitions, image digests and secret versions of an earlier release.';
+  static override description = [
+    'The rollback is a new release. It undoes no migration and deletes no volume. A service that may have upgraded',
+    'the data on its volume, or that needs an irreversible job, stays as it is without --accept-data-risk.',
+  ].join('\n');
+  static override examples = ['mesoctl project rollback shop', 'mesoctl project rollback shop 3'];
+  static override helpExtras = ProjectActionCommand.helpExtras;
+  static override changes = true as const;
+  static override baseFlags = servicesFlags;
+  static override args = {
+    ...projectArgs,
+    release: Args.integer({ description: 'number from project history (default: the previous good release)', min: 0 }),
+  };
+  static override flags = {
+    ...releaseFlags,
+    'accept-data-risk': Flags.boolean({
+      summary: 'also restore services whose data a later version may have upgraded',
+    }),
+  };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(ProjectRollback);
+    const { actOnProject } = await import('../../cli/project/change-project.js');
+    const options = { release: args.release, force: flags.force, accept_data_risk: flags['accept-data-risk'] };
+    process.exitCode = await actOnProject(
+      { kind: 'project', name: args.project, action: 'rollback', ...options },
+      flags,
+    );
+  }
+}

@@ -1,0 +1,22 @@
+import { showFlags } from '../../cli/args/client-flags.js';
+import { BaseCommand } from '../../cli/base-command.js';
+import { definitionFlag, projectArgs, servicesFlags } from '../../cli/services/services-flags.js';
+
+/** Shows the details of a project. */
+export default class ProjectShow extends BaseCommand {
+  static override summary = 'Show a project: its verdict, latest release, services, images and routes.';
+  static override examples = ['mesoctl project show shop', 'mesoctl project show shop --definition > shop.yaml'];
+  static override helpExtras = {
+    next: 'mesoctl project logs PROJECT · mesoctl project history PROJECT',
+    exits: '3 no such project · 5 no services',
+  };
+  static override baseFlags = servicesFlags;
+  static override args = projectArgs;
+  static override flags = { ...showFlags, ...definitionFlag };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(ProjectShow);
+    const { showProject } = await import('../../cli/project/show-project.js');
+    await showProject(args.project, flags);
+  }
+}

@@ -1,0 +1,9 @@
+import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
+
+/** Stops a project. */
+export default class ProjectStop extends ProjectActionCommand {
+  static override summary = 'Stop all services and suspend the schedules, and keep definitions and data.';
+  static override examples = ['mesoctl project stop shop'];
+
+  protected readonly action = 'stop';
+}
