@@ -135,6 +135,10 @@ export class JobScheduler implements JobSchedulerHooks {
     return this.#tracker.isWaiting(taskId);
   }
 
+  volumesChanged(host: JobSchedulerContext): void {
+    this.#tracker.volumesChanged(host);
+  }
+
   secretsChanged(host: JobSchedulerContext): void {
     this.#tracker.secretsChanged(host);
   }

@@ -120,6 +120,10 @@ export class RunTracker {
     this.#updateQueue({ ...run, state: 'stopped' }, host);
   }
 
+  volumesChanged(host: JobSchedulerContext): void {
+    for (const run of [...this.#table.live()]) if (run.spec.run.sharedVolumes) this.#updateQueue(run, host);
+  }
+
   /** Re-evaluates the waiting runs. A run that has got its secrets now stops the runs that it replaces. */
   secretsChanged(host: JobSchedulerContext): void {
     const waiting = [...this.#table.live()].filter(
@@ -351,6 +355,8 @@ export class RunTracker {
       host.watchSecrets();
       return { type: 'secret', message: describeUnavailableSecret(secret) };
     }
+    const obstacle = spec.run.sharedVolumes && host.findVolumeObstacle(spec.run);
+    if (obstacle !== undefined) return { type: 'volume', message: obstacle };
     if (isReplacing === true && this.#table.liveOf(jobId).size > 1) return { type: 'replacing' };
     return backoffLeftMs(run, host.now.unixMs) > 0 ? { type: 'backoff', until: notBefore } : undefined;
   }

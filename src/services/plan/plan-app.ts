@@ -21,7 +21,8 @@ type Json = Definition['json'];
 export function planApp(definition: Definition, state: PlanState): PlannedApp | SpecErrors {
   const report = state.app(definition.id);
   const before = report?.state === 'deleting' ? undefined : report;
-  const options = { existing: before?.spec, defaults: state.defaults, enforceRole: state.enforcesRole(definition.id) };
+  const { defaults, isService } = state;
+  const options = { existing: before?.spec, defaults, isService, enforceRole: state.enforcesRole(definition.id) };
   const spec = isNativeDocument(definition.json)
     ? (readNativeDocument(definition.json, options) as AppSpec | SpecErrors)
     : readOlderFormat(definition.json, options);

@@ -84,7 +84,7 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
   const volumes = planVolumes(isForEarlierScheduler ? forEarlierScheduler(whole) : whole, state, isForEarlierScheduler);
   const { document } = volumes;
   const running = new Map(Object.values(current?.services ?? {}).map((one) => [one.spec.id, one]));
-  const planner = new Planner(withDefinitions(state, running));
+  const planner = new Planner({ ...withDefinitions(state, running), isService: !isForEarlierScheduler });
   planner.fail(prefixWarningPaths(at, [...errors, ...volumes.errors, ...validateSecrets(document)]));
   const portsByName = new Map<string, ImagePorts | undefined>();
   for (const [name, service] of Object.entries(document.services)) {

@@ -18,6 +18,8 @@ export interface PlanState {
   enforcesRole(id: string): boolean;
   readonly defaults: ReadAppOptions['defaults'];
   readonly nowMs: number;
+  /** True if the apps are the services of a release, which may gain and drop volumes while they run. */
+  readonly isService?: boolean | undefined;
 }
 
 interface Planned extends Pick<PlanResponse['changes'][number], 'change' | 'restarts' | 'summary' | 'warnings'> {

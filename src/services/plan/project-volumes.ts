@@ -1,5 +1,6 @@
 /** Matches the volumes of a project document with the data that exists. No release hides data behind a new, empty volume. Pure. */
 import { mapValues } from '../../base/map-values.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { ProjectChangeResponse } from '../api/changes.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
 import type { PersistentVolume } from '../spec/common-spec.js';
@@ -16,6 +17,8 @@ export interface ExistingVolume {
   readonly size: number;
   /** The service whose instances have it. Undefined for a shared volume. */
   readonly service?: string | undefined;
+  /** The host name of an agent that has it. */
+  readonly host?: string | undefined;
   readonly type?: PersistentVolume['type'] | undefined;
 }
 
@@ -55,7 +58,7 @@ export function planVolumes(
       const isReplaced = !isPerInstance && shared === undefined && !mounts.some((one) => one.name === atPath?.name);
       const hidden = ofOther ?? (isReplaced ? atPath : undefined);
       if (hidden !== undefined)
-        errors.push({ at: ['services', service, ...at], why: hidesData(project, name, hidden) });
+        errors.push({ at: ['services', service, ...at], why: hidesData(project, name, hidden, existing) });
       else if (sharesNone && keys.per_instance !== true && (kind === 'job' || service !== users[0]?.service))
         errors.push({ at: ['services', service, ...at], why: NO_SHARED_VOLUMES });
     }
@@ -83,15 +86,23 @@ function instanceVolumesOf(current: ProjectSpec | undefined): readonly OwnVolume
   });
 }
 
-function hidesData(project: ProjectDocument, volume: string, { name, service }: ExistingVolume): string {
+/** The commands leave the original in place. An import creates a shared volume only under the name of the one that it replaces. */
+function hidesData(
+  project: ProjectDocument,
+  volume: string,
+  hidden: ExistingVolume,
+  all: readonly OwnVolume[],
+): string {
+  const { name, service } = hidden;
   const app = `${project.name}/${service}`;
-  const steps = [
-    `app stop ${app}`,
-    `volume export ${app} data.tar.gz`,
-    `app delete ${app}`,
-    'project deploy --no-start',
-    `volume import ${project.name}:${volume} data.tar.gz`,
-    `project start ${project.name}`,
-  ];
-  return `this mount would be empty, because the volume "${name}" belongs to the instances of ${app}. Move its data to a shared volume: ${steps.map((step) => `mesoctl ${step}`).join(' && ')}`;
+  const cause = `this mount would be empty, because the volume "${name}" belongs to the instances of ${app}`;
+  if (name !== volume)
+    return `${cause}. To keep its data, name the project's volume "${name}". To start empty, deploy without this mount first`;
+  const own = all.filter((one) => one.name === name && one.service === service);
+  // Commands take a relative name for the end of an app's id first.
+  const target = `${all.some((one) => one.service === project.name) ? '/' : ''}${project.name}:${name}`;
+  const agent = own.find(({ host }) => host)?.host ?? 'AGENT';
+  const stop = own.some(({ paths }) => paths) ? `${sh`mesoctl app scale ${app} 0`} && ` : '';
+  const move = sh`mesoctl volume export ${`${app}:${name}`} | mesoctl volume import ${target} --agent ${agent}`;
+  return `${cause}. Move its data to a shared volume, and deploy again without "per_instance": ${stop}${move}`;
 }

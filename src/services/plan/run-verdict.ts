@@ -27,6 +27,7 @@ const OUTCOMES: Readonly<Partial<Record<Run['state'], readonly [VerdictCode, str
 const CODES_OF_WAITS: Readonly<Partial<Record<QueuedRun['reason']['type'], VerdictCode>>> = {
   parent: 'awaiting-dependency',
   secret: 'secret-unavailable',
+  volume: 'volume-unavailable',
   limit: 'over-quota',
 };
 

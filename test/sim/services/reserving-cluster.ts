@@ -135,7 +135,7 @@ export class ReservingCluster extends FakeCluster {
     if (this.scheduler === undefined || this.#isSuppressed || !this.roles.includes(ROLE)) return;
     const offers = [...this.agents.values()].flatMap(({ attributes, id: agentId, standing }): mesos.Offer[] => {
       if (standing !== 'registered' || [...this.#offered.values()].some((out) => out.agentId === agentId)) return [];
-      const free = this.#freeOn(agentId);
+      const free = this.#availableOn(agentId);
       const filter = this.#filters.get(agentId);
       const isRefused = filter !== undefined && filter.until > this.unixMs && filter.resources.contains(free);
       if (free.isEmpty || isRefused) return [];
@@ -198,6 +198,16 @@ export class ReservingCluster extends FakeCluster {
     return Resources.sum(here.map(([, total]) => total.reserved()));
   }
 
+  /** Shared volumes can be offered and mounted while tasks use them. */
+  #availableOn(agentId: string): Resources {
+    const shared = Resources.of(
+      this.speculativeTotal(agentId)
+        .toWire()
+        .filter((one) => one.shared),
+    );
+    return Resources.sum([this.#freeOn(agentId).subtract(shared), shared]);
+  }
+
   #freeOn(agentId: string): Resources {
     const live = [...this.tasks.values()].filter((task) => task.agentId === agentId && !isTerminal(task.state));
     const used = Resources.sum(live.map(({ id }) => assertPresent(this.#used.get(id), id)));
@@ -242,7 +252,10 @@ export class ReservingCluster extends FakeCluster {
       Resources.of(resources).unallocated();
     const taskIds = tasks.map(({ task_id }) => task_id.value);
     for (const id of taskIds) this.launches.set(id, (this.launches.get(id) ?? 0) + 1);
-    if (agentId === undefined || !this.#freeOn(agentId).contains(Resources.sum([...tasks, executor].map(neededBy)))) {
+    if (
+      agentId === undefined ||
+      !this.#availableOn(agentId).contains(Resources.sum([...tasks, executor].map(neededBy)))
+    ) {
       const state = agentId === undefined ? 'TASK_DROPPED' : 'TASK_ERROR';
       for (const { agent_id, task_id } of tasks)
         this.scheduler?.status({ task_id, agent_id, state, source: 'SOURCE_MASTER' });

@@ -5,10 +5,10 @@
 import { Resources } from '../../../src/offers/resources/resources.js';
 import { appIdFromInstanceId, parseTaskId } from '../../../src/services/api/records/instance-id.js';
 import { type Instance, liveTaskIds } from '../../../src/services/api/records/instances.js';
-import type { Reservation } from '../../../src/services/api/records/reservations.js';
+import { outlivesApp, type Reservation } from '../../../src/services/api/records/reservations.js';
 import type { ServicesChange, ServicesEffect, StoredRecord } from '../../../src/services/core/protocol/protocol.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
+import { isResidentApp, persistentVolumesOf, volumeKindOf } from '../../../src/services/spec/app-traits.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import { Violation } from './chaos.js';
@@ -18,27 +18,37 @@ import type { ServicesSimulationOptions } from './services-simulation.js';
 
 const AMOUNTS = ['cpus', 'mem', 'disk', 'ports'] as const;
 
-export class VolumeRules {
-  readonly world: ResidentSimulation;
+export class VolumeRules<World extends ResidentSimulation = ResidentSimulation> {
+  readonly world: World;
   /** The instances and single volumes whose data a user has asked to delete. */
   readonly #doomed = new Set<string>();
   /** Instances whose record was lost, as after a snapshot restore. */
   readonly #forgotten = new Set<string>();
   /** For each reservation that was created for an import, whether the import has finished. */
   readonly #imports = new Map<string, boolean>();
+  /** The apps that a user has deleted one by one. */
+  readonly #deletedApps = new Set<string>();
   /** Every definition that a user has submitted. */
   readonly #requested: AppSpec[] = [];
 
-  constructor(options: ServicesSimulationOptions) {
-    this.world = new ResidentSimulation({ ...options, onEffect: (effect) => this.#check(effect) });
+  constructor(
+    options: ServicesSimulationOptions,
+    createWorld = (all: ServicesSimulationOptions) => new ResidentSimulation(all) as World,
+  ) {
+    this.world = createWorld({ ...options, onEffect: (effect) => this.#check(effect) });
   }
 
-  ask(change: ServicesChange): void {
+  ask(change: ServicesChange): number {
+    if (change.type === 'project' && change.action === 'deploy')
+      for (const { kind, spec } of Object.values(change.spec.services)) if (kind === 'app') this.#requested.push(spec);
+    if (change.type === 'project' && change.action === 'delete' && change.deletesVolumes)
+      for (const { instanceId } of this.world.core.view.allReservations()) this.#doomed.add(instanceId);
     if (change.type === 'kill' && change.wipe) for (const id of change.instances) this.#doomed.add(id);
     if (change.type === 'delete-orphan') for (const id of change.volumeIds ?? [change.instanceId]) this.#doomed.add(id);
+    if (change.type === 'apps') for (const { id, spec } of change.apps) if (spec === null) this.#deletedApps.add(id);
     if (change.type === 'finish-import') this.#imports.set(change.instanceId, true);
     if (change.type === 'apps') this.#requested.push(...change.apps.flatMap(({ spec }) => spec ?? []));
-    this.world.ask(change);
+    return this.world.ask(change);
   }
 
   /** Requests the deletion of every orphan. */
@@ -85,6 +95,7 @@ export class VolumeRules {
     if (
       record.kind === 'reservation' &&
       record.reservation.incarnation === 0 &&
+      (record.reservation.size === undefined || record.reservation.isImporting === true) &&
       !this.#imports.has(record.reservation.instanceId)
     )
       this.#imports.set(record.reservation.instanceId, false);
@@ -100,8 +111,10 @@ export class VolumeRules {
     unreserve,
   }: mesos.Offer_Operation): void {
     if (type === 'SHRINK_VOLUME') throw new Violation('a volume is shrunk');
-    for (const id of volumeIdsIn(destroy?.volumes)) this.#checkDestroy(id);
-    for (const id of volumeIdsIn(create?.volumes)) this.#checkCreate(id);
+    for (const id of volumeIdsIn(destroy?.volumes?.filter(isOwn))) this.#checkDestroy(id);
+    for (const id of volumeIdsIn(create?.volumes?.filter(isOwn))) this.#checkCreate(id);
+    for (const volume of destroy?.volumes?.filter(isShared) ?? []) this.#checkSharedDestroy(volume);
+    for (const volume of create?.volumes?.filter(isShared) ?? []) this.#checkSharedCreate(ownerOf(volume));
     if (grow_volume !== undefined) this.#checkGrowth(grow_volume);
     if (unreserve !== undefined) this.#checkUnreserve(unreserve.resources ?? []);
     for (const task of launch?.task_infos ?? []) this.#checkLaunch([task], []);
@@ -109,21 +122,59 @@ export class VolumeRules {
   }
 
   #checkLaunch(tasks: readonly mesos.TaskInfo[], ofExecutor: readonly mesos.Resource[]): void {
-    const resources = [...ofExecutor, ...tasks.flatMap((task) => task.resources ?? [])];
+    const all = [...ofExecutor, ...tasks.flatMap((task) => task.resources ?? [])];
+    const resources = all.filter(isOwn);
     for (const { value: taskId } of tasks.map(({ task_id }) => task_id)) {
       if (this.world.cluster.launches.has(taskId)) throw new Violation(`${taskId} is launched twice`);
-      const id = parseTaskId(taskId)?.instanceId ?? '';
+      for (const volume of all.filter(isShared)) this.#checkSharedMount(taskId, ownerOf(volume));
+      const id = parseTaskId(taskId)?.instanceId;
+      if (id === undefined) continue;
       if (this.#imports.get(id) === false) throw new Violation(`${taskId} starts on half-imported data`);
       const spec = this.#specOf(id, this.world.core.view.instancesOf(appIdFromInstanceId(id)).get(id)?.configId);
       if (
         spec === undefined ||
         missingVolumeMb(spec, resources) > 0 ||
+        all.filter(isShared).length !== (spec.sharedVolumes?.length ?? 0) ||
         volumeIdsIn(resources).some((one) => instanceOf(one) !== id)
       )
         throw new Violation(`${taskId} starts without its volumes at their full size`);
       if (AMOUNTS.some((name) => amountIn(resources, name) !== amountOf(spec, name)))
         throw new Violation(`${taskId} starts with other resources than its definition has`);
+      this.#checkOneKind(taskId, spec);
     }
+  }
+
+  /** A task without a volume must not write elsewhere while another of its app already uses the volume, or the reverse. */
+  #checkOneKind(taskId: string, spec: AppSpec): void {
+    for (const { configId, id, phase } of this.world.core.view.instancesOf(spec.id).values())
+      if (phase !== 'waiting' && volumeKindOf(this.#specOf(id, configId) ?? spec) !== volumeKindOf(spec))
+        throw new Violation(`${taskId} starts before ${id} has stopped`);
+  }
+
+  #checkSharedMount(taskId: string, copy: string): void {
+    const finished = [...this.#imports].filter(([id, isDone]) => isDone && isSameVolume(id, copy));
+    const isLatest = finished.length === 0 ? !this.#imports.has(copy) : finished.at(-1)?.[0] === copy;
+    if (!isLatest || this.#recordOf(copy)?.state !== 'created')
+      throw new Violation(`${taskId} starts on ${copy}, which does not have the current data`);
+  }
+
+  #checkSharedDestroy(volume: mesos.Resource): void {
+    const copy = ownerOf(volume);
+    if (!this.#doomed.has(copy) || this.#recordOf(copy)?.state !== 'released')
+      throw new Violation(`${copy} is destroyed without a stored request`);
+    const { tasks, users } = this.world.cluster;
+    if (users.get(volume.disk?.persistence?.id ?? '')?.some((id) => !isTerminal(tasks.get(id)?.state ?? 'TASK_GONE')))
+      throw new Violation(`${copy} is destroyed while a task uses it`);
+  }
+
+  /** The disks of gone agents count, because a set must wait for them. */
+  #checkSharedCreate(copy: string): void {
+    if (this.#recordOf(copy) === undefined) throw new Violation(`${copy} is created before it is stored`);
+    const others = [...this.world.cluster.totals.values()].flatMap((total) =>
+      total.toWire().filter(isShared).map(ownerOf),
+    );
+    if (!this.#imports.has(copy) && others.some((id) => isSameVolume(id, copy) && !this.#doomed.has(id)))
+      throw new Violation(`${copy} is created empty, although its data exists`);
   }
 
   /** An update may stop a task only if the agent has confirmed everything that its replacement needs. */
@@ -133,6 +184,8 @@ export class VolumeRules {
     if (phase !== 'stopping' || !isRetired || stored?.kind !== 'instance' || stored.instance.phase !== 'running')
       return;
     if (app === undefined || app.isDeleting || configId === app.lastConfigChangeAt) return;
+    if (volumeKindOf(this.#specOf(id, configId) ?? app.spec) !== volumeKindOf(app.spec) || !isResidentApp(app.spec))
+      return;
     const inUse = view.reservationsOf(appId).filter(({ instanceId }) => this.#recordOf(instanceId)?.isSpare !== true);
     const isSpare = view.reservationsOf(appId).some((one) => one.instanceId === id && one.isSpare);
     if (isSpare || Math.max(inUse.length, view.instancesOf(appId).size) > app.spec.instances) return;
@@ -165,7 +218,9 @@ export class VolumeRules {
       throw new Violation(`${ownerOf(volume)} grows to ${size} MB without a request`);
   }
 
+  /** Releases delete apps too, but never their data. */
   #doom(appId: string): void {
+    if (appId.startsWith('/shop/') && !this.#deletedApps.has(appId)) return;
     for (const id of this.world.cluster.reserved().toWire().map(ownerOf))
       if (appIdFromInstanceId(id) === appId && !this.#forgotten.has(id)) this.#doomed.add(id);
   }
@@ -188,7 +243,7 @@ export class VolumeRules {
   #checkCreate(volumeId: string): void {
     const id = instanceOf(volumeId);
     if (this.#recordOf(id) === undefined) throw new Violation(`${volumeId} is created before it is stored`);
-    const existing = new Set(volumeIdsIn(this.world.cluster.reserved().toWire()).map(instanceOf));
+    const existing = new Set(volumeIdsIn(this.world.cluster.reserved().toWire().filter(isOwn)).map(instanceOf));
     if (existing.has(id) || this.#imports.has(id)) return;
     const others = [...existing].filter(
       (other) =>
@@ -206,7 +261,8 @@ export class VolumeRules {
     const running = [...cluster.tasks.values()].filter(({ state }) => !isTerminal(state)).map(({ id }) => id);
     const orphans = core.view.orphans().flatMap(({ instanceId, isPartial }) => (isPartial ? [] : instanceId));
     if (orphans.some((id) => !this.#forgotten.has(id))) throw new Violation(`leaked reservations among ${orphans}`);
-    const kept = [...orphans];
+    const appless = core.view.allReservations().filter((one) => outlivesApp(one) && one.state === 'created');
+    const kept = [...orphans, ...appless.map(({ instanceId }) => instanceId)];
     const wanted: string[] = [];
     for (const { isDeleting, spec } of core.view.apps.values()) {
       const instances = [...core.view.instancesOf(spec.id).values()];
@@ -224,7 +280,8 @@ export class VolumeRules {
     const reserved = cluster.reserved().toWire();
     expectSame('tasks', running, wanted);
     expectSame('reservations', [...new Set(reserved.map(ownerOf))], kept);
-    expectSame('volumes', [...new Set(volumeIdsIn(reserved).map(instanceOf))], kept);
+    const withData = kept.filter((id) => this.#recordOf(id)?.place.volumes?.length !== 0);
+    expectSame('volumes', [...new Set(reserved.filter(({ disk }) => disk?.persistence).map(ownerOf))], withData);
     if (core.view.deployments.size > 0) throw new Violation('a deployment never ends');
   }
 
@@ -266,6 +323,18 @@ export class VolumeRules {
 function instanceOf(volumeId: string): string {
   const [app, , uuid] = volumeId.split('#');
   return `${app}.instance-${uuid}`;
+}
+
+function isShared({ shared }: mesos.Resource): boolean {
+  return shared !== undefined;
+}
+
+function isOwn(resource: mesos.Resource): boolean {
+  return !isShared(resource);
+}
+
+function isSameVolume(copy: string, other: string): boolean {
+  return appIdFromInstanceId(copy) === appIdFromInstanceId(other);
 }
 
 function ownerOf(resource: mesos.Resource | undefined): string {

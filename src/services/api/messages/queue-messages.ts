@@ -61,7 +61,8 @@ export function describeWaitReason({ needs, reason, role, since }: QueuedRun): s
     case 'backoff':
       return `retries at ${formatTimeAfter(reason.until, since)}`;
     case 'secret':
-      return `waits for a secret: ${reason.message}`;
+    case 'volume':
+      return `waits for a ${reason.type}: ${reason.message}`;
     case 'replacing':
       return 'waits until the run that it replaces has stopped';
     case 'behind':

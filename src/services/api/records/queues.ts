@@ -74,7 +74,7 @@ export type RunHold =
   /** The account's arrays and gangs have their share of the cluster's member records (member-limit.ts). */
   | { readonly type: 'task-limit' }
   | { readonly type: 'backoff'; readonly until: number }
-  | { readonly type: 'secret'; readonly message: string }
+  | { readonly type: 'secret' | 'volume'; readonly message: string }
   /** The runs that this one replaces are still stopping. */
   | { readonly type: 'replacing' };
 

@@ -11,6 +11,7 @@ import type { ClusterCapacity, OffersByRole } from '../../placement/capacity.js'
 import type { PlacedTask, PlacementDemand, RoleClaim } from '../../placement/placement.js';
 import type { ResourceProfile } from '../../placement/resource-profile.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import type { RunSpec } from '../../spec/job-spec.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
 import type { JobChange, JobChangeResult, JobEvent, JobRecord, JobRecordId, JobsView } from './job-protocol.js';
 import type { KillRequest, ServicesEffect, ServicesEvent, TaskToReconcile } from './protocol.js';
@@ -24,6 +25,8 @@ export interface JobSchedulerContext {
   readonly restoredAt: number | undefined;
   readonly launchTimeoutMs: number;
   readonly secrets: SecretCatalogView;
+  /** Returns why a task could not mount its shared volumes now, as a clause. */
+  findVolumeObstacle(run: RunSpec): string | undefined;
   readonly capacity: ClusterCapacity;
   readonly claims: ClaimsView;
   /** Requests the masters' list of secrets. Until it arrives, every secret is unavailable. */
@@ -65,6 +68,8 @@ export interface JobSchedulerHooks {
   notAccepted(event: Extract<ServicesEvent, { readonly kind: 'not-accepted' }>, host: JobSchedulerContext): void;
   /** Re-evaluates the waiting runs after the list of secrets has changed. */
   secretsChanged(host: JobSchedulerContext): void;
+  /** Re-evaluates the waiting runs after a shared volume has changed. */
+  volumesChanged(host: JobSchedulerContext): void;
   /** Records the placement of job tasks. Their ACCEPT is sent after these records are stored. */
   placed(tasks: readonly PlacedTask[], host: JobSchedulerContext): void;
   /** Returns the tasks to reconcile after a SUBSCRIBE. */

@@ -249,13 +249,6 @@ export class ServicesState implements ServicesView {
     return { volume, otherCopy, shortage };
   }
 
-  /** Returns the size in MB of a volume of an instance's reservation, 0 if that is unknown, or undefined without that volume. */
-  volumeSizeIn(reservation: Reservation, name: string): number | undefined {
-    const { place, releasedVolumes, volumes = place.volumes } = this.#statusOf(reservation);
-    const volume = volumes?.find(({ containerPath }) => containerPath === name && !releasedVolumes?.includes(name));
-    return volume && ('size' in volume ? Number(volume.size) : 0);
-  }
-
   #statusOf(reservation: Reservation): ReservationStatus {
     const entry = this.inventory.of(reservation);
     const agent = this.agents.get(reservation.place.agentId);

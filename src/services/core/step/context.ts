@@ -15,6 +15,7 @@ import { ClusterCapacity, type measureOffers } from '../../placement/capacity.js
 import type { PlacementInput, PlacementResult } from '../../placement/placement.js';
 import { DEFAULT_STABILITY_PERIOD_MS } from '../../plan/failure-streak.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import type { RunSpec } from '../../spec/job-spec.js';
 import type { TakenPorts } from '../../spec/network/service-ports.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { findOtherOwner } from '../model/releases.js';
@@ -101,6 +102,7 @@ export interface ReservationHandler {
   readonly resizer: ResizeHandler;
   connected(context: ServicesContext): void;
   invalidateDemand(): void;
+  findRunObstacle(context: ServicesContext, run: RunSpec): string | undefined;
   run(context: ServicesContext): void;
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): readonly mesos.Offer[];
   agentsChanged(context: ServicesContext, event: Extract<ServicesEvent, { readonly kind: 'agents' }>): void;
@@ -291,6 +293,7 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
     },
     launchTimeoutMs: context.launchTimeoutMs,
     secrets: context.state.secrets,
+    findVolumeObstacle: (run) => context.volumes.findRunObstacle(context, run),
     watchSecrets: () => context.watchSecrets(),
     findOtherOwner: (id, role) => findOtherOwner(context.state, id, role),
     put(record) {

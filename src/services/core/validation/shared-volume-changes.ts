@@ -5,7 +5,7 @@ import { sh } from '../../../base/text/shell-word.js';
 import { uuidOf } from '../../api/records/instance-id.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { hasDockerSemantics, hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
+import { hasDockerSemantics, hasPersistentVolumes } from '../../spec/app-traits.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import { MAX_PROJECT_VOLUMES, type ProjectSpec, projectNameOf } from '../../spec/project-spec.js';
 import { findHiddenMount, sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
@@ -49,10 +49,10 @@ export function* findReleaseConflicts(state: ServicesState, spec: ProjectSpec): 
     yield findHostUserConflict([...volumes.keys()].join(' and '), [...apps, ...jobs]);
     yield findAgentConflict(state, [...volumes.keys()], apps);
   }
-  const own = stored.filter(
-    (one) => one.role === spec.role && one.size === undefined && hasCurrentData(one) && one.state !== 'lost',
-  );
-  for (const name of Object.keys(spec.volumes)) yield findStrandedData(state, spec, name, own);
+  // The planner refuses such a file. This is the rollback or start of a release from before the volume's data was moved.
+  for (const [name, { perInstance }] of Object.entries(spec.volumes))
+    if (perInstance !== undefined && state.reservations.currentCopyOf(`${spec.name}:${name}`)?.role === spec.role)
+      yield `its data has moved to the shared volume ${spec.name}:${name}, which this release does not mount: deploy the project's file`;
 }
 
 /** A size may return to what the project had, as long as the volume has not grown beyond it. */
@@ -94,38 +94,10 @@ function findAgentConflict(state: ServicesState, volumes: readonly string[], app
   const other = others.find(({ place }) => place.agentId !== first?.place.agentId);
   if (first === undefined || other === undefined) return undefined;
   const name = referenceTo(other);
-  return `${referenceTo(first)} is on ${first.place.host} and ${name} is on ${other.place.host}, but services connect them, so they need one agent. Stop their services, and move one: ${moveCommand(name, name, first.place.host)}`;
-}
-
-/** Refuses to start a service on an empty volume while the data of that name is in a volume of another kind or service. */
-function findStrandedData(state: ServicesState, spec: ProjectSpec, name: string, own: readonly Reservation[]) {
-  const volume = `${spec.name}:${name}`;
-  const copy = state.reservations.currentCopyOf(volume);
-  const holders = own.filter((one) => state.volumeSizeIn(one, name) !== undefined);
-  const isShared = spec.volumes[name]?.perInstance === undefined;
-  const users = Object.values(spec.services).flatMap(({ kind, spec: app }) =>
-    kind === 'app' && persistentVolumesOf(app).some(({ containerPath }) => containerPath === name) ? app.id : [],
-  );
-  const hasEmptyUser = users.some((id) => !holders.some(({ appId }) => appId === id));
-  if (copy !== undefined && holders.length === 0 && hasEmptyUser)
-    return `${volume} is a shared volume, and "per_instance" would start its services on empty ones: remove that key, or choose another name`;
-  const source = holders.find(({ appId }) => !users.includes(appId));
-  if (source === undefined || (isShared ? copy !== undefined : !hasEmptyUser)) return undefined;
-  const app = source.appId.slice(1);
-  // Commands take a relative name for the end of an app's id first.
-  const target = [...state.apps.keys()].some((id) => id.endsWith(`/${spec.name}`)) ? `/${volume}` : volume;
-  const commands = [
-    ...(state.instancesOf(source.appId).size > 0 ? [sh`mesoctl app scale ${app} 0`] : []),
-    moveCommand(`${referenceTo(source)}:${name}`, target, source.place.host),
-  ];
-  const next = isShared ? 'deploy again' : 'deploy without "per_instance"';
-  return `the data of the volume "${name}" belongs to an instance of ${app}, so the release would start on an empty volume. Move it into a shared volume, and ${next}: ${commands.join(' && ')}`;
+  const command = sh`mesoctl volume export ${name} | mesoctl volume import ${name} --agent ${first.place.host}`;
+  return `${referenceTo(first)} is on ${first.place.host} and ${name} is on ${other.place.host}, but services connect them, so they need one agent. Stop their services, and move one: ${command}`;
 }
 
 function referenceTo({ appId, instanceId }: Reservation): string {
   return projectNameOf(appId) === undefined ? appId.slice(1) : `${appId.slice(1)}/${uuidOf(instanceId).slice(0, 8)}`;
-}
-
-function moveCommand(from: string, to: string, host: string): string {
-  return sh`mesoctl volume export ${from} | mesoctl volume import ${to} --agent ${host}`;
 }

@@ -18,11 +18,15 @@ import {
   isVolume,
   reservedResourcesByInstance,
 } from '../../placement/reserved-resources.js';
+import { findMountObstacle } from '../../plan/shared-volume-obstacle.js';
+import type { RunSpec } from '../../spec/job-spec.js';
+import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { requeueInstance } from '../instances/instances.js';
 import type { ServicesEvent } from '../protocol/protocol.js';
 import { holdsData, isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import type { ReservationHandler, ServicesContext } from '../step/context.js';
+import { findMountConflict } from '../validation/shared-volume-changes.js';
 import { ReservationResizer } from './reservation-resizer.js';
 import { deleteReservationRecord, isVolumeMounted, putReservation, requestNewOffers } from './reservations.js';
 import { AGENT_RETURN_MS, reviewRestoredReservations } from './restored-reservations.js';
@@ -68,6 +72,12 @@ export class ReservationReconciler implements ReservationHandler {
   /** Marks the set of roles that need offers as outdated. */
   invalidateDemand(): void {
     this.#isDemandStale = true;
+  }
+
+  /** A single job may be changed outside of a release, so each run is checked. */
+  findRunObstacle({ state }: ServicesContext, run: RunSpec): string | undefined {
+    const volumes = sharedVolumesOf(run).map((volume) => state.sharedVolumeOf(volume));
+    return findMountConflict(state, run) ?? findMountObstacle(volumes)?.cause;
   }
 
   /** Updates the roles that need offers. Called once per step, before placement. */

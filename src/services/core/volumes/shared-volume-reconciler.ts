@@ -50,12 +50,20 @@ export class SharedVolumeReconciler {
       const obstacle = agentBlockingReason(agent, context.now.unixMs);
       seen.set(volume, [instanceId, place.agentId, reservation.state, isMountable, obstacle, size].join());
     }
+    // Which runs may mount a volume depends on the release.
+    for (const [name, project] of state.projects)
+      if (volumeSetsOf(declaredSpecOf(project)).length > 0)
+        seen.set(`${name}:`, `${project[0].number} ${project[0].endedAt}`);
     state.mountableVolumes = mountable;
     this.#notify(context, seen);
+    const before = this.#pending;
     this.#pending = [...state.projects.values()]
       .map(declaredSpecOf)
       .flatMap((spec) => volumeSetsOf(spec).map((set) => ({ role: spec.role, set })))
       .filter(({ set }) => missingVolumesOf(context, set).length > 0 || smallVolumesOf(context, set).length > 0);
+    // The volumes of a first release precede its apps, and the framework gets offers only for the roles that it counts.
+    for (const { role } of this.#pending) state.countRole(role, 1);
+    for (const { role } of before) state.countRole(role, -1);
     for (const volume of state.volumeShortages.keys())
       if (!this.#pending.some(({ set }) => set.volumes.has(volume))) state.volumeShortages.delete(volume);
     return this.#pending.map(({ role }) => role);
@@ -66,6 +74,7 @@ export class SharedVolumeReconciler {
     this.#seen = seen;
     const changed = new Set([...seen.keys(), ...before.keys()].filter((one) => seen.get(one) !== before.get(one)));
     if (changed.size === 0) return;
+    context.options.jobs?.volumesChanged(context.jobsHost);
     context.offerManager.reconsiderOffers();
     for (const volume of changed) context.projectChanged(splitSharedVolume(volume).project);
     for (const { spec } of context.state.apps.values())

@@ -36,7 +36,10 @@ const PARTIAL_UPDATE_FIELDS: ReadonlySet<string> = new Set([
 
 export function readPod(
   json: unknown,
-  options: Pick<ReadAppOptions, 'defaults' | 'existing' | 'enforceRole' | 'onWarnings' | 'reportedInstancesOf'> = {},
+  options: Pick<
+    ReadAppOptions,
+    'defaults' | 'existing' | 'enforceRole' | 'isService' | 'onWarnings' | 'reportedInstancesOf'
+  > = {},
 ): AppSpec | SpecErrors {
   const { existing, enforceRole = false } = options;
   const defaults = effectiveDefaults(options.defaults, existing);
@@ -67,7 +70,7 @@ export function readPod(
   const errors = [
     ...validateRequestedCount(requestedCountOf(pod), options),
     ...validatePod(pod, spec, roles),
-    ...(existing ? validateResidentPodChange(spec, existing) : []),
+    ...(existing ? validateResidentPodChange(spec, existing, options.isService) : []),
   ];
   if (errors.length > 0) return new SpecErrors('rule', errors);
   options.onWarnings?.([...unknownKeyWarnings(json, pod), ...podWarnings(pod, spec)]);

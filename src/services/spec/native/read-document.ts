@@ -31,6 +31,7 @@ export interface ReadDocumentOptions {
   readonly defaults?: CallerDefaults | undefined;
   /** True if the app's top-level group enforces its name as the role. */
   readonly enforceRole?: boolean | undefined;
+  readonly isService?: boolean | undefined;
   /** The current time. Without it, a schedule that is never due again is accepted. */
   readonly nowMs?: number | undefined;
   readonly onWarnings?: OnWarnings | undefined;
@@ -85,7 +86,7 @@ function readAppRequest(request: Json, { defaults, enforceRole, onWarnings, ...o
   const count = existing && buildInstanceCountRequest(instances ?? instanceCountOf(existing), existing);
   const spec = readAppOrPod(
     { ...request, ...count },
-    { existing, isPartial: false, defaults, enforceRole, onWarnings },
+    { existing, isPartial: false, isService: options.isService, defaults, enforceRole, onWarnings },
   );
   return isSpecErrors(spec) ? spec : keepServicePorts(spec, existing);
 }

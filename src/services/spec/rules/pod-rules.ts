@@ -62,8 +62,8 @@ export function validatePod(pod: PodJson, app: AppSpec, roles: readonly string[]
 }
 
 /** Validates an update of a pod with persistent volumes. A pod has `role` and `volumes` at its top level. */
-export function validateResidentPodChange(app: AppSpec, before: AppSpec): readonly FieldError[] {
-  return validateResidentChange(app, before).map(({ at, why }) => ({ at: at.slice(-1), why }));
+export function validateResidentPodChange(app: AppSpec, before: AppSpec, isService = false): readonly FieldError[] {
+  return validateResidentChange(app, before, isService).map(({ at, why }) => ({ at: at.slice(-1), why }));
 }
 
 /** Maps errors in the app's `container.volumes`, which has only persistent volumes, to the pod's `volumes`. */

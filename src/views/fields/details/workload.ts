@@ -12,7 +12,8 @@ import {
 } from '../../../services/api/definitions.js';
 import { codeSpan, type DetailSection, type FieldEntry, linkSpan, tableSection } from './details.js';
 
-type Workload = SpecWithSecrets & Pick<AppSpec, 'constraints' | 'cpus' | 'gpus' | 'mem' | 'role' | 'scope'>;
+type Workload = SpecWithSecrets &
+  Pick<AppSpec, 'constraints' | 'cpus' | 'gpus' | 'mem' | 'role' | 'scope' | 'sharedVolumes'>;
 
 export function workloadResourcesText({ cpus, gpus, mem }: Workload): string {
   return `${formatScalar(cpus)} cpus, ${formatMegabytes(mem)} memory${gpus > 0 ? `, ${formatCountWithNoun(gpus, 'gpu')}` : ''}`;
@@ -68,7 +69,12 @@ export function mountSection(spec: Workload): DetailSection {
     sourceOf(volume),
     'mode' in volume ? volume.mode : 'RO',
   ]);
-  return tableSection('Mounts', ['Path', 'Source', 'Mode'], rows);
+  const shared = (spec.sharedVolumes ?? []).map(({ containerPath, mode, volume }) => [
+    codeSpan(containerPath),
+    `shared volume ${volume}`,
+    mode,
+  ]);
+  return tableSection('Mounts', ['Path', 'Source', 'Mode'], [...shared, ...rows]);
 }
 
 /** Returns the shell command, or the quoted arguments. It is empty if an image runs its default command. */

@@ -43,20 +43,22 @@ export function unmountedVolumeWarnings(before: AppSpec, after: AppSpec): readon
 }
 
 export function volumeSection({ reservations = [] }: AppReport): DetailSection {
-  const rows = reservations.map((reservation) => {
-    const { obstacle, place, reason, resize } = reservation;
-    const note =
-      reason ??
-      (reservation.isOutdated && 'the outdated copy of a move') ??
-      describeRestoreWait(reservation) ??
-      (resize && describeResize(reservation, resize)) ??
-      (obstacle === undefined ? '' : `the agent ${describeAgentObstacle(obstacle, reservation.full)}`);
-    return [
-      shortInstanceId(reservation),
-      volumeState(reservation),
-      linkSpan('agents', place.agentId, place.host),
-      note,
-    ];
-  });
+  const rows = reservations
+    .filter(({ place }) => place.volumes?.length !== 0)
+    .map((reservation) => {
+      const { obstacle, place, reason, resize } = reservation;
+      const note =
+        reason ??
+        (reservation.isOutdated && 'the outdated copy of a move') ??
+        describeRestoreWait(reservation) ??
+        (resize && describeResize(reservation, resize)) ??
+        (obstacle === undefined ? '' : `the agent ${describeAgentObstacle(obstacle, reservation.full)}`);
+      return [
+        shortInstanceId(reservation),
+        volumeState(reservation),
+        linkSpan('agents', place.agentId, place.host),
+        note,
+      ];
+    });
   return tableSection('Volumes', ['Instance', 'State', 'Agent', 'Note'], rows);
 }

@@ -79,7 +79,10 @@ export class ProjectSimulation extends ResidentSimulation {
 
   constructor(options: ServicesSimulationOptions = {}) {
     const pulls: ProjectSimulation['pulls'] = [];
-    const onEffect = (effect: ServicesEffect) => void (effect.kind === 'pull-image' && pulls.push(effect));
+    const onEffect = (effect: ServicesEffect) => {
+      if (effect.kind === 'pull-image') pulls.push(effect);
+      options.onEffect?.(effect);
+    };
     super({ ...options, onEffect, jobs: () => new JobScheduler({ random: seededRandom(1), nextDue }) });
     this.pulls = pulls;
     this.addAgent('a1');
