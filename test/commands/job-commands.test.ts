@@ -23,7 +23,7 @@ beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'mesoctl-jobs-'));
   // Under a root master, jobs run as the user `nobody`, which needs access to this directory.
   chmodSync(directory, 0o755);
-  const agent = { args: ['--max-log-size', '64KB', '--max-log-files', '1'] };
+  const agent = { args: ['--max-log-size', '64KB', '--max-log-files', '1', '--docker-registry', directory] };
   cluster = await startCluster({ agents: 1, agent, master: { args: ['--services'] } });
   env = { MESOCTL_MASTER: cluster.master.address, TZ: 'UTC' };
   api = await waitForScheduler(cluster.master);

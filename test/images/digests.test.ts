@@ -166,6 +166,7 @@ describe.each(['mesos', 'docker'])('with the containerizer %s', (containerizer) 
     if (!usesEngine) await addAgent('rack:b');
     await succeed('app', 'deploy', file({ where: { rack: usesEngine ? 'a' : 'b' } }));
     await expectRelease('one');
+    expect(await engine?.client.findImage(`${image}@${digests[0]}`)).toEqual(engine && expect.anything());
     await succeed('app', 'deploy', '--pull', file({ where: { rack: usesEngine ? 'a' : 'b' } }));
     await expectRelease('two');
   });
@@ -193,7 +194,6 @@ describe.each(['mesos', 'docker'])('with the containerizer %s', (containerizer) 
     expect(filesContaining(join(cluster.scratchDir), AUTH)).toEqual([]);
   });
 
-  // Docker Engine records no tag for an image that it has pulled by its digest.
   if (!usesEngine)
     step('takes the cached digest for a new app with the registry down, but not for another role', async () => {
       const output = await succeed('app', 'deploy', file({ name: 'copy', where: { rack: 'a' } }));

@@ -25,7 +25,7 @@ beforeAll(async () => {
   mkdirSync(join(folder, 'drivers'));
   cluster = await SecuredCluster.start({
     masterArgs: ['--services', '--services-port', '0'],
-    agentArgs: ['--volume-driver-dirs', join(folder, 'drivers')],
+    agentArgs: ['--volume-driver-dirs', join(folder, 'drivers'), '--docker-registry', folder],
   });
   services = { ...cluster.master, port: Number(new URL(await waitForServicesApi(cluster.master)).port) };
   writeFileSync(join(folder, 'ca'), cluster.authorities.join('\n'));

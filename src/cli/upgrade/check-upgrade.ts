@@ -7,14 +7,13 @@ import { isVersion } from '../../base/release.js';
 import { pause } from '../../base/system/pause.js';
 import { readProductVersion } from '../../base/system/product-version.js';
 import { formatElapsedMs } from '../../base/text/format.js';
-import { DEFINITION_FEATURE_LEVEL } from '../../services/api/definition-rules.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
 import { Progress } from '../output/progress.js';
 import { type ClusterReleases, masterVersions } from './cluster-releases.js';
 import { evaluateUpgrade } from './evaluate-upgrade.js';
-import { storageFormatsForVersion } from './formats.js';
+import { featureLevelOfVersion } from './formats.js';
 import { fetchClusterReleases, fetchUsedFeatures, findMasterOrAgent, type ReleasesClient } from './read-releases.js';
 import { formatUpgradeReport, type UpgradeReport, upgradeReportToJson } from './upgrade-report.js';
 
@@ -70,12 +69,12 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
 
 /** Returns whether the features of apps and jobs could rule out a downgrade that the registry format allows. */
 function dependsOnDefinitions({ cluster, evaluation }: UpgradeReport, own: string): boolean {
-  const lacksFeatures = (version: string) =>
-    (storageFormatsForVersion(version, own)?.registry ?? DEFINITION_FEATURE_LEVEL) < DEFINITION_FEATURE_LEVEL;
+  const newest = Math.max(...masterVersions(cluster).map((version) => featureLevelOfVersion(version, own)));
   return (
     cluster.registry?.contents.includes('STORE') === true &&
-    !masterVersions(cluster).every(lacksFeatures) &&
-    evaluation.rollback.masters.some(({ isPossible, to }) => isPossible === true && lacksFeatures(to))
+    evaluation.rollback.masters.some(
+      ({ isPossible, to }) => isPossible === true && featureLevelOfVersion(to, own) < newest,
+    )
   );
 }
 

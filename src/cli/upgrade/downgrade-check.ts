@@ -4,7 +4,7 @@
  */
 import { FIRST_RELEASE, isBuildOf } from '../../base/release.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
-import { DEFINITION_FEATURE_LEVEL } from '../../services/api/definition-rules.js';
+import { DEFINITION_FEATURE_LEVEL, featureLevelOf } from '../../services/api/definition-rules.js';
 import type { UsedFeaturesReport } from '../../services/api/reports.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import {
@@ -15,7 +15,7 @@ import {
   totalAgentCount,
   uniqueVersionsNewestFirst,
 } from './cluster-releases.js';
-import { EARLIER_RELEASES, isDowngrade, storageFormatsForVersion } from './formats.js';
+import { EARLIER_RELEASES, featureLevelOfVersion, isDowngrade, storageFormatsForVersion } from './formats.js';
 
 export interface DowngradeCheck {
   readonly to: string;
@@ -93,11 +93,11 @@ function checkMasterDowngrade(
     const reason = `the registry has format ${registry.format}${contents && ` (${contents})`}, ${to} reads up to ${reads}`;
     return { to, isPossible: false, isPermanent: false, reason };
   }
-  // A release's newest registry format equals its feature level.
-  const definitions = reads < DEFINITION_FEATURE_LEVEL ? cluster.definitions : undefined;
+  const level = featureLevelOfVersion(to, own);
+  const definitions = Number.isFinite(level) ? cluster.definitions : undefined;
   if (definitions === 'unknown' && registry?.contents.includes('STORE') === true)
     return unknown(to, 'no services scheduler reports which features the apps and jobs use');
-  const reasons = typeof definitions === 'object' ? [...describeUnsupportedUses(definitions, to)] : [];
+  const reasons = typeof definitions === 'object' ? [...describeUnsupportedUses(definitions, to, level)] : [];
   if (reasons.length > 0) return { to, isPossible: false, isPermanent: false, reason: reasons.join('; ') };
   const writes = storageFormatsForVersion(target, own)?.registry;
   if (writes !== undefined && writes <= reads) return { to, isPossible: true, isPermanent: true, reason: SAME_FORMAT };
@@ -106,13 +106,16 @@ function checkMasterDowngrade(
 }
 
 function* describeUnsupportedUses(
-  { examples, features, volumeStates }: UsedFeaturesReport,
+  { examples, features: used, volumeStates }: UsedFeaturesReport,
   to: string,
+  level: number,
 ): Iterable<string> {
-  const ids = examples.join(', ');
+  const features = used.filter((name) => featureLevelOf([name]) > level);
+  // An example may use only a feature that the release supports.
+  const ids = features.length === used.length ? examples.join(', ') : '';
   if (features.length > 0)
     yield `stored versions of apps or jobs${ids && ` (${ids})`} use ${features.join(' and ')}, which ${to} does not support`;
-  if (volumeStates === undefined) return;
+  if (volumeStates === undefined || level >= DEFINITION_FEATURE_LEVEL) return;
   const risks = volumeStates.map((state) => `${state === 'orphaned' ? 'destroy' : 'start tasks on'} ${state} volumes`);
   yield `${to} could ${risks.join(' and ')}: find them with "mesoctl volume list", and delete them or finish their import`;
 }

@@ -189,6 +189,13 @@ describe('the downgrade check', () => {
       expect.stringMatching(/^agents to 0.1.0: no, /),
     ]);
   });
+
+  it('refuses a downgrade to the previous release only for the features that it lacks', () => {
+    const definitions = { features: ['routes', 'shared volumes'], examples: ['/web'] };
+    expect(rollbackLines(cluster([NEW], [], { registry: RAISED, definitions }))[0]).toBe(
+      `masters to ${PREVIOUS}: no, stored versions of apps or jobs use shared volumes, which ${PREVIOUS} does not support`,
+    );
+  });
 });
 
 describe('the report', () => {

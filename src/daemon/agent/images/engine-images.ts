@@ -89,7 +89,10 @@ export class DockerEngineImages {
     }
   }
 
-  /** Describes the cached image that the roles may use. One without a digest in its repository was built or loaded locally. */
+  /**
+   * Describes the cached image that the roles may use. One without a digest in its repository was built or loaded locally.
+   * The result has no digest, because with containerd's store Docker gives one to local images too.
+   */
   async findCached({ name, roles }: ImageLookupRequest, signal: AbortSignal): Promise<ImageSummary | undefined> {
     const { engine } = this.#options;
     const image = await engine.findImage(name, signal);
@@ -99,8 +102,7 @@ export class DockerEngineImages {
     const exposedPorts = readExposedPorts(fieldsOf(fieldsOf(image.Config).ExposedPorts));
     // Docker abbreviates the repositories, so it has to compare them itself.
     for (const digest of (image.RepoDigests ?? []).flatMap((one) => one.split('@').slice(1)))
-      if ((await engine.findImage(`${repositoryOf(name)}@${digest}`, signal))?.Id === image.Id)
-        return { digest, exposedPorts };
+      if ((await engine.findImage(`${repositoryOf(name)}@${digest}`, signal))?.Id === image.Id) return { exposedPorts };
     return { exposedPorts, isLocal: true };
   }
 

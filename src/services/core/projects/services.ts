@@ -81,7 +81,7 @@ export function changeOf(
   if (service?.kind === 'job' || !id.startsWith('/')) {
     const change: JobChange =
       service?.kind === 'job'
-        ? { type: 'put-job', spec: service.spec, imageDigests: service.imageDigests }
+        ? { type: 'put-job', spec: service.spec, imageDigests: service.imageDigests ?? {} }
         : { type: 'delete-job', jobId: id, stopsRuns: true };
     return { apps: [], jobs: [{ change, basedOn: jobs.jobs.get(id)?.version ?? null }] };
   }
@@ -90,7 +90,7 @@ export function changeOf(
     id,
     spec: service?.spec ?? null,
     basedOn,
-    imageDigests: service?.imageDigests,
+    imageDigests: service?.imageDigests ?? {},
     keepsVolumes: true,
     ...options,
   };

@@ -62,7 +62,11 @@ const names = z.union([nonEmptyText, z.array(nonEmptyText).min(1)]);
 const image = fields({
   name: nonEmptyText.describe('The reference.'),
   pull_secret: key(nonEmptyText, "The secret that holds the registry's credentials."),
-  pull: key(z.enum(['missing', 'always']), 'With `always`, an agent checks the registry at each launch.', 'missing'),
+  pull: key(
+    z.enum(['missing', 'always']),
+    'With `always`, each deployment resolves the tag again. A job outside a project does so at each run.',
+    'missing',
+  ),
 });
 
 const volume = fields({

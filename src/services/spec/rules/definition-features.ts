@@ -34,7 +34,7 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
   { name: 'files', isUsedBy: hasFiles, isUsedByJob: hasFiles },
   { name: 'shared volumes', level: 6, isUsedBy: hasSharedVolumes, isUsedByJob: hasSharedVolumes },
   { name: 'routes', isUsedBy: ({ routes }) => routes !== undefined },
-  { name: 'restart', isUsedBy: ({ restart }) => restart !== undefined },
+  { name: 'restart', level: 6, isUsedBy: ({ restart }) => restart !== undefined },
   { name: 'scope', isUsedBy: hasScope, isUsedByJob: hasScope },
   { name: 'cap_add or cap_drop', isUsedBy: changesCapabilities, isUsedByJob: changesCapabilities },
   { name: 'hosts, dns, sysctls, tmpfs or read_only', level: 6, isUsedBy: hasNewSettings, isUsedByJob: hasNewSettings },

@@ -55,6 +55,17 @@ it('queries the masters only for a change that starts to use a feature', async (
   expect((await ask('POST', '/v2/pods', { ...POD, files })).status).toBe(503);
 });
 
+it.each([
+  [5, 'master m2 runs an earlier release'],
+  [undefined, 'release of master m2 is unknown'],
+])('refuses a feature of level 6 with a master of level %s, although level 5 is in use', async (level, message) => {
+  const { ask, listMasters } = await start(5);
+  expect((await ask('POST', '/v2/apps', { ...WEB, files })).status).toBe(201);
+  listMasters.mockResolvedValue(mastersWith(level));
+  const documents = [{ kind: 'app', name: 'seed', cmd: 'seed', restart: 'never' }];
+  expect((await ask('POST', '/mesoctl/v2/apply', { documents })).text).toContain(message);
+});
+
 it('lets a master of an unknown release block only the first use', async () => {
   const { ask, listMasters } = await start(undefined);
   expect((await ask('POST', '/v2/apps', { ...WEB, files })).text).toContain('release of master m2 is unknown');
