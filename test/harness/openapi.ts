@@ -48,7 +48,7 @@ function findProblem(method: string, pathname: string, { headers, status, text }
   loaded ??= load();
   const { ajv, description } = loaded;
   const { components, paths } = description;
-  const path = Object.keys(paths).find((one) => new RegExp(`^${one.replace(/\{\w+\}$/, '.+')}$`).test(pathname));
+  const path = Object.keys(paths).find((one) => new RegExp(`^${one.replaceAll(/\{\w+\}/g, '.+')}$`).test(pathname));
   const operation = paths[path ?? '']?.[method.toLowerCase()];
   // A request for an operation that does not exist gets an error in the common format.
   const listed =

@@ -36,7 +36,7 @@ export interface Probe {
   readonly name: string;
   readonly request: (target: Target) => ProbeRequest;
   /** The objects that the test must recreate after the request succeeds. */
-  readonly damages?: 'apps' | 'task' | 'job' | 'framework' | 'orphan' | undefined;
+  readonly damages?: 'apps' | 'task' | 'job' | 'framework' | 'orphan' | 'project' | undefined;
 }
 
 type Payloads = (target: Target) => Readonly<Record<string, object | undefined>>;
@@ -417,6 +417,10 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['POST /mesoctl/v2/apply', documents],
   ['POST /mesoctl/v2/actions', ({ ids }) => ({ kind: 'app', name: ids.APP, action: 'restart', force: true })],
   ['POST /mesoctl/v2/runs', ({ ids }) => ({ job: ids.JOB })],
+  ['GET /mesoctl/v2/projects', 'PROJECT'],
+  ['GET /mesoctl/v2/projects/PROJECT'],
+  ['GET /mesoctl/v2/releases/PROJECT'],
+  ['GET /mesoctl/v2/releases/PROJECT/1'],
   ['GET /mesoctl/v2/apps', 'APP'],
   ['GET /mesoctl/v2/apps/APP'],
   ['GET /mesoctl/v2/jobs', 'JOB'],
@@ -427,6 +431,7 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['GET /mesoctl/v2/volumes/ORPHAN'],
   ['GET /mesoctl/v2/logs/RUNNING_TASK', 'LOG'],
   ['GET /mesoctl/v2/events', 'APP'],
+  ['DELETE /mesoctl/v2/projects/PROJECT'],
   ['DELETE /mesoctl/v2/apps/APP'],
   ['DELETE /mesoctl/v2/jobs/JOB'],
   ['DELETE /mesoctl/v2/volumes/ORPHAN'],
@@ -457,7 +462,7 @@ export function probesOfServices(): Probe[] {
       server: 'services',
       name,
       damages: isChange
-        ? ((['job', 'orphan'] as const).find((kind) => template.toLowerCase().includes(kind)) ?? 'apps')
+        ? ((['job', 'orphan', 'project'] as const).find((kind) => template.toLowerCase().includes(kind)) ?? 'apps')
         : undefined,
       request: (target) => ({
         method,

@@ -29,7 +29,7 @@ const ACCOUNTS = [
 const CALLERS = ['anonymous', ...ACCOUNTS.map(({ name }) => name)];
 /** These responses refuse a caller with another status than 401 or 403. */
 const REFUSALS =
-  /(App|Pod|Group|Job) '.*' does not exist|"message":"(app|job|run|volume) \S+ not found|has no orphaned reservation|Job not found|Group \S+ has no version|DeploymentPlan|not found in tasks queue|Not authorized to register|does not match principal/;
+  /(App|Pod|Group|Job) '.*' does not exist|"message":"(project|app|job|run|volume) \S+ not found|has no orphaned reservation|Job not found|Group \S+ has no version|DeploymentPlan|not found in tasks queue|Not authorized to register|does not match principal/;
 /** Matches the response to a malformed probe. An existing quota is no fault of the probe, although its error has the same prefix. */
 const BROKEN_PROBE =
   /Failed to (validate(?!.*already has a quota)|parse|convert)|Invalid JSON|Object is not valid|No endpoint at|The input stream ended/;
@@ -111,6 +111,16 @@ const RESTORE: Readonly<Record<NonNullable<Probe['damages']>, (role: string) => 
   async job(role) {
     await prepare('services', 'PUT', `/mesoctl/v1/jobs/job-${role}`, DEFINITIONS.job(role));
     return { ids: { RUN: (await prepare('services', 'POST', `/mesoctl/v1/jobs/job-${role}/runs`, {})).id } };
+  },
+  async project(role) {
+    const project = {
+      kind: 'project',
+      name: `project-${role}`,
+      role,
+      services: { app: { cmd: 'true', instances: 0 } },
+    };
+    await prepare('services', 'POST', '/mesoctl/v2/apply', { documents: [project] });
+    return { ids: { PROJECT: project.name } };
   },
   async orphan(role) {
     const { agentId, frameworkId } = targetOf(role);
@@ -194,7 +204,7 @@ beforeAll(async () => {
     const ids = { APP: `${role}/app`, POD: `${role}/pod`, GROUP: role, JOB: `job-${role}`, TASK: 'none.instance-0' };
     const unknownYet = { taskId: '', containerId: '', spareFrameworkId: '' };
     targets.set(role, { ...unknownYet, role, agentId, member, frameworkId, ids: { ...ids, RUNNING: running.id } });
-    for (const what of ['apps', 'task', 'job', 'framework', 'orphan'] as const) await restore(role, what);
+    for (const what of ['apps', 'task', 'job', 'framework', 'orphan', 'project'] as const) await restore(role, what);
   }
   await prepare('master', 'POST', '/api/mesoctl/v1', {
     type: 'STORE_WRITE',

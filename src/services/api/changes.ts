@@ -131,7 +131,7 @@ const projectChangeSchema = z
           })
           .meta({ id: 'ServiceChange', description: 'What a release does with one service.' }),
       )
-      .describe('The services of the document.'),
+      .describe('The services of the document. Only a plan lists their `files`.'),
     migrations: serviceNames.describe('The jobs that the release runs.'),
     volumes: z
       .array(

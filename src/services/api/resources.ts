@@ -213,9 +213,9 @@ export const volumePage = pageOf(volumeResource, 'Volume');
 const event = z
   .object({
     time: time('When the scheduler noticed the change.'),
-    kind: z.enum(['app', 'job', 'run']).describe('Pods count as apps.'),
-    name: text('The name of the app or job, or the id of the run.'),
-    version: text('The version of the app or job.').optional(),
+    kind: z.enum(['project', 'app', 'job', 'run']).describe('Pods count as apps.'),
+    name: text('The name of the project, app or job, or the id of the run.'),
+    version: text("The version of the app or job, or the number of the project's latest release.").optional(),
     deleted: z.boolean().describe('Whether the object has been deleted. The event then has no verdict.'),
     verdict: verdict.optional(),
   })
@@ -232,7 +232,10 @@ export const eventPage = z
 export const infoResource = z
   .object({
     release: text('The release of the active scheduler, such as `0.3.0`.'),
-    features: listOf(z.string(), 'The names of the features that the scheduler supports.'),
+    features: listOf(
+      z.string(),
+      'The names of the supported features. `releases` means that projects can be deployed.',
+    ),
   })
   .meta({ id: 'Info', description: 'What the cluster supports.' });
 
@@ -259,7 +262,7 @@ export const appQuery = fields({
   version: text('Returns the verdict of the change that created this version, even after a rollback.').optional(),
   wait: waitForVerdict,
 });
-export const jobQuery = fields({ wait: waitForVerdict });
+export const waitQuery = fields({ wait: waitForVerdict });
 export const runQuery = fields({
   after: z
     .string()
@@ -272,6 +275,7 @@ export const runQuery = fields({
 export const eventQuery = fields({
   after: text('The `cursor` of the previous response. Without it, the events start with the oldest.').optional(),
   limit,
+  project: text('Selects the events of one project and of its apps, jobs and runs.').optional(),
   wait: waitUntil('there is an event'),
 });
 export const logQuery = fields({

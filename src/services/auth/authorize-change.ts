@@ -1,5 +1,5 @@
 /**
- * Authorizes a change to apps or jobs just before it is submitted to the core. Every route's changes pass through here,
+ * Authorizes a change to apps, jobs or a project just before it is submitted to the core. Every route's changes pass through here,
  * so no route can skip a check. Authorization covers both the definitions that a change replaces and those that it
  * creates or restores. Pure.
  */
@@ -12,7 +12,10 @@ import type { Deployment } from '../core/model/records.js';
 import type { ServicesView } from '../core/model/view.js';
 import { jobIdInChange } from '../core/protocol/job-change.js';
 import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
-import type { AppChange, GroupChange, ServicesChange } from '../core/protocol/protocol.js';
+import type { ProjectChange } from '../core/protocol/project-protocol.js';
+import type { AppChange, DefinitionChange, GroupChange, ServicesChange } from '../core/protocol/protocol.js';
+import { targetSpecOf, workloadOf } from '../core/read/project-definitions.js';
+import { currentServicesOf, deployedServiceOf, findProject } from '../core/read/projects.js';
 import { isRolloutHalted } from '../core/rollouts/rollouts.js';
 import { isReservationRetained } from '../core/state/reservation-index.js';
 import { findImportableVolume } from '../core/state/volume-sets.js';
@@ -21,7 +24,7 @@ import { isDeepEqual } from '../spec/configuration.js';
 import type { RolesByGroupId } from './group-roles.js';
 import { canViewGroup, findGroupRoles, HIDDEN_MEMBERS_MESSAGE } from './group-roles.js';
 import type { Permissions } from './permissions.js';
-import { forbiddenIdMessage } from './permissions.js';
+import { forbiddenIdMessage, ownerOfRelease } from './permissions.js';
 
 type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 /** Authorization check results. Each is a denial reason, or undefined if the check passed. */
@@ -31,9 +34,26 @@ type Checks = Iterable<string | undefined>;
 export function authorizeAppChanges(
   permissions: Permissions,
   view: ServicesView,
-  change: ServicesChange,
+  change: DefinitionChange,
 ): string | undefined {
-  for (const reason of new AppChecks(permissions, view).of(change)) if (reason !== undefined) return reason;
+  return firstDenialOf(new AppChecks(permissions, view).of(change));
+}
+
+/**
+ * A release changes services long after its request, so it is authorized for all that it may do. This covers the project
+ * and what exists in it. The definitions that it stores are authorized like other apps and jobs (`toDefinitionChange`).
+ */
+export function authorizeProjectChange(
+  permissions: Permissions,
+  view: ServicesView,
+  jobs: JobsView,
+  change: ProjectChange,
+): string | undefined {
+  return firstDenialOf(new AppChecks(permissions, view).ofProject(jobs, change));
+}
+
+function firstDenialOf(checks: Checks): string | undefined {
+  for (const reason of checks) if (reason !== undefined) return reason;
   return undefined;
 }
 
@@ -53,11 +73,10 @@ export function authorizeJobChange(permissions: Permissions, jobs: JobsView, cha
 }
 
 /** Returns the ids of the apps that the change names. */
-export function appIdsInChange(view: ServicesView, change: ServicesChange): readonly string[] {
+export function appIdsInChange(view: ServicesView, change: DefinitionChange): readonly string[] {
   if (change.type === 'apps') return change.apps.map(({ id }) => id);
   if (change.type === 'delete-orphan') return [appIdFromInstanceId(change.instanceId)];
   if (change.type === 'evacuate') return [];
-  if (change.type === 'project') return [];
   if (change.type === 'kill') return [...new Set(change.instances.map(appIdFromInstanceId))];
   return change.type === 'cancel' ? (view.deployments.get(change.deploymentId)?.affectedApps ?? []) : [change.appId];
 }
@@ -70,7 +89,7 @@ class AppChecks {
     private readonly view: ServicesView,
   ) {}
 
-  *of(change: ServicesChange): Checks {
+  *of(change: DefinitionChange): Checks {
     const ids = appIdsInChange(this.view, change);
     // A request for a group also changes apps that it does not name, and their ids must not appear in a refusal.
     const ifHidden = change.type === 'apps' && change.groups !== undefined ? HIDDEN_MEMBERS_MESSAGE : undefined;
@@ -79,7 +98,36 @@ class AppChecks {
     yield* this.#effectsOf(change, ids);
   }
 
-  #effectsOf(change: ServicesChange, ids: readonly string[]): Checks {
+  *ofProject(jobs: JobsView, change: ProjectChange): Checks {
+    const { permissions, view } = this;
+    const { name } = change;
+    const project = findProject(view, jobs, name);
+    if (project !== undefined && !permissions.maySeeOwner(ownerOfRelease(project[0]))) yield forbiddenIdMessage(name);
+    const target = targetSpecOf(view, jobs, change);
+    for (const spec of [project?.[0].plan.spec, target]) yield spec && permissions.whyNotUseRole(spec.role);
+    if (project === undefined) yield this.#addToGroup(`/${name}/service`, `the project ${name}`);
+    if (target !== undefined && Object.keys(target.volumes).length > 0)
+      yield permissions.whyNotCreateVolumes(target.role);
+    const members = project === undefined ? [] : currentServicesOf(view, jobs, project).map(({ service }) => service);
+    const ids = new Set([...members, ...Object.values(target?.services ?? {})].map(({ spec }) => spec.id));
+    const existing = [...ids].flatMap((id) => deployedServiceOf(view, jobs, id) ?? []);
+    for (const service of existing) {
+      const workload = workloadOf(service);
+      yield permissions.maySee(workload) ? permissions.whyNotStop(workload) : forbiddenIdMessage(service.spec.id);
+    }
+    // Even without `force`, a release cancels the deployments that are in its way.
+    yield* this.#cancelLocks(ids);
+    if (change.action === 'delete') {
+      yield change.deletesVolumes ? project && permissions.whyNotDestroyVolumes(project[0].plan.spec.role) : undefined;
+      return;
+    }
+    // A failure restores what exists now, or what the latest release would have restored.
+    const inherited = project?.[0].state === 'succeeded' ? [] : Object.values(project?.[0].plan.before ?? {});
+    for (const service of [...members, ...existing, ...inherited])
+      if (service !== null) yield permissions.whyNotRun(workloadOf(service));
+  }
+
+  #effectsOf(change: DefinitionChange, ids: readonly string[]): Checks {
     const { permissions, view } = this;
     switch (change.type) {
       case 'apps':
@@ -111,8 +159,6 @@ class AppChecks {
       }
       case 'evacuate':
         return [permissions.whyNotDrainAgents()];
-      case 'project':
-        return ['projects are not supported'];
       case 'reset-delay':
         return [];
       case 'rollout': {
@@ -182,13 +228,13 @@ class AppChecks {
    * Authorizes creating an app or group. Its nearest existing ancestor group must have no role, or a role that the
    * caller may use.
    */
-  #addToGroup(id: string): string | undefined {
+  #addToGroup(id: string, subject = id): string | undefined {
     if (this.permissions.mayUseAllRoles) return undefined;
     for (let group = parentGroupId(id); group !== '/'; group = parentGroupId(group)) {
       const roles = this.#rolesOf(group);
       if (roles === undefined) continue;
       const isOpen = roles.length === 0 || roles.some((role) => this.permissions.mayUseRole(role));
-      return isOpen ? undefined : `Cannot create ${id}: the group ${forbiddenIdMessage(group)}`;
+      return isOpen ? undefined : `Cannot create ${subject}: the group ${forbiddenIdMessage(group)}`;
     }
     return undefined;
   }

@@ -1,6 +1,6 @@
 /**
  * Computes a group's roles: those of its descendant apps, those of the role-bound accounts that created it or a
- * subgroup, and its own name if it enforces that role. Pure.
+ * subgroup, that of the project with its name, and its own name if it enforces that role. Pure.
  */
 
 import type { Group } from '../core/model/records.js';
@@ -17,7 +17,7 @@ export type RolesByGroupId = ReadonlyMap<string, ReadonlySet<string>>;
 export const HIDDEN_MEMBERS_MESSAGE =
   'Cannot change the group: the group or one of its members belongs to a role that you may not use. Change your own apps separately';
 
-export function findGroupRoles({ apps, groups }: ServicesView): RolesByGroupId {
+export function findGroupRoles({ apps, groups, projects }: ServicesView): RolesByGroupId {
   const found = new Map<string, Set<string>>();
   const addUpwards = (group: string, roles: readonly string[]) => {
     for (let id = group; id !== '/'; id = parentGroupId(id)) {
@@ -28,6 +28,7 @@ export function findGroupRoles({ apps, groups }: ServicesView): RolesByGroupId {
   };
   for (const { spec } of apps.values()) addUpwards(parentGroupId(spec.id), [spec.role]);
   for (const { enforceRole, id, roles = [] } of groups.values()) addUpwards(id, enforceRole ? [id.slice(1)] : roles);
+  for (const [name, [{ plan }]] of projects) addUpwards(`/${name}`, [plan.spec.role]);
   return found;
 }
 

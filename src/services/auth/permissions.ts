@@ -10,6 +10,8 @@ import type { Action } from '../../security/rules/actions.js';
 import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { matchesRolePattern } from '../../security/rules/matching.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
+import type { Release } from '../api/records/projects.js';
+import { workloadOf } from '../core/read/project-definitions.js';
 import type { CallerDefaults } from '../spec/account-defaults.js';
 import { hasDockerSemantics, isResidentApp } from '../spec/app-traits.js';
 import type { SharedVolumeMount } from '../spec/common-spec.js';
@@ -33,6 +35,12 @@ export function ownerOf(workload: Workload): WorkloadOwner {
   const { hostUser, pod, role, user } = workload;
   const common = hasDockerSemantics(workload) ? hostUser : user;
   return { role, users: pod?.containers.map((container) => container.user || common) ?? [common] };
+}
+
+/** Seeing a release takes the permission to see each of its services. */
+export function ownerOfRelease({ plan: { spec } }: Release): WorkloadOwner {
+  const users = Object.values(spec.services).flatMap((service) => ownerOf(workloadOf(service)).users);
+  return { role: spec.role, users: [...new Set(users)] };
 }
 
 /**
@@ -128,16 +136,19 @@ export class Permissions {
     return this.#may('register_frameworks', { value: role });
   }
 
+  whyNotUseRole(role: string): string | undefined {
+    if (this.mayUseRole(role)) return undefined;
+    const fix = `. Set --role, or "role" in the definition, to one of: ${this.caller.roles?.join(', ')}`;
+    return `${this.#name} may not use role ${role}${this.#hint('register_frameworks', role) || fix}`;
+  }
+
   /**
    * Authorizes starting the workload's tasks, which requires its role and all of its users. Persistent volumes also
    * require permission to reserve resources.
    */
   whyNotRun(workload: Workload): string | undefined {
     const { container, pod, role } = workload;
-    if (!this.mayUseRole(role)) {
-      const fix = `. Set --role, or "role" in the definition, to one of: ${this.caller.roles?.join(', ')}`;
-      return `${this.#name} may not use role ${role}${this.#hint('register_frameworks', role) || fix}`;
-    }
+    if (!this.mayUseRole(role)) return this.whyNotUseRole(role);
     const setting = hasDockerSemantics(workload) ? '--host-user, or "hostUser"' : '--user, or "user"';
     const userFix = `. Set ${setting} in the definition, to one of: ${this.caller.runAs?.join(', ')}`;
     const whyNotAsUser = this.#whyNotAsUsers(workload, userFix);
@@ -158,10 +169,6 @@ export class Permissions {
     if (engineKeys.length > 0 && !mayUseDockerEngine(workload))
       return `Cannot use ${engineKeys.join(' and ')} with host user ${workload.hostUser}: containers of a Docker engine need "hostUser": "root" and the permission to run tasks as root`;
     return isResidentApp(workload) ? this.whyNotCreateVolumes(role) : undefined;
-  }
-
-  whyNotCreateVolumes(role: string): string | undefined {
-    return this.#whyNot(['reserve_resources', 'create_volumes'], { value: role }, `create volumes in role ${role}`);
   }
 
   /**
@@ -187,6 +194,10 @@ export class Permissions {
       this.#whyNot(['teardown_frameworks'], inRole(role, SERVICES_PRINCIPAL), `stop tasks in role ${role}`) ??
       (this.caller.runAs === undefined ? undefined : this.#whyNotAsUsers(workload))
     );
+  }
+
+  whyNotCreateVolumes(role: string): string | undefined {
+    return this.#whyNot(['reserve_resources', 'create_volumes'], { value: role }, `create volumes in role ${role}`);
   }
 
   whyNotDestroyVolumes(role: string): string | undefined {

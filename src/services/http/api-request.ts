@@ -7,11 +7,17 @@ import { formatCount } from '../../base/text/format.js';
 import type { Exchange } from '../../http/exchange.js';
 import { CHANGE_MESSAGE_HEADER, decodeChangeMessage } from '../api/headers.js';
 import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
-import { appIdsInChange, authorizeAppChanges, authorizeJobChange } from '../auth/authorize-change.js';
+import {
+  appIdsInChange,
+  authorizeAppChanges,
+  authorizeJobChange,
+  authorizeProjectChange,
+} from '../auth/authorize-change.js';
 import type { Permissions } from '../auth/permissions.js';
 import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
 import type { JobChange } from '../core/protocol/job-protocol.js';
 import type { PublishedEvent, ServicesChange } from '../core/protocol/protocol.js';
+import { toDefinitionChange } from '../core/read/project-definitions.js';
 import type { ActiveScheduler, OnAccepted } from '../shell/services.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { measureDefinition, measureJson } from '../spec/rules/definition-size.js';
@@ -99,15 +105,29 @@ export class ApiRequest {
    * Authorizes a change, and returns an error reply if it is denied. Records the affected ids for the audit log either
    * way.
    */
-  authorize(change: ServicesChange): ErrorReply | undefined {
-    const { view } = this.services;
+  authorize(requested: ServicesChange): ErrorReply | undefined {
+    const { permissions, services } = this;
+    const { view } = services;
+    if (requested.type === 'project') {
+      const refusal = this.#decide(
+        [requested.name],
+        authorizeProjectChange(permissions, view, services.jobs, requested),
+      );
+      if (refusal !== undefined) return refusal;
+    }
+    const change = toDefinitionChange(view, services.jobs, requested);
     const definitions = change.type === 'apps' ? change.apps : [];
     this.#subjects = definitions.flatMap(({ id, spec }) => spec ?? view.apps.get(id)?.spec ?? []);
     const ids = appIdsInChange(view, change);
     const groups = change.type === 'apps' ? (change.groups ?? []) : [];
     const jobs = change.type === 'apps' ? (change.jobs ?? []).map((one) => one.change) : [];
-    const named = [...ids, ...groups.map(({ id }) => id), ...new Set(jobs.map(jobIdInChange))];
-    return this.#decide(named, authorizeAppChanges(this.permissions, view, change)) ?? this.#authorizeJobs(jobs);
+    const named = [
+      ...(requested.type === 'project' ? [requested.name] : []),
+      ...ids,
+      ...groups.map(({ id }) => id),
+      ...new Set(jobs.map(jobIdInChange)),
+    ];
+    return this.#decide(named, authorizeAppChanges(permissions, view, change)) ?? this.#authorizeJobs(jobs);
   }
 
   authorizeJob(change: JobChange): ErrorReply | undefined {

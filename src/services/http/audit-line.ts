@@ -2,7 +2,7 @@
 import type { AuditLine } from '../../http/audit/auditor.js';
 import type { Exchange } from '../../http/exchange.js';
 
-const FLAGS = ['dryRun', 'force', 'scale', 'stopCurrentJobRuns', 'wipe'];
+const FLAGS = ['dryRun', 'force', 'scale', 'stopCurrentJobRuns', 'volumes', 'wipe'];
 const MAX_CHARS = 400;
 const MAX_IDS = 20;
 

@@ -7,6 +7,7 @@ import { MesoError } from '../../base/error.js';
 import { LOCKED_MESSAGE } from '../core/changes/changes.js';
 import type { ServicesView } from '../core/model/view.js';
 import type { AppChangeResult, ServicesChange } from '../core/protocol/protocol.js';
+import { toDefinitionChange } from '../core/read/project-definitions.js';
 import type { ApiRequest } from './api-request.js';
 import { withoutHiddenJobs } from './authorize-parents.js';
 import { appChangeWarnings, jobChangeWarnings } from './change-warnings.js';
@@ -30,9 +31,10 @@ export async function change(
     const planned = planning instanceof Promise ? await planning : planning;
     if (isErrorReply(planned)) return planned;
     const { permissions, services } = request;
-    const jobs = planned.type === 'apps' ? (planned.jobs ?? []).map((one) => one.change) : [];
+    const defined = toDefinitionChange(services.view, services.jobs, planned);
+    const jobs = defined.type === 'apps' ? (defined.jobs ?? []).map((one) => one.change) : [];
     const warnings = [
-      ...appChangeWarnings(planned, services.view, permissions),
+      ...appChangeWarnings(defined, services.view, permissions),
       ...jobChangeWarnings(jobs, services.jobs, permissions),
     ];
     const answer = request.authorize(planned) ?? (await submitOnce(request, planned));

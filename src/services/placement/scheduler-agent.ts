@@ -33,6 +33,8 @@ export interface SchedulerAgent {
   readonly lacksSecretSupport?: boolean | undefined;
   /** True for an agent of an earlier release, or without the built-in bridge. */
   readonly lacksScopeSupport?: boolean | undefined;
+  /** True for an agent before 0.3.0, which needs a Docker Engine for the parameters of `wire/container-settings.ts`. */
+  readonly lacksContainerSettings?: boolean | undefined;
   readonly region?: string | undefined;
   readonly zone?: string | undefined;
 }

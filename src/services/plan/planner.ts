@@ -38,7 +38,7 @@ export class Planner {
 
   /** The first half of `add`. Pass each result to `plan`. */
   read(document: object, at: FieldPath): readonly Definition[] {
-    if (measureJson(document).work > MAX_DOCUMENT_WORK) {
+    if (isTooLarge(document)) {
       const why =
         'the document is too large to process at once: send the apps of a group as separate documents, or shorten its lists';
       this.#errors.push([{ at, why }]);
@@ -91,6 +91,10 @@ export class Planner {
     }
     return order.flatMap((id) => this.#jobs.get(id) ?? []);
   }
+}
+
+export function isTooLarge(document: object): boolean {
+  return measureJson(document).work > MAX_DOCUMENT_WORK;
 }
 
 /** Returns the name of an app or job in the native API. */

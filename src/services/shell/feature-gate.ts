@@ -8,6 +8,7 @@ import type * as extension from '../../wire/gen/mesoctl-api.js';
 import type { ServicesView } from '../core/model/view.js';
 import { jobIdInChange } from '../core/protocol/job-change.js';
 import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
+import type { ProjectChange } from '../core/protocol/project-protocol.js';
 import type { AppChange, ServicesChange } from '../core/protocol/protocol.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import {
@@ -15,6 +16,7 @@ import {
   newFeaturesOfApp,
   newFeaturesOfJob,
   newFeaturesOfRun,
+  PROJECTS_FEATURE,
 } from '../spec/rules/definition-features.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 
@@ -46,17 +48,33 @@ export class FeatureGate {
     return change.type === 'apps' ? this.#checkApps(change.apps) : undefined;
   }
 
+  /** Gates a project's first release. The features of its definitions are checked like those of other apps and jobs. */
+  checkProjectChange({ action, name }: ProjectChange): PendingCheck | undefined {
+    return action === 'delete' || this.#options.machine.view.projects.has(name) ? undefined : this.checkReleases(name);
+  }
+
+  async checkReleases(subject: string): PendingCheck {
+    const conflict = await this.#checkMasters(subject, [PROJECTS_FEATURE]);
+    if (conflict !== undefined) return conflict;
+    // The release of an agent that is away may be unknown. A cluster without agents is more likely new than old.
+    const known = [...this.#options.machine.view.agents.values()].filter(({ isAway }) => isAway !== true);
+    if (known.length === 0 || known.some(({ lacksContainerSettings }) => lacksContainerSettings !== true))
+      return undefined;
+    return `${subject} uses ${PROJECTS_FEATURE}, but every agent runs a release before 0.3.0: upgrade one first`;
+  }
+
   /** Returns undefined at once if no app starts to use a feature. An app that already uses one can therefore always be scaled or restarted. */
   #checkApps(changes: readonly AppChange[]): PendingCheck | undefined {
     const [stranded] = changes.flatMap((change) => this.#checkVolumeAgents(change) ?? []);
     if (stranded !== undefined) return Promise.resolve(stranded);
-    for (const { id, spec } of changes) {
+    const uses = changes.flatMap(({ id, spec }) => {
       const before = this.#options.machine.view.apps.get(id)?.spec;
       const used = spec === null ? [] : newFeaturesOfApp(spec, before);
       const added = used.filter((name) => before === undefined || !newFeaturesOfApp(before).includes(name));
-      if (added.length > 0) return this.#checkMasters(id, added);
-    }
-    return undefined;
+      return added.length === 0 ? [] : { id, added, level: featureLevelOf(added) };
+    });
+    const [newest] = uses.sort((a, b) => b.level - a.level);
+    return newest && this.#checkMasters(newest.id, newest.added);
   }
 
   /** `pending` is the definition that the same request gives the job. */
@@ -112,9 +130,11 @@ export class FeatureGate {
     const { jobs, view } = this.#options.machine;
     const isProof = (features: readonly string[]) => features.length > 0 && featureLevelOf(features) >= level;
     return (
+      (view.projects.size > 0 && isProof([PROJECTS_FEATURE])) ||
       [...view.apps.keys()].some((id) =>
         view.versionsOf(id).some(({ spec }, i, all) => isProof(newFeaturesOfApp(spec, all[i + 1]?.spec))),
-      ) || [...jobs.jobs.values()].some(({ spec }) => isProof(newFeaturesOfJob(spec)))
+      ) ||
+      [...jobs.jobs.values()].some(({ spec }) => isProof(newFeaturesOfJob(spec)))
     );
   }
 }

@@ -14,10 +14,11 @@ import type { ServicesView } from '../core/model/view.js';
 import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
 import type { JobChange, JobChangeResult, JobsView } from '../core/protocol/job-protocol.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange, ServicesEvent } from '../core/protocol/protocol.js';
+import { toDefinitionChange } from '../core/read/project-definitions.js';
 import { measureDefinition } from '../spec/rules/definition-size.js';
 import type { SpecWithFiles } from '../spec/secrets/file-map.js';
 import { mapFiles, mapJobFiles } from '../spec/secrets/file-map.js';
-import { costOfChange, costOfJobChange } from '../store/change-cost.js';
+import { costOfChange, costOfJobChange, costOfRelease } from '../store/change-cost.js';
 import { toStoredFile } from '../store/file-contents.js';
 import { createIsOwnedKey } from '../store/owned-keys.js';
 import type { IdempotencyReceipt } from '../store/receipts.js';
@@ -95,10 +96,11 @@ export class RequestDispatcher implements ActiveScheduler {
     this.#options.resolveImage?.(...request) ?? { outcome: 'FOUND' };
 
   async submitChange(
-    change: ServicesChange,
+    requested: ServicesChange,
     by: ChangeAuthorAndMessage,
     onAccepted?: OnAccepted,
   ): Promise<AppChangeResult> {
+    const change = toDefinitionChange(this.view, this.jobs, requested);
     const listed = this.#options.listedRoles();
     for (const { id, spec } of change.type === 'apps' ? change.apps : []) {
       const before = this.view.apps.get(id)?.spec;
@@ -116,6 +118,7 @@ export class RequestDispatcher implements ActiveScheduler {
     const specs = specsInChanges(jobs);
     const { gate } = this.#options;
     const checks = [
+      requested.type === 'project' ? gate?.checkProjectChange(requested) : undefined,
       gate?.checkChange(change),
       ...jobs.map((one) => gate?.checkJobChange(one, specs.get(jobIdInChange(one)))),
     ].filter((check) => check !== undefined);
@@ -127,12 +130,13 @@ export class RequestDispatcher implements ActiveScheduler {
     const jobCosts = jobs.map((one) =>
       costOfJobChange(one, this.jobs, this.#isContentStored, specs.get(jobIdInChange(one))),
     );
-    const cost = costOfChange(change, this.view, this.#isContentStored, jobCosts);
+    const planCost = costOfRelease(requested, this);
+    const cost = costOfChange(change, this.view, this.#isContentStored, [...jobCosts, planCost]);
     return (await this.#submit(
       cost,
       change.boundRoles,
-      (id) => ({ kind: 'request', id, change, by }),
-      onAccepted,
+      (id) => ({ kind: 'request', id, change: requested, by }),
+      change.type === 'apps' && change.isDryRun === true ? undefined : onAccepted,
     )) as AppChangeResult;
   }
 
@@ -156,6 +160,11 @@ export class RequestDispatcher implements ActiveScheduler {
       (id) => ({ kind: 'job-request', id, change }),
       onAccepted,
     )) as JobChangeResult;
+  }
+
+  async supportsReleases(): Promise<boolean> {
+    // A project must not fall back to single apps just because its agents are gone.
+    return this.view.projects.size > 0 || (await this.#options.gate?.checkReleases('a project')) === undefined;
   }
 
   listSecrets(names: readonly string[]): Promise<readonly SecretInfo[]> {

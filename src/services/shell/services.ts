@@ -26,6 +26,8 @@ export interface ActiveScheduler {
   /** Submits a change and returns the core's result. Rejects with a MesoError if the core never received it. */
   submitChange(change: ServicesChange, by: ChangeAuthorAndMessage, onAccepted?: OnAccepted): Promise<AppChangeResult>;
   submitJobChange(change: JobChange, onAccepted?: OnAccepted): Promise<JobChangeResult>;
+  /** Whether the masters and agents allow projects. Rejects with a MesoError if the masters do not respond. */
+  supportsReleases(): Promise<boolean>;
   /** Asks the leading master for the metadata of these secrets, of all roles. The core's copy may lag behind. */
   listSecrets(names: readonly string[]): Promise<readonly SecretInfo[]>;
   /** Asks agents about an image. Each `queue` has its own limit of concurrent calls. Never rejects. */

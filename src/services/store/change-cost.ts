@@ -1,9 +1,10 @@
-/** Estimates how much a request adds to the store. Requests that delete, stop, restart or scale down cost nothing, so a full store admits them. */
+/** Estimates how much a request adds to the store. Requests that delete, stop or scale down, or restart an app, cost nothing, so a full store admits them. */
 
 import type { Job } from '../api/records/jobs.js';
 import type { ServicesView } from '../core/model/view.js';
 import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
 import type { ServicesChange } from '../core/protocol/protocol.js';
+import { targetSpecOf, workloadOf } from '../core/read/project-definitions.js';
 import { OUTCOMES_PER_PAGE } from '../jobs/outcome-pages.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { parseArrayIndexes } from '../spec/array-indexes.js';
@@ -27,6 +28,8 @@ const INSTANCE_BYTES = 100;
 const KEYS_PER_APP = 3;
 /** Store keys of a new job: the job and its history. */
 const KEYS_PER_JOB = 2;
+/** Store keys of a release: its plan and its progress. */
+const KEYS_PER_RELEASE = 2;
 /** Estimated size of a member's outcome in a deflated page. */
 const OUTCOME_BYTES = 16;
 
@@ -34,7 +37,7 @@ export function costOfChange(
   change: ServicesChange,
   view: Pick<ServicesView, 'apps' | 'groups'>,
   isStored: IsContentStored,
-  jobCosts: readonly StoreCost[] = [],
+  others: readonly StoreCost[] = [],
 ): StoreCost {
   if (change.type !== 'apps') return FREE;
   const newGroups = (change.groups ?? []).filter((group) => !('isGone' in group) && !view.groups.has(group.id));
@@ -45,8 +48,19 @@ export function costOfChange(
     ),
     ...change.apps.map(({ id, spec }) => (spec === null ? FREE : costOfApp(spec, view.apps.get(id)?.spec))),
     ...newGroups.map((group) => ({ bytes: sizeOf(group), keys: 1 })),
-    ...jobCosts,
+    ...others,
   ].reduce(add, FREE);
+}
+
+/** Counts the release's own records, whose plan also has the definitions that a failure restores. */
+export function costOfRelease(
+  change: ServicesChange,
+  { jobs, view }: { readonly view: ServicesView; readonly jobs: JobsView },
+): StoreCost {
+  const spec = change.type === 'project' ? targetSpecOf(view, jobs, change) : undefined;
+  if (spec === undefined) return FREE;
+  const services = Object.values(spec.services).map((service) => mapFiles(workloadOf(service), toStoredFile));
+  return { bytes: 2 * sizeOf({ ...spec, services }), keys: KEYS_PER_RELEASE };
 }
 
 /** `pending` is the definition that the same request gives the job. */

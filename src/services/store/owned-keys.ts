@@ -1,13 +1,15 @@
 /** Attributes store keys to roles, for their share of the store. */
 import { isBoundTo } from '../../security/rules/shares.js';
 import type { ServicesView } from '../core/model/view.js';
+import { releaseIdOf } from '../core/projects/store-release.js';
 import type { JobsView } from '../core/protocol/job-protocol.js';
+import { workloadOf } from '../core/read/project-definitions.js';
 import { listFiles, type SpecWithFiles } from '../spec/secrets/file-map.js';
 import { toStoredFile } from './file-contents.js';
 import { deploymentOriginalsPageKey, FILE_CONTENT_PREFIX, instancePageKey, recordStoreKey } from './record-keys.js';
 
 /**
- * Returns a predicate for the keys that hold the apps, groups, jobs and runs of these roles. The archive, receipts and
+ * Returns a predicate for the keys that hold the projects, apps, groups, jobs and runs of these roles. The archive, receipts and
  * the members of arrays have limits of their own, and belong to no role.
  */
 export function createIsOwnedKey(
@@ -38,6 +40,12 @@ export function createIsOwnedKey(
     keys.add(directoryOf(recordStoreKey({ kind: 'run', jobId: id, id: '' })));
     for (const { spec } of [job, ...jobs.runsOf(id)]) addFiles(spec.run);
   }
+  for (const releases of view.projects.values())
+    for (const release of isOwned(releases[0].plan.spec.role) ? releases : []) {
+      const id = releaseIdOf(release);
+      keys.add(recordStoreKey({ kind: 'release', id })).add(recordStoreKey({ kind: 'release-plan', id }));
+      for (const service of Object.values(release.plan.spec.services)) addFiles(workloadOf(service));
+    }
   return (key) => keys.has(key) || keys.has(directoryOf(key));
 }
 

@@ -92,8 +92,9 @@ export function releasesInEffect(project: Project): readonly Release[] {
   });
 }
 
-/** Returns the release that a rollback restores by default: the last successful definition other than the current one. */
-export function rollbackTargetOf(project: Project): Release | undefined {
+/** Returns the release that a rollback restores. The default is the last successful definition other than the current one. */
+export function rollbackTargetOf(project: Project, requested?: number): Release | undefined {
+  if (requested !== undefined) return project.find(({ number }) => number === requested);
   const isDefining = ({ plan }: Release) =>
     plan.action === 'adopt' || plan.action === 'deploy' || plan.action === 'rollback';
   const [current] = releasesInEffect(project).filter(isDefining);

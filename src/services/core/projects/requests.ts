@@ -107,8 +107,7 @@ function prepareRollback(
   project: Project,
   change: Extract<Change, { readonly action: 'rollback' }>,
 ): Wanted | string {
-  const target =
-    change.release === undefined ? rollbackTargetOf(project) : project.find(({ number }) => number === change.release);
+  const target = rollbackTargetOf(project, change.release);
   if (target?.state !== 'succeeded') {
     const cause =
       change.release === undefined

@@ -191,6 +191,9 @@ export type GroupChange = Omit<Group, 'version'> | { readonly id: string; readon
 /** A change, with the roles that its caller is bound to. They determine its share of the cluster's limits. */
 export type ServicesChange = ServicesOperation & { readonly boundRoles?: BoundRoles };
 
+/** A change that names its apps and jobs itself, unlike that of a project. */
+export type DefinitionChange = Exclude<ServicesChange, { readonly type: 'project' }>;
+
 type ServicesOperation =
   /** Changes apps and groups in one deployment. */
   | {

@@ -2,11 +2,15 @@
 
 import { isRunBlocked } from '../../api/records/jobs.js';
 import type { UsedFeaturesReport } from '../../api/reports.js';
+import type { Workload } from '../../auth/permissions.js';
 import type { ServicesView } from '../../core/model/view.js';
 import { needsUnreserve } from '../../core/state/reservation-index.js';
-import type { AppSpec } from '../../spec/app-spec.js';
-import type { RunSpec } from '../../spec/job-spec.js';
-import { newFeaturesOfApp, newFeaturesOfJob, newFeaturesOfRun } from '../../spec/rules/definition-features.js';
+import {
+  newFeaturesOfApp,
+  newFeaturesOfJob,
+  newFeaturesOfRun,
+  PROJECTS_FEATURE,
+} from '../../spec/rules/definition-features.js';
 import type { ApiRequest } from '../api-request.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { jsonReply, type Reply } from '../reply.js';
@@ -17,7 +21,7 @@ const MAX_EXAMPLES = 5;
 export async function listUsedFeatures({ permissions, services: { jobs, view } }: ApiRequest): Promise<Reply> {
   const features = new Set<string>();
   const examples = new Set<string>();
-  const add = (id: string, spec: AppSpec | RunSpec, names: readonly string[]) => {
+  const add = (id: string, spec: Workload, names: readonly string[]) => {
     for (const name of names) features.add(name);
     if (names.length > 0 && examples.size < MAX_EXAMPLES && permissions.maySee(spec)) examples.add(id);
   };
@@ -33,6 +37,7 @@ export async function listUsedFeatures({ permissions, services: { jobs, view } }
     for (const run of jobs.runsOf(job.spec.id))
       add(run.jobId, run.spec.run, newFeaturesOfRun(run.spec, isRunBlocked(run)));
   });
+  for (const [name, [{ plan }]] of view.projects) add(name, { role: plan.spec.role }, [PROJECTS_FEATURE]);
   return jsonReply({
     features: [...features],
     examples: [...examples],

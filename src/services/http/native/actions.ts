@@ -22,16 +22,40 @@ import type { Reply } from '../reply.js';
 import { planStateOf, resolveLocks } from './apply.js';
 import { notFound } from './errors.js';
 import { describeNewRun } from './runs.js';
-import { jobsChange, outcomeOfApp, requireApp, requireJob, type Submission, submit } from './submit.js';
+import { jobsChange, outcomeOfApp, requireApp, requireJob, requireProject, type Submission, submit } from './submit.js';
 
 type Action<Kind> = Extract<ActionRequest, { readonly kind: Kind }>;
 
 export function performAction(request: ApiRequest, action: ActionRequest): Promise<Reply> {
   return submit(request, () => {
     if (action.kind === 'app') return prepareAppAction(request, action);
-    if (action.kind === 'project') throw notFound('project', action.name);
+    if (action.kind === 'project') return prepareProjectAction(request, action);
     return action.kind === 'job' ? prepareJobAction(request, action) : prepareRunAction(request, action);
   });
+}
+
+function prepareProjectAction(request: ApiRequest, action: Action<'project'>): Submission {
+  const base = {
+    ...changeOfProject(request, action.name, action.if_version),
+    force: 'force' in action && action.force === true,
+  };
+  return {
+    change:
+      action.action === 'rollback'
+        ? { ...base, action: 'rollback', release: action.release, acceptsDataRisk: action.accept_data_risk === true }
+        : { ...base, action: action.action },
+    respond: (result): ChangeResponse => ({
+      kind: 'project',
+      name: action.name,
+      ...(result.type === 'release' && { release: result.release.number, new: result.isNew }),
+    }),
+  };
+}
+
+function changeOfProject(request: ApiRequest, name: string, ifVersion: string | undefined) {
+  const [{ number }] = requireProject(request, name);
+  requireVersion('project', name, String(number), ifVersion);
+  return { type: 'project', name, basedOn: number } as const;
 }
 
 function prepareAppAction(request: ApiRequest, action: Action<'app'>): Submission {
@@ -132,6 +156,18 @@ function prepareRunAction(request: ApiRequest, action: Action<'run'>): Submissio
   const { attached, attached_ranks: attachedRanks } = action;
   const isAttached = readsAllOutput({ attached, attachedRanks }, { ...job.spec.run, ...run.given?.settings });
   return { change: jobsChange(request, [{ type: 'retry-run', jobId, runId, isAttached }]), respond: describeNewRun };
+}
+
+export function deleteProject(
+  request: ApiRequest,
+  name: string,
+  ifVersion: string | undefined,
+  deletesVolumes: boolean,
+): Promise<Reply> {
+  return submit(request, () => ({
+    change: { ...changeOfProject(request, name, ifVersion), action: 'delete', force: true, deletesVolumes },
+    respond: (): ChangeResponse => ({ kind: 'project', name }),
+  }));
 }
 
 export function deleteApp(request: ApiRequest, name: string, ifVersion: string | undefined): Promise<Reply> {

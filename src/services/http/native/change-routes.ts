@@ -4,14 +4,16 @@ import {
   applyRequestSchema,
   applyResponseSchema,
   changeResponseSchema,
+  deleteProjectQuerySchema,
   deleteQuerySchema,
   deleteVolumeQuerySchema,
   planRequestSchema,
   planResponseSchema,
   runRequestSchema,
 } from '../../api/changes.js';
-import { deleteApp, deleteJob, deleteVolume, performAction } from './actions.js';
+import { deleteApp, deleteJob, deleteProject, deleteVolume, performAction } from './actions.js';
 import { applyDocuments, planDocuments } from './apply.js';
+import { submitProject } from './apply-project.js';
 import { defineRoute, type NativeRoute } from './route.js';
 import { submitRun } from './runs.js';
 
@@ -23,22 +25,22 @@ export const CHANGE_ROUTES: readonly NativeRoute[] = [
     summary: 'Returns what applying the documents would change, or the error with which that would be refused.',
     body: planRequestSchema,
     response: planResponseSchema,
-    handle: (request, { body }) => planDocuments(request, body),
+    handle: (request, { body }) => submitProject(request, body, true) ?? planDocuments(request, body),
   }),
   defineRoute({
     method: 'post',
     path: 'apply',
     operationId: 'apply',
-    summary: 'Creates or replaces the apps and jobs of the documents, all or none.',
+    summary: 'Creates or replaces the apps and jobs of the documents, all or none, or starts the release of a project.',
     body: applyRequestSchema,
     response: applyResponseSchema,
-    handle: (request, { body }) => applyDocuments(request, body),
+    handle: (request, { body }) => submitProject(request, body, false) ?? applyDocuments(request, body),
   }),
   defineRoute({
     method: 'post',
     path: 'actions',
     operationId: 'performAction',
-    summary: 'Performs an action on an app, a job or a run.',
+    summary: 'Performs an action on a project, an app, a job or a run.',
     body: actionRequestSchema,
     response: changeResponseSchema,
     handle: (request, { body }) => performAction(request, body),
@@ -51,6 +53,15 @@ export const CHANGE_ROUTES: readonly NativeRoute[] = [
     body: runRequestSchema,
     response: changeResponseSchema,
     handle: (request, { body }) => submitRun(request, body),
+  }),
+  defineRoute({
+    method: 'delete',
+    path: 'projects/{name}',
+    operationId: 'deleteProject',
+    summary: 'Deletes a project with its services and releases. Its volumes stay unless `volumes` is true.',
+    query: deleteProjectQuerySchema,
+    response: changeResponseSchema,
+    handle: (request, { name, query }) => deleteProject(request, name, query.if_version, query.volumes === 'true'),
   }),
   defineRoute({
     method: 'delete',

@@ -12,6 +12,7 @@ interface Entry {
   readonly sequence: number;
   readonly owner: WorkloadOwner;
   readonly event: EventResource;
+  readonly project: string | undefined;
 }
 
 interface RoleLog {
@@ -31,15 +32,20 @@ export class EventLog {
   /** `termId` distinguishes the cursors of this log from those of other terms. */
   constructor(private readonly termId: string) {}
 
-  append(owner: WorkloadOwner, event: EventResource): void {
+  append(owner: WorkloadOwner, event: EventResource, project?: string): void {
     const log = this.#roles.get(owner.role) ?? { entries: [], evictedThrough: 0 };
     this.#roles.set(owner.role, log);
-    log.entries.push({ sequence: ++this.#lastSequence, owner, event });
+    log.entries.push({ sequence: ++this.#lastSequence, owner, event, project });
     if (++this.#size > MAX_EVENTS) this.#evict();
   }
 
   /** Without a cursor, the page starts with the oldest event. */
-  read(reader: Pick<Permissions, 'maySeeOwner' | 'maySeeRole'>, cursor: string | undefined, limit: number): EventPage {
+  read(
+    reader: Pick<Permissions, 'maySeeOwner' | 'maySeeRole'>,
+    cursor: string | undefined,
+    limit: number,
+    project?: string,
+  ): EventPage {
     const after = cursor === undefined ? 0 : this.#parseCursor(cursor);
     const reset = { events: [], cursor: this.#formatCursor(this.#lastSequence), reset: true };
     if (after === undefined) return reset;
@@ -49,7 +55,8 @@ export class EventLog {
       const from = log.entries.findLastIndex(({ sequence }) => sequence <= after) + 1;
       if (from === log.entries.length || !reader.maySeeRole(role)) continue;
       evictedThrough = Math.max(evictedThrough, log.evictedThrough);
-      for (const entry of log.entries.slice(from)) if (reader.maySeeOwner(entry.owner)) found.push(entry);
+      for (const entry of log.entries.slice(from))
+        if ((project === undefined || entry.project === project) && reader.maySeeOwner(entry.owner)) found.push(entry);
     }
     if (cursor !== undefined && evictedThrough > after) return reset;
     const page = found.sort((a, b) => a.sequence - b.sequence).slice(0, limit);

@@ -1,16 +1,20 @@
-/** Judges one app, job or run without a caller, for waits and events. */
+/** Judges one project, app, job or run without a caller, for waits and events. */
 import { isRunFinished } from '../../api/records/jobs.js';
+import { jobIdFromRunId } from '../../api/records/run-id.js';
 import type { Verdict } from '../../api/verdict.js';
-import { ownerOf, type WorkloadOwner } from '../../auth/permissions.js';
+import { ownerOf, ownerOfRelease, type WorkloadOwner } from '../../auth/permissions.js';
 import { appFactsOf } from '../../core/read/app-facts.js';
 import { jobFactsOf, runFactsOf } from '../../core/read/job-facts.js';
+import { projectSummaryOf, releaseResourceOf } from '../../core/read/project-reports.js';
+import { findProject, listProjects } from '../../core/read/projects.js';
 import { verdictOf } from '../../plan/verdict.js';
 import type { ActiveScheduler } from '../../shell/services.js';
+import { projectNameOf } from '../../spec/project-spec.js';
 import { buildAppReport } from '../extension/apps.js';
 
 /** `id` is the stored id. */
 export interface Subject {
-  readonly kind: 'app' | 'job' | 'run';
+  readonly kind: 'project' | 'app' | 'job' | 'run';
   readonly id: string;
 }
 
@@ -23,6 +27,7 @@ export interface Observation {
 
 /** Lists the objects whose verdicts can still change. */
 export function* listSubjects({ jobs, view }: ActiveScheduler): Iterable<Subject> {
+  for (const [{ project: id }] of listProjects(view, jobs)) yield { kind: 'project', id };
   for (const id of view.apps.keys()) yield { kind: 'app', id };
   for (const id of jobs.jobs.keys()) {
     yield { kind: 'job', id };
@@ -30,12 +35,29 @@ export function* listSubjects({ jobs, view }: ActiveScheduler): Iterable<Subject
   }
 }
 
-/** Returns undefined if the object does not exist. `change` selects the verdict of one version of an app. */
+/** Returns the name of the project to which the subject belongs, if that project exists. */
+export function projectOf({ id, kind }: Subject): string | undefined {
+  return kind === 'project' ? id : projectNameOf(kind === 'run' ? jobIdFromRunId(id) : id);
+}
+
+/** Returns undefined if the object does not exist. `change` selects the verdict of one version of an app, or of one release. */
 export function observe(services: ActiveScheduler, { id, kind }: Subject, change?: string): Observation | undefined {
+  if (kind === 'project') return observeProject(services, id, change);
   if (kind === 'app') return observeApp(services, id, change);
   if (kind === 'job') return observeJob(services, id);
   const run = services.jobs.findRun(id);
   return run && { owner: ownerOf(run.spec.run), verdict: verdictOf({ kind, run: runFactsOf(services.jobs, run) }) };
+}
+
+function observeProject({ jobs, view }: ActiveScheduler, name: string, change: string | undefined) {
+  const project = findProject(view, jobs, name);
+  const release = change === undefined ? project?.[0] : project?.find(({ number }) => String(number) === change);
+  if (project === undefined || release === undefined) return undefined;
+  const { verdict } =
+    change === undefined
+      ? projectSummaryOf(view, jobs, project, Date.now())
+      : releaseResourceOf(view, jobs, release, Date.now());
+  return { version: String(release.number), owner: ownerOfRelease(release), verdict };
 }
 
 function observeApp({ view }: ActiveScheduler, id: string, change: string | undefined): Observation | undefined {

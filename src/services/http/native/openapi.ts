@@ -20,7 +20,8 @@ const ERRORS: readonly (readonly [status: number, name: string, description: str
 ];
 
 const PATH_PARAMETERS: Readonly<Record<string, string>> = {
-  name: 'The name of the app or job. Its slashes need no escaping.',
+  name: 'The name of the project, app or job. Its slashes need no escaping.',
+  number: 'The number of the release.',
   id: 'The id of the run or volume.',
   task: 'The id of the task.',
 };
@@ -46,7 +47,7 @@ export function buildOpenApi(routes: readonly NativeRoute[]): object {
       title: 'mesoctl',
       version: '2',
       description:
-        'Apps, jobs and runs, on the services port of every master. Later releases may add fields and routes.',
+        'Projects, apps, jobs and runs, on the services port of every master. Later releases may add fields and routes.',
     },
     // An unsecured cluster needs no token.
     security: [{ bearer: [] }, {}],

@@ -1,7 +1,21 @@
-/** The `GET` routes of `/mesoctl/v2` for apps, jobs, runs, volumes and events. They convert the reports of `/mesoctl/v1`. */
+/** The `GET` routes of `/mesoctl/v2` for projects, apps, jobs, runs, volumes and events. They convert the reports of `/mesoctl/v1`. */
+import { MesoError } from '../../../base/error.js';
+import { sh } from '../../../base/text/shell-word.js';
+import {
+  type ProjectResource,
+  projectPage,
+  projectResource,
+  type ReleaseResource,
+  releaseList,
+  releaseResource,
+} from '../../api/projects.js';
 import type { Run } from '../../api/records/jobs.js';
+import type { Release } from '../../api/records/projects.js';
 import * as schemas from '../../api/resources.js';
 import type { Verdict } from '../../api/verdict.js';
+import { ownerOfRelease } from '../../auth/permissions.js';
+import { projectSummaryOf, releaseResourceOf } from '../../core/read/project-reports.js';
+import { listProjects } from '../../core/read/projects.js';
 import {
   MAX_RUNS_IN_JOB,
   toAppResource,
@@ -14,6 +28,7 @@ import {
 } from '../../plan/to-resource.js';
 import { verdictOf } from '../../plan/verdict.js';
 import { absoluteId, jobIdOfName } from '../../spec/app-id.js';
+import { toProjectDocument } from '../../spec/native/print-project.js';
 import type { ApiRequest } from '../api-request.js';
 import { buildAppReport, buildInstanceReports } from '../extension/apps.js';
 import { buildJobReport, buildRunReport, pageOfMembers } from '../extension/jobs.js';
@@ -24,10 +39,61 @@ import { notFound } from './errors.js';
 import type { Subject } from './observe.js';
 import { pageReply } from './pages.js';
 import { defineRoute, type NativeRoute, type RouteInput } from './route.js';
+import { requireProject } from './submit.js';
 import { verdictFeedOf } from './verdict-feed.js';
 import { holdRequest } from './waits.js';
 
 export const READ_ROUTES: readonly NativeRoute[] = [
+  defineRoute({
+    method: 'get',
+    path: 'projects',
+    operationId: 'listProjects',
+    summary: 'Returns a page of projects.',
+    query: schemas.pageQuery,
+    response: projectPage,
+    handle: ({ permissions, services: { jobs, view } }, { query }) =>
+      pageReply(query, {
+        items: listProjects(view, jobs),
+        keyOf: ([{ project }]) => project,
+        isVisible: ([latest]) => permissions.maySeeOwner(ownerOfRelease(latest)),
+        toResource: (project) => projectSummaryOf(view, jobs, project, Date.now()),
+      }),
+  }),
+  defineRoute({
+    method: 'get',
+    path: 'projects/{name}',
+    operationId: 'getProject',
+    summary: 'Returns a project.',
+    query: schemas.waitQuery,
+    response: projectResource,
+    handle: (request, input) =>
+      replyWhenSettled(request, input, { kind: 'project', id: input.name }, () => readProject(request, input.name)),
+  }),
+  defineRoute({
+    method: 'get',
+    path: 'releases/{name}/{number}',
+    operationId: 'getRelease',
+    summary: 'Returns a release of a project.',
+    query: schemas.waitQuery,
+    response: releaseResource,
+    handle(request, input) {
+      const { name, part: version, query } = input;
+      const read = () => readRelease(request, name, version);
+      return replyWhenSettled(request, { ...input, query: { ...query, version } }, { kind: 'project', id: name }, read);
+    },
+  }),
+  defineRoute({
+    method: 'get',
+    path: 'releases/{name}',
+    operationId: 'listReleases',
+    summary: 'Returns the releases of a project.',
+    response: releaseList,
+    handle(request, { name }) {
+      const { jobs, view } = request.services;
+      const releases = visibleReleasesOf(request, name);
+      return jsonReply({ items: releases.map((release) => releaseResourceOf(view, jobs, release, Date.now())) });
+    },
+  }),
   defineRoute({
     method: 'get',
     path: 'apps',
@@ -77,7 +143,7 @@ export const READ_ROUTES: readonly NativeRoute[] = [
     path: 'jobs/{name}',
     operationId: 'getJob',
     summary: 'Returns a job.',
-    query: schemas.jobQuery,
+    query: schemas.waitQuery,
     response: schemas.jobResource,
     handle(request, input) {
       const id = jobIdOfName(input.name);
@@ -145,15 +211,16 @@ export const READ_ROUTES: readonly NativeRoute[] = [
     method: 'get',
     path: 'events',
     operationId: 'listEvents',
-    summary: 'Returns the changes of apps, jobs and runs after a cursor.',
+    summary: 'Returns the changes of projects, apps, jobs and runs after a cursor.',
     query: schemas.eventQuery,
     response: schemas.eventPage,
     async handle(request, { query, server }) {
-      const { limit, wait: waitMs = 0 } = query;
+      const { wait: waitMs = 0 } = query;
       const feed = verdictFeedOf(request.services);
       const page = await feed.readEvents(request.permissions, query);
       if (page.events.length > 0 || page.reset || waitMs === 0) return jsonReply(page);
-      const wait = (signal: AbortSignal) => feed.readEvents(request.permissions, { after: page.cursor, limit }, signal);
+      const wait = (signal: AbortSignal) =>
+        feed.readEvents(request.permissions, { ...query, after: page.cursor }, signal);
       return jsonReply(await holdRequest(request, { server, waitMs }, wait));
     },
   }),
@@ -175,6 +242,26 @@ async function replyWhenSettled(
   }
   if (resource === undefined) throw notFound(subject.kind, name);
   return jsonReply(resource);
+}
+
+function readProject(request: ApiRequest, name: string): ProjectResource {
+  const { jobs, view } = request.services;
+  const project = requireProject(request, name);
+  const definition = { ...toProjectDocument(project[0].plan.spec) };
+  return { ...projectSummaryOf(view, jobs, project, Date.now()), definition };
+}
+
+function readRelease(request: ApiRequest, name: string, wanted: string): ReleaseResource {
+  const release = visibleReleasesOf(request, name).find(({ number }) => String(number) === wanted);
+  if (release !== undefined)
+    return releaseResourceOf(request.services.view, request.services.jobs, release, Date.now());
+  throw new MesoError('NOT_FOUND', `project "${name}" has no release ${wanted}`, {
+    suggestions: [sh`mesoctl project history ${name}`],
+  });
+}
+
+function visibleReleasesOf(request: ApiRequest, name: string): readonly Release[] {
+  return requireProject(request, name).filter((release) => request.permissions.maySeeOwner(ownerOfRelease(release)));
 }
 
 function readApp({ permissions, services: { view } }: ApiRequest, id: string, version: string | undefined) {

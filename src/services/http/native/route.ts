@@ -15,8 +15,9 @@ export interface ServerContext {
 
 /** The validated parts of a request. */
 export interface RouteInput<Query = unknown, Body = unknown> {
-  /** The value of the path's parameter, or '' if it has none. */
+  /** The values of the path's first and second parameter, or '' if it has none. */
   readonly name: string;
+  readonly part: string;
   readonly query: Query;
   readonly body: Body;
   readonly server: ServerContext;
@@ -24,7 +25,7 @@ export interface RouteInput<Query = unknown, Body = unknown> {
 
 export interface NativeRoute<Query = unknown, Body = unknown> {
   readonly method: 'get' | 'post' | 'delete';
-  /** The path below `/mesoctl/v2`. It may end in one parameter, as in `apps/{name}`, whose value may contain slashes. */
+  /** The path below `/mesoctl/v2`. Only the value of its last parameter, as in `apps/{name}`, may contain slashes. */
   readonly path: string;
   /** The name of the method in generated clients, such as `getApp`. It never changes. */
   readonly operationId: string;

@@ -17,7 +17,13 @@ import { verdictFeedOf } from './verdict-feed.js';
 
 export const NATIVE_ROUTE_TABLE: RouteTable<NativeRoute> = [...new Set(NATIVE_ROUTES.map(({ path }) => path))].map(
   (path) => [
-    new RegExp(`^${path.replaceAll('.', '\\.').replace(/\{\w+\}$/, '(.+)')}$`, 's'),
+    new RegExp(
+      `^${path
+        .replaceAll('.', '\\.')
+        .replace(/\{\w+\}$/, '(.+)')
+        .replace(/\{\w+\}/, '([^/]+)')}$`,
+      's',
+    ),
     Object.fromEntries(NATIVE_ROUTES.filter((route) => route.path === path).map((route) => [route.method, route])),
   ],
 );
@@ -28,7 +34,7 @@ export async function handleNativeRequest(request: ApiRequest, path: string, ser
   verdictFeedOf(request.services);
   const found = matchRoute(NATIVE_ROUTE_TABLE, { base: NATIVE_API_PATH, method: request.method, path });
   if (isErrorReply(found)) return found;
-  const { first: name, handler: route } = found;
+  const { first: name, handler: route, second: part } = found;
   const json = route.body && (await request.readJson());
   if (isErrorReply(json)) return json;
   try {
@@ -37,7 +43,7 @@ export async function handleNativeRequest(request: ApiRequest, path: string, ser
       throw new MesoError('BAD_INPUT', `${request.method} ${route.path} takes no query parameters`);
     const query = route.query && parse(route.query, Object.fromEntries(request.query));
     const body = route.body && parse(route.body, json?.value);
-    const reply = await route.handle(request, { name, query, body, server });
+    const reply = await route.handle(request, { name, part, query, body, server });
     if (isJsonObject(body)) auditBodyFlags(request, body);
     return reply;
   } catch (error) {
@@ -47,8 +53,10 @@ export async function handleNativeRequest(request: ApiRequest, path: string, ser
 }
 
 /** The other APIs have the action and `force` in the path and the query, which the audit log records. */
-function auditBodyFlags({ exchange }: ApiRequest, { action, force }: JsonFields): void {
-  const flags = [typeof action === 'string' ? `action=${action}` : [], force === true ? 'force=true' : []].flat();
+function auditBodyFlags({ exchange }: ApiRequest, body: JsonFields): void {
+  const flags = ['action', 'release', 'force', 'prune', 'accept_data_risk'].flatMap((key) =>
+    body[key] === undefined || body[key] === false ? [] : `${key}=${body[key]}`,
+  );
   if (flags.length > 0) exchange.extendAuditLine({ action: `${exchange.method} ${exchange.path}?${flags.join('&')}` });
 }
 

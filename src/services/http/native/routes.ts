@@ -23,7 +23,8 @@ export const NATIVE_ROUTES: readonly NativeRoute[] = [
     operationId: 'getInfo',
     summary: "Returns the scheduler's release and features.",
     response: infoResource,
-    handle: () => jsonReply(INFO),
+    handle: async ({ services }) =>
+      jsonReply((await services.supportsReleases()) ? { ...INFO, features: [...INFO.features, 'releases'] } : INFO),
   },
   {
     method: 'get',

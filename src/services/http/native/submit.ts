@@ -4,10 +4,13 @@ import type { ChangeResponse } from '../../api/changes.js';
 import { invalidFieldsError } from '../../api/invalid-fields.js';
 import type { App } from '../../api/records/apps.js';
 import type { Job } from '../../api/records/jobs.js';
+import type { Project } from '../../api/records/projects.js';
 import { lockedError } from '../../api/services-error.js';
+import { ownerOfRelease } from '../../auth/permissions.js';
 import { jobIdInChange } from '../../core/protocol/job-change.js';
 import type { JobChange } from '../../core/protocol/job-protocol.js';
 import type { ServicesChange } from '../../core/protocol/protocol.js';
+import { findProject } from '../../core/read/projects.js';
 import { nameOf } from '../../plan/planner.js';
 import { absoluteId, jobIdOfName } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
@@ -75,6 +78,18 @@ export function outcomeOfApp(
   if (isChanged) return { version: result.version, deployment: result.deploymentId };
   const running = view.rolloutOf(id)?.deploymentId ?? '';
   return { version: before ?? '', deployment: view.deployments.has(running) ? running : undefined };
+}
+
+/** Returns undefined if the project does not exist or belongs to another role. */
+export function findVisibleProject({ permissions, services }: ApiRequest, name: string): Project | undefined {
+  const project = findProject(services.view, services.jobs, name);
+  return project && permissions.maySeeOwner(ownerOfRelease(project[0])) ? project : undefined;
+}
+
+export function requireProject(request: ApiRequest, name: string): Project {
+  const project = findVisibleProject(request, name);
+  if (project !== undefined) return project;
+  throw notFound('project', name);
 }
 
 /** Throws NOT_FOUND if the app does not exist or belongs to another role. */

@@ -14,7 +14,7 @@ import type { PublishedEvent } from '../../core/protocol/protocol.js';
 import type { ActiveScheduler } from '../../shell/services.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { EventLog } from './event-log.js';
-import { listSubjects, type Observation, observe, type Subject } from './observe.js';
+import { listSubjects, type Observation, observe, projectOf, type Subject } from './observe.js';
 
 /** The pause after a pass is this many times its duration, within the two limits. */
 const PAUSE_FACTOR = 4;
@@ -36,9 +36,15 @@ interface Known extends Pick<Observation, 'owner' | 'version'> {
 type Marked = Subject & { readonly isLast?: boolean };
 
 interface Waiter {
-  /** The app's version whose verdict is awaited. Undefined means the current verdict. */
+  /** The app's version or the project's release whose verdict is awaited. Undefined means the current verdict. */
   readonly version: string | undefined;
   wake(): void;
+}
+
+interface EventQuery {
+  readonly after?: string | undefined;
+  readonly limit: number;
+  readonly project?: string | undefined;
 }
 
 const feeds = new WeakMap<ActiveScheduler, VerdictFeed>();
@@ -89,18 +95,18 @@ class VerdictFeed {
   /** With a signal, waits until it aborts or the page is not empty. */
   async readEvents(
     reader: Permissions,
-    { after, limit }: { readonly after?: string | undefined; readonly limit: number },
+    { after, limit, project }: EventQuery,
     signal?: AbortSignal,
   ): Promise<EventPage> {
     await this.#baseline;
-    let page = this.#log.read(reader, after, limit);
+    let page = this.#log.read(reader, after, limit, project);
     while (page.events.length === 0 && !page.reset && signal?.aborted === false) {
       const woken = new AbortController();
       const wake = () => woken.abort();
       this.#eventReaders.add(wake);
       await this.#sleep(woken, signal);
       this.#eventReaders.delete(wake);
-      page = this.#log.read(reader, page.cursor, limit);
+      page = this.#log.read(reader, page.cursor, limit, project);
     }
     return page;
   }
@@ -128,6 +134,8 @@ class VerdictFeed {
 
   #mark(subject: Marked): void {
     this.#marked.set(keyOf(subject), subject);
+    const project = { kind: 'project', id: projectOf(subject) ?? '' } as const;
+    if (this.#known.has(keyOf(project))) this.#marked.set(keyOf(project), project);
   }
 
   async #run(takeChangedApps: () => Iterable<string>): Promise<void> {
@@ -138,6 +146,9 @@ class VerdictFeed {
       const startedMs = performance.now();
       this.#idle = new AbortController();
       for (const id of takeChangedApps()) this.#mark({ kind: 'app', id });
+      for (const [id, [{ number }]] of this.#services.view.projects)
+        if (this.#known.get(keyOf({ kind: 'project', id }))?.version !== String(number))
+          this.#mark({ kind: 'project', id });
       const marked = [...this.#marked.values()];
       this.#marked.clear();
       await forEachInTimeSlices(marked, (subject) => {
@@ -186,7 +197,11 @@ class VerdictFeed {
     const { owner, version } = about;
     const name = subject.kind === 'app' ? subject.id.slice(1) : subject.id;
     const event = { time: new Date().toISOString(), kind: subject.kind, name, version };
-    this.#log.append(owner, { ...event, deleted: current === undefined, verdict: current?.verdict });
+    this.#log.append(
+      owner,
+      { ...event, deleted: current === undefined, verdict: current?.verdict },
+      projectOf(subject),
+    );
     this.#hasNewEvents = true;
   }
 }

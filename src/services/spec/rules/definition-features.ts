@@ -26,6 +26,7 @@ interface DefinitionFeature {
 export const DEFINITION_FEATURE_LEVEL = 5;
 
 const BATCH_FEATURES = ['array', 'nodes', 'priority', 'preemptible'] as const;
+export const PROJECTS_FEATURE = 'project releases';
 const RUN_CONDITIONS_FEATURE = 'dependencies between runs';
 
 const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
@@ -53,6 +54,7 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
     isUsedByJob: (_, job) => job.schedules.some(({ start }) => start !== undefined),
   },
   { name: RUN_CONDITIONS_FEATURE, isUsedBy: () => false },
+  { name: PROJECTS_FEATURE, level: 6, isUsedBy: () => false },
   {
     name: 'resizing with persistent volumes',
     isUsedBy: (spec, before) => before !== undefined && changesReservation(spec, before),

@@ -56,6 +56,7 @@ export class FakeServices implements ActiveScheduler {
   /** Tests abort it to end the term. */
   readonly term = createSharedAbortController();
   readonly termEnded = this.term.signal;
+  readonly supportsReleases = async () => true;
   isLoaded = true;
   isProberCutOff = false;
   archiveStart: string | undefined;
@@ -79,6 +80,7 @@ export class FakeServices implements ActiveScheduler {
       framework: { id: 'f-0001', isConnected: true },
       apps: this.apps,
       groups: this.groups,
+      projects: new Map(),
       archive: this.archive,
       deployments: this.deployments,
       secrets: this.secrets,

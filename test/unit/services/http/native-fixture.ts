@@ -6,10 +6,11 @@ import { systemClock } from '../../../../src/base/system/clock.js';
 import { Auditor } from '../../../../src/http/audit/auditor.js';
 import { AuthenticationFailure } from '../../../../src/http/auth/authenticator.js';
 import type { Caller } from '../../../../src/security/caller.js';
+import type { Acls } from '../../../../src/security/rules/acls.js';
 import { createApprover } from '../../../../src/security/rules/create-approver.js';
 import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
 import { FeatureGate } from '../../../../src/services/shell/feature-gate.js';
-import { RequestDispatcher } from '../../../../src/services/shell/request-dispatcher.js';
+import { RequestDispatcher, type RequestDispatcherOptions } from '../../../../src/services/shell/request-dispatcher.js';
 import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
 import type { SecretInfo } from '../../../../src/wire/gen/mesoctl-secrets.js';
 import type { Offer_Operation, TaskState } from '../../../../src/wire/gen/mesos.js';
@@ -27,7 +28,10 @@ const ACCOUNTS: Readonly<Record<string, Partial<Caller>>> = {
   vic: { level: 'view' },
 };
 
-export async function startNativePort(resolveImage?: RequestDispatcher['resolveImage']) {
+export async function startNativePort({
+  acls,
+  ...options
+}: Partial<RequestDispatcherOptions> & { readonly acls?: Acls } = {}) {
   const operations: Offer_Operation[] = [];
   const world = new ResidentSimulation({
     jobs: () => new JobScheduler({ random: seededRandom(1), nextDue }),
@@ -51,12 +55,12 @@ export async function startNativePort(resolveImage?: RequestDispatcher['resolveI
     machine,
     gate: new FeatureGate({ machine, listMasters: async () => masters, agentLacksSecretSupport: () => false }),
     listedRoles: () => undefined,
-    resolveImage,
     listSecrets: async (names) => secrets.filter(({ name }) => names.includes(name)),
     post: (event) => {
       world.post(event);
       world.advance(1_000);
     },
+    ...options,
   });
   onTestFinished(() => {
     dispatcher.close();
@@ -69,7 +73,7 @@ export async function startNativePort(resolveImage?: RequestDispatcher['resolveI
   const port = await startPort({
     services: () => dispatcher,
     accessControl: {
-      approver: createApprover({ hasAccounts: true }),
+      approver: createApprover({ acls, hasAccounts: true }),
       auditor: new Auditor({ clock: systemClock, member: () => 'm1', write: (line) => audit.push(JSON.parse(line)) }),
       authenticate: ({ authorization: principal = '' }) =>
         accounts.has(principal)

@@ -18,7 +18,7 @@ const REFUSED = { outcome: 'REFUSED', message: 'not found (404)' } as const;
 
 async function start() {
   const resolve = vi.fn(async (_: ResolveImage) => found(A));
-  const fixture = await startNativePort(resolve);
+  const fixture = await startNativePort({ resolveImage: resolve });
   const { apply, converge, machine, operations, port } = fixture;
   const tasks = () => operations.flatMap((one) => one.launch?.task_infos ?? one.launch_group?.task_group.tasks ?? []);
   return {

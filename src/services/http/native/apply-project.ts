@@ -1,0 +1,96 @@
+/** `POST plan` and `POST apply` for a project. */
+import { assert } from '../../../base/assert.js';
+import type { PlanRequest, PlanResponse } from '../../api/changes.js';
+import { invalidFieldsError } from '../../api/invalid-fields.js';
+import { currentSpecOf } from '../../core/read/projects.js';
+import { hasCurrentData, needsUnreserve } from '../../core/state/reservation-index.js';
+import { describeWarnings } from '../../plan/describe-plan.js';
+import { planProject } from '../../plan/plan-project.js';
+import { isTooLarge, requireVersion } from '../../plan/planner.js';
+import type { ExistingVolume } from '../../plan/project-volumes.js';
+import { isProjectDocument } from '../../spec/native/parse-document.js';
+import { projectNameOf, serviceNameOf } from '../../spec/project-spec.js';
+import { splitSharedVolume } from '../../spec/shared-volumes.js';
+import type { ApiRequest } from '../api-request.js';
+import type { Reply } from '../reply.js';
+import { checkSecrets, planStateOf } from './apply.js';
+import { pinImages } from './pin-images.js';
+import { findVisibleProject, type Submission, submit } from './submit.js';
+
+/** Returns undefined unless the request is for one project. The planner of apps and jobs refuses a project among other documents. */
+export function submitProject(request: ApiRequest, body: PlanRequest, isPlan: boolean): Promise<Reply> | undefined {
+  if (body.documents.length === 1 && isProjectDocument(body.documents[0]))
+    return submit(request, () => prepare(request, body, isPlan));
+  const misplaced = (['prune', 'keep', 'no_start'] as const).filter((key) => body[key]);
+  if (misplaced.length === 0) return undefined;
+  throw invalidFieldsError(misplaced.map((key) => ({ at: [key], why: 'this applies only to a project: remove it' })));
+}
+
+async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean): Promise<Submission> {
+  const { jobs, view } = request.services;
+  const {
+    documents: [document = {}],
+    keep,
+    pending_secrets: pendingSecrets,
+    prune,
+    pull = false,
+  } = body;
+  const at = ['documents', 0];
+  if (isTooLarge(document))
+    throw invalidFieldsError([
+      { at, why: 'the project is too large to process at once: split it, or shorten its files and lists' },
+    ]);
+  const name = String(document.name);
+  // A hidden project is planned like a new one, and fails the authorization.
+  const project = findVisibleProject(request, name);
+  const state = {
+    ...planStateOf(request),
+    current: project && currentSpecOf(view, jobs, project),
+    releases: project ?? [],
+    volumes: storedVolumesOf(request, name),
+  };
+  const wanted = { document, at, keep, prune, pull };
+  const unpinned = planProject(wanted, state);
+  requireVersion('project', name, project?.[0].number.toString(), body.if_version);
+  if (body.allow_missing_secrets !== true) await checkSecrets(request, unpinned, pendingSecrets);
+  const pinned = await pinImages(request, unpinned.images, { pull, isPlan, isProject: true, pendingSecrets });
+  const { left_over, removed, spec, volumes, warnings, ...plan } = planProject(wanted, state, pinned);
+  // The response to a change must fit into its receipt.
+  const services = isPlan ? plan.services : plan.services.map((service) => ({ ...service, files: [] }));
+  return {
+    change: {
+      type: 'project',
+      action: 'deploy',
+      name,
+      spec,
+      prune: removed,
+      basedOn: project?.[0].number ?? null,
+      force: body.force === true,
+      isStopped: body.no_start,
+      isDryRun: isPlan,
+    },
+    respond(result, others): PlanResponse {
+      assert(result.type === 'release', 'the core must answer a deployment with its release');
+      const { isNew, release } = result;
+      const migrations = Object.entries(release.steps).flatMap(([id, { migration }]) =>
+        migration === 'due' && release.plan.isStopped !== true ? serviceNameOf(id) : [],
+      );
+      return {
+        changes: [],
+        project: { name, release: release.number, new: isNew, services, migrations, volumes, removed, left_over },
+        warnings: describeWarnings([...warnings, ...pinned.warnings], others),
+      };
+    },
+  };
+}
+
+/** Lists the project's shared volumes, and the volumes that its deleted apps have left. */
+function storedVolumesOf({ permissions, services }: ApiRequest, project: string): ExistingVolume[] {
+  return services.view.allReservations().flatMap((one) => {
+    const { appId, isKept, role, size = 0, volumes = [] } = one;
+    if (needsUnreserve(one) || !hasCurrentData(one) || !permissions.maySeeRole(role)) return [];
+    if (appId.startsWith(`/${project}:`)) return { name: splitSharedVolume(appId).name, size };
+    if (isKept !== true || projectNameOf(appId) !== project) return [];
+    return volumes.map(({ containerPath, size }) => ({ name: containerPath, size, service: serviceNameOf(appId) }));
+  });
+}
