@@ -2,6 +2,7 @@
 import { assert } from '../../../base/assert.js';
 import type { PlanRequest, PlanResponse } from '../../api/changes.js';
 import { invalidFieldsError } from '../../api/invalid-fields.js';
+import type { Project } from '../../api/records/projects.js';
 import { currentSpecOf } from '../../core/read/projects.js';
 import { hasCurrentData, needsUnreserve } from '../../core/state/reservation-index.js';
 import { describeWarnings } from '../../plan/describe-plan.js';
@@ -47,7 +48,7 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
     ...planStateOf(request),
     current: project && currentSpecOf(view, jobs, project),
     releases: project ?? [],
-    volumes: storedVolumesOf(request, name),
+    volumes: storedVolumesOf(request, name, project),
   };
   const wanted = { document, at, keep, prune, pull };
   const unpinned = planProject(wanted, state);
@@ -84,13 +85,22 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
   };
 }
 
-/** Lists the project's shared volumes, and the volumes that its deleted apps have left. */
-function storedVolumesOf({ permissions, services }: ApiRequest, project: string): ExistingVolume[] {
+/** Lists the project's shared volumes, and those of its present and deleted apps. */
+function storedVolumesOf(
+  { permissions, services }: ApiRequest,
+  name: string,
+  project: Project | undefined,
+): ExistingVolume[] {
   return services.view.allReservations().flatMap((one) => {
-    const { appId, isKept, role, size = 0, volumes = [] } = one;
+    const { appId, isKept, place, role, size = 0, volumes = [] } = one;
     if (needsUnreserve(one) || !hasCurrentData(one) || !permissions.maySeeRole(role)) return [];
-    if (appId.startsWith(`/${project}:`)) return { name: splitSharedVolume(appId).name, size };
-    if (isKept !== true || projectNameOf(appId) !== project) return [];
-    return volumes.map(({ containerPath, size }) => ({ name: containerPath, size, service: serviceNameOf(appId) }));
+    if (appId.startsWith(`/${name}:`)) return { name: splitSharedVolume(appId).name, size };
+    if (isKept ? projectNameOf(appId) !== name : project?.[0].steps[appId] === undefined) return [];
+    return volumes.map(({ containerPath, size }) => ({
+      name: containerPath,
+      size,
+      service: serviceNameOf(appId),
+      host: place.host,
+    }));
   });
 }

@@ -66,6 +66,7 @@ export async function startNativePort({
     dispatcher.close();
     vi.useRealTimers();
   });
+  world.post({ kind: 'agents', changed: [], gone: [], isWhole: true });
   world.addAgent('a1');
   world.settle();
   const audit: unknown[] = [];

@@ -4,8 +4,10 @@ import { isRejection } from '../../../../src/base/rejection.js';
 import { parseAcls } from '../../../../src/security/rules/acls.js';
 import { ServicesClient } from '../../../../src/services/api/services-client.js';
 import { countWaits } from '../../../../src/services/http/native/waits.js';
+import { DriverVolumeGate } from '../../../../src/services/shell/driver-volume-gate.js';
 import { createIsOwnedKey } from '../../../../src/services/store/owned-keys.js';
 import { recordStoreKey } from '../../../../src/services/store/record-keys.js';
+import type { Call } from '../../../../src/wire/gen/mesoctl-api.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { until } from '../../http/fixture.js';
 import { MemoryStore } from '../memory-store.js';
@@ -84,16 +86,27 @@ describe('plan and apply', () => {
     expect((await apply([next], { force: true })).json.project).toMatchObject({ release: 2, new: true });
   });
 
-  it('find the volumes that a deleted project has left, unless it deleted them', async () => {
-    const { apply, ask, converge, plan } = await startWith([WITH_VOLUME]);
-    const changeAfter = async (query: string) => {
-      expect((await ask('DELETE', `projects/shop${query}`)).json).toEqual({ kind: 'project', name: 'shop' });
-      converge();
-      return (await plan([WITH_VOLUME])).json.project.volumes[0].change;
-    };
-    expect(await changeAfter('')).toBe('none');
-    await apply([WITH_VOLUME]);
-    expect(await changeAfter('?volumes=true')).toBe('create');
+  it.each([false, true])(
+    'find the volume that a deleted project has left, with per_instance %s',
+    async (per_instance) => {
+      const document = { ...WITH_VOLUME, volumes: { data: { size: '64M', per_instance } } };
+      const { apply, ask, converge, plan } = await startWith([document]);
+      const changeAfter = async (query: string) => {
+        expect((await ask('DELETE', `projects/shop${query}`)).json).toEqual({ kind: 'project', name: 'shop' });
+        converge();
+        return (await plan([document])).json.project.volumes[0].change;
+      };
+      expect(await changeAfter('')).toBe('none');
+      await apply([document]);
+      expect(await changeAfter('?volumes=true')).toBe('create');
+    },
+  );
+
+  it('name the agent of the data that a renamed service would leave behind', async () => {
+    const volumes = { data: { size: '64M', per_instance: true } };
+    const { plan } = await startWith([{ ...WITH_VOLUME, volumes }]);
+    const renamed = shop({ store: { ...WEB, volumes: { data: 'data' } } }, { volumes });
+    expect(await plan([renamed], { prune: true })).toMatchObject(failure(422, '--agent a1'));
   });
 
   it.each([
@@ -149,6 +162,38 @@ describe('the checks of apps and jobs', () => {
       expect(await apply([shop(services)])).toMatchObject(failure(422, 'which the masters do not allow'));
     },
   );
+
+  it('obtain the driver volumes, and in a plan only check them', async () => {
+    const calls: unknown[] = [];
+    const callExtension = async ({ own_driver_volumes }: Call) => {
+      calls.push(own_driver_volumes);
+      return {};
+    };
+    const { as } = await startNativePort({
+      driverVolumes: new DriverVolumeGate({ apps: new Map() }, { callExtension }),
+    });
+    const document = shop({ db: { ...WEB, volumes: { data: { driver: 'nfs', name: 'rows' } } } });
+    await as('ann').plan([document]);
+    await as('ann').apply([document]);
+    const call = { volumes: [{ name: 'rows', role: ROLE }], bound_roles: [ROLE] };
+    expect(calls).toEqual([
+      { ...call, dry_run: true },
+      { ...call, dry_run: false },
+    ]);
+  });
+
+  it('pin an image when it is new and with pull', async () => {
+    let digest = `sha256:${'1'.repeat(64)}`;
+    const document = shop({ web: { image: 'nginx' } });
+    const { apply, ask } = await startWith([document], { resolveImage: async () => ({ outcome: 'FOUND', digest }) });
+    const pins = async () => (await ask('GET', 'projects/shop')).json.release.services[0].images;
+    const first = await pins();
+    expect(first).toEqual([{ name: 'nginx', digest }]);
+    digest = `sha256:${'2'.repeat(64)}`;
+    expect([(await apply([document])).json.project.new, await pins()]).toEqual([false, first]);
+    await apply([document], { pull: true });
+    expect(await pins()).toEqual([{ name: 'nginx', digest }]);
+  });
 
   it('warn of an image that runs as root', async () => {
     const { plan } = await startNativePort();
@@ -244,6 +289,15 @@ describe('reads', () => {
     ]);
     expect(await native.release({ name: 'shop', number: 2 }, signal)).toMatchObject({ number: 2, by: 'ops' });
     expect(await native.release({ name: 'shop', number: 4 }, signal)).toBeUndefined();
+  });
+
+  it('show the apps of a Compose deployment as release 0, which the first release stores', async () => {
+    const labels = { 'mesoctl.compose.project': 'shop' };
+    const { act, as, ask, machine } = await startWith([{ kind: 'app', name: 'shop/web', role: ROLE, labels, ...WEB }]);
+    expect((await ask('GET', 'projects')).json.items).toMatchObject([{ name: 'shop', release: { number: 0 } }]);
+    expect([(await as('bob').ask('GET', 'projects/shop')).status, machine.view.projects.size]).toEqual([404, 0]);
+    expect((await act('project', 'shop', 'stop')).json.release).toBe(1);
+    expect((await ask('GET', 'releases/shop/0')).json.action).toBe('adopt');
   });
 
   it('wait for the given release, although the project is still pending', async () => {
