@@ -1,52 +1,110 @@
-/** Relates the services of a Compose file to those that 0.2.0 made from it. Pure. */
+/** Relates the services of a Compose file to those that 0.2.0 made from the same file. Pure. */
 import { mapValues } from '../../base/map-values.js';
 import { canUpdateWithoutRestart } from '../api/messages/describe-change.js';
 import type { Release } from '../api/records/projects.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { isDeepEqual } from '../spec/configuration.js';
+import { INSTANCE_PLACEHOLDER } from '../spec/images/image-options.js';
+import type { JobSpec } from '../spec/job-spec.js';
 import type { AppDocument, ProjectDocument, ServiceDocument } from '../spec/native/document-schema.js';
 import { toNativeDocument } from '../spec/native/print-document.js';
-import { compact } from '../spec/native/request-draft.js';
-import { COMPOSE_PROJECT_LABEL, type ServiceSpec } from '../spec/project-spec.js';
+import { compact, type Json, valueAt } from '../spec/native/request-draft.js';
+import {
+  ANONYMOUS_VOLUME_PREFIX,
+  COMPOSE_PROJECT_LABEL,
+  isGitPlaceholder,
+  LOCAL_VOLUME_PREFIX,
+} from '../spec/project-spec.js';
+import type { PlannedObject } from './plan-state.js';
 
-/** Whether the release leaves `running` as it is, although `wanted` differs from it. */
-export function isDeferred(
-  name: string,
-  wanted: ServiceSpec,
-  running: ServiceSpec | undefined,
-  releases: readonly Release[],
-  pull = false,
-): boolean {
-  if (running?.spec.labels[COMPOSE_PROJECT_LABEL] === undefined) return false;
-  const [now, next] = [running, wanted].map(({ spec }) => withoutNewRules(name, toNativeDocument(spec)));
-  if (!isDeepEqual(now, next)) return false;
+const UNLIMITED_GRACE = { grace: 'unlimited' };
+
+/**
+ * Whether the release leaves the service as it runs, although its definition differs. That is so if 0.2.0 deployed it, would see no change in the
+ * file, and no release has had another definition for it.
+ */
+export function isDeferred(name: string, planned: PlannedObject, releases: readonly Release[]): boolean {
+  const { before, imageDigests = {}, spec } = planned;
+  if (before?.spec.labels[COMPOSE_PROJECT_LABEL] === undefined) return false;
   const last = releases.find(({ number, plan, steps }) => {
-    const isUndone = steps[name]?.change !== 'none' && ['waiting', 'restored'].includes(steps[name]?.state ?? '');
-    return number > 0 && Object.hasOwn(plan.spec.services, name) && !isUndone;
+    const { change, state } = steps[spec.id] ?? {};
+    const isInEffect = change === 'none' || (state !== 'waiting' && state !== 'restored');
+    return number > 0 && Object.hasOwn(plan.spec.services, name) && isInEffect;
   })?.plan.spec.services[name];
-  if (last === undefined) return true;
-  const hasMoved = Object.entries(wanted.imageDigests ?? {}).some(
-    ([image, digest]) => digest !== (last.imageDigests?.[image] ?? (pull ? undefined : digest)),
-  );
-  const isSame =
-    last.kind === 'app'
-      ? canUpdateWithoutRestart(last.spec, wanted.spec as AppSpec)
-      : isDeepEqual(last.spec, wanted.spec);
-  return last.deferred !== undefined && isSame && !hasMoved;
+  if (last !== undefined) {
+    if (last.deferred === undefined || !isDeepEqual(last.imageDigests ?? {}, imageDigests)) return false;
+    const isApp = last.kind === 'app' && planned.kind === 'app';
+    if (!(isApp ? canUpdateWithoutRestart(last.spec, planned.spec) : isDeepEqual(last.spec, spec))) return false;
+  }
+  return isDeepEqual(essenceOf(name, before.spec), essenceOf(name, spec));
 }
 
+/** Removes what the Compose rules of 0.3.0 have added to a converted file. */
 export function forEarlierScheduler(project: ProjectDocument): ProjectDocument {
   const services = mapValues(project.services, (service, name) =>
     service.labels?.[COMPOSE_PROJECT_LABEL] === undefined ? service : withoutNewRules(name, service),
   );
-  return { ...project, services };
+  return { ...project, services, volumes: filterEntries(project.volumes, (_, name) => !isImpliedVolume(name)) };
 }
 
 function withoutNewRules(name: string, service: ServiceDocument): ServiceDocument {
-  const { files = {}, hostname, restart: _, ...others } = service as AppDocument;
+  const {
+    files,
+    health,
+    hostname,
+    read_only: _readOnly,
+    restart: _restart,
+    volumes,
+    ...others
+  } = service as AppDocument;
   return compact({
     ...others,
-    hostname: hostname === name ? undefined : hostname,
-    files: Object.fromEntries(Object.entries(files).filter(([, { directory }]) => directory !== true)),
+    ...(service.kind === 'job' && { groups: undefined, init: undefined }),
+    hostname: hostname === name || hostname?.includes(INSTANCE_PLACEHOLDER) ? undefined : hostname,
+    // It has replaced the `start_period` of the file's check, without which a slow start would fail.
+    health: isDeepEqual(health, UNLIMITED_GRACE) && others.marathon?.container === undefined ? undefined : health,
+    files: filterEntries(files, ({ directory }) => directory !== true),
+    volumes: filterEntries(volumes, (volume) =>
+      typeof volume === 'string' ? !isImpliedVolume(volume) : !volume.tmpfs && !isImpliedVolume(volume.name ?? ''),
+    ),
   });
+}
+
+/** Also omits the settings that an earlier scheduler supports, but that the two releases derive differently from one file. */
+function essenceOf(name: string, spec: AppSpec | JobSpec): Json {
+  const {
+    files,
+    health,
+    labels,
+    marathon = {},
+    rollout: _rollout,
+    ...others
+  } = withoutNewRules(name, toNativeDocument(spec)) as AppDocument;
+  const { container, dependencies: _dependencies, ...foreign } = marathon;
+  const parameters = (valueAt(container, ['docker', 'parameters']) ?? []) as readonly Json[];
+  return {
+    ...others,
+    labels: filterEntries(labels, (_, key) => !key.startsWith('mesoctl.compose.')),
+    files: mapValues(
+      filterEntries(files, (_, path) => !isGitPlaceholder(path)),
+      (file) => file.secret ?? file,
+    ),
+    health: isDeepEqual(health, UNLIMITED_GRACE) ? undefined : health,
+    parameters: parameters.filter(({ key }) => key !== 'health-start-period'),
+    marathon: {
+      ...foreign,
+      container: { ...(container as Json), docker: valueAt(container, ['docker', 'privileged']) },
+    },
+  };
+}
+
+function isImpliedVolume(name: string): boolean {
+  return name.startsWith(LOCAL_VOLUME_PREFIX) || name.startsWith(ANONYMOUS_VOLUME_PREFIX);
+}
+
+function filterEntries<Value>(
+  map: Readonly<Record<string, Value>> = {},
+  isKept: (value: Value, key: string) => boolean,
+): Record<string, Value> {
+  return Object.fromEntries(Object.entries(map).filter(([key, value]) => isKept(value, key)));
 }

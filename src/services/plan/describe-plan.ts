@@ -50,5 +50,8 @@ function documentOf({ before, kind, spec }: PlannedObject): Record<string, unkno
 function changedKeysOf(planned: PlannedObject): string[] {
   const before: Record<string, unknown> = { ...(planned.before && toNativeDocument(planned.before.spec)) };
   const after = documentOf(planned);
-  return Object.keys({ ...after, ...before }).filter((key) => !isDeepEqual(before[key], after[key]));
+  const hasNewImage = (key: string) => planned.isRepinned === true && (key === 'image' || key === 'containers');
+  return Object.keys({ ...after, ...before }).filter(
+    (key) => hasNewImage(key) || !isDeepEqual(before[key], after[key]),
+  );
 }

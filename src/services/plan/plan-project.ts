@@ -4,21 +4,22 @@ import type { ProjectChangeResponse } from '../api/changes.js';
 import { invalidFieldsError } from '../api/invalid-fields.js';
 import type { Release } from '../api/records/projects.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import type { ImageDigests } from '../spec/images/image-digests.js';
+import { digestOf, type ImageDigests } from '../spec/images/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import type { NativeDocument, ProjectDocument, ServiceDocument } from '../spec/native/document-schema.js';
 import { recordedImagePortsOf, takesImagePorts, withImagePorts } from '../spec/native/image-ports.js';
 import { targetOfDocument } from '../spec/native/read-document.js';
 import { expandService, readProjectDocument, toProjectSpec } from '../spec/native/read-project.js';
-import { compact, type Json } from '../spec/native/request-draft.js';
+import { type Json, valueAt } from '../spec/native/request-draft.js';
 import type { ProjectSpec, ServiceSpec } from '../spec/project-spec.js';
 import type { FieldError, FieldPath } from '../spec/spec-errors.js';
 import { prefixWarningPaths } from '../spec/warnings.js';
-import { forEarlierScheduler, isDeferred } from './adoption.js';
+import { isDeferred } from './adoption.js';
 import { describePlannedObject } from './describe-plan.js';
 import type { PlannedObject, PlanState } from './plan-state.js';
 import { type Plan, Planner } from './planner.js';
 import { type ExistingVolume, planVolumes } from './project-volumes.js';
+import { withPins } from './with-pins.js';
 
 export interface ProjectRequest {
   readonly document: Json;
@@ -27,9 +28,6 @@ export interface ProjectRequest {
   readonly prune?: boolean | undefined;
   /** The services that `prune` leaves. */
   readonly keep?: readonly string[] | undefined;
-  readonly pull?: boolean | undefined;
-  /** Plans for a scheduler before 0.3.0: each instance has its own volumes, and Compose services lack the rules of 0.3.0. */
-  readonly isForEarlierScheduler?: boolean | undefined;
 }
 
 export interface ProjectState extends PlanState {
@@ -51,7 +49,7 @@ export interface ResolvedImages {
 export interface ServiceImages {
   readonly spec: AppSpec | JobSpec;
   readonly at: FieldPath;
-  /** The pins of the project. The service's own take precedence. */
+  /** Its own pins, and for a service that changes also those of the others. */
   readonly pinned: ImageDigests;
   readonly isUnchanged: boolean;
   /** True if the app takes the ports of its image, and none are recorded for it. */
@@ -66,7 +64,6 @@ export interface ProjectPlan
   readonly images: readonly ServiceImages[];
 }
 
-const SHORT_DIGEST_LENGTH = 'sha256:'.length + 12;
 const UNKNOWN_PORTS_WARNING =
   'the ports of its image could not be read, so other services can reach only its declared and earlier ports';
 
@@ -75,67 +72,84 @@ const UNKNOWN_PORTS_WARNING =
  * may be submitted. Throws BAD_INPUT with every error.
  */
 export function planProject(request: ProjectRequest, state: ProjectState, resolved?: ResolvedImages): ProjectPlan {
-  const { at, isForEarlierScheduler = false, keep = [], prune = false } = request;
+  const { at, keep = [], prune = false } = request;
   const { document: written, errors } = readProjectDocument(request.document);
   if (written === undefined) throw invalidFieldsError(prefixWarningPaths(at, errors));
   const { current, defaults, enforcesRole } = state;
   const role = written.role ?? current?.role ?? (enforcesRole(`/${written.name}`) ? written.name : defaults?.role);
-  const whole = { ...written, role };
-  const volumes = planVolumes(isForEarlierScheduler ? forEarlierScheduler(whole) : whole, state, isForEarlierScheduler);
-  const { document } = volumes;
-  const running = new Map(Object.values(current?.services ?? {}).map((one) => [one.spec.id, one]));
-  const planner = new Planner({ ...withDefinitions(state, running), isService: !isForEarlierScheduler });
-  planner.fail(prefixWarningPaths(at, [...errors, ...volumes.errors, ...validateSecrets(document)]));
-  const portsByName = new Map<string, ImagePorts | undefined>();
+  const { changes, document, errors: ofVolumes } = planVolumes({ ...written, role }, state);
+  const existing = new Map(Object.values(current?.services ?? {}).map((one) => [one.spec.id, one]));
+  const planner = new Planner({ ...asIfStarted(state, existing), isService: true });
+  planner.fail(prefixWarningPaths(at, [...errors, ...ofVolumes, ...validateSecrets(document)]));
+  const withoutPorts = new Set<string>();
   for (const [name, service] of Object.entries(document.services)) {
     const own = expandService(document, name, service);
-    const ports = findImagePorts(own, running.get(targetOfDocument(own).id), resolved);
-    portsByName.set(name, ports);
-    planner.add(withImagePorts(own, ports?.entries), [...at, 'services', name]);
+    const { id } = targetOfDocument(own);
+    const { entries, isKnown } = findImagePorts(own, existing.get(id), resolved);
+    if (!isKnown) withoutPorts.add(id);
+    planner.add(withImagePorts(own, entries), [...at, 'services', name]);
   }
-  const plan = planner.finish();
-  const pins: ImageDigests = Object.assign({}, ...Array.from(running.values(), ({ imageDigests }) => imageDigests));
-  const steps = plan.objects.map((planned, i) => {
-    const name = String(planned.definition.at.at(-1));
-    const before = running.get(planned.spec.id);
-    const digests = resolved === undefined ? before?.imageDigests : resolved.digests[i];
-    const service = toServiceSpec(planned, document.services[name], digests);
-    const entry = describeService(name, planned, service, before);
-    const defers =
-      !isForEarlierScheduler &&
-      entry.keys.length > 0 &&
-      isDeferred(name, service, before, state.releases, request.pull);
-    const lacksPorts = portsByName.get(name)?.isKnown === false;
-    if (lacksPorts && resolved !== undefined) entry.warnings.push(UNKNOWN_PORTS_WARNING);
-    const images = {
-      ...{ spec: planned.spec, at: planned.definition.at, lacksPorts },
-      pinned: { ...pins, ...before?.imageDigests },
-      isUnchanged: defers || planned.change === 'none',
-    };
-    if (!defers) return { service, entry, images };
-    const summary = `no changes. Deferred until its next change or a restart: ${entry.keys.join(', ')}.`;
-    const deferred = { change: 'none' as const, keys: [], restarts: false, files: [], summary, deferred: entry.keys };
-    return { service: { ...service, deferred: entry.keys }, entry: { ...entry, ...deferred }, images };
+  const { objects, warnings } = planner.finish();
+  const pins: ImageDigests = Object.assign({}, ...Array.from(existing.values(), ({ imageDigests }) => imageDigests));
+  const steps = objects.map((unpinned, i) => {
+    const { definition, spec } = unpinned;
+    const own = existing.get(spec.id)?.imageDigests ?? {};
+    const step = planService(withPins(unpinned, resolved?.digests[i] ?? own), document, state.releases);
+    const [isUnchanged, lacksPorts] = [step.entry.change === 'none', withoutPorts.has(spec.id)];
+    if (lacksPorts && resolved !== undefined) step.entry.warnings.push(UNKNOWN_PORTS_WARNING);
+    // The pin of another service must not restart one that has none.
+    const pinned = isUnchanged ? own : { ...pins, ...own };
+    return { ...step, images: { spec, at: definition.at, pinned, isUnchanged, lacksPorts } };
   });
   const others = Object.keys(current?.services ?? {}).filter(
     (name) => !Object.hasOwn(document.services, name) && !keep.includes(name),
   );
   return {
-    ...plan,
+    objects,
+    warnings,
     spec: toProjectSpec(document, Object.fromEntries(steps.map(({ entry, service }) => [entry.name, service]))),
     services: steps.map(({ entry }) => entry),
     images: steps.map(({ images }) => images),
-    volumes: volumes.changes,
+    volumes: changes,
     removed: prune ? others : [],
     left_over: prune ? [] : others,
   };
 }
 
-/** A stopped project stores other instance counts and schedules than its services have. */
-function withDefinitions(state: PlanState, running: ReadonlyMap<string, ServiceSpec>): PlanState {
-  const replace = <Stored extends { readonly spec: { readonly id: string } }>(stored: Stored | undefined) =>
-    stored && { ...stored, spec: running.get(stored.spec.id)?.spec ?? stored.spec };
-  return { ...state, app: (id) => replace(state.app(id)), job: (id) => replace(state.job(id)) };
+function planService(planned: PlannedObject, { services }: ProjectDocument, releases: readonly Release[]) {
+  const name = String(planned.definition.at.at(-1));
+  const { irreversible, needs = {} }: Pick<ServiceDocument, 'needs'> & { irreversible?: boolean | undefined } =
+    services[name] ?? {};
+  const { change, files, keys, kind, restarts, summary, warnings } = describePlannedObject(planned);
+  const entry: ProjectPlan['services'][number] = {
+    ...{ kind, name, change, keys, restarts, summary, files },
+    ...{ warnings: [...warnings], deferred: [] },
+  };
+  const { imageDigests, spec } = planned;
+  const service = { kind, spec, imageDigests, needs, ...(irreversible && { isIrreversible: true }) } as ServiceSpec;
+  if (keys.length === 0 || !isDeferred(name, planned, releases)) return { service, entry };
+  const words = `no changes. At its next change or restart, these keys change too: ${keys.join(', ')}.`;
+  return {
+    service: { ...service, deferred: keys },
+    entry: { ...entry, change: 'none' as const, keys: [], restarts: false, summary: words, files: [], deferred: keys },
+  };
+}
+
+/** A stopped project stores other instance counts and triggers than it starts with. */
+function asIfStarted(state: PlanState, existing: ReadonlyMap<string, ServiceSpec>): PlanState {
+  const withKeys = <Stored extends { readonly spec: AppSpec | JobSpec }>(
+    stored: Stored | undefined,
+    keys: string[],
+  ) => {
+    const started = stored && existing.get(stored.spec.id)?.spec;
+    const entries = keys.map((key) => [key, valueAt(started, [key])]);
+    return stored && started ? { ...stored, spec: { ...stored.spec, ...Object.fromEntries(entries) } } : stored;
+  };
+  return {
+    ...state,
+    app: (id) => withKeys(state.app(id), ['instances', 'allAgents']),
+    job: (id) => withKeys(state.job(id), ['schedules', 'suspended']),
+  };
 }
 
 function validateSecrets({ name, secrets = {} }: ProjectDocument): readonly FieldError[] {
@@ -145,68 +159,21 @@ function validateSecrets({ name, secrets = {} }: ProjectDocument): readonly Fiel
   });
 }
 
-interface ImagePorts {
-  /** Undefined until the image is resolved. */
-  readonly entries: readonly string[] | undefined;
-  readonly isKnown: boolean;
-}
-
 /** The recorded ports apply until the image or its pin changes, and also if the new image cannot be read. */
 function findImagePorts(
   document: NativeDocument,
   before: ServiceSpec | undefined,
   resolved: ResolvedImages | undefined,
-): ImagePorts | undefined {
-  if (!takesImagePorts(document)) return undefined;
+): { readonly entries: readonly string[] | undefined; readonly isKnown: boolean } {
+  if (!takesImagePorts(document)) return { entries: [], isKnown: true };
   const image = typeof document.image === 'object' ? document.image.name : (document.image ?? '');
   const spec = before?.kind === 'app' ? before.spec : undefined;
   const recorded = recordedImagePortsOf(spec);
-  const isRecorded = recorded !== undefined && spec?.container?.docker?.image === image;
-  const pin = before?.imageDigests?.[image];
-  const hasMoved = pin !== undefined && resolved?.digests.some((digests) => (digests[image] ?? pin) !== pin) === true;
-  const exposed = isRecorded && !hasMoved ? undefined : resolved?.exposedPorts.get(image);
-  if (exposed === undefined)
-    return { entries: isRecorded ? recorded : resolved && (recorded ?? []), isKnown: isRecorded };
+  const isKnown = recorded !== undefined && spec?.container?.docker?.image === image;
+  const pin = digestOf(before?.imageDigests, image);
+  const hasMoved = pin !== undefined && resolved?.digests.some((digests) => (digestOf(digests, image) ?? pin) !== pin);
+  const exposed = isKnown && hasMoved !== true ? undefined : resolved?.exposedPorts.get(image);
+  if (exposed === undefined) return { entries: isKnown ? recorded : resolved && (recorded ?? []), isKnown };
   const entries = exposed.flatMap(({ port, protocol }) => (protocol === 'sctp' ? [] : `${port}/${protocol}`));
   return { entries, isKnown: true };
-}
-
-function toServiceSpec(
-  { kind, spec }: PlannedObject,
-  keys: ServiceDocument | undefined,
-  imageDigests: ImageDigests | undefined,
-): ServiceSpec {
-  const common = { needs: keys?.needs ?? {}, ...compact({ imageDigests }) };
-  if (kind === 'app') return { ...common, kind, spec };
-  return { ...common, kind, spec, ...(keys?.kind === 'job' && keys.irreversible === true && { isIrreversible: true }) };
-}
-
-/** A pin that changes while its tag stays counts as a change of `image`. */
-function describeService(
-  name: string,
-  planned: PlannedObject,
-  { imageDigests = {} }: ServiceSpec,
-  before: ServiceSpec | undefined,
-): ProjectPlan['services'][number] {
-  const { change, files, keys, kind, restarts, summary, warnings } = describePlannedObject(planned);
-  const entry = { kind, name, change, keys, restarts, summary, warnings: [...warnings], files, deferred: [] };
-  const earlier = before === undefined ? [] : imagesOf(before.spec);
-  const moves = Object.entries(imageDigests)
-    .filter(([image, digest]) => earlier.includes(image) && digest !== before?.imageDigests?.[image])
-    .map(([image, digest]) => `image ${image} is now ${digest.slice(0, SHORT_DIGEST_LENGTH)}.`);
-  if (moves.length === 0) return entry;
-  return {
-    ...entry,
-    change: kind === 'app' ? 'restart' : 'update',
-    keys: [...new Set([...keys, 'pod' in planned.spec && planned.spec.pod ? 'containers' : 'image'])],
-    restarts: planned.kind === 'app' && planned.before?.wanted !== 0,
-    summary: [...moves, ...(change === 'none' ? [] : [summary])].join(' '),
-  };
-}
-
-function imagesOf(spec: AppSpec | JobSpec): readonly string[] {
-  const { container, pod } = 'run' in spec ? { ...spec.run, pod: undefined } : spec;
-  return [container?.docker?.image, ...(pod?.containers ?? []).map(({ image }) => image?.id)].flatMap(
-    (one) => one ?? [],
-  );
 }

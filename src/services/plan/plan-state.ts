@@ -26,6 +26,8 @@ interface Planned extends Pick<PlanResponse['changes'][number], 'change' | 'rest
   readonly definition: Definition;
   /** Set by `withPins`. */
   readonly imageDigests?: ImageDigests | undefined;
+  /** True if an image keeps its tag and gets another digest. */
+  readonly isRepinned?: true | undefined;
 }
 
 export interface PlannedApp extends Planned {

@@ -27,11 +27,11 @@ interface OwnVolume extends ExistingVolume {
   readonly paths?: readonly string[];
 }
 
-/** Returns the document in which each volume whose data is with an instance has `per_instance`. */
+/** Returns the document in which each volume whose data is with an instance has `per_instance`. `sharesNone` is for schedulers before 0.3.0. */
 export function planVolumes(
   project: ProjectDocument,
   state: { readonly current: ProjectSpec | undefined; readonly volumes: readonly ExistingVolume[] },
-  sharesNone: boolean,
+  sharesNone = false,
 ) {
   const existing: readonly OwnVolume[] = [...instanceVolumesOf(state.current), ...state.volumes];
   const mounts = Object.entries(project.services).flatMap(([service, keys]) =>

@@ -13,12 +13,12 @@ export function withPins(planned: PlannedObject, imageDigests: ImageDigests): Pl
       { ...pinned.before, spec: pinned.before.spec.run },
       { spec: pinned.spec.run, imageDigests },
     );
-    return words === '' || pinned.change !== 'none'
-      ? pinned
-      : { ...pinned, change: 'update', summary: `changed job, ${words}.` };
+    if (words === '') return pinned;
+    const summary = pinned.change === 'none' ? `changed job, ${words}.` : pinned.summary;
+    return { ...pinned, isRepinned: true, change: 'update', summary };
   }
   const words = describeDigestChanges(pinned.before, pinned);
   if (words === '') return pinned;
   const summary = describeChange(pinned.before, pinned.spec, words).text;
-  return { ...pinned, change: 'restart', restarts: pinned.before.wanted !== 0, summary };
+  return { ...pinned, isRepinned: true, change: 'restart', restarts: pinned.before.wanted !== 0, summary };
 }

@@ -65,3 +65,12 @@ export function projectNameOf(id: string): string | undefined {
 export function serviceNameOf(id: string): string {
   return id.replace(/^(\/[^/]+\/|[^.]+\.)/, '');
 }
+
+/** The names of the volumes that stand for a Compose file's local directories and anonymous volumes. */
+export const LOCAL_VOLUME_PREFIX = 'local.';
+export const ANONYMOUS_VOLUME_PREFIX = 'anonymous.';
+
+/** Whether the file exists only to keep an empty directory in Git. */
+export function isGitPlaceholder(path: string): boolean {
+  return /\/\.(gitkeep|gitignore|keep)$/.test(path);
+}
