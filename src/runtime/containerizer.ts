@@ -5,6 +5,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { Address } from '../net/address.js';
+import type { Tmpfs } from '../wire/container-settings.js';
 import type { LabelledCause } from '../wire/failure-cause.js';
 import type { FileModes } from '../wire/file-modes.js';
 import type * as mesos from '../wire/gen/mesos.js';
@@ -52,6 +53,12 @@ export interface DockerSemanticsSpec {
   readonly process: DockerProcessSettings;
   /** The absolute paths of the image's VOLUME instructions. */
   readonly volumePaths: readonly string[];
+  readonly extraHosts?: readonly (readonly [name: string, address: string])[] | undefined;
+  /** Each list that is set replaces that part of /etc/resolv.conf. */
+  readonly dns?: Partial<Record<'servers' | 'search' | 'options', readonly string[] | undefined>> | undefined;
+  readonly sysctls?: Readonly<Record<string, string>> | undefined;
+  readonly tmpfs?: readonly (readonly [path: string, tmpfs: Tmpfs])[] | undefined;
+  readonly isReadOnly?: boolean | undefined;
 }
 
 /** Specification for launching a container. All paths are absolute host paths. */
@@ -336,4 +343,6 @@ export interface ContainerScopes {
   readonly keys: readonly string[];
   /** True if the task names a scope. It then does not resolve the names of other tasks on its agent. */
   readonly hasNamedScope: boolean;
+  /** A name of the task's own service, whose names resolve to the container itself. */
+  readonly serviceName?: string | undefined;
 }

@@ -51,7 +51,7 @@ export function formatTmpfs(path: string, { exec, gid, mode, readOnly, sizeBytes
   return options.length === 0 ? path : `${path}:${options.join(',')}`;
 }
 
-const TMPFS_OPTION = /^(r[ow]|(no)?exec|nosuid|nodev|size=\d{1,15}[kmgKMG]?|mode=[0-7]{1,5}|[ug]id=\d{1,9})?$/;
+const TMPFS_OPTION = /^(r[ow]|(no)?exec|nosuid|nodev|size=\d{1,15}[kmgKMG]?|mode=0?[0-7]{1,4}|[ug]id=\d{1,9})?$/;
 /** Docker refuses `/`, and runc refuses `/proc`. The others would hide the container's devices or its sandbox. */
 const TMPFS_PATH = /^(?!\/(proc(\/|$)|dev$|mnt(\/mesos(\/sandbox)?)?$))(\/(?!\.\.?(\/|$))[^/:\p{Cc}]+)+$/u;
 

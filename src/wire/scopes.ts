@@ -7,6 +7,8 @@ import { namedNetworks } from './named-networks.js';
 import { DEFAULT_ROLE } from './validation/roles.js';
 
 export const TASK_SCOPE_LABEL = 'mesoctl.scope';
+/** Holds a name of the task's own service in its scope. */
+export const TASK_SERVICE_LABEL = 'mesoctl.scope.service';
 /** The name of the scope that every bridge task of a role joins. It holds Marathon's VIPs. */
 export const DEFAULT_SCOPE = '';
 /** Part of the range that RFC 2544 reserves for benchmarks, which networks rarely use. */

@@ -72,6 +72,41 @@ const CASES: Readonly<Record<string, Case>> = {
     modes: ALL_MODES,
   },
 
+  'the parameters add-host, dns and sysctl': {
+    image: 'plain',
+    parameters: [
+      ...['add-host=extra:10.9.0.1', 'add-host=extra:fd00::1', 'dns=10.9.0.2', 'dns=10.9.0.3', 'dns-search=a.test'],
+      ...[
+        'dns-search=b.test',
+        'dns-option=ndots:2',
+        'sysctl=kernel.msgmax=9000',
+        'sysctl=kernel.sem=250 32000 100 128',
+      ],
+    ],
+    script: "grep extra /etc/hosts; grep '^[a-z]' /etc/resolv.conf | sort; cd /proc/sys/kernel; cat msgmax sem",
+    modes: ALL_MODES,
+  },
+  'tmpfs over a filled and a missing directory, with options, and around and inside volumes': {
+    image: 'plain',
+    parameters: [
+      ...['tmpfs=/srv/seeded', 'tmpfs=/srv/missing:size=1m,mode=750,uid=1200,gid=1400,exec'],
+      ...['tmpfs=/srv/new', 'tmpfs=/srv/locked:ro', 'tmpfs=/srv/empty/cache'],
+    ],
+    volumes: ['/srv/empty', '/srv/new/data'],
+    script:
+      "grep ' /srv.* tmpfs ' /proc/mounts | cut -d' ' -f2,4 | sed -E 's/,(relatime|inode64|(mode|[ug]id)=[0-9]+)//g' | sort; head -c 2000000 /dev/zero >/srv/missing/big",
+    modes: ALL_MODES,
+  },
+  'read-only, which leaves volumes, tmpfs and the VOLUME of the image writable': {
+    image: 'declared',
+    flags: ['--user', 'root', '--workdir', '/not/in/image'],
+    parameters: ['read-only=true', 'tmpfs=/run'],
+    volumes: ['/srv/empty'],
+    script: 'touch /new /tmp/new /etc/hosts /run/new /dev/shm/new /srv/seeded/new /srv/empty/new',
+    execs: [[]],
+    modes: ALL_MODES,
+  },
+
   'new volumes over a filled, an empty and a missing directory': {
     image: 'declared',
     volumes: ['/srv/seeded', '/srv/empty', '/srv/missing'],
@@ -192,7 +227,7 @@ async function expectBothToFail(flags: readonly string[], cause: string): Promis
 /** Applies the differences from Docker that docs/containers.md lists. */
 function withDocumentedDifferences(reports: Record<string, Report>, mode: Mode, { volumes }: ProbeCase) {
   if (mode === 'Docker containerizer') return reports;
-  const losesSetuid = mode === 'user namespace' && volumes !== undefined;
+  const losesSetuid = mode === 'user namespace' && volumes?.some((path) => /seeded|alias/.test(path));
   const adjust = (key: string, value: string) => {
     if (key.startsWith('Cap')) return (BigInt(`0x${value}`) & ~CAP_MKNOD).toString(16).padStart(16, '0');
     return key === 'file' && losesSetuid ? value.replace(/ 4755$/, ' 755') : value;

@@ -23,6 +23,8 @@ export interface ProbeCase {
   readonly execs?: readonly (readonly string[])[];
   /** A command that the probe runs after its report. The container is then restarted and probed again. */
   readonly beforeRestart?: string;
+  /** A command whose output and errors are added to the report. */
+  readonly script?: string;
 }
 
 export interface Runner {
@@ -102,7 +104,8 @@ export async function observe(runner: Runner, probe: ProbeCase, scratchDir: stri
     ...(hostDirectory === undefined ? [] : [`${reportDir}/new/directory:${hostDirectory}`]),
   ];
   const parameters = (probe.parameters ?? []).map((parameter) => runner.parameterPrefix + parameter);
-  const hook = beforeRestart === undefined ? [] : ['--env', `AFTER_REPORT=${beforeRestart}`];
+  const command = probe.script ? `{ ${probe.script}; } 2>&1 | sed 's/^/script /' >>/report/partial` : beforeRestart;
+  const hook = command === undefined ? [] : ['--env', `AFTER_REPORT=${command}`];
 
   await runner.start(
     name,

@@ -293,6 +293,27 @@ const SCOPED_JOB = {
   },
 };
 
+const READ_ONLY_APP = {
+  ...idle,
+  id: '/full/read-only',
+  imageSemantics: 'docker',
+  container: {
+    type: 'MESOS',
+    docker: {
+      image: 'shop/web:1',
+      parameters: Object.entries({
+        hostname: 'web-{instance}',
+        'add-host': 'db:10.0.0.7',
+        dns: '10.0.0.2',
+        sysctl: 'kernel.msgmax=9000',
+        'read-only': 'true',
+        tmpfs: '/tmp:size=1048576',
+      }).map(([key, value]) => ({ key, value })),
+    },
+  },
+  files: { '/etc/conf.d': { directory: true } },
+};
+
 const PRIORITY_APP = { ...idle, id: '/full/priority', cmd: './serve', priority: 70 };
 
 const BATCH_JOBS = [
@@ -314,6 +335,7 @@ export const FULL_APPS = [
   RESIDENT_APP,
   SECRETS_APP,
   ROUTED_APP,
+  READ_ONLY_APP,
   PRIORITY_APP,
   POD,
   RESIDENT_POD,
@@ -339,6 +361,7 @@ export async function deployFullDefinitions(client: ClusterClient): Promise<void
     await client.services('POST', '/v2/apps', ROUTED_APP);
     await client.services('PUT', '/mesoctl/v1/jobs/full-scope', SCOPED_JOB);
   }
+  if (features.includes('directories in files')) await client.services('POST', '/v2/apps', READ_ONLY_APP);
   if (features.includes('array')) {
     await client.services('POST', '/v2/apps', PRIORITY_APP);
     for (const job of BATCH_JOBS) await client.services('PUT', `/mesoctl/v1/jobs/${job.id}`, job);

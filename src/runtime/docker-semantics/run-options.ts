@@ -3,6 +3,7 @@
 import { posix } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
+import { parseTmpfs, splitParameter, UNCONFINED_SYSCTL_MESSAGE } from '../../wire/container-settings.js';
 import { parseDockerCapability } from '../../wire/docker-capabilities.js';
 import { needsDockerEngine } from '../../wire/docker-parameters.js';
 import { parseDockerSemantics } from '../../wire/docker-semantics.js';
@@ -30,6 +31,7 @@ export interface RunOptions extends Pick<ImageDockerSettings, 'healthCheck' | 's
   readonly shmSizeBytes: number | undefined;
   readonly rlimits: readonly Rlimit[];
   readonly hasInit: boolean;
+  readonly settings: Pick<DockerSemanticsSpec, 'dns' | 'extraHosts' | 'isReadOnly' | 'sysctls' | 'tmpfs'>;
 }
 
 /** The members that `applyDockerParameters` sets for the parameters that need no engine. */
@@ -40,6 +42,13 @@ interface CreateBody {
   readonly WorkingDir?: string;
   readonly HostConfig?: {
     readonly CapDrop?: readonly string[];
+    readonly Dns?: readonly string[];
+    readonly DnsOptions?: readonly string[];
+    readonly DnsSearch?: readonly string[];
+    readonly ExtraHosts?: readonly string[];
+    readonly ReadonlyRootfs?: boolean;
+    readonly Sysctls?: Readonly<Record<string, string>>;
+    readonly Tmpfs?: Readonly<Record<string, string>>;
     readonly GroupAdd?: readonly string[];
     readonly Init?: boolean;
     readonly ShmSize?: number;
@@ -66,6 +75,8 @@ export function parseDockerRunOptions({ executor, task }: Launch): RunOptions | 
   if (semantics === undefined) return undefined;
   const body: CreateBody = applyDockerParameters({}, semantics.parameters);
   const unsupported = usesDockerDaemon(task.container) ? undefined : semantics.parameters.find(needsDockerEngine);
+  if (unsupported?.key === 'sysctl')
+    throw new MesoError('LAUNCH_FAILED', `cannot set the sysctl "${unsupported.value}": ${UNCONFINED_SYSCTL_MESSAGE}`);
   if (unsupported !== undefined)
     throw new MesoError(
       'LAUNCH_FAILED',
@@ -88,6 +99,13 @@ export function parseDockerRunOptions({ executor, task }: Launch): RunOptions | 
     shmSizeBytes: host.ShmSize || undefined,
     rlimits: (host.Ulimits ?? []).map(dockerUlimitToRlimit),
     hasInit: host.Init === true,
+    settings: {
+      extraHosts: host.ExtraHosts?.map((entry) => splitParameter(entry, /:/)),
+      dns: { servers: host.Dns, search: host.DnsSearch, options: host.DnsOptions },
+      sysctls: host.Sysctls,
+      tmpfs: Object.entries(host.Tmpfs ?? {}).map((entry) => parseTmpfs(entry.join(':')) ?? [entry[0], {}]),
+      isReadOnly: host.ReadonlyRootfs,
+    },
   };
 }
 
@@ -128,6 +146,7 @@ export function buildDockerSemanticsSpec(
   const mode = isShell || container?.linux_info?.share_pid_namespace === true ? 'shell' : ownMode;
   const volumePaths = (image.volumes ?? []).map((path) => posix.resolve('/', path));
   return {
+    ...options.settings,
     volumePaths,
     user: options.user ?? image.user,
     process: { mode, stopSignal },

@@ -86,6 +86,8 @@ export interface CgroupPaths {
 export interface IsolatorLaunchContext {
   /** The task's user. */
   readonly owner: Owner;
+  /** The host ids of the container's root. The default is the host's root. */
+  readonly containerRoot?: Owner | undefined;
   /** Aborted if the container is destroyed, to cancel waits for external programs. */
   readonly signal: AbortSignal;
 }

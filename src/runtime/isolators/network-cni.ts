@@ -7,21 +7,23 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
+import type { Logger } from '../../base/system/logger.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
 import { getNetworkScopeLabel, SCOPE_LABEL } from '../../wire/network-scope.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import type { ContainerSpec } from '../containerizer.js';
-import type { MountStep } from '../launcher/launch-plan.js';
+import { type MountStep, privateDirOf } from '../launcher/launch-plan.js';
 import type { ContainerInterface, ContainerNetworks, NetworkNamespaceMember } from '../network/container-networks.js';
 import { filterValidHostNames } from '../network/host-names.js';
 import { readHostNetworkFiles } from '../network/host-network-files.js';
 import { HostsFileManager, type NetworkMember } from '../network/hosts.js';
+import { formatExtraHosts, withDnsSettings } from '../network/name-settings.js';
 import { buildContainerResolvConf } from '../network/resolver.js';
 import type { RootlessNetworks } from '../network/rootless-networks.js';
 import { parseNetDevStatistics } from '../network/traffic.js';
 import { hostnameOf } from '../validation/support.js';
-import { createIsolator, type Isolator, type LaunchContribution } from './isolator.js';
+import { createIsolator, type Isolator, type IsolatorLaunchContext, type LaunchContribution } from './isolator.js';
 import {
   CLONE_NEWNET,
   CLONE_NEWNS,
@@ -39,6 +41,7 @@ export interface NetworkSettings {
   /** This agent's private directory for files that are mounted into containers. */
   readonly directory: string;
   readonly clock: Clock;
+  readonly logger: Logger;
   /** The roles of the containers from before an agent restart, by container id. */
   readonly recoveredRoles?: ReadonlyMap<string, string> | undefined;
 }
@@ -68,7 +71,7 @@ export function networkCniIsolator(
       if (own === undefined && requested.length > 0)
         throw new MesoError('LAUNCH_FAILED', 'container networks are not available on this agent');
       const user = own?.register(spec, requested);
-      if (own !== undefined && user !== undefined) return own.prepare(spec, user, requested, context?.signal);
+      if (own !== undefined && user !== undefined) return own.prepare(spec, user, requested, context);
       return {
         unmounts: hasMounts ? settings?.containers.mounts : [],
         files: await hostFilesFor(spec),
@@ -98,8 +101,11 @@ function rootlessNetwork({ directory, rootless }: RootlessNetworkSettings): Isol
       const ownLines = interfaces.flatMap(({ addresses }) =>
         addresses.map(({ address }) => `${address}\t${hostname}\n`),
       );
-      const hosts: TextFile = ['/etc/hosts', `127.0.0.1\tlocalhost\n::1\tlocalhost\n${ownLines.join('')}`];
-      const files = [hosts, ...(await nameFilesOf(hostname, interfaces))];
+      const hosts: TextFile = [
+        '/etc/hosts',
+        `127.0.0.1\tlocalhost\n::1\tlocalhost\n${ownLines.join('')}${formatExtraHosts(spec.docker)}`,
+      ];
+      const files = [hosts, ...(await nameFilesOf(spec, hostname, interfaces))];
       return {
         hostname,
         environment: variablesOf(interfaces),
@@ -120,11 +126,15 @@ function rootlessNetwork({ directory, rootless }: RootlessNetworkSettings): Isol
 
 /** Returns the network configuration files for a container on the host's network. */
 async function hostFilesFor(spec: ContainerSpec): Promise<readonly TextFile[]> {
-  return spec.root === undefined ? [] : readHostNetworkFiles(hostnameOf(spec));
+  return spec.root === undefined ? [] : readHostNetworkFiles(hostnameOf(spec), spec.docker);
 }
 
-async function nameFilesOf(hostname: string, interfaces: readonly ContainerInterface[]): Promise<readonly TextFile[]> {
-  const resolver = await buildContainerResolvConf(interfaces);
+async function nameFilesOf(
+  { docker }: ContainerSpec,
+  hostname: string,
+  interfaces: readonly ContainerInterface[],
+): Promise<readonly TextFile[]> {
+  const resolver = withDnsSettings(await buildContainerResolvConf(interfaces), docker);
   return [
     ['/etc/hostname', `${hostname}\n`],
     ...(resolver === undefined ? [] : [['/etc/resolv.conf', resolver] as const]),
@@ -156,12 +166,16 @@ class OwnNetworks {
   /** The roles of all containers. Those on the host's network can have nested containers with their own. */
   readonly #roles: Map<string, string>;
 
-  constructor({ clock, containers, directory, recoveredRoles }: NetworkSettings) {
+  constructor({ clock, containers, directory, logger, recoveredRoles }: NetworkSettings) {
     this.#containers = containers;
     this.#directory = directory;
     this.#roles = new Map(recoveredRoles);
     const members = containers.users().map((user) => this.#memberOf(user));
-    this.#hosts = new HostsFileManager(join(directory, 'hosts'), members, clock, containers.scopeStore);
+    this.#hosts = new HostsFileManager(join(directory, 'hosts'), members, {
+      clock,
+      logger,
+      scopes: containers.scopeStore,
+    });
   }
 
   /** Records the container's role. Returns its network membership, or undefined on the host's network. */
@@ -180,16 +194,23 @@ class OwnNetworks {
   }
 
   async prepare(
-    { containerId, root }: ContainerSpec,
+    spec: ContainerSpec,
     user: NetworkNamespaceMember,
     requested: readonly mesos.NetworkInfo[],
-    signal: AbortSignal | undefined,
+    context: IsolatorLaunchContext | undefined,
   ): Promise<LaunchContribution> {
-    const network = await this.#containers.enter(user, requested, signal);
+    const { containerId, docker, root } = spec;
+    const network = await this.#containers.enter(user, requested, context?.signal);
     const interfaces = this.#containers.interfacesOf(containerId);
-    const hosts = this.#hosts.join(this.#memberOf(user));
+    const writable = docker &&
+      root && {
+        path: join(privateDirOf(root), 'hosts'),
+        owner: context?.containerRoot,
+        text: formatExtraHosts(docker, interfaces.find(({ hostAddress }) => hostAddress)?.hostAddress),
+      };
+    const hosts = readOnlyBind(['/etc/hosts', await this.#hosts.join(this.#memberOf(user), writable)]);
     const [hostname = containerId] = user.names;
-    const files = await nameFilesOf(hostname, interfaces);
+    const files = await nameFilesOf(spec, hostname, interfaces);
     const common = {
       network,
       hostname,
@@ -197,11 +218,9 @@ class OwnNetworks {
       cloneFlags: CLONE_NEWNS | CLONE_NEWUTS,
       unmounts: this.#containers.mounts,
     };
-    if (root !== undefined) return { ...common, files, mounts: [readOnlyBind(['/etc/hosts', hosts])] };
-    return {
-      ...common,
-      mounts: [readOnlyBind(['/etc/hosts', hosts]), ...mountFiles(this.#directoryOf(containerId), files)],
-    };
+    if (root === undefined) return { ...common, mounts: [hosts, ...mountFiles(this.#directoryOf(containerId), files)] };
+    const isWritable = writable !== undefined && docker?.isReadOnly !== true;
+    return { ...common, files, mounts: [isWritable ? { ...hosts, flags: READ_ONLY & ~MS_RDONLY } : hosts] };
   }
 
   status(containerId: string): Partial<mesos.ContainerStatus> {
@@ -217,7 +236,7 @@ class OwnNetworks {
 
   async cleanup(containerId: string): Promise<void> {
     this.#roles.delete(containerId);
-    this.#hosts.leave(containerId);
+    await this.#hosts.leave(containerId);
     if (this.#containers.ownerOf(containerId) !== undefined)
       rmSync(this.#directoryOf(containerId), { recursive: true, force: true });
     await this.#containers.leave(containerId);

@@ -29,16 +29,24 @@ const STAGES: Readonly<Record<number, (detail: string) => string>> = {
   23: (detail) => `enter the container's network namespace ${detail}`,
   24: (detail) => `restrict the task's privileges (${detail})`,
   25: () => "restrict the task's device access",
+  26: (detail) => `set the sysctl ${detail}`,
 };
 
 const STAGE_EXEC = 18;
-const [ENOENT, ENOEXEC, ELIBACC] = [2, 8, 79];
+const STAGE_ROOT = 22;
+const [ENOENT, ENOEXEC, ELOOP, ELIBACC] = [2, 8, 40, 79];
 
-/** Clearer explanations for exec errors. */
-const REASONS: Readonly<Record<number, string>> = {
-  [ENOEXEC]: 'exec format error: the binary is built for another architecture',
-  [ELIBACC]:
-    'its interpreter or dynamic loader was not found: in a script, check the #! line, including for a trailing carriage return',
+/** Clearer explanations, by stage and errno. */
+const REASONS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
+  [STAGE_EXEC]: {
+    [ENOEXEC]: 'exec format error: the binary is built for another architecture',
+    [ELIBACC]:
+      'its interpreter or dynamic loader was not found: in a script, check the #! line, including for a trailing carriage return',
+  },
+  [STAGE_ROOT]: {
+    [ELOOP]:
+      'a part of the path is a symbolic link in a volume, or in a loop: replace it with a directory, or use another path',
+  },
 };
 
 /** Formats an errno as, for example, "ENOENT: no such file or directory". */
@@ -49,7 +57,7 @@ export function describeErrno(errno: number): string {
 
 export function describeLaunchFailure({ stage, errno, detail }: LaunchFailure): string {
   const what = STAGES[stage]?.(detail) ?? `complete launch stage ${stage} (${detail})`;
-  const reason = stage === STAGE_EXEC ? REASONS[errno] : undefined;
+  const reason = REASONS[stage]?.[errno];
   return `cannot ${what}${errno === 0 ? '' : `: ${reason ?? describeErrno(errno)}`}`;
 }
 

@@ -2,6 +2,7 @@
  * The launch plan sent to the supervisor, and its encoding (supervisor/protocol.h, enum plan_field). Pure. The plan is
  * complete: the supervisor makes no lookups or isolation decisions.
  */
+import { dirname } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { capabilityMaskFromNumbers } from '../../wire/capability-sets.js';
 import type { CgroupWrite } from '../cgroups/cgroup.js';
@@ -17,6 +18,11 @@ export interface ContainerRootfs {
    * Local directory for the container's writable layer. If undefined, writes go to the single directory in `layers`.
    */
   readonly changesDir?: string | undefined;
+}
+
+/** Returns a directory that the container cannot see. It is on the file system of its writable layer, and is deleted with that. */
+export function privateDirOf({ changesDir, layers: [copy = ''] }: ContainerRootfs): string {
+  return changesDir ?? dirname(copy);
 }
 
 /** Configuration of attachable standard streams. */
@@ -46,6 +52,8 @@ export interface MountStep {
   readonly populates?: boolean | undefined;
   /** Whether its mount point may be created inside another volume. */
   readonly nests?: boolean | undefined;
+  /** Whether its mount point is in the closest enclosing mount, where it is created without following links. */
+  readonly isBeneath?: boolean | undefined;
   /** Whether `source` is a secret file, which is opened before the agent's directories are masked. */
   readonly isSecret?: boolean | undefined;
   /** Whether `source` is a device node, of which the container's root file system gets a private copy. */
@@ -159,6 +167,8 @@ export interface LaunchPlan {
   readonly privileges?: Privileges | Buffer | undefined;
   readonly rlimits: readonly Rlimit[];
   readonly hostname?: string | undefined;
+  /** Sysctls of the container's own namespaces, by their dotted names. */
+  readonly sysctls?: Readonly<Record<string, string>> | undefined;
   readonly maxLogSizeBytes: number;
   readonly maxLogFiles: number;
   readonly streams?: StreamsSpec | undefined;
@@ -214,6 +224,7 @@ const FIELD = {
   owner: 41,
   rootDirectory: 42,
   process: 43,
+  sysctl: 44,
 } as const;
 
 /** Supervisor mount flags, above the kernel's 32 bits. */
@@ -222,6 +233,7 @@ const MOUNT_POPULATES = 2 ** 33;
 const MOUNT_NESTS = 2 ** 34;
 const MOUNT_SECRET = 2 ** 35;
 const MOUNT_DEVICE = 2 ** 36;
+const MOUNT_BENEATH = 2 ** 37;
 
 const PRIVILEGES_BOUNDING = 1;
 const PRIVILEGES_EFFECTIVE = 2;
@@ -317,7 +329,8 @@ function writeMount(out: PlanWriter, field: number, step: MountStep): void {
     (populates === true ? MOUNT_POPULATES : 0) +
     (nests === true ? MOUNT_NESTS : 0) +
     (isSecret === true ? MOUNT_SECRET : 0) +
-    (isDevice === true ? MOUNT_DEVICE : 0);
+    (isDevice === true ? MOUNT_DEVICE : 0) +
+    (step.isBeneath === true ? MOUNT_BENEATH : 0);
   out.bytes(field, encodeU64s(allFlags), strings);
 }
 
@@ -361,6 +374,8 @@ function writeIsolation(out: PlanWriter, plan: LaunchPlan): void {
   for (const { resource, soft, hard } of plan.rlimits)
     out.bytes(FIELD.rlimit, Buffer.concat([encodeU32s(resource), encodeU64s(soft, hard)]));
   if (plan.hostname !== undefined) out.strings(FIELD.hostname, plan.hostname);
+  for (const [name, value] of Object.entries(plan.sysctls ?? {}))
+    out.strings(FIELD.sysctl, `/proc/sys/${name.replaceAll('.', '/')}`, value);
   if (plan.userMap === undefined) return;
   out.strings(FIELD.uidMap, plan.userMap.uidMap);
   out.strings(FIELD.gidMap, plan.userMap.gidMap);

@@ -9,12 +9,23 @@ import {
   capabilityMaskFromNumbers,
   DEFAULT_IMAGE_CAPABILITIES,
 } from '../../wire/capability-sets.js';
+import { namespaceOfSysctl } from '../../wire/container-settings.js';
 import type { Controller } from '../cgroups/hierarchy.js';
 import { type ContainerSpec, SANDBOX_PATH_IN_CONTAINER } from '../containerizer.js';
 import { compileDeviceRules } from '../devices/device-program.js';
 import type { ImageUserAndHostname } from '../docker-semantics/docker-launches.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
-import { CLONE_NEWUSER, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID } from '../isolators/namespaces/clone-flags.js';
+import {
+  CLONE_NEWIPC,
+  CLONE_NEWNET,
+  CLONE_NEWUSER,
+  CLONE_NEWUTS,
+  MS_BIND,
+  MS_NODEV,
+  MS_NOEXEC,
+  MS_NOSUID,
+  MS_RDONLY,
+} from '../isolators/namespaces/clone-flags.js';
 import { isMaskingMount } from '../isolators/namespaces/namespaces-mnt.js';
 import type {
   LaunchPlan,
@@ -142,7 +153,7 @@ function rootOf(
   return {
     ...root,
     // An image can contain arbitrary device nodes and setuid programs.
-    flags: allowsSetuid ? MS_NODEV : MS_NODEV | MS_NOSUID,
+    flags: MS_NODEV | (allowsSetuid ? 0 : MS_NOSUID) | (docker?.isReadOnly === true ? MS_RDONLY : 0),
     mounts: [
       ...all(({ mounts }) => mounts),
       ...all(({ sharedHostDirs }) => sharedHostDirs).flatMap(masksBelow),
@@ -164,6 +175,21 @@ function inRootOf({ joins, root, workingDir }: ContainerSpec): LaunchPlan['inRoo
   };
 }
 
+const NAMESPACE_FLAGS = { network: CLONE_NEWNET, ipc: CLONE_NEWIPC, uts: CLONE_NEWUTS };
+
+/** Returns the container's sysctls. Throws LAUNCH_FAILED if one is not confined to the namespaces in `ownFlags`. */
+function sysctlsOf({ docker }: ContainerSpec, ownFlags: number): LaunchPlan['sysctls'] {
+  for (const name of Object.keys(docker?.sysctls ?? {})) {
+    const namespace = namespaceOfSysctl(name);
+    if (namespace === undefined || (ownFlags & NAMESPACE_FLAGS[namespace]) === 0)
+      throw new MesoError(
+        'LAUNCH_FAILED',
+        `cannot set the sysctl ${name}, because it would affect the whole machine: remove it${namespace ? `, or give the container its own ${namespace} namespace` : ''}`,
+      );
+  }
+  return docker?.sysctls;
+}
+
 /** Builds a launch plan by merging the isolators' contributions in order. */
 export function buildLaunchPlan(
   spec: ContainerSpec,
@@ -175,6 +201,7 @@ export function buildLaunchPlan(
   const user = image !== undefined && agent.uid === 0 ? image.user : resolveUserToSwitchTo(settings.user, agent);
   const root = rootOf(spec, contributions, image !== undefined || (user ?? agent).uid === 0);
   const cloneFlags = contributions.reduce((flags, { cloneFlags: more }) => flags | (more ?? 0), 0);
+  const network = contributions.find((one) => one.network !== undefined)?.network;
   return {
     containerId: spec.containerId,
     bootId: settings.bootId,
@@ -195,7 +222,8 @@ export function buildLaunchPlan(
       root === undefined ? ALL_CAPABILITIES : capabilityMaskFromNumbers(DEFAULT_IMAGE_CAPABILITIES),
       capabilityMaskFromNames(spec.docker?.droppedCapabilities ?? []),
     ),
-    network: contributions.find(({ network }) => network !== undefined)?.network,
+    network,
+    sysctls: sysctlsOf(spec, cloneFlags | (network === undefined ? 0 : CLONE_NEWNET)),
     user,
     unmounts: concatAll(contributions, ({ unmounts }) => unmounts),
     mounts: [

@@ -103,7 +103,7 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
   const networks =
     ownNetworks === undefined
       ? { rootless: new RootlessNetworks({ stateStore, bootId, hasUserNamespaces }) }
-      : { containers: ownNetworks, clock, recoveredRoles: options.recoveredRoles };
+      : { containers: ownNetworks, clock, logger, recoveredRoles: options.recoveredRoles };
   const volumeDrivers = openVolumeDrivers(stateStore, options.volumeDriverDirs ?? [], logger);
   const secretFiles = new SecretFiles(runtimeDir);
   return {

@@ -17,6 +17,7 @@ import type { LaunchPlan } from '../launcher/launch-plan.js';
 import { prepareLxcContainer } from '../lxc/prepare-system.js';
 import { isDirectoryImageName } from '../provision/system-image.js';
 import { SANDBOX_MODE } from '../sandbox/create.js';
+import type { Owner } from '../sandbox/mkdir-beneath.js';
 import type { ContainerStateSection } from '../state/container-state-store.js';
 import { readEncodedPrivileges } from '../state/records.js';
 import { getSupervisorPath } from '../supervisor-path.js';
@@ -24,6 +25,7 @@ import { buildTaskUserMap, IDENTITY_USER_MAP, toHostIds, type UserMap } from '..
 import { type UserIds, Users } from '../users/users.js';
 import { isAtOrBelow } from '../util/path-below.js';
 import { prepareContainerVolumes } from '../volumes/container-volumes.js';
+import { FileMountPoints } from '../volumes/file-mount-points.js';
 import { probeIdMappedMounts } from '../volumes/id-mapped-mounts.js';
 import { LiveVolumes } from '../volumes/live-volumes.js';
 import { requestedVolumes } from '../volumes/requested-volumes.js';
@@ -56,6 +58,7 @@ export class LaunchPreparation {
   readonly #running: ReadonlyMap<string, Container>;
   readonly #users: Users;
   readonly #environments: ContainerStateSection<Readonly<Record<string, string>>>;
+  readonly #fileMountPoints: FileMountPoints;
   readonly liveVolumes: LiveVolumes;
   readonly docker: DockerLaunchPreparer;
 
@@ -65,6 +68,7 @@ export class LaunchPreparation {
     this.#running = running;
     this.#users = new Users(options.clock);
     this.#environments = runtime.stateStore.section('environment', parseVariables);
+    this.#fileMountPoints = new FileMountPoints(runtime.stateStore);
     this.docker = new DockerLaunchPreparer(runtime, options.supervisorPath ?? getSupervisorPath());
     this.liveVolumes = new LiveVolumes({
       stateStore: runtime.stateStore,
@@ -109,13 +113,16 @@ export class LaunchPreparation {
     const identity = isDockerSpec(spec) ? await this.docker.identify(spec, user) : undefined;
     const contributions: LaunchContribution[] = identity === undefined ? [] : [identity.contribution];
     const { containerUser, needsIdMapping, owner, userMap } = await this.#mapUser(spec, user, identity);
-    for (const isolator of this.#runtime.isolators)
-      contributions.push(await isolator.prepare(spec, cgroups, { owner, signal }));
+    const toHostOwner = (ids: Owner) => (userMap === undefined ? ids : toHostIds({ ...ids, groups: [] }, userMap));
+    const context = { owner, containerRoot: toHostOwner({ uid: 0, gid: 0 }), signal };
+    for (const isolator of this.#runtime.isolators) contributions.push(await isolator.prepare(spec, cgroups, context));
     contributions.push(
       await prepareContainerVolumes(spec, volumes, contributions, {
         topDir: parentInfo?.topDir,
         owner,
         containerUser,
+        toHostOwner,
+        fileMountPoints: this.#fileMountPoints,
         needsIdMapping,
         hostUser: user,
         imageDirs: this.#options.imageDirs ?? [],
@@ -239,6 +246,7 @@ export class LaunchPreparation {
       this.#environments.drop(containerId),
       this.liveVolumes.forget(containerId),
       this.docker.forget(containerId),
+      this.#fileMountPoints.release(containerId),
     ]);
   }
 

@@ -1,11 +1,11 @@
 /** Creates an LXC container's files next to its writable layer, so that they are deleted together. */
 
 import { mkdir, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
 import { MS_BIND, MS_RDONLY } from '../isolators/namespaces/clone-flags.js';
-import type { ContainerRootfs, LaunchPlan } from '../launcher/launch-plan.js';
+import { type ContainerRootfs, type LaunchPlan, privateDirOf } from '../launcher/launch-plan.js';
 import type { SecretFiles } from '../volumes/secret-files.js';
 import { findMissingProgram } from './programs.js';
 import { buildLxcPlan, type LxcPaths } from './system-plan.js';
@@ -34,7 +34,11 @@ export async function prepareLxcContainer(
 }
 
 /** Returns the paths for LXC. A copied image is used in place. */
-function lxcPathsOf({ changesDir, layers: [copy = ''] }: ContainerRootfs): LxcPaths {
-  const configuration = join(changesDir ?? dirname(copy), 'lxc.conf');
+function lxcPathsOf(root: ContainerRootfs): LxcPaths {
+  const {
+    changesDir,
+    layers: [copy = ''],
+  } = root;
+  const configuration = join(privateDirOf(root), 'lxc.conf');
   return { root: changesDir === undefined ? copy : join(changesDir, 'merged'), configuration };
 }

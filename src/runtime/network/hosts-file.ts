@@ -1,131 +1,136 @@
 /**
- * A hosts file that is updated in place, because a file that containers have bind-mounted cannot be replaced.
+ * A hosts file that is updated in place, because a file that containers have bind-mounted cannot be replaced. The agent's lines end with a marker. All
+ * other lines belong to the task, which may write to the file, so each update starts by reading it.
  *
  * Invariant: readers see each line either complete or as a comment. A line is written as a comment, then enabled and
  * later disabled by overwriting its first character. Its slot is reused only after a delay that lets readers finish.
  */
-import { chmodSync, closeSync, openSync, readFileSync, renameSync, writeFileSync, writeSync } from 'node:fs';
+import { chmodSync, constants, existsSync, renameSync, writeFileSync } from 'node:fs';
+import { appendFile, type FileHandle, open } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.js';
+import { procFdPath } from '../sandbox/opened-node.js';
 
-const HEADER = '127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n';
+export const LOOPBACK_HOSTS = '127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n';
 /** The file is readable by containers of any user. */
 const MODE = 0o644;
 /** Slot sizes are multiples of this, so that freed slots fit other lines. */
 const UNIT_BYTES = 64;
 /** musl cannot read longer lines. */
 const MAX_LINE_BYTES = 500;
+/** Bounds the memory and time that a task can make an update take. */
+const MAX_FILE_BYTES = 2 * 1024 * 1024;
+/** Two suffice, unless the task rewrites the file meanwhile. */
+const MAX_PASSES = 4;
 const REUSE_DELAY_MS = 10_000;
-const LINE_PATTERN = /^([^#])?.*# ([0-9a-f-]{36}) *$/;
+const OWN_LINE = /^[^\t\n]{1,45}\t[^#\n]{1,500}# [0-9a-f-]{36} {0,64}$/gm;
 
-interface LineSlot {
-  readonly offset: number;
-  readonly size: number;
+export interface HostsEntry {
+  /** A container id, or another id of the same form. */
+  readonly id: string;
+  readonly address: string;
+  /** They must be ASCII and within the host name length limit. */
+  readonly names: readonly string[];
 }
 
 export class HostsFile {
-  readonly #lines = new Map<string, LineSlot[]>();
-  /** Free slots by size, oldest first. */
-  readonly #free = new Map<number, { readonly slot: LineSlot; readonly sinceMs: number }[]>();
-  #end: number;
+  /** When each disabled line was first seen, by its offset. */
+  #disabledSinceMs = new Map<number, number>();
+  #queue: Promise<unknown> = Promise.resolve();
 
   /** Creates the file, or adopts an existing one that containers may still have mounted. */
   constructor(
     readonly path: string,
     private readonly clock: Clock,
   ) {
-    const text = readOrCreate(path);
-    // A partial last line from an agent crash will be overwritten.
-    this.#end = text.lastIndexOf('\n') + 1;
-    let offset = 0;
-    for (const line of text.slice(0, this.#end).split('\n').slice(0, -1)) {
-      const slot = { offset, size: line.length + 1 };
-      offset += slot.size;
-      const [, first, containerId] = LINE_PATTERN.exec(line) ?? [];
-      if (containerId === undefined) continue;
-      if (first === undefined) this.#release(slot);
-      else this.#lines.set(containerId, [...(this.#lines.get(containerId) ?? []), slot]);
-    }
+    if (!existsSync(path)) HostsFile.create(path, LOOPBACK_HOSTS);
   }
 
-  /** Ids of the containers and services that have entries in the hosts file. */
-  get containers(): readonly string[] {
-    return [...this.#lines.keys()];
-  }
-
-  /** Adds a container's entries. `names` must be ASCII and within the host name length limit. */
-  add(containerId: string, address: string, names: readonly string[]): void {
-    const slots = this.#lines.get(containerId) ?? [];
-    this.#lines.set(containerId, slots);
-    this.#change((file) => {
-      for (const line of linesOf(containerId, address, names)) {
-        const slot = this.#take(Math.ceil((line.length + 1) / UNIT_BYTES) * UNIT_BYTES);
-        const text = `#${line.slice(1).padEnd(slot.size - 2)}\n`;
-        if (writeSync(file, text, slot.offset) < slot.size)
-          throw new Error(`cannot write ${this.path}: no space left on device`);
-        this.#end = Math.max(this.#end, slot.offset + slot.size);
-        slots.push(slot);
-        writeSync(file, line.slice(0, 1), slot.offset);
-      }
-    });
-  }
-
-  remove(containerId: string): void {
-    const slots = this.#lines.get(containerId);
-    if (slots === undefined) return;
-    this.#change((file) => {
-      for (const { offset } of slots) writeSync(file, '#', offset);
-    });
-    this.#lines.delete(containerId);
-    for (const slot of slots) this.#release(slot);
-  }
-
-  #change(write: (file: number) => void): void {
-    const file = openSync(this.path, 'r+');
-    try {
-      write(file);
-    } finally {
-      closeSync(file);
-    }
-  }
-
-  #take(size: number): LineSlot {
-    const free = this.#free.get(size);
-    const first = free?.[0];
-    if (first !== undefined && this.clock.now().monotonicMs - first.sinceMs >= REUSE_DELAY_MS) {
-      free?.shift();
-      return first.slot;
-    }
-    return { offset: this.#end, size };
-  }
-
-  #release(slot: LineSlot): void {
-    const free = this.#free.get(slot.size) ?? [];
-    free.push({ slot, sinceMs: this.clock.now().monotonicMs });
-    this.#free.set(slot.size, free);
-  }
-}
-
-function readOrCreate(path: string): string {
-  try {
-    return readFileSync(path, 'latin1');
-  } catch {
+  static create(path: string, text: string): void {
     const part = `${path}.new`;
-    writeFileSync(part, HEADER);
+    writeFileSync(part, text);
     chmodSync(part, MODE);
     renameSync(part, path);
-    return HEADER;
+  }
+
+  /** Adds the missing entries, and only then removes outdated ones, so that no lookup fails meanwhile. A name in the task's lines hides its entries. `entries` is called when the file is open, and may return undefined to cancel. */
+  update(entries: () => readonly HostsEntry[] | undefined): Promise<void> {
+    const updated = this.#queue.then(async () => {
+      // A task's lease on the file would block an ordinary open.
+      const file = await open(this.path, constants.O_RDWR | constants.O_NONBLOCK);
+      try {
+        const wanted = entries();
+        for (let pass = 0; wanted !== undefined && pass < MAX_PASSES; pass++)
+          if (!(await this.#apply(file, wanted))) break;
+      } finally {
+        await file.close();
+      }
+    });
+    this.#queue = updated.catch(() => undefined);
+    return updated;
+  }
+
+  async flush(): Promise<void> {
+    await this.#queue;
+  }
+
+  /** Returns true if it has written missing lines as comments. The next call enables them, because the task may have appended lines at the same time. */
+  async #apply(file: FileHandle, wanted: readonly HostsEntry[]): Promise<boolean> {
+    const text = await readBounded(file);
+    const taskNames = new Set(text.replace(OWN_LINE, '').replace(/#.*/g, '').toLowerCase().split(/\s+/));
+    const missing = new Map(wanted.flatMap((entry) => linesOf(entry, taskNames)).map((line) => [line.slice(1), line]));
+    const outdated: number[] = [];
+    const free: { readonly offset: number; readonly size: number }[] = [];
+    const since = new Map<number, number>();
+    const nowMs = this.clock.now().monotonicMs;
+    for (const { 0: found, index: offset } of text.matchAll(OWN_LINE)) {
+      const line = missing.get(found.slice(1));
+      const isEnabled = !found.startsWith('#');
+      if (line !== undefined) {
+        missing.delete(found.slice(1));
+        if (line !== found) await file.write(line.slice(0, 1), offset);
+      } else if (isEnabled) outdated.push(offset);
+      else {
+        const sinceMs = this.#disabledSinceMs.get(offset) ?? nowMs;
+        since.set(offset, sinceMs);
+        if (nowMs - sinceMs >= REUSE_DELAY_MS) free.push({ offset, size: found.length });
+      }
+    }
+    this.#disabledSinceMs = since;
+    let appended = '';
+    for (const [rest, line] of missing) {
+      const at = free.findIndex(({ size }) => size === line.length);
+      const [slot] = at < 0 ? [] : free.splice(at, 1);
+      if (slot === undefined) appended += `#${rest}\n`;
+      else await file.write(rest, slot.offset + 1);
+    }
+    if (appended !== '') await appendFile(procFdPath(file), text.endsWith('\n') ? appended : `\n${appended}`);
+    if (missing.size > 0) return true;
+    for (const offset of outdated) {
+      await file.write('#', offset);
+      since.set(offset, nowMs);
+    }
+    return false;
   }
 }
 
-/** Packs the names into as few lines as possible. */
-function linesOf(containerId: string, address: string, names: readonly string[]): readonly string[] {
+async function readBounded(file: FileHandle): Promise<string> {
+  const { size } = await file.stat();
+  if (size > MAX_FILE_BYTES) throw new Error(`the file is larger than ${MAX_FILE_BYTES} bytes`);
+  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(size), 0, size, 0);
+  return buffer.toString('latin1', 0, bytesRead);
+}
+
+/** Packs the names that are not hidden into as few lines as possible, and pads each line to the size of its slot. */
+function linesOf({ address, id, names }: HostsEntry, hidden: ReadonlySet<string>): readonly string[] {
   const lines: string[] = [];
-  const end = ` # ${containerId}`;
-  for (const name of names) {
+  const end = ` # ${id}`;
+  for (const name of names.filter((one) => !hidden.has(one.toLowerCase()))) {
     const last = lines.at(-1);
     if (last === undefined || last.length + name.length + end.length >= MAX_LINE_BYTES)
       lines.push(`${address}\t${name}`);
     else lines[lines.length - 1] = `${last} ${name}`;
   }
-  return lines.map((line) => `${line}${end}`);
+  return lines.map((line) =>
+    `${line}${end}`.padEnd(Math.ceil((line.length + end.length + 1) / UNIT_BYTES) * UNIT_BYTES - 1),
+  );
 }

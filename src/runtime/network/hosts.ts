@@ -3,18 +3,21 @@
  * networks share one file that lists that role's reachable peers, including later ones.
  *
  * Containers share a file only if they also have the same scopes, whose names it lists. The file of a named scope lists
- * no tasks other than its users.
+ * no tasks other than its users. A container that may write to its file, or whose names differ, has a private one.
  *
- * Invariant: a file exists and is complete as long as a container has exactly its set of networks.
+ * Invariant: a file exists as long as a container has exactly its set of networks.
  */
 
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, rmSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { chownSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Clock } from '../../base/clock.js';
+import { getErrorMessage } from '../../base/error.js';
+import type { Logger } from '../../base/system/logger.js';
 import { VIP_DOMAIN } from '../../wire/scopes.js';
 import type { ContainerScopes } from '../containerizer.js';
-import { HostsFile } from './hosts-file.js';
+import type { Owner } from '../sandbox/mkdir-beneath.js';
+import { type HostsEntry, HostsFile, LOOPBACK_HOSTS } from './hosts-file.js';
 import type { ScopeStore } from './scope-store.js';
 
 /** The id of a service's entry is as long as a container id, which is what `HostsFile` recognizes. */
@@ -32,101 +35,157 @@ export interface NetworkMember {
   readonly scopes?: ContainerScopes | undefined;
 }
 
-interface SharedFile {
+/** A hosts file to which a container may write. */
+interface WritableFile {
+  /** A path on the file system of the container's own changes, so that it cannot fill the agent's. */
+  readonly path: string;
+  readonly owner: Owner | undefined;
+  /** Further initial lines. */
+  readonly text: string;
+}
+
+interface ManagedFile {
+  readonly name: string;
   readonly file: HostsFile;
-  readonly networks: readonly string[];
-  /** The member for which the file was opened. All users have the same scopes. */
+  /** The member for which the file was opened. All users have the same networks and scopes. */
   readonly first: NetworkMember;
-  /** The number of containers of each role that use the file. See `predatesRoles` for a file with several roles. */
-  readonly users: Map<string, number>;
+  /** The users by their ids. See `predatesRoles` for a file with several roles. */
+  readonly users: Map<string, NetworkMember>;
+}
+
+interface HostsSettings {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly scopes?: Pick<ScopeStore, 'onChange' | 'servicesOf'> | undefined;
 }
 
 export class HostsFileManager {
-  readonly #members = new Map<string, NetworkMember>();
-  readonly #files = new Map<string, SharedFile>();
+  /** The members, each with its file. */
+  readonly #members = new Map<string, readonly [NetworkMember, ManagedFile]>();
+  readonly #files = new Map<string, ManagedFile>();
+  /** Private files that wait for an update. A task can delay the update of its file, so they take turns, and no launch waits for them. */
+  readonly #outdated = new Set<ManagedFile>();
+  #background: Promise<void> = Promise.resolve();
 
   /** `members` are the recovered containers. Files that none of them uses are deleted. */
   constructor(
     private readonly directory: string,
     members: readonly NetworkMember[],
-    private readonly clock: Clock,
-    private readonly scopes?: Pick<ScopeStore, 'onChange' | 'servicesOf'>,
+    private readonly settings: HostsSettings,
   ) {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    const used = new Set(members.map(nameOf));
-    for (const name of readdirSync(directory)) if (!used.has(name)) rmSync(join(directory, name), { recursive: true });
-    for (const member of members) this.#members.set(member.containerId, member);
-    for (const member of members) this.#use(member);
-    for (const shared of this.#files.values()) this.#sync(shared);
-    scopes?.onChange((key) => {
-      for (const shared of this.#files.values()) if (shared.first.scopes?.keys.includes(key)) this.#sync(shared);
-    });
+    const existing = new Set(readdirSync(directory));
+    for (const member of members)
+      this.#use(member, existing.has(member.containerId) ? member.containerId : nameOf(member));
+    for (const name of existing) if (!this.#files.has(name)) rmSync(join(directory, name), { recursive: true });
+    this.#updateLater(this.#files.values());
+    settings.scopes?.onChange((key) => this.#update(({ first }) => first.scopes?.keys.includes(key) === true));
   }
 
   /** Adds a new member and returns the path of its hosts file. */
-  join(member: NetworkMember): string {
-    this.#members.set(member.containerId, member);
-    for (const shared of this.#files.values()) if (isListedIn(shared, member)) addMember(shared, member);
-    const own = this.#use(member);
-    if (own.users.get(member.role) === 1) this.#sync(own);
+  async join(member: NetworkMember, writable?: WritableFile): Promise<string> {
+    const { containerId, scopes } = member;
+    if (writable !== undefined) {
+      // A later agent finds the file through the link.
+      HostsFile.create(writable.path, `${LOOPBACK_HOSTS}${writable.text}`);
+      if (writable.owner !== undefined) chownSync(writable.path, writable.owner.uid, writable.owner.gid);
+      symlinkSync(writable.path, join(this.directory, containerId));
+    }
+    const own = this.#use(member, (writable ?? scopes?.serviceName) === undefined ? nameOf(member) : containerId);
+    await own.file.update(() => this.#entriesOf(own));
+    await this.#update((other) => other !== own && this.#lists(other, member, own));
     return own.file.path;
   }
 
-  leave(containerId: string): void {
-    const member = this.#members.get(containerId);
-    if (member === undefined) return;
+  async leave(containerId: string): Promise<void> {
+    const [member, own] = this.#members.get(containerId) ?? [];
+    if (member === undefined || own === undefined) return;
     this.#members.delete(containerId);
-    this.#release(member);
-    for (const { file } of this.#files.values()) file.remove(containerId);
+    own.users.delete(containerId);
+    if (own.users.size === 0) {
+      rmSync(own.file.path, { force: true });
+      this.#files.delete(own.name);
+    }
+    await this.#update((other) => other === own || this.#lists(other, member, own));
   }
 
-  /** Counts the member as a user of its file, which is opened if necessary. */
-  #use(member: NetworkMember): SharedFile {
-    const name = nameOf(member);
-    const shared = this.#files.get(name) ?? {
-      file: new HostsFile(join(this.directory, name), this.clock),
-      networks: [...member.addresses.keys()],
+  /** Resolves when the updates that have begun have ended. */
+  async flush(): Promise<void> {
+    await Promise.all([this.#background, ...Array.from(this.#files.values(), ({ file }) => file.flush())]);
+  }
+
+  /** Counts the member as a user of the file `name`, which is opened if necessary. */
+  #use(member: NetworkMember, name: string): ManagedFile {
+    const managed = this.#files.get(name) ?? {
+      name,
+      file: new HostsFile(join(this.directory, name), this.settings.clock),
       first: member,
-      users: new Map<string, number>(),
+      users: new Map(),
     };
-    this.#files.set(name, shared);
-    shared.users.set(member.role, (shared.users.get(member.role) ?? 0) + 1);
-    return shared;
+    this.#files.set(name, managed);
+    managed.users.set(member.containerId, member);
+    this.#members.set(member.containerId, [member, managed]);
+    return managed;
   }
 
-  #release(member: NetworkMember): void {
-    const name = nameOf(member);
-    const shared = this.#files.get(name);
-    if (shared === undefined) return;
-    const remaining = (shared.users.get(member.role) ?? 1) - 1;
-    if (remaining > 0) shared.users.set(member.role, remaining);
-    else if (shared.users.size > 1) {
-      shared.users.delete(member.role);
-      this.#sync(shared);
-    } else {
-      rmSync(shared.file.path, { force: true });
-      this.#files.delete(name);
+  async #update(isAffected: (managed: ManagedFile) => boolean): Promise<void> {
+    const affected = [...this.#files.values()].filter(isAffected);
+    this.#updateLater(affected.filter(isPrivate));
+    await Promise.all(affected.filter((one) => !isPrivate(one)).map((one) => this.#tryUpdate(one)));
+  }
+
+  #updateLater(files: Iterable<ManagedFile>): void {
+    for (const managed of files) {
+      if (this.#outdated.has(managed)) continue;
+      this.#outdated.add(managed);
+      this.#background = this.#background.then(() => {
+        this.#outdated.delete(managed);
+        return this.#tryUpdate(managed);
+      });
     }
   }
 
-  /** Adds the missing services and members, and only then removes outdated entries, so that no lookup fails meanwhile. */
-  #sync(shared: SharedFile): void {
-    const { file, first } = shared;
-    const outdated = new Set(file.containers);
-    const services = first.scopes?.keys.flatMap((key) => this.scopes?.servicesOf(key) ?? []) ?? [];
-    for (const { address, names = [] } of services) {
-      const id = digestOf([address, names], ENTRY_ID_LENGTH);
-      const others = names.filter((name) => name !== privateHostnameOf(first));
-      if (!outdated.delete(id)) file.add(id, address, others);
-    }
-    for (const member of this.#members.values())
-      if (isListedIn(shared, member) && !outdated.delete(member.containerId)) addMember(shared, member);
-    for (const id of outdated) file.remove(id);
+  async #tryUpdate(managed: ManagedFile): Promise<void> {
+    await managed.file
+      .update(() => this.#entriesOf(managed))
+      .catch((error) => {
+        if (managed.users.size === 0) return;
+        const fields = { containerId: managed.first.containerId, reason: getErrorMessage(error) };
+        this.settings.logger.warn(fields, 'cannot update /etc/hosts of a container; it keeps outdated names');
+      });
+  }
+
+  /** Whether a file lists `member`, whose own file is `own`. */
+  #lists(managed: ManagedFile, { role }: NetworkMember, own: ManagedFile): boolean {
+    const { first, users } = managed;
+    if (first.scopes?.hasNamedScope === true) return managed === own;
+    return first.predatesRoles ? [...users.values()].some((user) => user.role === role) : first.role === role;
+  }
+
+  /** Returns undefined if the file has been deleted. */
+  #entriesOf(managed: ManagedFile): readonly HostsEntry[] | undefined {
+    const { first, users } = managed;
+    if (users.size === 0) return undefined;
+    const { serviceName = '', keys = [] } = first.scopes ?? {};
+    const ownAddress = [...first.addresses.values()].find(Boolean);
+    const services = keys.flatMap((key) => this.settings.scopes?.servicesOf(key) ?? []);
+    const entries = services.map(({ address, names = [] }) => ({
+      id: digestOf([address, names], ENTRY_ID_LENGTH),
+      address: (names.includes(serviceName) && ownAddress) || address,
+      names: names.filter((name) => name !== privateHostnameOf(first)),
+    }));
+    for (const [member, own] of this.#members.values())
+      if (this.#lists(managed, member, own)) entries.push(...entriesOfMember(member, first));
+    return entries;
   }
 }
 
+function isPrivate({ first, name }: ManagedFile): boolean {
+  return name === first.containerId;
+}
+
 /**
- * Returns the name of a member's file. It is a hash, because network names can be long or contain slashes. Running
+ * Returns the name of a member's file, unless that is private. It is a hash, because network names can be long or contain slashes. Running
  * containers have the file mounted, so the name must not change between releases. The key of a scope covers its role.
  */
 function nameOf(member: NetworkMember): string {
@@ -148,17 +207,12 @@ function digestOf(value: unknown, length: number): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, length);
 }
 
-function isListedIn({ file, first, users }: SharedFile, member: NetworkMember): boolean {
-  return users.has(member.role) && (first.scopes?.hasNamedScope !== true || basename(file.path) === nameOf(member));
-}
-
-/** Adds a member to a hosts file, with one address for each network that they share. */
-function addMember({ file, networks }: SharedFile, member: NetworkMember): void {
-  const { addresses, containerId } = member;
+/** Returns a member's entries for the file of `reader`, with one address for each network that they share. */
+function entriesOfMember({ addresses, containerId: id, names: all }: NetworkMember, reader: NetworkMember) {
   // The name of a VIP must resolve to its balanced address, not to one task.
-  const names = member.names.filter((name) => !name.toLowerCase().endsWith(VIP_DOMAIN));
-  for (const network of networks) {
+  const names = all.filter((name) => !name.toLowerCase().endsWith(VIP_DOMAIN));
+  return [...reader.addresses.keys()].flatMap((network) => {
     const address = addresses.get(network);
-    if (address !== undefined) file.add(containerId, address, names);
-  }
+    return address === undefined ? [] : { id, address, names };
+  });
 }

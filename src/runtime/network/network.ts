@@ -47,6 +47,8 @@ export interface AttachedInterface {
   readonly dns?: ResolverConfig | undefined;
   /** The address at which the container reaches the machine's name servers on loopback. */
   readonly dnsForwarder?: string | undefined;
+  /** The machine's own address in this network, if it has one. */
+  readonly hostAddress?: string | undefined;
   /** True if the addresses are reachable only on this machine. The built-in bridge is recognized by its name and does not set it. */
   readonly isAgentLocal?: boolean | undefined;
   /** JSON data that is passed back to `check` and `detach`. */

@@ -151,6 +151,10 @@ static pid_t next_pid(void) {
 
 static void build_namespaces(const struct plan *plan, struct init_pipes *pipes) {
   int setup = pipes->setup;
+  /* /proc/sys shows the namespaces of its writer, and is read-only after the mounts. */
+  for (size_t i = 0; i < plan->sysctl_count; i++)
+    if (write_file_at(AT_FDCWD, plan->sysctls[i].path, plan->sysctls[i].text) < 0)
+      fail(setup, STAGE_SYSCTL, plan->sysctls[i].path);
   if (plan->clone_flags & CLONE_NEWNS) {
     if (mounts_begin(plan) < 0) fail(setup, STAGE_MOUNT, "/");
     if (plan->root.layer_count == 0 && pipes->sys >= 0 && network_mount_sysfs(pipes->sys) < 0)

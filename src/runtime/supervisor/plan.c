@@ -7,6 +7,7 @@
 
 #include <linux/bpf.h>
 #include <linux/filter.h>
+#include <linux/mount.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -44,7 +45,7 @@ static size_t count_strings(const uint8_t *at, size_t length) {
 }
 
 struct counts {
-  size_t args, envs, writes, outer_writes, unmounts, mounts, rlimits, layers, directories, root_mounts, links, files;
+  size_t args, envs, writes, outer_writes, unmounts, mounts, rlimits, layers, directories, root_mounts, links, files, sysctls;
 };
 
 static const char *count_fields(const uint8_t *bytes, size_t length, struct counts *counts) {
@@ -66,6 +67,7 @@ static const char *count_fields(const uint8_t *bytes, size_t length, struct coun
     if (field == FIELD_ROOT_MOUNT) counts->root_mounts++;
     if (field == FIELD_ROOT_LINK) counts->links++;
     if (field == FIELD_ROOT_FILE) counts->files++;
+    if (field == FIELD_SYSCTL) counts->sysctls++;
   }
   return NULL;
 }
@@ -146,7 +148,8 @@ static const char *read_numbers(struct plan *plan, uint8_t field, const uint8_t 
       return NULL;
     case FIELD_ROOT_FLAGS:
       if (size != 8) return "the root mount flags have the wrong size";
-      plan->root.flags = read_u64(at);
+      plan->root.flags = read_u64(at) & ~(uint64_t)MS_RDONLY;
+      plan->root.read_only = read_u64(at) & MS_RDONLY;
       return NULL;
     case FIELD_ROOT_CAPABILITIES:
       if (size != 8) return "the capabilities have the wrong size";
@@ -206,13 +209,13 @@ static const char *read_mount(struct mount_step *out, const uint8_t *at, size_t 
   const char *strings[5] = {NULL};
   if (size < 8 || !read_strings(at + 8, size - 8, strings, count_strings(at + 8, size - 8) == 5 ? 5 : 4))
     return "a mount is malformed";
-  *out = (struct mount_step){read_u64(at), strings[0], strings[1], strings[2], strings[3], strings[4], -1};
+  *out = (struct mount_step){read_u64(at), strings[0], strings[1], strings[2], strings[3], strings[4], -1, -1};
   return NULL;
 }
 
 static const char *read_text(struct text_step *out, const uint8_t *at, size_t size) {
   const char *strings[2];
-  if (!read_strings(at, size, strings, 2)) return "a root file or link entry is malformed";
+  if (!read_strings(at, size, strings, 2)) return "a file, link or sysctl entry is malformed";
   *out = (struct text_step){strings[0], strings[1]};
   return NULL;
 }
@@ -246,6 +249,8 @@ static const char *read_field(struct plan *plan, uint8_t field, const uint8_t *a
       return read_text(&plan->root.links[plan->root.link_count++], at, size);
     case FIELD_ROOT_FILE:
       return read_text(&plan->root.files[plan->root.file_count++], at, size);
+    case FIELD_SYSCTL:
+      return read_text(&plan->sysctls[plan->sysctl_count++], at, size);
     case FIELD_ROOT_DIRECTORY:
       if (!read_strings(at, size, strings, 1)) return "a directory does not end with NUL";
       plan->root.directories[plan->root.directory_count++] = strings[0];
@@ -314,8 +319,9 @@ const char *plan_parse(struct plan *plan, const uint8_t *bytes, size_t length) {
   plan->unmounts = calloc(counts.unmounts + 1, sizeof *plan->unmounts);
   plan->mounts = calloc(counts.mounts + 1, sizeof *plan->mounts);
   plan->rlimits = calloc(counts.rlimits + 1, sizeof *plan->rlimits);
+  plan->sysctls = calloc(counts.sysctls + 1, sizeof *plan->sysctls);
   if (!plan->argv || !plan->envp || !plan->cgroup_writes || !plan->outer_writes || !plan->unmounts || !plan->mounts ||
-      !plan->rlimits || !make_root_arrays(&plan->root, &counts))
+      !plan->rlimits || !plan->sysctls || !make_root_arrays(&plan->root, &counts))
     error = "out of memory";
   for (size_t at = 0; error == NULL && at < length;) {
     uint32_t size = read_u32(bytes + at + 1);
@@ -344,6 +350,7 @@ void plan_free(struct plan *plan) {
   free(plan->unmounts);
   free(plan->mounts);
   free(plan->rlimits);
+  free(plan->sysctls);
   free(plan->groups);
   free(plan->root.layers);
   free(plan->root.mounts);

@@ -12,6 +12,7 @@ struct mount_step {
   const char *source, *target, *type, *data;
   const char *inside; /* task-controlled subpath of `source` to mount; NULL for all of it */
   int source_fd;      /* the source of a MOUNT_SECRET or MOUNT_DEVICE step while it is open, otherwise -1 */
+  int mount_fd;       /* a volume's or tmpfs's mount while the root is assembled, otherwise -1 */
 };
 
 struct cgroup_write {
@@ -34,6 +35,7 @@ struct root_plan {
   const char *changes; /* writable layer; NULL writes to the single layer */
   const char *mount_point; /* mount point on the host's file system; NULL makes it "/" */
   uint64_t flags;
+  bool read_only;
   struct mount_step *mounts;
   size_t mount_count;
   struct text_step *links, *files;
@@ -68,7 +70,8 @@ struct plan {
   size_t unmount_count, mount_count;
   struct root_plan root;
   struct rlimit_step *rlimits;
-  size_t rlimit_count;
+  struct text_step *sysctls;
+  size_t rlimit_count, sysctl_count;
   uint32_t *groups;
   size_t group_count;
   uint64_t clone_flags;

@@ -58,6 +58,7 @@ enum stage {
   STAGE_NETWORK = 23,
   STAGE_PRIVILEGES = 24,
   STAGE_DEVICES = 25,
+  STAGE_SYSCTL = 26,
 };
 
 enum stream_flag {
@@ -82,6 +83,8 @@ enum privilege_flag {
 #define MOUNT_SECRET (1ull << 35)
 /* The source is a device node of the host, which the container must not be able to change (binds.h). */
 #define MOUNT_DEVICE (1ull << 36)
+/* The target is below that of an earlier volume or tmpfs of the task, in which it is created without following links. */
+#define MOUNT_BENEATH (1ull << 37)
 
 /* How the program of a container with Docker semantics runs. */
 enum process_mode {
@@ -122,7 +125,7 @@ enum plan_field {
   /* The container's root file system (root.h). Symbolic links are resolved without leaving it. */
   FIELD_ROOT_LAYER = 27,   /* repeated, the base first: a directory */
   FIELD_ROOT_CHANGES = 28, /* directory of the writable layer; default: write to the single layer */
-  FIELD_ROOT_FLAGS = 29,   /* u64, MS_NODEV and the like */
+  FIELD_ROOT_FLAGS = 29,   /* u64, MS_NODEV and the like. MS_RDONLY applies after all mounts, and not to FIELD_ROOT_DIRECTORY */
   FIELD_ROOT_MOUNT = 30,   /* repeated, as FIELD_MOUNT, with the target in the root, made if missing; after those of FIELD_MOUNT */
   FIELD_ROOT_LINK = 31,    /* repeated: path NUL target NUL */
   FIELD_ROOT_FILE = 32,    /* repeated: path NUL text NUL */
@@ -142,6 +145,7 @@ enum plan_field {
   FIELD_OWNER = 41,   /* u32 uid, u32 gid that own its files on the host; default: FIELD_USER, if switched to */
   FIELD_ROOT_DIRECTORY = 42, /* repeated: a directory in the root that is created if it is missing */
   FIELD_PROCESS = 43, /* u8 enum process_mode, u8 the signal that asks the container to stop; default: PROCESS_DEFAULT, SIGTERM */
+  FIELD_SYSCTL = 44,  /* repeated: path NUL value NUL, written in the container's namespaces */
 };
 
 #endif

@@ -13,6 +13,7 @@ import type { Owner } from '../sandbox/mkdir-beneath.js';
 import type { UserIds } from '../users/users.js';
 import { createMountPoints } from './create-mount-points.js';
 import { chownIfEmpty } from './drivers/chown-if-empty.js';
+import type { FileMountPoints } from './file-mount-points.js';
 import { stageHostMounts } from './host-mount-points.js';
 import { resolveOrCreateHostPath } from './host-path.js';
 import { openImageVolume } from './image-volume.js';
@@ -28,6 +29,9 @@ interface VolumeContext {
   readonly owner: Owner;
   /** The task's uid and gid inside the container, which are also used on persistent volumes. */
   readonly containerUser: Owner;
+  /** Converts ids of the container to those of the host. */
+  readonly toHostOwner: (ids: Owner) => Owner;
+  readonly fileMountPoints: FileMountPoints;
   readonly needsIdMapping: boolean;
   /** Whether the container has a mount namespace. Without one, volumes are symbolic links. */
   readonly mounts: boolean;
@@ -54,11 +58,18 @@ export async function prepareContainerVolumes(
     mounts,
     owner,
     containerUser,
+    fileMountPoints,
+    toHostOwner,
     topDir,
   }: VolumeContext,
 ): Promise<LaunchContribution> {
   const { sandboxDir, volumes: persistent = [] } = spec;
-  if (persistent.length + requestedInfo.length === 0) return {};
+  const inMemory = (spec.docker?.tmpfs ?? []).map(([containerPath, { gid = 0, uid = 0, ...tmpfs }]): ResolvedVolume => {
+    // A container of an agent without root has only one user.
+    const ids = isAgentRoot ? toHostOwner({ uid, gid }) : undefined;
+    return { source: '', containerPath, readOnly: false, tmpfs: { ...tmpfs, uid: ids?.uid, gid: ids?.gid } };
+  });
+  if (persistent.length + requestedInfo.length + inMemory.length === 0) return {};
   const hostMasks = contributions.flatMap((one) => one.hostMasks ?? []);
   const masks = [...hostMasks, ...contributions.flatMap((one) => one.mounts ?? [])].filter(isMaskingMount);
   const rootOnly =
@@ -102,9 +113,11 @@ export async function prepareContainerVolumes(
   const volumes = staged?.volumes ?? found;
   if (spec.docker !== undefined && isAgentRoot)
     await chownNewVolumes(volumes, containerUser, hostUser ?? { uid: 0, gid: 0 });
+  const all = [...volumes, ...inMemory];
+  await fileMountPoints.record(spec.containerId, all);
   await createMountPoints({ sandboxDir, topDir, volumes, mounts, owner, ownerInVolumes: containerUser });
   if (!mounts) return {};
-  const contribution = planVolumeMounts(spec, volumes, {
+  const contribution = planVolumeMounts(spec, all, {
     hostMasks,
     isHostRoot: hostUser === undefined && !needsIdMapping,
     isTaskRoot: owner.uid === 0,

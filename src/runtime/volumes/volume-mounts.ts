@@ -2,9 +2,11 @@
  * Computes the mounts of volumes. Host paths are bound after the masking mounts, so paths that are hidden from a task
  * stay hidden in its volumes. Secret files come last, so that no volume covers them. Pure.
  */
+import { withoutUndefined } from '../../base/json-object.js';
+import type { Tmpfs } from '../../wire/container-settings.js';
 import type { ContainerSpec, ContainerVolume } from '../containerizer.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
-import { MS_BIND, MS_NODEV, MS_NOSUID, MS_RDONLY, MS_REC } from '../isolators/namespaces/clone-flags.js';
+import { MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY, MS_REC } from '../isolators/namespaces/clone-flags.js';
 import type { MountStep } from '../launcher/launch-plan.js';
 
 /** A volume whose source on the host has been resolved. */
@@ -17,6 +19,8 @@ export interface ResolvedVolume extends ContainerVolume {
   readonly isDriverVolume?: boolean | undefined;
   /** Whether the source is a secret file, which tasks cannot reach otherwise. */
   readonly isSecret?: boolean | undefined;
+  /** Set for a tmpfs, which has no source. Its ids are those that the supervisor sees. */
+  readonly tmpfs?: Tmpfs | undefined;
   /** Set for an image volume. `mount` is its overlay, or undefined if the image was copied. */
   readonly image?: { readonly mount?: MountStep | undefined } | undefined;
 }
@@ -73,7 +77,11 @@ export function planVolumeMounts(
     mounts: [...ordered, ...secrets]
       .filter(({ containerPath }) => containerPath.startsWith('/'))
       .map((volume) => {
-        const step = mount(volume, volume.containerPath);
+        const outer = enclosingVolumeOf(volume, volumes);
+        const isOwn = volume.isSecret === true || volume.tmpfs !== undefined;
+        const isBeneath = outer?.tmpfs !== undefined || (isOwn && outer?.isPersistent === true);
+        if (volume.tmpfs !== undefined) return { ...tmpfsMount(volume.containerPath, volume.tmpfs), nests, isBeneath };
+        const step = { ...mount(volume, volume.containerPath), ...(isBeneath && { isBeneath }) };
         if (volume.isSecret === true) return { inside: '', ...step, isSecret: true, nests };
         if (docker === undefined) return { inside: '', ...step };
         // A driver may have mounted a read-only file system.
@@ -82,6 +90,21 @@ export function planVolumeMounts(
         return { inside: '', ...step, populates, nests };
       }),
   };
+}
+
+/** Returns the volume that contains the mount point of `inner`, if any. Of two at one path, the later covers the other. */
+export function enclosingVolumeOf(inner: ResolvedVolume, all: readonly ResolvedVolume[]): ResolvedVolume | undefined {
+  return all
+    .filter(({ containerPath }) => inner.containerPath.startsWith(`${containerPath}/`))
+    .sort((a, b) => a.containerPath.length - b.containerPath.length)
+    .at(-1);
+}
+
+/** Returns the mount of a tmpfs, with Docker's default flags. */
+function tmpfsMount(target: string, { exec, gid, mode, readOnly, sizeBytes: size, uid }: Tmpfs): MountStep {
+  const flags = MS_NOSUID | MS_NODEV | (exec ? 0 : MS_NOEXEC) | (readOnly ? MS_RDONLY : 0);
+  const options = Object.entries(withoutUndefined({ size, mode, uid, gid })).map((entry) => entry.join('='));
+  return { source: '', inside: '', target, type: 'tmpfs', flags, data: options.join(',') };
 }
 
 function sourceOf({ inside, isHostPath, source }: ResolvedVolume): Pick<MountStep, 'inside' | 'source'> {

@@ -36,6 +36,7 @@ export interface OpenOffer {
   /** Also true if the offer arrived before the agent's details. */
   readonly lacksSecretSupport: boolean;
   readonly lacksScopeSupport: boolean;
+  readonly lacksContainerSettings: boolean;
   /** Number of instances placed on this offer in this pass. */
   taken: number;
 }
@@ -74,6 +75,7 @@ export function openOffer(
     lacksDockerSemantics: agent?.lacksDockerSemantics === true,
     lacksSecretSupport: agent === undefined || agent.lacksSecretSupport === true,
     lacksScopeSupport: agent === undefined || agent.lacksScopeSupport === true,
+    lacksContainerSettings: agent === undefined || agent.lacksContainerSettings === true,
     isLeaving: agent?.isDraining === true || leavesAt <= at + LEAVING_MS,
     isLastChoice: leavesAt <= at + LEAVING_SOON_MS || hasOnly(remaining, (port) => isPortCoolingDown(agentId, port)),
     taken: 0,

@@ -13,6 +13,7 @@ import {
   type AgentDockerSupport,
   dockerEngineOnlyFields,
   mayUseDockerEngine,
+  needsContainerSettings,
   needsDockerSemantics,
 } from '../spec/images/docker-requirements.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
@@ -49,6 +50,7 @@ export interface ResourceProfile {
   readonly needsEngine: boolean;
   readonly needsSecretSupport: boolean;
   readonly needsScopeSupport: boolean;
+  readonly needsContainerSettings: boolean;
   /** What an agent that lacks Docker semantics needs to run the app. Undefined if it can run the app as it is. */
   readonly olderAgentNeeds: 'engine' | 'upgrade' | undefined;
 }
@@ -90,6 +92,7 @@ function buildProfile(spec: AppSpec): ResourceProfile {
     needsEngine: dockerEngineOnlyFields(spec).length > 0,
     needsSecretSupport: usesSecretsOrFiles(spec),
     needsScopeSupport: spec.scope !== undefined,
+    needsContainerSettings: needsContainerSettings(spec),
     olderAgentNeeds: olderAgentNeedsOf(spec),
     mayWasteGpus: spec.gpus > 0 || spec.labels[GPU_LABEL]?.toLowerCase() === 'unrestricted',
   };
@@ -133,10 +136,11 @@ export function agentSuitsProfile(
   return agentMeetsProfileConstraints(profile, agentProperties, region);
 }
 
-/** Whether the profile has secrets, files or a scope that the agent does not support. */
+/** Whether the profile has secrets, files, container settings or a scope that the agent does not support. */
 export function lacksCapabilityFor(profile: ResourceProfile, agent: AgentDockerSupport): boolean {
   return (
     (profile.needsSecretSupport && agent.lacksSecretSupport === true) ||
+    (profile.needsContainerSettings && agent.lacksContainerSettings === true) ||
     (profile.needsScopeSupport && agent.lacksScopeSupport === true)
   );
 }

@@ -10,7 +10,11 @@ import type { AppReport } from '../api/reports.js';
 import type { Advice, VerdictCode } from '../api/verdict.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { effectiveUnreachableStrategy, isResidentApp } from '../spec/app-traits.js';
-import { describeDockerEngineRequirement, needsDockerSemantics } from '../spec/images/docker-requirements.js';
+import {
+  describeDockerEngineRequirement,
+  needsContainerSettings,
+  needsDockerSemantics,
+} from '../spec/images/docker-requirements.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 
 /** The advice for a code if the facts suggest nothing more specific. */
@@ -181,6 +185,8 @@ function adviseOnRequirements(spec: AppSpec): Advice {
       : 'Add an agent that meets its constraints, or loosen them.',
     engine && `Its ${engine}.`,
     spec.scope && 'Its scope needs an agent that runs as root (locally: sudo mesoctl dev) with the built-in bridge.',
+    needsContainerSettings(spec) &&
+      'Its hosts, dns, sysctls, tmpfs, read_only or directory in files needs an agent of version 0.3.0 or later.',
     needsUpgrade && 'An agent that has not been upgraded may lack features that it uses.',
   ];
   const commands = ['mesoctl agent list', ...(needsUpgrade ? ['mesoctl upgrade check'] : [])];

@@ -169,6 +169,7 @@ export class AgentWatcher {
       hasPendingOperations: agent.has_pending_operations,
       lacksSecretSupport: agent.supports_secrets !== true,
       lacksScopeSupport: agent.supports_scopes !== true,
+      lacksContainerSettings: agent.container_settings !== true,
       region: domain?.fault_domain?.region.name,
       zone: domain?.fault_domain?.zone.name,
     };

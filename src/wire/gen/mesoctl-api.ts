@@ -865,6 +865,8 @@ export interface Agent {
   supports_scopes?: boolean | undefined;
   /** for display if `hostname` is an IP address; not unique, and unset until it registers with this leader */
   machine_name?: string | undefined;
+  /** it applies the Docker parameters add-host, dns*, sysctl, tmpfs and read-only without an engine */
+  container_settings?: boolean | undefined;
 }
 export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () => [
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
@@ -890,6 +892,7 @@ export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () 
   { no: 21, name: "has_pending_operations", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 22, name: "supports_scopes", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 23, name: "machine_name", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 24, name: "container_settings", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export type Agent_State = 'UNKNOWN' | 'ACTIVE' | 'DISCONNECTED' | 'UNREACHABLE' | 'RECOVERED' | 'DRAINING' | 'DRAINED' | 'DEACTIVATED';

@@ -472,6 +472,8 @@ export interface Register {
   machine_name?: string | undefined;
   /** honours KillTask.preemption */
   preempts_tasks?: boolean | undefined;
+  /** applies the Docker parameters add-host, dns*, sysctl, tmpfs and read-only without an engine */
+  container_settings?: boolean | undefined;
   /** answers ResolveImage */
   resolves_images?: boolean | undefined;
   /** its image store reads a directory of archives instead of registries */
@@ -495,6 +497,7 @@ export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Regi
   { no: 15, name: "supports_scopes", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 16, name: "machine_name", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 17, name: "preempts_tasks", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 18, name: "container_settings", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 30, name: "resolves_images", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 31, name: "uses_image_archives", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
@@ -541,6 +544,8 @@ export interface Reregister {
   /** see Register.preempts_tasks */
   preempts_tasks?: boolean | undefined;
   task_deadlines?: TaskDeadline[] | undefined;
+  /** see Register.container_settings */
+  container_settings?: boolean | undefined;
   /** see Register.resolves_images */
   resolves_images?: boolean | undefined;
   /** see Register.uses_image_archives */
@@ -570,6 +575,7 @@ export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.
   { no: 21, name: "machine_name", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 22, name: "preempts_tasks", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 23, name: "task_deadlines", label: 'repeated', kind: 'message', message: TaskDeadline },
+  { no: 24, name: "container_settings", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 30, name: "resolves_images", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 31, name: "uses_image_archives", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);

@@ -74,6 +74,20 @@ async function outputOf(script: string, spec: Partial<ContainerSpec>): Promise<s
 }
 
 describe.each(['root', 'nobody'])('an image with Docker semantics and the host user %s', (hostUser) => {
+  it('has files in a read-only tmpfs, even with a writable host volume, in which it creates nothing', async () => {
+    const host_path = mkdtempSync(join(dir, 'host-'));
+    const volumes = [
+      { host_path, container_path: '/host', mode: 'RW' as const },
+      secretVolume('/data/a/b', secretValue('mine')),
+    ];
+    const spec = imageSpec(hostUser, { tmpfs: [['/data', { readOnly: true }]] });
+    const output = await outputOf('find /data -type f; cat /data/a/b', {
+      ...spec,
+      containerInfo: { type: 'MESOS', volumes },
+    });
+    expect([output, readdirSync(host_path)]).toEqual(['/data/a/b\nmine', []]);
+  });
+
   const spec = (docker?: Partial<DockerSemanticsSpec>) => imageSpec(hostUser, docker);
 
   it("gives secret files to the image's user, also inside a volume that the image populates", async () => {

@@ -156,6 +156,24 @@ describe('an agent without root', () => {
     );
   });
 
+  it('gives an image a read-only root and a tmpfs that belongs to its only user', async () => {
+    const agent = start(['posix/cpu', 'posix/mem', 'namespaces/user', 'namespaces/pid', 'namespaces/mnt']);
+    const settings = { isReadOnly: true, tmpfs: [['/cache', { mode: '700', uid: 5 }]] };
+    const own = {
+      ...spec('touch /cache/new /new 2>&1; ls /cache', 'root'),
+      root: rootOf(dir, [makeLayers(dir)[0]]),
+      docker: { user: '1234', process: { mode: 'pid-1', stopSignal: 15 }, addedGroups: [], rlimits: [], ...settings },
+    };
+    execFileSync('chown', ['-R', `${NOBODY}:${NOBODY}`, dir]);
+    agent.child.stdin.write(`${JSON.stringify({ do: 'launch', spec: own })}\n`);
+    const ends = () => agent.events.flatMap(({ message, termination }) => message ?? termination?.waitStatus ?? []);
+    await until('the container has terminated', () => ends().length === 1);
+    agent.child.stdin.end();
+    await until('the agent has exited', () => agent.child.exitCode !== null);
+    expect(ends()).toEqual([0]);
+    expect(readFileSync(join(own.sandboxDir, 'stdout'), 'utf8')).toBe('touch: /new: Read-only file system\nnew\n');
+  });
+
   it('exits with an error if it has namespace isolators without namespaces/user', async () => {
     const agent = start(['namespaces/pid', 'namespaces/mnt']);
     await until('the agent has exited', () => agent.child.exitCode !== null);

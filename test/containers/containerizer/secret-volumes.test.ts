@@ -82,7 +82,7 @@ describe('secret volumes', () => {
     { name: 'in the sandbox, with an image', isolation: ALL, hasImage: true, at: 'data' },
     { name: 'in an image', isolation: ALL, hasImage: true, at: '/data' },
     { name: 'in an image and a user namespace', isolation: [...ALL, 'namespaces/user'], hasImage: true, at: '/data' },
-  ])('leave only an empty mount point in a persistent volume, $name', async ({ at, hasImage, isolation }) => {
+  ])('leave no mount point in a persistent volume, $name', async ({ at, hasImage, isolation }) => {
     agent = await Agent.open({ isolation });
     const source = mkdtempSync(join(dir, 'volume-'));
     chmodSync(source, 0o755);
@@ -90,7 +90,26 @@ describe('secret volumes', () => {
     const more = { ...(hasImage && inImage()), volumes: [{ source, containerPath: at, readOnly: false }] };
     const secrets = [secretAt(`${at}/conf/key`, 'xyzzy'), secretAt(`${at}/old`, '!')];
     expect((await runWith(`cat ${at}/conf/key ${at}/old`, secrets, more)).stdout).toBe('xyzzy!');
-    expect(['conf/key', 'old'].map((name) => readFileSync(join(source, name), 'utf8'))).toEqual(['', 'data']);
+    expect([readdirSync(join(source, 'conf')), readFileSync(join(source, 'old'), 'utf8')]).toEqual([[], 'data']);
+  });
+
+  it('stay mounted in a shared volume when another container with the same file ends', async () => {
+    agent = await Agent.open({ isolation: ALL });
+    const source = mkdtempSync(join(dir, 'volume-'));
+    const layers = makeLayers(dir);
+    const specWith = (text: string): Partial<ContainerSpec> => ({
+      root: rootOf(dir, layers),
+      environment: { PATH: '/bin' },
+      volumes: [{ source, containerPath: '/data', readOnly: false }],
+      containerInfo: { type: 'MESOS', volumes: [secretAt('/data/key', text)] },
+    });
+    const script = 'echo ready; until [ -e /data/go ]; do sleep 0.05; done; cat /data/key';
+    const first = await agent.shell(script, specWith('first'));
+    await agent.printed(first, 'ready');
+    expect((await agent.run('cat /data/key', specWith('second'))).stdout).toBe('second');
+    writeFileSync(join(source, 'go'), '');
+    await agent.ended(first.containerId);
+    expect([agent.log(first, 'stdout'), readdirSync(source)]).toEqual(['ready\nfirst', ['go']]);
   });
 
   it.each(['host', '/host'])('create no mount point in the host volume %s of an ordinary user', async (at) => {

@@ -11,9 +11,16 @@ import { ProjectQuotas } from '../../../src/runtime/disk/project-quotas.js';
 import { describeExternalOomKill, memoryLimitation } from '../../../src/runtime/isolators/cgroups/cgroups-mem.js';
 import { chooseIsolation } from '../../../src/runtime/isolators/choose-isolation.js';
 import { configureIsolators } from '../../../src/runtime/isolators/create-isolators.js';
-import type { RunningContainer } from '../../../src/runtime/isolators/isolator.js';
+import type { LaunchContribution, RunningContainer } from '../../../src/runtime/isolators/isolator.js';
 import { DEFAULT_ISOLATION, ISOLATORS, type IsolatorName } from '../../../src/runtime/isolators/names.js';
-import { CLONE_NEWNS, CLONE_NEWPID, CLONE_NEWUSER } from '../../../src/runtime/isolators/namespaces/clone-flags.js';
+import {
+  CLONE_NEWIPC,
+  CLONE_NEWNET,
+  CLONE_NEWNS,
+  CLONE_NEWPID,
+  CLONE_NEWUSER,
+  CLONE_NEWUTS,
+} from '../../../src/runtime/isolators/namespaces/clone-flags.js';
 import { parseIsolation } from '../../../src/runtime/isolators/parse-isolation.js';
 import {
   evaluateIsolators,
@@ -476,6 +483,18 @@ describe('a launch plan', () => {
       outerCgroup: { path: '/o', setup: [{ file: 'cgroup.subtree_control', value: '+cpu +memory' }, ...writes] },
     });
     expect(planOf({ containerId: 'o' })).toMatchObject({ cgroupWrites: [], outerCgroup: { path: '/o' } });
+  });
+
+  it.each([
+    ['net.core.somaxconn', { network: '/netns' }],
+    ['net.core.somaxconn', { cloneFlags: CLONE_NEWNET }],
+    ['kernel.shmmax', { cloneFlags: CLONE_NEWIPC }],
+    ['kernel.domainname', { cloneFlags: CLONE_NEWUTS }],
+  ] satisfies [string, LaunchContribution][])('sets the sysctl %s only with %j', (name, own: LaunchContribution) => {
+    const spec = { ...SPEC, docker: { sysctls: { [name]: '1' } } } as ContainerSpec;
+    expect(buildLaunchPlan(spec, [own], settings).sysctls).toEqual({ [name]: '1' });
+    const others = (CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS) & ~(own.cloneFlags ?? CLONE_NEWNET);
+    expect(() => buildLaunchPlan(spec, [{ cloneFlags: others }], settings)).toThrow(/whole machine/);
   });
 
   it("puts the task's rlimits after the defaults", () => {

@@ -72,6 +72,7 @@ function unbackedVolumes(task: mesos.TaskInfo, { volumes = [] }: ImageDockerSett
     ...(task.resources ?? []).flatMap(({ disk }) => disk?.volume ?? []),
   ];
   const targets = mounted.map(({ container_path: path }) => posix.resolve(SANDBOX_PATH_IN_CONTAINER, path));
+  targets.push(...(parseDockerRunOptions({ task })?.settings.tmpfs ?? []).map(([path]) => path));
   return volumes
     .map((path) => posix.resolve('/', path))
     .filter((path) => !targets.some((target) => isAtOrBelow(path, target)))

@@ -22,7 +22,7 @@ import { parseFileModes } from '../../../wire/file-modes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { hasAttachedInput } from '../../../wire/launch-label.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
-import { isOnAgentBridge, roleOfTask, scopeIdsOf, scopeLabelOf } from '../../../wire/scopes.js';
+import { isOnAgentBridge, roleOfTask, scopeIdsOf, scopeLabelOf, TASK_SERVICE_LABEL } from '../../../wire/scopes.js';
 import { secretVariableNames } from '../../../wire/secret-references.js';
 import { containerSize } from '../core/model/container-size.js';
 import type { LaunchRequest } from '../core/protocol.js';
@@ -101,7 +101,8 @@ function scopesOf({ executor, framework, task, within }: LaunchRequest): Contain
     isOnAgentBridge((executor ?? task).container) || within?.networks.some(({ name }) => name === 'bridge');
   if (!isOnBridge) return undefined;
   const keys = scopeIdsOf(task).map((id) => agentScopeKey(framework.id?.value ?? '', id));
-  return { keys, hasNamedScope: scopeLabelOf(task) !== undefined };
+  const serviceName = task.labels?.labels?.findLast(({ key }) => key === TASK_SERVICE_LABEL)?.value;
+  return { keys, hasNamedScope: scopeLabelOf(task) !== undefined, serviceName };
 }
 
 function namesOf({ executor, task }: LaunchRequest): readonly string[] {

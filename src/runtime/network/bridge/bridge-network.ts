@@ -7,6 +7,7 @@
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import {
   formatSubnet,
+  gatewayOf,
   ipv4ToNumber,
   isAssignable,
   isIpv4,
@@ -98,8 +99,10 @@ class BridgeNetwork implements Network {
       await monitor.repair().catch(() => undefined);
       throw error;
     }
+    const subnet = parseSubnet(own.subnet);
     return {
       addresses: [{ version: 4, address: own.address }],
+      hostAddress: subnet && numberToIpv4(gatewayOf(subnet)),
       dnsForwarder: await monitor.dnsForwarderIn(own.subnet),
     };
   }

@@ -66,7 +66,8 @@ void bind_close_sources(const struct plan *plan) {
   struct mount_step *step;
   for (size_t i = 0; (step = step_at(plan, i)) != NULL; i++) {
     if (step->source_fd >= 0) close(step->source_fd);
-    step->source_fd = -1;
+    close_quietly(step->mount_fd);
+    step->source_fd = step->mount_fd = -1;
   }
 }
 
@@ -98,6 +99,11 @@ int bind_clone(int source, uint64_t flags) {
 
 int bind_idmapped(int source, uint64_t flags, int userns) {
   return clone_with(source, flags, (struct mount_attr){.attr_set = MOUNT_ATTR_IDMAP, .userns_fd = (uint64_t)userns});
+}
+
+int bind_make_read_only(int mount) {
+  struct mount_attr wanted = {.attr_set = MOUNT_ATTR_RDONLY};
+  return (int)syscall(SYS_mount_setattr, mount, "", AT_EMPTY_PATH, &wanted, sizeof wanted);
 }
 
 int bind_attach(int tree, int target) {

@@ -19,7 +19,7 @@ int bind_open_secrets(const struct plan *plan, const char **detail);
  * still allows reading and writing the device.
  */
 void bind_copy_devices(const struct plan *plan, int nodes);
-/* Closes what the two functions above have opened. */
+/* Closes what the two functions above have opened, and each `mount_fd`. */
 void bind_close_sources(const struct plan *plan);
 /* Creates a detached bind mount. `flags` may contain MS_REC, MOUNT_IDMAPPED, MOUNT_SECRET and PER_MOUNT_FLAGS. */
 int bind_clone(int source, uint64_t flags);
@@ -27,6 +27,8 @@ int bind_clone(int source, uint64_t flags);
 void bind_set_userns(int userns);
 /* Like `bind_clone`, but idmapped with the user namespace `userns`. */
 int bind_idmapped(int source, uint64_t flags, int userns);
+/* Makes a mount read-only, but not those below it. */
+int bind_make_read_only(int mount);
 int bind_attach(int tree, int target);
 /* Opens, clones and attaches a bind mount at the descriptor `target`. */
 int bind_at(const struct plan *plan, const struct mount_step *step, int target);

@@ -274,24 +274,91 @@ static int make_target(int root, const char *path, bool is_directory) {
   return make_path(root, path, is_directory, REPLACE_LINKS);
 }
 
-static int bind_in(const struct plan *plan, int root, const struct mount_step *step, bool may_make) {
+/* Opens an entry of a directory that tasks control. A missing one is created with the directory's owner, so that they can replace it. */
+static int make_owned_entry(int dir, const char *name, bool is_directory) {
+  struct stat parent;
+  if (fstat(dir, &parent) < 0) return -1;
+  mode_t mask = umask(0);
+  int made = is_directory ? mkdirat(dir, name, parent.st_mode & 01777) : mknodat(dir, name, S_IFREG | 0644, 0);
+  umask(mask);
+  if (made < 0 && errno != EEXIST) return -1;
+  /* A link in place of a file is covered like any file. */
+  int flags = O_PATH | (is_directory ? O_DIRECTORY : O_NOFOLLOW);
+  int found = open_in(dir, name, (uint64_t)flags, RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
+  /* Some file systems manage owners themselves. */
+  if (made == 0 && found >= 0) (void)!fchownat(found, "", parent.st_uid, parent.st_gid, AT_EMPTY_PATH);
+  return found;
+}
+
+/* Opens or creates the target of a MOUNT_BENEATH step. */
+static int make_beneath(const struct root_plan *own, const struct mount_step *step, bool is_directory) {
+  char rest[PATH_MAX];
+  int outer = -1;
+  size_t longest = 0;
+  for (const struct mount_step *other = own->mounts; other < step; other++) {
+    size_t length = strlen(other->target);
+    bool encloses = strncmp(step->target, other->target, length) == 0 && step->target[length] == '/';
+    if (other->mount_fd >= 0 && encloses && length >= longest) outer = other->mount_fd, longest = length;
+  }
+  snprintf(rest, sizeof rest, "%s", step->target + longest + 1);
+  int dir = fcntl(outer, F_DUPFD_CLOEXEC, 0);
+  for (char *next = rest; dir >= 0 && next != NULL;) {
+    const char *name = strsep(&next, "/");
+    int found = make_owned_entry(dir, name, next != NULL || is_directory);
+    close_quietly(dir);
+    dir = found;
+  }
+  return dir;
+}
+
+/* Opens the target of a mount, and creates it where that is allowed. */
+static int open_target(const struct plan *plan, int root, const struct mount_step *step, bool is_directory) {
+  if (step->inside == NULL) return make_target(root, step->target, is_directory);
+  if (step->flags & MOUNT_BENEATH) return make_beneath(&plan->root, step, is_directory);
+  return step->flags & MOUNT_NESTS ? make_path(root, step->target, is_directory, KEEP_LINKS) : find_in(root, step->target);
+}
+
+static int bind_in(const struct plan *plan, int root, struct mount_step *step) {
   /* Without a source, bind the target onto itself to change its flags. */
   int source = step->source[0] == '\0' ? find_in(root, step->target) : bind_source(plan, step);
   int tree = source < 0 ? -1 : bind_clone(source, step->flags);
   struct stat info;
-  int target = -1;
-  if (tree >= 0 && !may_make) target = find_in(root, step->target);
-  if (tree >= 0 && may_make && fstat(source, &info) == 0)
-    target = make_path(root, step->target, S_ISDIR(info.st_mode), step->inside == NULL ? REPLACE_LINKS : KEEP_LINKS);
+  int target = tree < 0 || fstat(source, &info) < 0 ? -1 : open_target(plan, root, step, S_ISDIR(info.st_mode));
   int result = target < 0 ? -1 : bind_attach(tree, target);
   close_quietly(source);
-  close_quietly(tree);
+  close_quietly(target);
+  if (step->inside != NULL) step->mount_fd = tree;
+  else close_quietly(tree);
+  return result;
+}
+
+/* Mounts a task's tmpfs, which stays writable until all mount points exist. As with runc, its default mode is that of the directory below. */
+static int mount_tmpfs(const struct plan *plan, int root, struct mount_step *step) {
+  char options[256], mode[8];
+  struct stat info;
+  int existing = find_in(root, step->target);
+  snprintf(mode, sizeof mode, "%o", existing >= 0 && fstat(existing, &info) == 0 ? info.st_mode & 07777 : 01777);
+  close_quietly(existing);
+  int target = open_target(plan, root, step, true);
+  int fs = target < 0 ? -1 : (int)syscall(SYS_fsopen, "tmpfs", FSOPEN_CLOEXEC);
+  bool ok = fs >= 0 && set_option(fs, "source", "tmpfs") && set_option(fs, "mode", mode);
+  snprintf(options, sizeof options, "%s", step->data);
+  for (char *next = options; ok && next != NULL && *next != '\0';) {
+    char *value = strsep(&next, ",");
+    const char *name = strsep(&value, "=");
+    ok = set_option(fs, name, value);
+  }
+  if (ok && syscall(SYS_fsconfig, fs, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
+    step->mount_fd = (int)syscall(SYS_fsmount, fs, FSMOUNT_CLOEXEC, step->flags & PER_MOUNT_FLAGS & ~(uint64_t)MS_RDONLY);
+  int result = step->mount_fd < 0 ? -1 : bind_attach(step->mount_fd, target);
+  close_quietly(fs);
   close_quietly(target);
   return result;
 }
 
-static int mount_in(const struct plan *plan, int root, const struct mount_step *step) {
-  if (step->flags & MS_BIND) return bind_in(plan, root, step, true);
+static int mount_in(const struct plan *plan, int root, struct mount_step *step) {
+  if (step->flags & MS_BIND) return bind_in(plan, root, step);
+  if (step->inside != NULL) return mount_tmpfs(plan, root, step);
   char name[32];
   int target = make_target(root, step->target, true);
   if (target < 0) return -1;
@@ -326,8 +393,17 @@ static int create_file_or_link(int root, const struct text_step *step, bool is_l
 
 static int make_target_for(const struct plan *plan, int root, const struct mount_step *step) {
   struct stat info;
-  int source = bind_source(plan, step);
-  int target = source < 0 || fstat(source, &info) < 0 ? -1 : make_target(root, step->target, S_ISDIR(info.st_mode));
+  bool is_tmpfs = !(step->flags & MS_BIND);
+  int source = is_tmpfs ? find_in(root, step->target) : bind_source(plan, step);
+  int target = -1;
+  if (source >= 0 && fstat(source, &info) == 0) target = make_target(root, step->target, S_ISDIR(info.st_mode));
+  if (source < 0 && is_tmpfs) {
+    /* The tmpfs takes this mode. */
+    char name[32];
+    target = make_target(root, step->target, true);
+    snprintf(name, sizeof name, "/proc/self/fd/%d", target);
+    if (target >= 0) chmod(name, 01777);
+  }
   close_quietly(source);
   close_quietly(target);
   return target < 0 ? -1 : 0;
@@ -358,6 +434,9 @@ static int prepare_volumes(const struct plan *plan, int root, const char **detai
     int directory = make_target(root, own->directories[i], true);
     if (directory < 0) return -1;
     close(directory);
+    /* Docker gives each VOLUME of the image a volume, so it stays writable. */
+    struct mount_step self = {MS_BIND | MS_REC, "", own->directories[i], "", "", NULL, -1, -1};
+    if (own->read_only && bind_in(plan, root, &self) < 0) return -1;
   }
   return 0;
 }
@@ -369,15 +448,15 @@ static int prepare_volumes(const struct plan *plan, int root, const char **detai
 static int mount_all(const struct plan *plan, int root, bool volumes, const char **detail) {
   const struct root_plan *own = &plan->root;
   for (size_t i = 0; volumes && i < own->mount_count; i++) {
-    if (own->mounts[i].inside == NULL) continue;
+    if (own->mounts[i].inside == NULL || (own->mounts[i].flags & MOUNT_BENEATH)) continue;
     *detail = own->mounts[i].target;
     if (make_target_for(plan, root, &own->mounts[i]) < 0) return -1;
   }
   for (size_t i = 0; i < own->mount_count; i++) {
-    const struct mount_step *step = &own->mounts[i];
+    struct mount_step *step = &own->mounts[i];
     if ((step->inside != NULL) != volumes) continue;
     *detail = step->target;
-    if ((volumes ? bind_in(plan, root, step, step->flags & MOUNT_NESTS) : mount_in(plan, root, step)) < 0) return -1;
+    if (mount_in(plan, root, step) < 0) return -1;
   }
   return 0;
 }
@@ -427,11 +506,22 @@ static void make_cwd_in_volume(const struct root_plan *own, int root) {
   if (may_make) close_quietly(make_path(root, own->cwd, true, KEEP_LINKS));
 }
 
+/* Applies MS_RDONLY to the mounts that had to stay writable for the mount points in them. */
+static int finish_read_only(const struct root_plan *own, int root) {
+  for (size_t i = 0; i < own->mount_count; i++) {
+    const struct mount_step *step = &own->mounts[i];
+    bool is_due = step->mount_fd >= 0 && (step->flags & (MS_BIND | MS_RDONLY)) == MS_RDONLY;
+    if (is_due && bind_make_read_only(step->mount_fd) < 0) return -1;
+  }
+  return own->read_only ? bind_make_read_only(root) : 0;
+}
+
 int root_enter(const struct plan *plan, int root, const char **detail) {
   if (prepare_volumes(plan, root, detail) < 0 || mount_all(plan, root, true, detail) < 0) return -1;
   make_cwd_in_volume(&plan->root, root);
-  if (plan->root.mount_point != NULL) return 0;
   *detail = "/";
+  if (finish_read_only(&plan->root, root) < 0) return -1;
+  if (plan->root.mount_point != NULL) return 0;
   if (fchdir(root) < 0 || syscall(SYS_pivot_root, ".", ".") < 0) return -1;
   /* pivot_root has stacked the host's root on the new one. Detach it. */
   return syscall(SYS_umount2, ".", DETACH) < 0 ? -1 : chdir("/");

@@ -27,7 +27,7 @@ import { followAgents } from './follow-agents.js';
 
 /** The agents' default kill grace period, assumed if the app sets none. */
 const DEFAULT_GRACE_SECONDS = 5;
-const CAPABILITIES = ['lacksSecretSupport', 'lacksScopeSupport'] as const;
+const CAPABILITIES = ['lacksSecretSupport', 'lacksScopeSupport', 'lacksContainerSettings'] as const;
 const SPARE_MS = 10_000;
 /** Number of instances scanned per step. */
 const INSTANCES_PER_STEP = 1_000;

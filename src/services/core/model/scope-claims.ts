@@ -4,6 +4,7 @@ import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE, scopeKey, VIP_DOMAIN } from '../../../wire/scopes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { declaredPortsOf } from '../../spec/app-traits.js';
+import { serviceNameOf } from '../../spec/network/scope.js';
 import { vipsOf } from '../../spec/network/vips.js';
 
 export interface ScopeClaim {
@@ -30,7 +31,7 @@ export function namedScopeClaimOf(spec: AppSpec): ScopeClaim | undefined {
   if (name === undefined) return undefined;
   const scope = { role, name };
   const ports = (container?.portMappings ?? []).flatMap(({ containerPort }, i) => portsOf(spec, i, containerPort));
-  const names = [...new Set([id.slice(id.lastIndexOf('/') + 1), ...aliases])];
+  const names = [...new Set([serviceNameOf(spec), ...aliases])];
   return { scope, service: `${scopeKey(scope)} ${id}`, names, ports };
 }
 

@@ -82,7 +82,7 @@ function dockerContainerOf(spec: AppSpec, taskId: string, ports: readonly TaskPo
       network: kind,
       ...(port_mappings.length === 0 ? {} : { port_mappings }),
       privileged: docker.privileged,
-      parameters: [...buildDockerRunParameters(spec), { key: 'label', value: `MESOS_TASK_ID=${taskId}` }],
+      parameters: [...buildDockerRunParameters(spec, taskId), { key: 'label', value: `MESOS_TASK_ID=${taskId}` }],
       force_pull_image: docker.forcePullImage,
     },
     ...(kind === 'USER' && network !== undefined ? { network_infos: [namedNetwork(network)] } : {}),

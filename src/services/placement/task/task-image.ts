@@ -1,11 +1,14 @@
 /** Translates an app's image settings into task settings for a specific agent. Pure. */
+import { formatTmpfs } from '../../../wire/container-settings.js';
 import { translateCapabilityParameters } from '../../../wire/docker-capabilities.js';
 import { dockerSemanticsLabels } from '../../../wire/docker-semantics.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { parseTaskId, uuidOf } from '../../api/records/instance-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasDockerSemantics } from '../../spec/app-traits.js';
 import { type AgentDockerSupport, mayUseDockerEngine } from '../../spec/images/docker-requirements.js';
 import { type ImageDigests, pinnedName } from '../../spec/images/image-digests.js';
+import { INSTANCE_PLACEHOLDER, SHORT_ID_LENGTH } from '../../spec/images/image-options.js';
 import { ROOT_USER } from '../../spec/images/image-semantics.js';
 
 interface ImageLaunch {
@@ -24,22 +27,40 @@ export function withPinnedImage(spec: AppSpec, digests: ImageDigests | undefined
   return { ...spec, container: { ...container, docker: { ...container.docker, image, forcePullImage: false } } };
 }
 
-export function buildImageLaunchSettings(spec: AppSpec, agent: AgentDockerSupport, isJob: boolean): ImageLaunch {
+export function buildImageLaunchSettings(
+  spec: AppSpec,
+  agent: AgentDockerSupport,
+  taskId: string,
+  isJob: boolean,
+): ImageLaunch {
   const { healthChecks, hostUser, user } = spec;
   const usesEngine = agent.hasEngine === true && mayUseDockerEngine(spec);
   if (!hasDockerSemantics(spec)) return { usesEngine, hostUser: user, labels: [] };
   // An agent without Docker semantics ignores the image's USER and would run the program as root.
   if (agent.lacksDockerSemantics === true && hostUser === ROOT_USER)
     return { usesEngine, hostUser: usesEngine ? undefined : user, labels: [] };
-  const parameters = usesEngine ? [] : translateCapabilityParameters(buildDockerRunParameters(spec)).parameters;
+  const parameters = usesEngine ? [] : translateCapabilityParameters(buildDockerRunParameters(spec, taskId)).parameters;
   // A job often runs a client from the image of a server, whose HEALTHCHECK would kill it.
   const labels = dockerSemanticsLabels({ parameters, usesImageHealthCheck: !isJob && healthChecks.length === 0 });
   return { usesEngine, hostUser, labels };
 }
 
 /** Returns the flags of `docker run`. A parameter named `user` overrides the app's `user`. */
-export function buildDockerRunParameters(spec: AppSpec): readonly mesos.Parameter[] {
-  const { container, user } = spec;
-  const given = container?.docker?.parameters ?? [];
-  return user && hasDockerSemantics(spec) ? [{ key: 'user', value: user }, ...given] : given;
+export function buildDockerRunParameters(spec: AppSpec, taskId: string): readonly mesos.Parameter[] {
+  const { container, files = {}, user } = spec;
+  const given = (container?.docker?.parameters ?? []).map(({ key, value }) => ({
+    key,
+    value: key === 'hostname' ? value.replaceAll(INSTANCE_PLACEHOLDER, shortIdOf(taskId)) : value,
+  }));
+  const directories = Object.keys(files)
+    .filter((path) => files[path]?.directory)
+    .map((path) => ({ key: 'tmpfs', value: formatTmpfs(path, { readOnly: true, mode: '755' }) }));
+  return [...(user && hasDockerSemantics(spec) ? [{ key: 'user', value: user }] : []), ...given, ...directories];
+}
+
+/** Returns the start of an instance's UUID, which its restarts keep. The ids of a job's tasks differ at their end. */
+function shortIdOf(taskId: string): string {
+  const { instanceId } = parseTaskId(taskId) ?? {};
+  if (instanceId !== undefined) return uuidOf(instanceId).slice(0, SHORT_ID_LENGTH);
+  return taskId.replace(/[\W_]/g, '').slice(-SHORT_ID_LENGTH).toLowerCase();
 }

@@ -2,12 +2,13 @@
 
 import type { Random } from '../../../base/random.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { TASK_SCOPE_LABEL } from '../../../wire/scopes.js';
+import { TASK_SCOPE_LABEL, TASK_SERVICE_LABEL } from '../../../wire/scopes.js';
 import type { InstancePlacement } from '../../api/records/instances.js';
 import { taskNameOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveKillGraceSeconds, isOnHostNetwork } from '../../spec/app-traits.js';
 import type { AgentDockerSupport } from '../../spec/images/docker-requirements.js';
+import { serviceNameOf } from '../../spec/network/scope.js';
 import { buildFileModeLabels } from '../../spec/secrets/secret-volumes.js';
 import type { PlacementDemand, WaitingTask } from '../placement.js';
 import { withClaimLabels } from './claim-labels.js';
@@ -48,7 +49,8 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
     extraEnv,
     secretVersions,
   });
-  const image = buildImageLaunchSettings(spec, order, extraEnv !== undefined);
+  const isJob = extraEnv !== undefined;
+  const image = buildImageLaunchSettings(spec, order, taskId, isJob);
   const pinned = withPinnedImage(spec, demand.imageDigests);
   const container = withSecretsAndFiles(
     buildContainerInfo(pinned, { taskId, ports, hasEngine: image.usesEngine }),
@@ -75,6 +77,7 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
     ...image.labels,
     ...buildFileModeLabels(spec.files),
     ...(spec.scope === undefined ? [] : [{ key: TASK_SCOPE_LABEL, value: spec.scope }]),
+    ...(spec.scope === undefined || isJob ? [] : [{ key: TASK_SERVICE_LABEL, value: serviceNameOf(spec) }]),
     ...(waiting.extraLabels ?? []),
   ];
   if (labels.length > 0) info.labels = { labels };

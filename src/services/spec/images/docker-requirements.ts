@@ -1,6 +1,8 @@
 /** Decides which agents can run the container of an app. Pure. */
+import { isContainerSetting } from '../../../wire/container-settings.js';
 import { needsDockerEngine } from '../../../wire/docker-parameters.js';
 import { hasDockerSemantics } from '../app-traits.js';
+import { hidesDirectory } from '../secrets/file-map.js';
 import { type ImageWorkload, ROOT_USER } from './image-semantics.js';
 
 export interface AgentDockerSupport {
@@ -11,6 +13,7 @@ export interface AgentDockerSupport {
   /** True for an agent of an earlier release, which cannot give a task its secrets and files. */
   readonly lacksSecretSupport?: boolean | undefined;
   readonly lacksScopeSupport?: boolean | undefined;
+  readonly lacksContainerSettings?: boolean | undefined;
 }
 
 /** Returns the keys of the definition that only a Docker Engine can honour. */
@@ -18,7 +21,10 @@ export function dockerEngineOnlyFields(workload: ImageWorkload): readonly string
   const { container } = workload;
   if (container?.type !== 'DOCKER' || container.docker === undefined) return [];
   const { parameters, privileged } = container.docker;
-  const hasParameters = parameters.some((one) => !hasDockerSemantics(workload) || needsDockerEngine(one));
+  // Stored definitions rely on these settings to select an agent with an engine.
+  const hasParameters = parameters.some(
+    (one) => !hasDockerSemantics(workload) || needsDockerEngine(one) || isContainerSetting(one),
+  );
   return [...(hasParameters ? ['docker.parameters'] : []), ...(privileged ? ['docker.privileged'] : [])];
 }
 
@@ -36,6 +42,16 @@ export function describeDockerEngineRequirement(workload: ImageWorkload): string
  */
 export function mayUseDockerEngine(workload: ImageWorkload): boolean {
   return workload.container?.type === 'DOCKER' && (!hasDockerSemantics(workload) || workload.hostUser === ROOT_USER);
+}
+
+/** Whether the workload has parameters that releases before 0.3.0 apply only in a Docker Engine, but does not run in one. */
+export function hasBuiltInSettings(workload: ImageWorkload): boolean {
+  return !mayUseDockerEngine(workload) && (workload.container?.docker?.parameters ?? []).some(isContainerSetting);
+}
+
+/** Whether an agent with `lacksContainerSettings` might reject the workload's tasks. */
+export function needsContainerSettings(workload: ImageWorkload): boolean {
+  return hasBuiltInSettings(workload) || hidesDirectory(workload);
 }
 
 /** Whether the containerizer of an earlier release would ignore one of the workload's parameters or its user. */

@@ -2,13 +2,17 @@
  * Decides whether an app's or job's image runs with Docker or Mesos semantics, and as which host user. Both are fixed
  * and stored when the definition first gets an image, because file ownership in its volumes depends on them. Pure.
  */
+
+import { namespaceOfSysctl } from '../../../wire/container-settings.js';
 import { isTranslatableCapAdd, translateCapabilityParameters } from '../../../wire/docker-capabilities.js';
 import { needsDockerEngine } from '../../../wire/docker-parameters.js';
 import type { Parameter } from '../../../wire/gen/mesos.js';
 import type { AccountDefaults, CallerDefaults } from '../account-defaults.js';
-import type { AppContainer, ImageSettings } from '../app-spec.js';
+import type { AppContainer, AppNetwork, ImageSettings } from '../app-spec.js';
 import { hasDockerSemantics } from '../app-traits.js';
+import type { FileMap } from '../common-spec.js';
 import type { FieldError, FieldPath } from '../spec-errors.js';
+import { imageOptionsOfParameters } from './image-options.js';
 
 export const ROOT_USER = 'root';
 
@@ -27,6 +31,8 @@ export interface ImageWorkload extends ImageSettings {
   readonly user?: string | undefined;
   readonly container?: AppContainer | undefined;
   readonly executor?: string | undefined;
+  readonly files?: FileMap | undefined;
+  readonly networks?: readonly AppNetwork[] | undefined;
 }
 
 /** Whether `cap_add` gives a container of the agent's own containerizer more than the default capabilities. */
@@ -88,6 +94,7 @@ export function* validateImageSettings(
     };
   if (!isDocker && requested.hostUser !== undefined)
     yield { at: [...at, 'hostUser'], why: 'applies only to an image with Docker semantics: set "user" instead' };
+  yield* validateSettingsInContext(workload, at);
   if (container?.type !== 'MESOS') return;
   const needsEngine = (one: Parameter) => needsDockerEngine(one) && !isTranslatableCapAdd(one);
   const unsupported = (container.docker?.parameters ?? []).filter((one) => !isDocker || needsEngine(one));
@@ -104,4 +111,27 @@ export function* validateImageSettings(
         why: `cannot apply ${keys} without Docker semantics: set imageSemantics (--image-semantics) to docker`,
         native: `cannot apply ${keys} without Docker semantics: set imageSemantics (--image-semantics) to docker. In a file, that key is below "marathon", or in a job below "metronome.run"`,
       };
+}
+
+/** Applies the rules of sysctls, tmpfs mounts and directories that depend on the rest of the workload. */
+function* validateSettingsInContext(workload: ImageWorkload, at: FieldPath): Iterable<FieldError> {
+  const { container, files = {}, networks = [] } = workload;
+  const { sysctls = {}, tmpfs = {} } = imageOptionsOfParameters(container?.docker?.parameters ?? []);
+  // A Docker Engine checks this itself, because a parameter may select another network.
+  if (container?.type === 'MESOS' && networks.every(({ mode }) => mode === 'host'))
+    for (const name of Object.keys(sysctls).filter((one) => namespaceOfSysctl(one) === 'network'))
+      yield {
+        at: [...at, 'sysctls', name],
+        why: "on the host's network, this sysctl would affect the whole machine: use the network bridge, or remove it",
+      };
+  for (const [path, { directory }] of Object.entries(files)) {
+    const covered = Object.keys(tmpfs).find((other) => other === path || (!directory && other.startsWith(`${path}/`)));
+    if (covered !== undefined)
+      yield { at: [...at, 'files', path], why: `the path conflicts with the tmpfs at "${covered}"` };
+    if (directory && container?.docker !== undefined && !hasDockerSemantics(workload))
+      yield {
+        at: [...at, 'files', path],
+        why: 'a directory needs an image with Docker semantics: set imageSemantics to docker',
+      };
+  }
 }

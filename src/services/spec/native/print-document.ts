@@ -34,7 +34,7 @@ import { printPlacement } from './placement.js';
 import { defaultNetworkOf, printAppPorts, printEndpoints, printNetwork, printRoutes } from './ports.js';
 import { compact, type Json, oneOrList, shorten } from './request-draft.js';
 import { DURATION, formatUnlessDefault, PERCENTAGE, SIZE } from './units.js';
-import { expandTmpfs, printPodVolumes, printSharedVolumes, printTmpfs, printVolumes } from './volumes.js';
+import { hasVolumeKeys, printPodVolumes, printSharedVolumes, printTmpfs, printVolumes } from './volumes.js';
 
 type Workload = AppSpec | RunSpec;
 
@@ -365,10 +365,9 @@ function printParameters(container: AppSpec['container']) {
     const own = parametersOfOption(parameters, option);
     const read = imageOptionsOfParameters(own);
     const { shm_size, tmpfs, ulimits } = read;
-    const rewritten = withImageOptions([], { ...read, ...(tmpfs && { tmpfs: expandTmpfs(printTmpfs(tmpfs)) }) });
-    if (!isDeepEqual(rewritten, own) || [...validateImageOptions(read, true)].length > 0) continue;
+    if (!isDeepEqual(withImageOptions([], read), own) || [...validateImageOptions(read, true)].length > 0) continue;
     if (Object.values(ulimits ?? {}).some((limit) => !isRlimit(limit))) continue;
-    if (container?.volumes.some(({ containerPath }) => tmpfs?.[containerPath])) continue;
+    if (tmpfs && !hasVolumeKeys(tmpfs, container?.volumes)) continue;
     parameters = parameters.filter((one) => !own.includes(one));
     Object.assign(
       options,

@@ -2,10 +2,12 @@
 
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import { groupBy } from '../../../base/group-by.js';
+import { withoutUndefined } from '../../../base/json-object.js';
 import type { Tmpfs } from '../../../wire/container-settings.js';
 import type { AppVolume, ExternalVolume } from '../app-spec.js';
 import { volumeNameOfPath } from '../apps/short-forms.js';
 import type { PersistentVolume, SharedVolumeMount } from '../common-spec.js';
+import { isDeepEqual } from '../configuration.js';
 import type { ImageOptions } from '../images/image-options.js';
 import type { PodContainer, PodSpec, PodVolume, VolumeMount } from '../pod-spec.js';
 import { splitSharedVolume } from '../shared-volumes.js';
@@ -103,9 +105,17 @@ export function expandTmpfs(volumes: Volumes = {}): ImageOptions['tmpfs'] {
     const { read_only: readOnly, tmpfs } = volume;
     const { size, ...others } = typeof tmpfs === 'object' ? tmpfs : { size: tmpfs === true ? undefined : tmpfs };
     const megabytes = amountOf(SIZE, size);
-    return [[path, { ...others, readOnly, sizeBytes: megabytes && Math.ceil(megabytes * BYTES_PER_MB) }]];
+    return [
+      [path, withoutUndefined({ ...others, readOnly, sizeBytes: megabytes && Math.ceil(megabytes * BYTES_PER_MB) })],
+    ];
   });
   return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
+/** Whether entries of `volumes` reproduce these mounts, beside the `others`. */
+export function hasVolumeKeys(mounts: NonNullable<ImageOptions['tmpfs']>, others: readonly AppVolume[] = []): boolean {
+  const isSame = isDeepEqual(expandTmpfs(printTmpfs(mounts)), mounts);
+  return isSame && !others.some(({ containerPath }) => Object.hasOwn(mounts, containerPath));
 }
 
 export function printTmpfs(mounts: ImageOptions['tmpfs'] = {}): Volumes {

@@ -72,6 +72,11 @@ function* validateAliases(aliases: readonly string[]): Iterable<FieldError> {
   }
 }
 
+/** Returns the name of an app in its scope, apart from its aliases. */
+export function serviceNameOf({ id }: Pick<AppSpec, 'id'>): string {
+  return id.slice(id.lastIndexOf('/') + 1);
+}
+
 /** Whether a lower-case name can be looked up in a hosts file. Resolvers read a name of digits and dots as an address. */
 export function isServiceName(name: string): boolean {
   const isNumeric = /^[\d.]+$/.test(name);

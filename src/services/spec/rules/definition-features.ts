@@ -3,9 +3,8 @@
  * and `upgrade check` reports the definitions that use one before a downgrade. Pure.
  */
 
-import { isContainerSetting } from '../../../wire/container-settings.js';
 import type { AppSpec } from '../app-spec.js';
-import { mayUseDockerEngine } from '../images/docker-requirements.js';
+import { hasBuiltInSettings } from '../images/docker-requirements.js';
 import { INSTANCE_PLACEHOLDER, imageOptionsOfParameters } from '../images/image-options.js';
 import type { BatchSettings, JobSpec, RunSpec } from '../job-spec.js';
 import { hasFiles, hidesDirectory } from '../secrets/file-map.js';
@@ -38,7 +37,12 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
   { name: 'restart', level: 6, isUsedBy: ({ restart }) => restart !== undefined },
   { name: 'scope', isUsedBy: hasScope, isUsedByJob: hasScope },
   { name: 'cap_add or cap_drop', isUsedBy: changesCapabilities, isUsedByJob: changesCapabilities },
-  { name: 'hosts, dns, sysctls, tmpfs or read_only', level: 6, isUsedBy: hasNewSettings, isUsedByJob: hasNewSettings },
+  {
+    name: 'hosts, dns, sysctls, tmpfs or read_only',
+    level: 6,
+    isUsedBy: hasBuiltInSettings,
+    isUsedByJob: hasBuiltInSettings,
+  },
   { name: 'directories in files', level: 6, isUsedBy: hidesDirectory, isUsedByJob: hidesDirectory },
   { name: '{instance} in hostname', level: 6, isUsedBy: hasInstanceHostname, isUsedByJob: hasInstanceHostname },
   { name: 'run.resourceLimits', isUsedBy: () => false, isUsedByJob: (run) => run.resourceLimits !== undefined },
@@ -87,11 +91,6 @@ export function newFeaturesOfRun(spec: JobSpec, isBlocked: boolean): readonly st
 /** Earlier releases apply these parameters only to containers of type DOCKER. */
 function changesCapabilities({ container }: AppSpec | RunSpec): boolean {
   return container?.type === 'MESOS' && (container.docker?.parameters ?? []).some(({ key }) => key.startsWith('cap-'));
-}
-
-/** Earlier releases pass these parameters only to a Docker Engine. */
-function hasNewSettings(spec: AppSpec | RunSpec): boolean {
-  return !mayUseDockerEngine(spec) && (spec.container?.docker?.parameters ?? []).some(isContainerSetting);
 }
 
 function hasInstanceHostname({ container }: AppSpec | RunSpec): boolean {

@@ -59,10 +59,10 @@ export const imageRunOptionSchemas = {
   grace: durationSecondsSchema.transform(Math.ceil).optional(),
 };
 
-const id = count.max(65_535).optional();
+const id = count.max(999_999_999).optional();
 
 export const tmpfsOptionSchemas = {
-  mode: text.regex(/^0?[0-7]{3,4}$/, 'must be octal permission bits such as "1777"').optional(),
+  mode: text.regex(/^0?[0-7]{1,4}$/, 'must be octal permission bits such as "1777"').optional(),
   uid: id,
   gid: id,
   exec: flag.optional(),

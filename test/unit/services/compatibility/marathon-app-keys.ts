@@ -161,7 +161,10 @@ export const APP_KEYS: readonly KeyRow[] = [
     ),
   }),
   ...secretSourceKeys(APP, 'env'),
-  ...fileKeys((fields) => ({ ...APP, ...fields })),
+  ...fileKeys((fields) => ({ ...APP, ...fields }), '', {
+    hostUser: 'root',
+    container: { type: 'DOCKER', docker: { image: 'web:1' } },
+  }),
   ...keys(withVolume({ persistent: MOUNT_DISK }), 'container.volumes[].persistent.', PERSISTENT),
   ...keys(
     withVolume({ external: { name: 'v', provider: 'dvdi', options: { 'dvdi/driver': 'ebs' } } }),

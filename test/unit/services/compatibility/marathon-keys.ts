@@ -127,14 +127,17 @@ export function secretSourceKeys(base: Json, envKey: string): KeyRow[] {
   });
 }
 
-/** `having` returns a definition with the given keys at `prefix`. */
-export function fileKeys(having: (fields: Json) => Json, prefix = ''): KeyRow[] {
+/** `having` returns a definition with the given keys at `prefix`. `image` has the keys of an image with Docker semantics. */
+export function fileKeys(having: (fields: Json) => Json, prefix = '', image?: Json): KeyRow[] {
   const from = refused('a.conf', 'Only `mesoctl app deploy` reads local files.');
   return [
     ...keys(having({}), `${prefix}files.*.`, { content: extension('text'), secret: extension('s'), from }),
     ...keys(having({ files: { X: { content: 'text' } } }), `${prefix}files.*.`, {
       encoding: extension('base64'),
       mode: extension('0440'),
+    }),
+    ...keys(having(image ?? {}), `${prefix}files./conf.`, {
+      directory: image ? extension(true) : refused(true, 'A pod cannot hide a directory of its image.'),
     }),
   ];
 }

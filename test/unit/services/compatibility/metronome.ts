@@ -1,6 +1,6 @@
 /** Metronome's keys and routes, for docs/marathon-compatibility.md. */
 
-import { fileKeys } from './marathon-keys.js';
+import { fileKeys, keys } from './marathon-keys.js';
 import type { Json, KeyRow, Row, Section, Status } from './rows.js';
 
 /** The simulated agent offers only CPUs. */
@@ -180,7 +180,7 @@ export const ownJobKeys: readonly KeyRow[] = [
   key('run.timeout', PLAIN, '2s'),
   key('run.role', PLAIN, 'team'),
   key('run.pull_secret', IMAGE, 's'),
-  ...fileKeys(job, 'run.'),
+  ...fileKeys(job, 'run.', { image: 'report:1' }),
   key('run.artifacts[].destPath', ARTIFACT, 'b'),
   key('run.volumes[].persistent', VOLUME, { size: 1 }, 'refused'),
   key('run.volumes[].external', VOLUME, { name: 'a', provider: 'dvdi' }, 'refused'),
@@ -204,6 +204,16 @@ export const ownJobKeys: readonly KeyRow[] = [
   key('run.cap_drop', IMAGE, ['KILL']),
   key('run.init', IMAGE, true),
   key('run.groups', IMAGE, ['audio']),
+  ...keys(IMAGE, 'run.', { hosts: { db: '10.0.0.7' }, sysctls: { 'kernel.msgmax': '9000' }, read_only: true }),
+  ...keys(IMAGE, 'run.dns.', { servers: ['10.0.0.2'], search: ['lan'], options: ['ndots:2'] }),
+  ...keys(job({ image: 'report:1', tmpfs: { '/tmp': {} } }), 'run.tmpfs./tmp.', {
+    sizeBytes: 4096,
+    mode: '700',
+    uid: 5,
+    gid: 5,
+    exec: true,
+    readOnly: true,
+  }),
   key('run.resourceLimits.cpus', PLAIN, 2),
   key('run.resourceLimits.mem', PLAIN, 'unlimited'),
   key('run.scope', PLAIN, 'shop'),

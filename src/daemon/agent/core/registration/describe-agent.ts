@@ -43,6 +43,7 @@ export function buildRegistrationMessages(context: TaskContext): RegistrationMes
     resolves_images: true,
     ...(options.config.dockerRegistry?.startsWith('/') === true ? { uses_image_archives: true } : {}),
     docker_semantics: true,
+    container_settings: true,
     supports_secrets: true,
     ...(options.supportsScopes === true ? { supports_scopes: true } : {}),
     ...(options.instance === undefined ? {} : { instance: options.instance }),

@@ -48,6 +48,7 @@ export function parseAgentDetails(
     | 'docker_semantics'
     | 'supports_secrets'
     | 'supports_scopes'
+    | 'container_settings'
   >,
   agentId: string,
   remoteIp: string,
@@ -87,6 +88,7 @@ export function parseAgentDetails(
     containerizers: message.containerizers ?? [],
     hasDockerSemantics: message.docker_semantics === true,
     supportsSecrets: message.supports_secrets === true,
+    hasContainerSettings: message.container_settings === true,
     supportsScopes: message.supports_scopes === true,
   };
 }

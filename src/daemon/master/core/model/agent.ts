@@ -73,6 +73,8 @@ export interface AgentDetails {
   readonly containerizers: readonly string[];
   /** Whether the agent honours the labels of wire/docker-semantics.ts. */
   readonly hasDockerSemantics: boolean;
+  /** True if its own containerizer applies the parameters of `wire/container-settings.ts`. */
+  readonly hasContainerSettings: boolean;
   /** Whether the agent runs tasks with secret references and file modes. */
   readonly supportsSecrets: boolean;
   readonly supportsScopes: boolean;
@@ -209,6 +211,9 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   }
   get containerizers(): readonly string[] {
     return this.#details.containerizers;
+  }
+  get hasContainerSettings(): boolean {
+    return this.#details.hasContainerSettings;
   }
   get hasDockerSemantics(): boolean {
     return this.#details.hasDockerSemantics;

@@ -122,6 +122,8 @@ export interface AgentView extends Revisioned {
   readonly containerizers: readonly string[];
   /** Whether the agent honours the labels of wire/docker-semantics.ts. */
   readonly hasDockerSemantics: boolean;
+  /** True if its own containerizer applies the parameters of `wire/container-settings.ts`. */
+  readonly hasContainerSettings: boolean;
   /** Whether the agent runs tasks with secret references and file modes. */
   readonly supportsSecrets: boolean;
   readonly supportsScopes: boolean;

@@ -74,6 +74,7 @@ function registeredAgent(agent: AgentView): api.Agent {
     containerizers: agent.containerizers.length === 0 ? undefined : [...agent.containerizers],
     docker_semantics: agent.hasDockerSemantics || undefined,
     supports_secrets: agent.supportsSecrets || undefined,
+    container_settings: agent.hasContainerSettings || undefined,
     supports_scopes: agent.supportsScopes || undefined,
     total: toApiAmounts(total),
     reserved: someAmounts(reserved),

@@ -149,6 +149,7 @@ export const filterAgent = defineFilteredView<AgentView, ViewAuthorizer>()(
       'machineName',
       'containerizers',
       'hasDockerSemantics',
+      'hasContainerSettings',
       'supportsSecrets',
       'supportsScopes',
       'connectionSinceUnixMs',
