@@ -1,9 +1,12 @@
 /** The supported keys of a Compose file. Short syntaxes are expanded to the long ones, and any scalar may be text after interpolation. Pure. */
 import { z } from 'zod';
+import { isJsonObject } from '../../base/json-object.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { parseSize } from '../../base/text/size.js';
-import { mapSchema, strictSchemaFactory } from '../../services/api/definition-formats.js';
+import { mapSchema, parseWithSchema, strictSchemaFactory } from '../../services/api/definition-formats.js';
+import { parseTmpfs } from '../../wire/container-settings.js';
+import type { Diagnostics } from './diagnostics.js';
 import { type CommandWords, splitCommand } from './variables.js';
 
 export const EXTENSION_KEY = 'x-mesoctl';
@@ -19,6 +22,17 @@ const isScalar = (value: unknown) => ['string', 'number', 'boolean'].includes(ty
 const text = z.preprocess((value) => (isScalar(value) ? String(value) : value), z.string());
 const texts = z.array(text);
 const ignored = z.unknown().optional();
+
+/** Returns the parsed value, or reports its errors. */
+export function readValue<T>(schema: z.ZodType<T>, value: unknown, report: Diagnostics): T | undefined {
+  const read = parseWithSchema(
+    schema.transform((data) => ({ data })),
+    value,
+  );
+  if ('data' in read) return read.data;
+  for (const { at, why } of read) report.at(...at).fail(why);
+  return undefined;
+}
 
 function unwrap<T>(result: T | Rejection, context: z.RefinementCtx): T {
   if (!isRejection(result)) return result;
@@ -42,6 +56,10 @@ function mapOrList<Value extends z.ZodType>(entryOf: (item: string) => readonly 
   return z.preprocess(toMap, mapSchema(value));
 }
 
+function oneOrMore<Item extends z.ZodType>(item: Item) {
+  return withShortSyntax((one) => [one], z.array(item));
+}
+
 const matching = (pattern: RegExp, message: string) => text.pipe(z.string().regex(pattern, message));
 const flag = matching(/^(true|false|yes|no|on|off|y|n)$/i, 'must be true or false').transform((written) =>
   /^(t|y|on)/i.test(written),
@@ -51,11 +69,15 @@ const number = matching(/^(\d+\.?\d*|\.\d+)$/, 'must be a number, such as 0.5').
 const ULIMIT_RULE = 'must be a whole number, or have the numbers "soft" and "hard". -1 means unlimited';
 const ulimit = matching(/^-?\d+$/, ULIMIT_RULE).transform(Number);
 const milliseconds = parsed((written) => (written === '0' ? 0 : parseDuration(written)));
-const megabytes = parsed((written) => parseSize(written, { bareBytes: 1 })).transform((n) => Math.ceil(n / 2 ** 20));
+const bytes = parsed((written) => parseSize(written, { bareBytes: 1 }));
+const megabytes = bytes.transform((n) => Math.ceil(n / 2 ** 20));
 const assignments = mapOrList((item) => {
   const [name = '', ...value] = item.split('=');
   return [name, value.length === 0 ? null : value.join('=')];
 }, text.nullable());
+const mode = z
+  .union([z.int().transform((bits) => bits.toString(8)), z.string()])
+  .transform((digits) => digits.replace('o', '').padStart(4, '0'));
 const command = z
   .union([text, texts])
   .transform(
@@ -109,8 +131,9 @@ const mount = withShortSyntax(
     target: matching(/^\//, 'must be an absolute path in the container: write SOURCE:/TARGET'),
     read_only: flag.default(false),
     volume: fields({ nocopy: flag.nullish(), labels: ignored }).optional(),
-    bind: z.looseObject({ propagation: text.nullish() }).nullish(),
-    ...{ tmpfs: ignored, consistency: ignored },
+    bind: z.looseObject({ propagation: text.nullish(), create_host_path: flag.nullish() }).nullish(),
+    tmpfs: fields({ size: bytes.optional(), mode: mode.optional() }).optional(),
+    consistency: ignored,
   }),
 );
 
@@ -119,10 +142,7 @@ const fileReference = withShortSyntax(
   fields({
     source: text,
     target: text.optional(),
-    mode: z
-      .union([z.int().transform((bits) => bits.toString(8)), z.string()])
-      .transform((digits) => digits.replace('o', '').padStart(4, '0'))
-      .default('0444'),
+    mode: mode.optional(),
     ...{ uid: ignored, gid: ignored },
   }),
 );
@@ -147,7 +167,8 @@ const deploy = fields({
     monitor: milliseconds.optional(),
     max_failure_ratio: ignored,
   }).optional(),
-  ...{ restart_policy: ignored, rollback_config: ignored, endpoint_mode: ignored },
+  restart_policy: z.looseObject({ condition: text.nullish(), max_attempts: count.nullish() }).optional(),
+  ...{ rollback_config: ignored, endpoint_mode: ignored },
 });
 
 const dependency = fields({
@@ -158,9 +179,45 @@ const dependency = fields({
 
 const envFile = fields({ path: text, required: flag.default(true), format: z.enum(['raw']).optional() });
 const anyMap = mapSchema(z.unknown());
+/** Compose omits the empty entries that unset variables leave. */
+const dnsList = oneOrMore(text).transform((list) => [...new Set(list.filter(Boolean))]);
+const tmpfs = parsed(
+  (written) =>
+    parseTmpfs(written.replace(/\/+(?=:|$)/, '')) ??
+    reject('invalid', 'not supported: write /PATH, or /PATH:OPTIONS with ro, exec, size, mode, uid and gid'),
+);
+
+/** Yields pairs of a name and an address. */
+const hosts = z.preprocess(
+  (given) =>
+    isJsonObject(given)
+      ? Object.entries(given).flatMap(([name, all]) => [all].flat().map((address) => `${name}=${String(address)}`))
+      : given,
+  z.array(
+    parsed((written) => {
+      const [, name, list] = /^([^=]+)=(.+)$/.exec(written) ?? /^([^:]+):(.+)$/.exec(written) ?? [];
+      if (name === undefined || list === undefined) return reject('invalid', 'invalid host: write NAME=ADDRESS');
+      return list.split(',').map((address) => [name, address.replace(/^\[(.*)\]$/, '$1')] as const);
+    }),
+  ),
+);
+
+export const EXTENDS = withShortSyntax((service) => ({ service }), fields({ service: text, file: text.optional() }));
+export const INCLUDE = z.array(
+  withShortSyntax(
+    (path) => ({ path }),
+    fields({ path: oneOrMore(text), project_directory: text.optional(), env_file: oneOrMore(text).optional() }),
+  ),
+);
 
 export const SERVICE_KEYS = {
-  ...{ image: text, build: z.unknown(), pull_policy: text, command, entrypoint: command, restart: text },
+  ...{ image: text, build: z.unknown(), pull_policy: text, command, entrypoint: command },
+  restart: matching(
+    /^(no|false|always|unless-stopped|on-failure(:\d+)?|)$/,
+    'must be "no", always, unless-stopped or on-failure',
+  ),
+  ...{ read_only: flag, tmpfs: oneOrMore(tmpfs), sysctls: assignments, extra_hosts: hosts },
+  ...{ dns: dnsList, dns_search: dnsList, dns_opt: dnsList },
   ...{ user: text, working_dir: text, hostname: text, container_name: text, group_add: texts, init: flag, tty: flag },
   ...{ stop_signal: text, stop_grace_period: milliseconds, shm_size: megabytes, security_opt: texts },
   ...{ cap_add: texts, cap_drop: texts, environment: assignments, labels: assignments, profiles: texts },
@@ -168,7 +225,7 @@ export const SERVICE_KEYS = {
   ...{ ports: z.array(port), expose: z.array(port), network_mode: text, links: texts },
   ...{ volumes: z.array(mount), configs: z.array(fileReference), secrets: z.array(fileReference) },
   ulimits: mapSchema(z.union([ulimit, fields({ soft: ulimit, hard: ulimit })], ULIMIT_RULE)),
-  env_file: withShortSyntax((path) => [path], z.array(withShortSyntax((path) => ({ path }), envFile))),
+  env_file: oneOrMore(withShortSyntax((path) => ({ path }), envFile)),
   depends_on: mapOrList((name) => [name, {}], dependency),
   networks: mapOrList((name) => [name, null], z.looseObject({ aliases: texts.optional() }).nullable()),
   healthcheck: fields({
@@ -184,7 +241,7 @@ export const SERVICE_KEYS = {
 };
 
 export const FILE_KEYS = {
-  ...{ version: z.unknown(), name: text },
+  ...{ version: z.unknown(), name: text, [EXTENSION_KEY]: anyMap },
   ...{
     services: anyMap.refine(
       (all) => Object.keys(all).length <= MAX_SERVICES,
@@ -202,7 +259,10 @@ export const SECRET_KEYS = { ...RESOURCE_KEYS, file: text, environment: text };
 export const CONFIG_KEYS = { ...SECRET_KEYS, content: text };
 export const VOLUME_KEYS = {
   ...{ ...RESOURCE_KEYS, driver: text, driver_opts: mapSchema(text) },
-  [EXTENSION_KEY]: fields({ size: parsed((written) => parseSize(written, { bareBytes: 2 ** 20 })) }),
+  [EXTENSION_KEY]: z.looseObject({
+    size: parsed((written) => parseSize(written, { bareBytes: 2 ** 20 })).optional(),
+    driver: text.optional(),
+  }),
 };
 
 export type ValuesOf<Keys> = { readonly [Key in keyof Keys]?: z.output<Keys[Key]> };
@@ -215,8 +275,6 @@ function byKey(rows: Readonly<Record<string, string>>): ReadonlyMap<string, stri
 /** Keys of a service without which it still works, and what happens instead. */
 export const IGNORED_KEYS = byKey({
   logging: 'the output goes to the sandbox, where "mesoctl app logs" reads it',
-  read_only: 'the root file system is writable',
-  tmpfs: "the path is part of the container's file system, on disk",
   stdin_open: 'use "mesoctl app exec -it" for input',
   platform: 'each agent pulls the image for its own platform',
   'develop attach annotations': 'it has no meaning in a cluster',
@@ -224,15 +282,13 @@ export const IGNORED_KEYS = byKey({
     "the service's CPUs and memory, and the agent's settings apply",
 });
 
-export const MERGE_REMEDY = 'let Compose merge the files: docker compose config | mesoctl app deploy -';
-
 /** Remedies for keys that cannot be converted. */
 export const REFUSED_KEYS = byKey({
-  'include extends': MERGE_REMEDY,
-  privileged: 'remove it, and list the capabilities that the service needs in cap_add',
-  'devices device_cgroup_rules runtime': 'remove it, or run this service as an app of type DOCKER',
+  privileged:
+    "it would give the service control of the agent's machine. Remove it, and list the capabilities that the service needs in cap_add",
+  'devices device_cgroup_rules':
+    "the scheduler does not know which agent has a device, and a raw device can expose the agent's data. Remove it, or run this service as an app of type DOCKER",
+  runtime: 'remove it, or run this service as an app of type DOCKER',
   gpus: 'write x-mesoctl: {gpus: 1}',
-  sysctls: 'remove it, or set the values on the agents and use network_mode: host',
-  'dns dns_search dns_opt extra_hosts': "remove it, and configure the names in the agents' resolver",
-  volumes_from: 'mount an absolute path of the agent in both services',
+  volumes_from: 'mount the same named volumes in both services',
 });

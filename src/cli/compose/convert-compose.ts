@@ -1,14 +1,26 @@
 /** Converts Compose files to a project document. It reads local files, and contacts no cluster. */
 import { existsSync } from 'node:fs';
-import { delimiter, dirname, join, posix, relative, resolve } from 'node:path';
+import { delimiter, dirname, join, relative, resolve } from 'node:path';
 import { MesoError } from '../../base/error.js';
-import { readJob } from '../../services/api/definition-formats.js';
-import type { FieldPath } from '../../services/api/definitions.js';
-import { toNativeDocument } from '../../services/api/documents.js';
+import { yamlErrorAtOffset } from '../../base/text/yaml-text.js';
+import { parseDefinitionDocument } from '../../services/api/definition-formats.js';
+import { type FieldPath, formatWarning } from '../../services/api/definitions.js';
 import type { SourceDocument } from '../../views/operations/parse-definitions.js';
+import { replaceControlChars } from '../../views/text/width.js';
+import { validateRole } from '../../wire/validation/roles.js';
 import type { DefinitionSource } from '../app/definition-files.js';
-import { ComposeFile, type ComposeFlags, localFiles } from './compose-file.js';
-import { Diagnostics, readVariables } from './project.js';
+import { invalidFlagError } from '../args/bad-flag.js';
+import { convertProject } from './convert-project.js';
+import { type Diagnostic, Diagnostics } from './diagnostics.js';
+import { type Project, readProject } from './project.js';
+import { readVariables } from './user-files.js';
+
+export interface ComposeFlags {
+  readonly project?: string | undefined;
+  readonly profile?: readonly string[] | undefined;
+  readonly 'env-file'?: readonly string[] | undefined;
+  readonly role?: string | undefined;
+}
 
 /** A harmless difference from Docker. It is worth printing only when its service is created or changed. */
 export interface ComposeNote {
@@ -50,8 +62,7 @@ const OVERRIDE_FILES = ['compose', 'docker-compose'].flatMap((name) => [
  * its override file. Throws BAD_INPUT if there is none.
  */
 export function findComposeFiles(flags: ComposeFlags, environment = process.env, start = '.'): readonly string[] {
-  const options = { envFiles: flags['env-file'], environment, directory: start, files: localFiles() };
-  const variables = readVariables(options, new Diagnostics());
+  const variables = readVariables(toMap(environment), flags['env-file'], start, new Diagnostics());
   const listed = variables.get('COMPOSE_FILE')?.split(variables.get('COMPOSE_PATH_SEPARATOR') || delimiter);
   if (listed?.[0]) return listed.map((path) => relative('.', resolve(start, path)));
   for (let directory = resolve(start); ; directory = dirname(directory)) {
@@ -72,27 +83,72 @@ export function convertCompose(
   flags: ComposeFlags,
   environment = process.env,
 ): ComposeConversion {
-  const file = new ComposeFile(sources, flags, environment);
-  const { allServices, composeName, name } = file.project;
-  const { secrets, services, warnings } = file.convert({ role: 'marathon', imagePortsOf: () => undefined });
-  const keyOf = ({ id }: { readonly id: string }) => posix.basename(id.replace(`${name}.`, ''));
-  const entries = services.map(({ document, service, spec }) => {
-    const { name: _name, role: _role, ...keys } = toNativeDocument(spec ?? (readJob(document) as never));
-    const needs = service.dependencies.map((other) => [keyOf(other), other.kind === 'job' ? 'succeeded' : 'ready']);
-    return [keyOf(service), { ...keys, needs: Object.fromEntries(needs) }];
-  });
-  const locate = (at: FieldPath, message: string) =>
-    services.find(({ service }) => keyOf(service) === at[1])?.source.locate([], message) ?? message;
-  const value = { kind: 'project', name, role: flags.role, services: Object.fromEntries(entries) };
+  const invalidRole = flags.role === undefined ? undefined : validateRole(flags.role);
+  if (invalidRole !== undefined) throw invalidFlagError('--role', invalidRole.message);
+  const { directory = '.', file, isPiped = false } = sources[0] ?? {};
+  const options = {
+    ...{ name: flags.project, profiles: flags.profile, envFiles: flags['env-file']?.map((path) => resolve(path)) },
+    ...{ environment: toMap(environment), directory: resolve(directory), isPiped },
+  };
+  const report = new Diagnostics();
+  const project = readProject(sources, options, report);
+  const { allServices, composeName, name, services } = project;
+  const { document, secrets, sourceOf } = convertProject(project, flags.role, report);
+  if (services.length > 0) {
+    const { errors, warnings } = parseDefinitionDocument(document, () => undefined);
+    for (const { at, why } of errors) report.at(...sourceOf(at)).fail(why);
+    for (const { at, why } of warnings) report.at(...sourceOf(at)).warn(why);
+  }
+  const inactive = allServices.filter(({ key }) => !services.some((service) => service.key === key));
+  const ofLevel = (level: Diagnostic['level']) =>
+    report.all.filter(
+      (one) =>
+        one.level === level && !inactive.some((service) => one.at[0] === 'services' && one.at[1] === service.name),
+    );
+  const [errors, warnings] = [ofLevel('error'), ofLevel('warning')];
+  if (errors.length > 0) {
+    // An unset variable is often the cause of an error in the same value.
+    const causes = warnings.filter(
+      ({ at, origin }) =>
+        origin && at.length > 2 && errors.some((error) => at.every((step, i) => step === error.at[i])),
+    );
+    const lines = [
+      ...format(errors, project).keys(),
+      ...[...format(causes, project).keys()].map((line) => `warning: ${line}`),
+    ];
+    throw new MesoError('BAD_INPUT', lines.join('\n'), { details: { file } });
+  }
+  const notes = Array.from(format(ofLevel('note'), project), ([message, [section, own]]) => ({
+    service: services.find((service) => section === 'services' && service.name === own)?.key,
+    message,
+  }));
   return {
-    ...{ name, composeName, source: { value, locate }, warnings, notes: [] },
-    secrets: new Map([...secrets].map(([secret, bytes]) => [secret.slice(name.length + 1), bytes])),
+    ...{ name, composeName, secrets, notes, warnings: [...format(warnings, project).keys()] },
+    source: { value: document, locate: (at, why) => locate({ at: sourceOf(at), why }, project) },
     ports: new Map(
-      allServices.map((one) => [
-        keyOf(one),
-        { published: (one.keys.ports ?? []).flatMap(({ target }) => target), hasExpose: one.keys.expose !== undefined },
+      services.map(({ key, keys: { expose, ports = [] } }) => [
+        key,
+        { published: ports.flatMap(({ target }) => target), hasExpose: expose !== undefined },
       ]),
     ),
-    inactiveServices: allServices.filter(({ id }) => !services.some(({ service }) => service.id === id)).map(keyOf),
+    inactiveServices: inactive.map(({ key }) => key),
   };
+}
+
+function toMap(environment: NodeJS.ProcessEnv): ReadonlyMap<string, string> {
+  return new Map(Object.entries(environment) as [string, string][]);
+}
+
+/** Returns each distinct message with its path, ordered by file and line. */
+function format(found: readonly Diagnostic[], project: Project): ReadonlyMap<string, FieldPath> {
+  const located = found.map((one) => ({ one, ...(one.origin ?? project.originOf(one.at)) }));
+  located.sort((a, b) => a.file.localeCompare(b.file) || a.offset - b.offset);
+  return new Map(located.map(({ one }) => [locate(one, project), one.at]));
+}
+
+function locate({ at, origin, why }: Omit<Diagnostic, 'level'>, project: Project): string {
+  // Messages about `.env` have no path, and name their own file and line.
+  if (at.length === 0 && origin === undefined) return replaceControlChars(why);
+  const position = origin ?? project.originOf(at);
+  return replaceControlChars(yamlErrorAtOffset(position, position.offset, formatWarning({ at, why })).message);
 }

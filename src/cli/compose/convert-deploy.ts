@@ -1,9 +1,17 @@
 /** Converts a service's resources, placement and update settings. Pure. */
+import { type AppSpec, printPlacement, withoutEmpty } from '../../services/api/definitions.js';
+import { DURATION, SIZE } from '../../services/api/documents.js';
 import { EXTENSION_KEY, type Json } from './compose-schema.js';
-import type { ServiceContext } from './project.js';
+import type { Service, ServiceContext } from './project.js';
 
 const DEFAULT_CPUS = 0.1;
 const DEFAULT_MEM_MB = 128;
+
+/** The native values of `restart` and of `restart_policy.condition`. */
+const RESTART_POLICIES: Readonly<Record<string, string>> = {
+  ...{ always: 'always', 'unless-stopped': 'always', any: 'always' },
+  ...{ no: 'never', false: 'never', none: 'never' },
+};
 
 export function convertResources({ report, service: { keys } }: ServiceContext): Json {
   const { limits, reservations } = keys.deploy?.resources ?? {};
@@ -13,24 +21,24 @@ export function convertResources({ report, service: { keys } }: ServiceContext):
   })) {
     const own = report.at('deploy', 'resources', name);
     if (devices !== undefined) own.at('devices').fail('not supported: for GPUs, write x-mesoctl: {gpus: 1}');
-    if (pids !== undefined) own.at('pids').warn("ignored: the agent's limit applies");
+    if (pids !== undefined) own.at('pids').note("ignored: the agent's limit applies");
   }
   // As in Docker, 0 means that a value is not set.
   const cpus = limits?.cpus || keys.cpus || undefined;
   const mem = limits?.memory || keys.mem_limit || undefined;
   return {
     cpus: reservations?.cpus || Math.min(DEFAULT_CPUS, cpus ?? DEFAULT_CPUS),
-    mem: reservations?.memory || keys.mem_reservation || Math.min(DEFAULT_MEM_MB, mem ?? DEFAULT_MEM_MB),
-    resourceLimits: { cpus: cpus ?? 'unlimited', mem: mem ?? 'unlimited' },
+    mem: SIZE.format(reservations?.memory || keys.mem_reservation || Math.min(DEFAULT_MEM_MB, mem ?? DEFAULT_MEM_MB)),
+    limits: { cpus: cpus ?? 'unlimited', mem: mem === undefined ? 'unlimited' : SIZE.format(mem) },
   };
 }
 
-export function convertPlacement({ report, service }: ServiceContext): readonly (readonly string[])[] {
+export function convertPlacement({ report, service }: ServiceContext): Json {
   const { constraints = [], max_replicas_per_node: max, preferences = [] } = service.keys.deploy?.placement ?? {};
   const own = report.at('deploy', 'placement');
   const attributeOf = (field: string) => /^(?:node\.(?=hostname$)|(?:node|engine)\.labels\.)(.+)$/.exec(field)?.[1];
   const remedy = 'not supported: use node.hostname, or node.labels.NAME for an attribute of the agents';
-  const result = max ? [['hostname', 'MAX_PER', String(max)]] : [];
+  const result: AppSpec['constraints'][number][] = max ? [['hostname', 'MAX_PER', String(max)]] : [];
   for (const [i, constraint] of constraints.entries()) {
     const [field = '', operator, value = ''] = constraint.trim().split(/\s*([=!]=)\s*/);
     const attribute = operator && attributeOf(field);
@@ -43,42 +51,64 @@ export function convertPlacement({ report, service }: ServiceContext): readonly 
     if (attribute) result.push([attribute, 'GROUP_BY']);
     else own.at('preferences', i).fail(remedy);
   }
-  return result;
+  const { others, ...keys } = printPlacement(result);
+  if (others.length === 0) return withoutEmpty(keys);
+  const named = others.map(([attribute, operator, value]) => ({ attribute, operator, value }));
+  return {
+    ...withoutEmpty(keys),
+    ...(service.kind === 'app'
+      ? { marathon: { constraints: others } }
+      : { metronome: { run: { placement: { constraints: named } } } }),
+  };
 }
 
-/** Returns the instance count and the update settings of an app. */
-export function convertUpdates({ report, service: { keys } }: ServiceContext, hasPersistentVolume: boolean): Json {
-  const { deploy = {}, restart = 'always', scale = 1 } = keys;
+export function instancesOf({ keys: { deploy, scale = 1, [EXTENSION_KEY]: overrides } }: Service): number | 'all' {
+  const given =
+    overrides?.instances ?? (deploy?.mode === 'global' || overrides?.allAgents ? 'all' : (deploy?.replicas ?? scale));
+  return given === 'all' ? given : Number(given) || 0;
+}
+
+/** Whether the service has several instances that must run on different agents, and so cannot share a volume. */
+export function isSpread(service: Service): boolean {
+  const { deploy, [EXTENSION_KEY]: overrides = {} } = service.keys;
+  const { max_replicas_per_node, preferences } = deploy?.placement ?? {};
+  const instances = instancesOf(service);
+  const rule = max_replicas_per_node ?? preferences ?? overrides.spread ?? overrides.unique ?? overrides.constraints;
+  return instances === 'all' || (instances > 1 && rule !== undefined);
+}
+
+/** Returns the instance count, and the restart and update settings of an app. */
+export function convertUpdates({ report, service }: ServiceContext, hasVolume: boolean): Json {
+  const { deploy = {} } = service.keys;
   const { delay, failure_action, max_failure_ratio, monitor, order, parallelism = 1 } = deploy.update_config ?? {};
   const own = report.at('deploy');
-  const restarts =
-    'ignored: the service restarts whenever it exits, unless another awaits it with service_completed_successfully';
-  if (restart !== 'always' && restart !== 'unless-stopped') report.at('restart').warn(restarts);
-  if (deploy.restart_policy) own.at('restart_policy').warn(restarts);
-  if (deploy.rollback_config) own.at('rollback_config').warn('ignored: a rollback uses update_config');
+  // As in Compose, restart_policy takes precedence.
+  const policy = deploy.restart_policy ? (deploy.restart_policy.condition ?? 'any') : (service.keys.restart ?? '');
+  if (deploy.restart_policy?.max_attempts || policy.includes(':'))
+    (deploy.restart_policy ? own.at('restart_policy') : report.at('restart')).note(
+      'the limit is ignored: a failing service restarts with growing delays',
+    );
+  if (deploy.rollback_config) own.at('rollback_config').note('ignored: a rollback uses update_config');
   if (deploy.endpoint_mode === 'dnsrr')
-    own.at('endpoint_mode').warn('ignored: the name resolves to one virtual address');
+    own.at('endpoint_mode').note('ignored: the name resolves to one virtual address');
   if (max_failure_ratio)
-    own.at('update_config', 'max_failure_ratio').warn('ignored: three failed tasks fail an update');
-  const instances = keys[EXTENSION_KEY]?.instances ?? (deploy.mode === 'global' ? 'all' : (deploy.replicas ?? scale));
+    own.at('update_config', 'max_failure_ratio').note('ignored: three failed tasks fail an update');
+  const instances = instancesOf(service);
   const count = Number(instances) || 1;
-  if (hasPersistentVolume && count > 1) report.at('volumes').warn('each replica gets its own volumes');
-  const startsFirst = order === 'start-first' && !hasPersistentVolume && instances !== 'all';
+  const startsFirst = order === 'start-first' && !hasVolume && instances !== 'all';
   if (order === 'start-first' && !startsFirst)
-    own.at('update_config', 'order').warn('ignored: with a volume or mode global, the old instance stops first');
+    own.at('update_config', 'order').note('ignored: with a volume or mode global, the old instance stops first');
   // The scheduler multiplies these fractions by the count. Rounding the batch up keeps it a whole instance.
   const permille = Math.ceil((1000 * Math.min(parallelism || count, count)) / count);
   const minHealthyMs = Math.max(delay ?? 0, monitor ?? 0);
-  const rollout = {
-    on_failure: failure_action?.replace('continue', 'none'),
-    min_healthy: minHealthyMs / 1000 || undefined,
-  };
   return {
     instances,
-    upgradeStrategy: {
-      minimumHealthCapacity: startsFirst ? 1 : (1000 - permille) / 1000,
-      maximumOverCapacity: startsFirst ? permille / 1000 : 0,
-    },
-    ...((failure_action !== undefined || minHealthyMs > 0) && { rollout }),
+    restart: Object.hasOwn(RESTART_POLICIES, policy) ? RESTART_POLICIES[policy] : 'on-failure',
+    rollout: withoutEmpty({
+      min_ready: `${startsFirst ? 100 : (1000 - permille) / 10}%`,
+      max_extra: `${startsFirst ? permille / 10 : 0}%`,
+      on_failure: failure_action?.replace('continue', 'none'),
+      min_healthy: minHealthyMs > 0 ? DURATION.format(minHealthyMs / 1000) : undefined,
+    }),
   };
 }

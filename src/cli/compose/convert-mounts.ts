@@ -1,155 +1,270 @@
-/** Converts a service's volumes, configs and secrets to volumes and `files`. Pure. */
-import { isAbsolute, posix, resolve } from 'node:path';
+/** Converts the volumes, configs and secrets of services to the project's volumes, their mounts and `files`. */
+import { createHash } from 'node:crypto';
+import { homedir } from 'node:os';
+import { isAbsolute, join, posix, relative, resolve } from 'node:path';
 import { isRejection } from '../../base/rejection.js';
+import {
+  ANONYMOUS_VOLUME_PREFIX,
+  isGitPlaceholder,
+  LOCAL_VOLUME_PREFIX,
+  withoutEmpty,
+} from '../../services/api/definitions.js';
+import { printTmpfs, SIZE, valueAt } from '../../services/api/documents.js';
 import { directoryPrefix, type FileEntry } from '../config-files/local-files.js';
-import type { ComposeService, Json } from './compose-schema.js';
-import type { Diagnostics, Project, ServiceContext } from './project.js';
+import { type ComposeService, EXTENSION_KEY, type Json } from './compose-schema.js';
+import { instancesOf, isSpread } from './convert-deploy.js';
+import type { Diagnostics } from './diagnostics.js';
+import type { Project, Service, ServiceContext } from './project.js';
+import { modeOf, readEntries, readSecretFile, typeOfPath } from './user-files.js';
 
-type Mount = NonNullable<ComposeService['volumes']>[number];
+type Mount = NonNullable<ComposeService['volumes']>[number] & {
+  readonly report: Diagnostics;
+  /** The absolute path of the source, if it is on the user's machine. */
+  readonly local: string | undefined;
+  /** True if the service cannot have volumes, because it is global or has canaries. */
+  readonly isStateless: boolean;
+};
 
-const DEFAULT_VOLUME_BYTES = 2 ** 30;
+const DEFAULT_VOLUME_SIZE = '1G';
+const MAX_VOLUME_NAME_LENGTH = 63;
 /** Omits the name, because `environment: $NAME` is a common mistake that puts the value in its place. */
 const UNSET_VARIABLE = 'the variable that "environment" names is not set: export it, or set it in .env';
+const STATELESS_REMEDY = 'a global service or one with canaries has no volumes, so mount an absolute path of the agent';
+const BIND_REMEDY = 'Use a named volume for data, or an absolute path of the agent';
 
-export function convertMounts(context: ServiceContext): { readonly volumes: readonly Json[]; readonly files: Json } {
-  const { origins, project, service } = context;
-  const { configs = [], secrets = [], volumes: mounts = [] } = service.keys;
-  const volumes = new Map<unknown, Json>();
-  const files = new Map<string, Json>();
-  const addFiles = (entries: readonly FileEntry[] | undefined, report: Diagnostics, mode?: string) => {
-    for (const [path, file] of entries ?? []) {
-      files.set(path, { mode, ...file });
-      origins.set(`files.${path}`, report.path);
-    }
-  };
-  // A mount hides what an enclosing one has at its path.
-  for (const [i, written] of [...mounts.entries()].sort(([, a], [, b]) => (a.target < b.target ? -1 : 1))) {
-    const mount = { ...written, target: posix.resolve(written.target) };
-    const report = context.report.at('volumes', i);
-    warnOfIgnoredOptions(mount, report);
-    for (const path of files.keys()) if (isWithin(path, mount.target)) files.delete(path);
-    if (mount.type === 'bind' && mount.source === '') report.fail('the bind mount has no source: set "source"');
-    else if (mount.type === 'tmpfs' || mount.source === '')
-      report.warn(`ignored: data in ${mount.target} is on the container's file system, and is lost at each restart`);
-    else if (mount.type === 'bind' && isLocal(mount.source, project))
-      addFiles(copyBind(mount, project, report), report);
-    else
-      for (const volume of (mount.type === 'bind' ? hostVolume : namedVolume)(mount, context, report) ?? [])
-        volumes.set(volume.containerPath, volume);
+/** Converts the mounts of one project, in which a directory that one service writes is a volume for all of them. */
+export class MountConverter {
+  /** The project's volumes by name. `source` identifies the data, and `report` is where it is declared. */
+  readonly volumes = new Map<string, { readonly keys: Json; readonly source: string; readonly report: Diagnostics }>();
+  readonly #project: Project;
+  readonly #mounts: ReadonlyMap<Service, readonly Mount[]>;
+  /** The mounts of local directories, including those that do not exist. */
+  readonly #directories: readonly Mount[];
+
+  constructor(project: Project, root: Diagnostics) {
+    this.#project = project;
+    this.#mounts = new Map(project.services.map((service) => [service, readMounts(service, project, root)]));
+    this.#directories = [...this.#mounts.values()]
+      .flat()
+      .filter(({ isStateless, local }) => !isStateless && local && typeOfPath(local) !== 'file');
   }
-  for (const [key, references] of Object.entries({ configs, secrets }))
-    for (const [i, { gid, mode, source, target = source, uid }] of references.entries()) {
-      const report = context.report.at(key, i);
-      if ((uid ?? gid) !== undefined) report.warn("uid and gid are ignored: the file belongs to the container's user");
-      const entries = (key === 'configs' ? configEntries : secretEntries)(source, target, context, report);
-      addFiles(
-        entries?.map(([path, file]) => [path, { ...file, ...(mode !== '0444' && { mode }) }]),
+
+  convert(context: ServiceContext): { readonly volumes: Json; readonly files: Json } {
+    const { origins, service } = context;
+    const { configs = [], secrets = [], tmpfs = [] } = service.keys;
+    const volumes = new Map(Object.entries<unknown>(printTmpfs(Object.fromEntries(tmpfs)) ?? {}));
+    const files = new Map<string, Json>();
+    const addFiles = (entries: readonly FileEntry[] | undefined, report: Diagnostics, mode?: string) => {
+      for (const [path, file] of entries ?? []) {
+        files.set(path, { ...file, ...(mode && { mode }) });
+        origins.set(`files.${path}`, report.path);
+      }
+    };
+    const own = this.#mounts.get(service) ?? [];
+    const byTarget = new Map([...own.flatMap((one) => this.#innerMounts(one)), ...own].map((one) => [one.target, one]));
+    // A mount hides what an enclosing one has at its path.
+    for (const [target, mount] of [...byTarget].sort(([a], [b]) => (a < b ? -1 : 1))) {
+      for (const path of files.keys()) if (isWithin(path, target)) files.delete(path);
+      const volume = this.#volumeOf(mount, context);
+      if (volume !== undefined)
+        volumes.set(target, withoutEmpty({ ...volume, read_only: mount.read_only || undefined }));
+      if (mount.local !== undefined) addFiles(this.#localEntries(mount, mount.local), mount.report);
+      origins.set(`volumes.${target}`, mount.report.path);
+    }
+    for (const [key, references] of Object.entries({ configs, secrets }))
+      for (const [i, { gid, mode, source, target = source, uid }] of references.entries()) {
+        const report = context.report.at(key, i);
+        if ((uid ?? gid) !== undefined)
+          report.note("uid and gid are ignored: the file belongs to the container's user");
+        addFiles((key === 'configs' ? configEntries : secretEntries)(source, target, context, report), report, mode);
+      }
+    return { volumes: Object.fromEntries(volumes), files: Object.fromEntries(files) };
+  }
+
+  #isVolume({ isStateless, local: path }: Mount): boolean {
+    if (isStateless || path === undefined || typeOfPath(path) === 'file') return false;
+    return this.#directories.some(({ local = '', read_only }) => !read_only && isWithin(path, local));
+  }
+
+  /** A written directory is a volume of its own, so a service that mounts an enclosing directory must mount that volume too. */
+  #innerMounts({ isStateless, local: parent, read_only, report, target }: Mount): readonly Mount[] {
+    if (isStateless || parent === undefined) return [];
+    return this.#directories
+      .filter((inner) => isWithin(inner.local ?? '', parent) && this.#isVolume(inner))
+      .map((inner) => ({
+        ...inner,
+        read_only,
         report,
-        mode,
+        target: posix.join(target, relative(parent, inner.local ?? '')),
+      }));
+  }
+
+  #volumeOf(mount: Mount, context: ServiceContext): Json | undefined {
+    const { bind, local, report, source, target, tmpfs, type } = mount;
+    const { key, kind } = context.service;
+    if (bind?.propagation && !bind.propagation.endsWith('slave'))
+      report.note(
+        `the propagation "${bind.propagation}" is ignored: mounts propagate only from the agent to the container, as with rslave`,
+      );
+    if (type === 'tmpfs')
+      return printTmpfs({ [target]: { sizeBytes: tmpfs?.size, mode: tmpfs?.mode } })?.[target] as Json;
+    if (type === 'volume' && source !== '') return this.#namedVolume(mount, context);
+    if (type === 'volume') {
+      if (mount.isStateless) return report.warn(`the data in ${target} is lost at each restart: ${STATELESS_REMEDY}`);
+      const name = toVolumeName(ANONYMOUS_VOLUME_PREFIX, key + target);
+      return this.#declare(name, key + target, { per_instance: kind === 'app' || undefined }, context, report);
+    }
+    if (source === '') return report.fail('the bind mount has no source: set "source"');
+    if (local === undefined) return hostVolume(source, mount, context);
+    if (!this.#isVolume(mount)) return undefined;
+    const first = this.#directories.find((one) => one.local === local)?.source ?? source;
+    const path = first.startsWith('~') ? `home${first.slice(1)}` : relative(this.#project.options.directory, local);
+    const name = toVolumeName(LOCAL_VOLUME_PREFIX, path.replaceAll('../', 'up/') || 'project');
+    report.note(
+      `${source} is the volume ${name} on an agent, in which your local files are read-only. If nothing writes there, add :ro`,
+    );
+    return this.#declare(name, local, { fill: false }, context, report);
+  }
+
+  #localEntries(mount: Mount, local: string): readonly FileEntry[] | undefined {
+    const { bind, read_only, report, source, target } = mount;
+    const type = typeOfPath(local);
+    const isVolume = this.#isVolume(mount);
+    if (type === undefined && bind?.create_host_path === false)
+      return report.fail(`${source} does not exist: create it, or correct the path`);
+    if (type !== 'file' && !isVolume && !read_only)
+      report[type === undefined ? 'fail' : 'warn'](
+        `the service cannot write to ${source}: ${STATELESS_REMEDY}, or add :ro`,
+      );
+    else if (type === undefined && !isVolume)
+      report.warn(`${source} does not exist, so the service gets an empty directory, as under Docker`);
+    if (type === 'file' && !read_only)
+      report.note(`the service gets a read-only copy of ${source}. If it writes to the file, mount its directory`);
+    const entries =
+      type &&
+      copyFiles(local, target, this.#project, (why) => report.fail(`cannot copy ${source}: ${why}. ${BIND_REMEDY}`));
+    if (isVolume) return entries?.filter(([path]) => !isGitPlaceholder(path));
+    return type === 'file' ? entries : [[target, { directory: true }], ...(entries ?? [])];
+  }
+
+  #namedVolume(mount: Mount, context: ServiceContext): Json | undefined {
+    const { report, source } = mount;
+    const { composeName, volumes } = this.#project;
+    const volume = volumes.get(source);
+    if (volume === undefined)
+      return report.fail(`the volume ${source} is not defined: add it to the top-level "volumes"`);
+    const { driver_opts = {}, external, name: given } = volume;
+    const { driver = volume.driver || 'local', size, ...keys } = volume[EXTENSION_KEY] ?? {};
+    const implied = `${composeName}_${source}`;
+    const name = typeof external === 'object' ? external.name : given || (external ? source : implied);
+    if (driver !== 'local') {
+      if (context.service.kind === 'app') return { driver, name, options: driver_opts };
+      return report.fail(
+        "a service that runs to completion cannot mount a driver's volume: use a volume without a driver",
       );
     }
-  return { volumes: [...volumes.values()], files: Object.fromEntries(files) };
+    const definition = context.root.at('volumes', source);
+    const { device = '', o = '' } = driver_opts;
+    if (/(^|,)r?bind(,|$)/.test(o) && device.startsWith('/')) return hostVolume(device, mount, context);
+    if (external)
+      definition
+        .at('external')
+        .fail(
+          'the agents have no volumes of Docker. Name the volume driver that has it, as in x-mesoctl: {driver: NAME}. Or remove this key for a new volume, which "mesoctl volume import" can fill',
+        );
+    if (Object.values(driver_opts).some(Boolean))
+      definition
+        .at('driver_opts')
+        .fail('not supported for local volumes: mount the file system on the agents, and use its absolute path');
+    const own = {
+      size: size && SIZE.format(Math.ceil(size / 2 ** 20)),
+      fill: mount.volume?.nocopy ? false : undefined,
+      ...keys,
+    };
+    return this.#declare(name === implied ? source : name, name, own, context, definition);
+  }
+
+  #declare(name: string, source: string, given: Json, { service }: ServiceContext, report: Diagnostics): Json {
+    const before = this.volumes.get(name);
+    if (before !== undefined && before.source !== source)
+      report.fail(`${before.source} also becomes the volume ${name}: rename one of them`);
+    const isScattered = isSpread(service);
+    if (isScattered)
+      report.note(`each instance of ${service.name} gets its own volume, because they run on several agents`);
+    const keys: Json = withoutEmpty({
+      size: DEFAULT_VOLUME_SIZE,
+      per_instance: isScattered || undefined,
+      ...before?.keys,
+      ...withoutEmpty(given),
+    });
+    // The volume of an instance always gets the image's files.
+    this.volumes.set(name, {
+      keys: keys.per_instance ? withoutEmpty({ ...keys, fill: undefined }) : keys,
+      source,
+      report,
+    });
+    return { name };
+  }
 }
 
-function warnOfIgnoredOptions({ bind, volume }: Mount, { warn }: Diagnostics): void {
-  if (volume?.nocopy)
-    warn('"nocopy" is ignored: an empty local volume receives the files that the image has at its path');
-  if (bind?.propagation && !bind.propagation.endsWith('slave'))
-    warn(
-      `the propagation "${bind.propagation}" is ignored: mounts propagate only from the agent to the container, as with rslave`,
-    );
+function readMounts(service: Service, project: Project, root: Diagnostics): readonly Mount[] {
+  const { keys, name } = service;
+  const isStateless = instancesOf(service) === 'all' || Boolean(valueAt(keys[EXTENSION_KEY], ['rollout', 'canary']));
+  const { directory, environment, isPiped } = project.options;
+  const mounts = (keys.volumes ?? []).map((written, i): Mount => {
+    const { source, target, type } = written;
+    const report = root.at('services', name, 'volumes', i);
+    const isLocal = !isAbsolute(source) || (isPiped && directory !== '/' && isWithin(source, directory));
+    const path = source.startsWith('~') ? join(environment.get('HOME') ?? homedir(), source.slice(1)) : source;
+    const local =
+      type === 'bind' && source !== '' && isLocal ? resolve(project.originOf(report.path).directory, path) : undefined;
+    return { ...written, target: posix.resolve(target), report, local, isStateless };
+  });
+  return [...new Map(mounts.map((mount) => [mount.target, mount])).values()];
+}
+
+function toVolumeName(prefix: string, path: string): string {
+  const name = prefix + path.replace(/[^\w.-]+/g, '-').replace(/-$/, '');
+  if (name.length <= MAX_VOLUME_NAME_LENGTH) return name;
+  const suffix = `-${createHash('sha256').update(path).digest('hex').slice(0, 8)}`;
+  return name.slice(0, MAX_VOLUME_NAME_LENGTH - suffix.length) + suffix;
 }
 
 function isWithin(path: string, parent: string): boolean {
   return path === parent || path.startsWith(directoryPrefix(parent));
 }
 
-function isLocal(source: string, { options: { directory, isPiped } }: Project): boolean {
-  return !isAbsolute(source) || (isPiped && directory !== '/' && isWithin(source, directory));
-}
-
-function copyBind({ read_only, source, target }: Mount, project: Project, report: Diagnostics) {
-  const remedy = 'Use a named volume for data, or an absolute path of the agent';
-  if (source.startsWith('~')) return report.fail(`your home directory is not on the agents. ${remedy}`);
-  const entries = copyFiles(source, target, project, (why) => report.fail(`${why}. ${remedy}`));
-  if (entries !== undefined && !read_only)
+function hostVolume(path: string, { read_only, report }: Mount, { project, service }: ServiceContext): Json {
+  const isPlaced = (service.keys.deploy?.placement?.constraints ?? service.keys[EXTENSION_KEY]?.where) !== undefined;
+  if (path.endsWith('/docker.sock')) report.warn("a Docker Engine does not see the project's containers");
+  else if (!isPlaced && (!read_only || project.options.isPiped))
     report.warn(
-      `the service gets a read-only copy of ${source}. Add :ro to confirm that, or use a named volume for data`,
+      `${path} is a path on whichever agent runs the service. For data, use a named volume or deploy.placement`,
     );
-  return entries;
+  return { host: posix.resolve(path) };
 }
 
-function copyFiles(source: string, target: string, { options, secrets }: Project, fail: Diagnostics['fail']) {
-  const { directory, envFiles = ['.env'], files } = options;
-  const path = resolve(directory, source);
-  const entries = files.entries(target, path);
-  if (isRejection(entries)) return fail(`cannot copy ${source}: ${entries.message}`);
+/** Returns the absolute path of the `file` of a top-level config or secret. */
+function pathOf(section: 'configs' | 'secrets', key: string, project: Project): string | undefined {
+  const file = project[section].get(key)?.file;
+  return file && resolve(project.originOf([section, key, 'file']).directory, file);
+}
+
+function copyFiles(path: string, target: string, project: Project, fail: Diagnostics['fail']) {
+  const entries = readEntries(target, path);
+  if (isRejection(entries)) return fail(entries.message);
   const copied = new Set(entries.map(([own]) => resolve(path, posix.relative(target, own))));
-  for (const [name, { environment, file }] of secrets)
-    if ([file ?? [], environment ? envFiles : []].flat().some((one) => copied.has(resolve(directory, one))))
-      return fail(`copying ${source} would store the secret ${name} unencrypted: move the secret's file elsewhere`);
-  return entries;
-}
-
-function hostVolume({ read_only, source, target }: Mount, { project }: ServiceContext, report: Diagnostics): Json[] {
-  if (source.endsWith('/docker.sock')) report.warn("a Docker Engine does not see the project's containers");
-  else if (!read_only || project.options.isPiped)
-    report.warn(
-      `${source} is a path on whichever agent runs the service. For data, use a named volume or deploy.placement`,
-    );
-  return [{ containerPath: target, hostPath: posix.resolve(source), mode: read_only ? 'RO' : 'RW' }];
-}
-
-function dockerVolumeName(key: string, { composeName, volumes }: Project): string {
-  const { external, name } = volumes.get(key) ?? {};
-  if (typeof external === 'object') return external.name;
-  return name || (external ? key : `${composeName}_${key}`);
-}
-
-function namedVolume(
-  mount: Mount,
-  { project, root, service }: ServiceContext,
-  report: Diagnostics,
-): Json[] | undefined {
-  const { read_only, source, target } = mount;
-  const volume = project.volumes.get(source);
-  if (volume === undefined)
-    return report.fail(`the volume ${source} is not defined: add it to the top-level "volumes"`);
-  if (service.kind === 'job')
-    return report.fail(
-      'a service that runs to completion cannot have a named volume: mount an absolute path of the agent',
-    );
-  const { driver = 'local', driver_opts = {}, external } = volume;
-  const name = dockerVolumeName(source, project);
-  const common = { containerPath: target, mode: read_only ? 'RO' : 'RW' };
-  if (driver !== 'local') {
-    const options = Object.entries({ ...driver_opts, driver }).map(([key, value]) => [`dvdi/${key}`, value]);
-    return [{ ...common, external: { name, provider: 'dvdi', options: Object.fromEntries(options) } }];
+  for (const [key, { environment }] of project.secrets) {
+    const { directory, envFiles = [join(directory, '.env')] } = project.options;
+    const included = join(project.originOf(['secrets', key]).directory, '.env');
+    if (
+      [pathOf('secrets', key, project), ...(environment ? [...envFiles, included] : [])].some(
+        (one) => one && copied.has(one),
+      )
+    )
+      return fail(`that would store the secret ${key} unencrypted, so move the secret's file elsewhere`);
   }
-  const definition = root.at('volumes', source);
-  if (external)
-    definition
-      .at('external')
-      .fail('a volume of Docker cannot be used: remove this key, and copy the data with "mesoctl volume import"');
-  if (Object.keys(driver_opts).length > 0)
-    definition
-      .at('driver_opts')
-      .fail('not supported for local volumes: mount the file system on the agents, and use its absolute path');
-  const first = project.services.find(
-    ({ keys, kind }) => kind === 'app' && keys.volumes?.some((one) => one.source === source),
-  );
-  if (first !== service)
-    report.fail(
-      `service ${first?.name} also uses the volume ${source}, but may run on another agent: use a volume for each service, or a "driver" for shared storage`,
-    );
-  const twin = [...project.volumes.keys()].find((key) => dockerVolumeName(key, project) === name);
-  if (twin !== source)
-    definition.fail(`the volume ${twin} is also named ${name}, but the two would not share data: use one of them`);
-  const size = Math.ceil((volume['x-mesoctl']?.size ?? DEFAULT_VOLUME_BYTES) / 2 ** 20);
-  return [
-    { containerPath: source, mode: 'RW', persistent: { size } },
-    { ...common, hostPath: source },
-  ];
+  return entries;
 }
 
 function configEntries(
@@ -161,10 +276,11 @@ function configEntries(
   const config = project.configs.get(source);
   if (config === undefined)
     return report.fail(`the config ${source} is not defined: add it to the top-level "configs"`);
-  const { environment, file, content = project.variables.get(environment ?? '') } = config;
+  const { variables } = project.originOf(['configs', source]);
+  const { environment, content = variables.get(environment ?? '') } = config;
   const { fail } = root.at('configs', source);
-  const path = posix.resolve('/', target);
-  if (file !== undefined) return copyFiles(file, path, project, (why) => fail(`${why}. Correct "file"`));
+  const [path, file] = [posix.resolve('/', target), pathOf('configs', source, project)];
+  if (file) return copyFiles(file, path, project, (why) => fail(`cannot copy ${config.file}: ${why}. Correct "file"`));
   if (content !== undefined) return [[path, { content: report.limit(content) }]];
   return fail(environment ? UNSET_VARIABLE : 'the config has no data: set "file", "content" or "environment"');
 }
@@ -179,19 +295,22 @@ function secretEntries(
   if (secret === undefined)
     return report.fail(`the secret ${source} is not defined: add it to the top-level "secrets"`);
   const { external, name = typeof external === 'object' ? external.name : source } = secret;
-  return [[posix.resolve('/run/secrets', target), { secret: external ? name : `${project.name}/${source}` }]];
+  const file = pathOf('secrets', source, project);
+  const mode = (file && modeOf(file)) || '0444';
+  return [[posix.resolve('/run/secrets', target), { secret: external ? name : `${project.name}/${source}`, mode }]];
 }
 
 /** Reads the value of the top-level secret `key`, which is not external. */
 export function readSecretValue(key: string, project: Project, { fail }: Diagnostics): Uint8Array | undefined {
   const { environment, file } = project.secrets.get(key) ?? {};
-  if (file !== undefined) {
-    const value = project.options.files.secret(resolve(project.options.directory, file));
+  const path = pathOf('secrets', key, project);
+  if (path) {
+    const value = readSecretFile(path);
     return isRejection(value)
       ? fail(`cannot read ${file}: ${value.message}. Create the file, or correct "file"`)
       : value;
   }
   if (environment === undefined) return fail('the secret has no value: set "file", "environment" or "external"');
-  const value = project.variables.get(environment);
+  const value = project.originOf(['secrets', key]).variables.get(environment);
   return value === undefined ? fail(UNSET_VARIABLE) : new TextEncoder().encode(value);
 }

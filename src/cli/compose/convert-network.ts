@@ -1,9 +1,9 @@
-/** Converts a service's ports, names and Traefik labels to port mappings, aliases and routes. Pure. */
-import { posix } from 'node:path';
+/** Converts a service's ports, names and Traefik labels to ports, aliases and routes. Pure. */
 import { isServiceName } from '../../services/api/definition-rules.js';
-import type { RouteSpec } from '../../services/api/definitions.js';
-import { EXTENSION_KEY } from './compose-schema.js';
-import type { Diagnostics, Project, Service, ServiceContext } from './project.js';
+import { type RouteSpec, withoutEmpty } from '../../services/api/definitions.js';
+import { EXTENSION_KEY, type Json } from './compose-schema.js';
+import type { Diagnostics } from './diagnostics.js';
+import type { Service, ServiceContext } from './project.js';
 
 interface LocatedRoute {
   readonly route: RouteSpec;
@@ -16,20 +16,16 @@ export function isInScope({ keys }: Service): boolean {
   return keys.network_mode !== 'host';
 }
 
-export function hasDependents(service: Service, { services }: Project): boolean {
-  return services.some(({ dependencies }) => dependencies.some(({ id }) => id === service.id));
-}
-
-/** Returns the network keys of an app. `imagePorts` has entries such as `80/tcp`, and is undefined if the image was not inspected. */
-export function convertNetwork(context: ServiceContext, imagePorts: readonly string[] | undefined) {
-  const { origins, project, report, service } = context;
+/** Returns the network keys of an app. The scheduler adds the ports of its image. */
+export function convertNetwork(context: ServiceContext): Json {
+  const { origins, report, service } = context;
   const { expose = [], ports = [] } = service.keys;
   const declared = [...ports, ...expose].flatMap(({ protocol, target }) => target.map((port) => `${port}/${protocol}`));
   const labelled = traefikRoutes(context);
   if (!isInScope(service)) {
-    if (ports.length > 0) report.at('ports').warn("ignored: the service listens directly on its agent's ports");
+    if (ports.length > 0) report.at('ports').note("ignored: the service listens directly on its agent's ports");
     for (const one of labelled) one.report.fail('a route needs the bridge network: remove network_mode');
-    return { portDefinitions: service.keys[EXTENSION_KEY]?.ports === undefined ? [] : undefined };
+    return {};
   }
   if (service.keys[EXTENSION_KEY]?.routes && labelled.some(({ route }) => route.middlewares))
     report
@@ -38,19 +34,27 @@ export function convertNetwork(context: ServiceContext, imagePorts: readonly str
         'these routes would replace Traefik labels with middlewares, which may authenticate clients: move the middlewares here, and remove the labels',
       );
   const routed = labelled.flatMap(({ route }) => (route.port === undefined ? [] : `${route.port}/tcp`));
-  const all = [...new Set([...routed, ...declared, ...(imagePorts ?? [])])];
-  if (all.length === 0 && hasDependents(service, project))
-    report.warn('other services depend on it, but can reach only declared ports, and it has none: add "expose"');
   // The same port may be published for IPv4 and IPv6.
   const routes = [
     ...new Map([...publishedRoutes(context), ...labelled].map((one) => [JSON.stringify(one.route), one])).values(),
   ];
-  for (const [i, one] of routes.entries()) origins.set(`routes.${i}`, one.report.path);
-  const portMappings = all.map((entry) => {
+  for (const [i, one] of service.keys[EXTENSION_KEY]?.routes === undefined ? routes.entries() : []) {
+    const address = one.route.url ?? `port ${one.route.listen}`;
+    const owner = context.routes.get(address) ?? service.name;
+    if (owner !== service.name)
+      one.report.fail(`service ${owner} already has the route ${address}: use another port or host`);
+    context.routes.set(address, owner);
+    origins.set(`routes.${i}`, one.report.path);
+  }
+  const entries = [...routed, ...declared].map((entry) => {
     const [port, protocol] = entry.split('/');
-    return { name: `${protocol}-${port}`, containerPort: Number(port), protocol };
+    return [`${protocol}-${port}`, protocol === 'tcp' ? Number(port) : { container: Number(port), protocol }];
   });
-  return { portMappings, aliases: aliasesOf(context), routes: routes.map(({ route }) => route) };
+  return withoutEmpty({
+    ports: service.keys[EXTENSION_KEY]?.ports ? undefined : Object.fromEntries(entries),
+    aliases: aliasesOf(context),
+    routes: routes.map(({ route }) => withoutEmpty(route)),
+  });
 }
 
 function* publishedRoutes(context: ServiceContext): Iterable<LocatedRoute> {
@@ -60,13 +64,13 @@ function* publishedRoutes(context: ServiceContext): Iterable<LocatedRoute> {
     if (target.length > 1 && target.length !== published.length)
       report.fail('the two port ranges differ in length: make them equal');
     else if (!ALL_INTERFACES.includes(host_ip))
-      report.warn(
+      report.note(
         `a port on ${host_ip} gets no route. Like every port, it is still open at a random port of its agent`,
       );
-    else if (protocol === 'udp') report.warn('routes carry no UDP, so clients must use the random port on the agent');
+    else if (protocol === 'udp') report.note('routes carry no UDP, so clients must use the random port on the agent');
     else {
       if (published.includes(443))
-        report.warn('this route needs an ingress with --listen 443 and another --https-port');
+        report.note('this route needs an ingress with --listen 443 and another --https-port');
       for (const [j, port] of target.entries())
         yield { route: published[j] === 80 ? { url: 'http://*', port } : { listen: published[j], port }, report };
     }
@@ -75,9 +79,9 @@ function* publishedRoutes(context: ServiceContext): Iterable<LocatedRoute> {
 
 function aliasesOf({ project, report, service }: ServiceContext): readonly string[] {
   const links = project.allServices.flatMap(({ keys }) => keys.links ?? []).map((link) => link.split(':'));
-  const namesOf = ({ id, keys, name }: Service) =>
+  const namesOf = ({ key, keys, name }: Service) =>
     [
-      ...[posix.basename(id), name, keys.container_name, keys.hostname],
+      ...[key, name, keys.container_name, keys.hostname],
       ...Object.values(keys.networks ?? {}).flatMap((network) => network?.aliases),
       ...links.map(([target, alias]) => (target === name ? alias : undefined)),
     ].flatMap((one) => (one ? one.toLowerCase() : []));

@@ -1,137 +1,160 @@
-/** Converts a Compose project to the documents of ordinary definition files. Pure. */
+/** Converts a Compose project to a project document. */
 
-import { createHash } from 'node:crypto';
 import { getErrorMessage } from '../../base/error.js';
+import { groupBy } from '../../base/group-by.js';
 import { isJsonObject } from '../../base/json-object.js';
+import { mapValues } from '../../base/map-values.js';
 import { parseImageReference } from '../../runtime/provision/reference.js';
-import { type FieldPath, PORT_VARIABLES_LABEL, withoutEmpty } from '../../services/api/definitions.js';
-import { EXTENSION_KEY, type Json } from './compose-schema.js';
-import { convertPlacement, convertResources, convertUpdates } from './convert-deploy.js';
-import { convertMounts, readSecretValue } from './convert-mounts.js';
-import { convertNetwork, isInScope, isTraefikLabel } from './convert-network.js';
+import { INSTANCE_PLACEHOLDER } from '../../services/api/definition-rules.js';
 import {
-  type ActiveService,
-  type Diagnostics,
-  type Project,
-  readEnvFiles,
-  type Service,
-  type ServiceContext,
-} from './project.js';
+  COMPOSE_PROJECT_LABEL,
+  type FieldPath,
+  PORT_VARIABLES_LABEL,
+  withoutEmpty,
+} from '../../services/api/definitions.js';
+import { DURATION, SIZE, valueAt } from '../../services/api/documents.js';
+import { FileInliner } from '../config-files/inline-files.js';
+import { EXTENSION_KEY, type Json } from './compose-schema.js';
+import { convertPlacement, convertResources, convertUpdates, instancesOf } from './convert-deploy.js';
+import { MountConverter, readSecretValue } from './convert-mounts.js';
+import { convertNetwork, isInScope, isTraefikLabel } from './convert-network.js';
+import type { Diagnostics } from './diagnostics.js';
+import { merge, withOverrides } from './overrides.js';
+import type { Project, ServiceContext } from './project.js';
+import { readEnvFiles } from './user-files.js';
 
-/** Marks the apps and jobs that a project owns. Its value is the name under Compose, because several names map to one group. */
-export const PROJECT_LABEL = 'mesoctl.compose.project';
-/** Records the ports that an app's image exposes, so that later deployments need no registry. */
-export const IMAGE_PORTS_LABEL = 'mesoctl.compose.image-ports';
-/** Identifies the definition with which a run started. The run itself does not report the contents of its files. */
-export const DIGEST_LABEL = 'mesoctl.compose.digest';
+const PROJECT_OVERRIDES = ['labels', 'pull_secret', 'release', 'volumes'];
+/** Leaves room for the id of an instance in a label of 63 characters. */
+const MAX_HOSTNAME_PREFIX = 54;
 
-/** The inputs of a conversion that come from the cluster. */
-export interface ClusterInputs {
-  readonly role: string;
-  /** Returns entries such as `80/tcp`, or undefined if they are unknown. */
-  readonly imagePortsOf: (service: Service) => readonly string[] | undefined;
-  readonly secretVersions?: ReadonlyMap<string, number>;
-}
-
-export interface ConvertedService {
-  readonly service: ActiveService;
-  readonly document: Json;
-  /** Maps a path in `document` to its source in the Compose file. */
-  readonly originOf: (at: FieldPath) => FieldPath;
-}
-
-export function convertProject(project: Project, inputs: ClusterInputs, root: Diagnostics) {
-  const secrets = new Map<string, Uint8Array>();
-  const pinSecret = (name: string): string => {
-    const key = name.slice(project.name.length + 1);
-    if (name !== `${project.name}/${key}` || !project.secrets.has(key) || project.secrets.get(key)?.external)
-      return name;
-    const value = secrets.get(name) ?? readSecretValue(key, project, root.at('secrets', key));
-    if (value !== undefined) secrets.set(name, value);
-    const version = inputs.secretVersions?.get(name);
-    return version === undefined ? name : `${name}@${version}`;
+/** `sourceOf` maps a path in the document to the one in the merged Compose file. */
+export function convertProject(project: Project, role: string | undefined, root: Diagnostics) {
+  const mounts = new MountConverter(project, root);
+  const routes = new Map<string, string>();
+  const contexts = new Map(
+    project.services.map((service): [string, ServiceContext] => [
+      service.key,
+      { project, service, root, report: root.at('services', service.name), origins: new Map(), routes },
+    ]),
+  );
+  const services = mapValues(Object.fromEntries(contexts), (context) => convertService(context, mounts));
+  const volumes = mapValues(Object.fromEntries(mounts.volumes), ({ keys }) => keys);
+  for (const key of Object.keys(project.overrides).filter((one) => !PROJECT_OVERRIDES.includes(one)))
+    root.at(EXTENSION_KEY, key).fail(`not supported at the top level, which takes ${PROJECT_OVERRIDES.join(', ')}`);
+  const own = merge(withoutEmpty({ kind: 'project', name: project.name, role, volumes }), project.overrides) as Json;
+  const document: Json = { ...own, services };
+  const sourceOf = (at: FieldPath): FieldPath => {
+    const [section, name = '', ...rest] = at;
+    const context = section === 'services' ? contexts.get(String(name)) : undefined;
+    if (context !== undefined) return sourceInService(rest, context);
+    if (valueAt(project.overrides, at.slice(0, 2)) !== undefined) return [EXTENSION_KEY, ...at];
+    return (section === 'volumes' && mounts.volumes.get(String(name))?.report.path) || at;
   };
-  const services = project.services.map((service): ConvertedService => {
-    const context = { project, service, root, report: root.at('services', service.name), origins: new Map() };
-    const document = convertService(context, inputs, pinSecret);
-    return { service, document, originOf: (at) => originOf(at[0] === 'run' ? at.slice(1) : at, context) };
-  });
-  return { services, secrets };
+  return { document, sourceOf, secrets: readSecrets(own.pull_secret, Object.values(services), project, root) };
 }
 
-export function imageOf({ keys }: Service): string {
-  return String(keys[EXTENSION_KEY]?.image ?? keys.image ?? '');
+/** Returns the values of the project's own secrets that are in use, including those that `x-mesoctl` names. */
+function readSecrets(pullSecret: unknown, services: readonly Json[], project: Project, root: Diagnostics) {
+  const used = services.flatMap(({ env = {}, files = {}, image }) => [
+    ...[...Object.values(env as Json), ...Object.values(files as Json)].map((entry) => valueAt(entry, ['secret'])),
+    valueAt(image, ['pull_secret']),
+  ]);
+  const names = new Set([pullSecret, ...used]);
+  const values = new Map<string, Uint8Array>();
+  for (const [key, { external }] of project.secrets) {
+    const value =
+      !external && names.has(`${project.name}/${key}`) && readSecretValue(key, project, root.at('secrets', key));
+    if (value) values.set(key, value);
+  }
+  return values;
 }
 
-function convertService(context: ServiceContext, inputs: ClusterInputs, pinSecret: (name: string) => string): Json {
+function convertService(context: ServiceContext, mounts: MountConverter): Json {
   const { project, report, service } = context;
-  const { id, keys, kind } = service;
-  const { id: ownId, image: _, labels: ownLabels = {}, role, ...overrides } = keys[EXTENSION_KEY] ?? {};
-  if ((ownId ?? role) !== undefined)
+  const { keys, kind } = service;
+  const { id, image: ownImage, role, ...given } = keys[EXTENSION_KEY] ?? {};
+  if ((id ?? role) !== undefined)
     report.at(EXTENSION_KEY).fail('"id" and "role" belong to the whole project: use --project and --role');
-  checkService(context);
-  const { files, volumes } = convertMounts(context);
-  const imagePorts = kind === 'app' && isInScope(service) ? inputs.imagePortsOf(service) : undefined;
-  const generated = {
-    role: inputs.role,
-    scope: isInScope(service) ? project.name : undefined,
+  const { files, volumes } = mounts.convert(context);
+  const hasVolume = Object.values(volumes).some((volume) => valueAt(volume, ['name']) !== undefined);
+  const labels = Object.entries({ ...keys.labels, ...keys.deploy?.labels }).filter(([name]) => !isTraefikLabel(name));
+  const converted = {
+    ...(kind === 'job' && { kind }),
+    image: convertImage(ownImage, context),
     ...convertCommand(context),
-    ...convertResources(context),
-    ...(kind === 'app' ? appKeys(context, volumes, imagePorts) : jobKeys(context, volumes)),
     ...withoutEmpty({
-      ...{
-        user: keys.user,
-        workdir: keys.working_dir,
-        hostname: convertHostname(context),
-        stop_signal: keys.stop_signal,
+      ...convertContainer(context),
+      hostname: convertHostname(context, volumes),
+      ...convertResources(context),
+      ...{ env: convertEnvironment(context), files, volumes, network: isInScope(service) ? undefined : 'host' },
+      ...(merge(kind === 'app' ? appKeys(context, hasVolume) : jobKeys(context), convertPlacement(context)) as Json),
+      needs: convertDependencies(context),
+      labels: {
+        [PORT_VARIABLES_LABEL]: 'none',
+        ...Object.fromEntries(labels.map(([name, value]) => [name, value ?? ''])),
       },
-      ...{ shm_size: keys.shm_size, cap_add: keys.cap_add, cap_drop: keys.cap_drop, ulimits: sorted(keys.ulimits) },
-      grace: keys.stop_grace_period && keys.stop_grace_period / 1000,
-      env: convertEnvironment(context),
-      files,
     }),
   };
-  const task = withSecrets(merge(generated, overrides) as Json, pinSecret);
-  const given = Object.entries({ ...keys.labels, ...keys.deploy?.labels }).filter(([name]) => !isTraefikLabel(name));
-  const labels = {
-    [PORT_VARIABLES_LABEL]: 'none',
-    ...(merge(Object.fromEntries(given.map(([name, value]) => [name, value ?? ''])), ownLabels) as Json),
-    [PROJECT_LABEL]: project.composeName,
-    ...(imagePorts && { [IMAGE_PORTS_LABEL]: imagePorts.join(',') }),
-  };
-  if (kind === 'app') return { id, ...task, labels };
-  const digest = createHash('sha256').update(JSON.stringify([task, labels], (_key, value) => sorted(value)));
-  return { id, run: task, labels: { ...labels, [DIGEST_LABEL]: digest.digest('hex').slice(0, 16) } };
+  const inliner = new FileInliner(project.originOf([...report.path, EXTENSION_KEY, 'files']).directory);
+  const overrides = inliner.inline(given) as Json;
+  for (const { at, why } of inliner.errors) report.at(EXTENSION_KEY, ...at).fail(why);
+  return merge(withOverrides(converted, overrides, context), {
+    // A service without the key would join the project's scope.
+    ...(given.scope === null && { scope: false }),
+    labels: { [COMPOSE_PROJECT_LABEL]: project.composeName },
+  }) as Json;
 }
 
-/** Reports the settings that produce no key. */
-function checkService({ report, service }: ServiceContext): void {
-  const { build, network_mode = 'bridge', pull_policy, security_opt = [] } = service.keys;
-  const image = imageOf(service);
-  if (image !== '' && build !== undefined) report.at('build').warn(`ignored: agents pull ${image}, so push it first`);
+function convertImage(override: unknown, { report, service }: ServiceContext): unknown {
+  const { build, image, pull_policy } = service.keys;
+  const own = isJsonObject(override) ? override : { name: override ?? undefined };
+  const name = String(own.name ?? image ?? '');
+  if (name !== '' && build !== undefined) report.at('build').note(`ignored: agents pull ${name}, so push it first`);
   else if (build !== undefined)
     report.at('build').fail('mesoctl builds no images: add "image", and run "docker compose build --push"');
-  else if (image === '') report.fail('the service has no image: add "image"');
+  else if (name === '') report.fail('the service has no image: add "image"');
   else if (pull_policy === 'never')
-    report.at('pull_policy').warn(`ignored: an agent that lacks ${image} pulls it from its registry, so push it first`);
+    report.at('pull_policy').note(`ignored: an agent that lacks ${name} pulls it from its registry, so push it first`);
   try {
-    if (image !== '') parseImageReference(image);
+    if (name !== '') parseImageReference(name);
   } catch (error) {
-    report.at('image').fail(`"${image}" ${getErrorMessage(error)}. Write [REGISTRY/]NAME[:TAG]`);
+    report.at('image').fail(`"${name}" ${getErrorMessage(error)}. Write [REGISTRY/]NAME[:TAG]`);
   }
+  const keys = withoutEmpty({ pull: pull_policy === 'always' ? 'always' : undefined, ...own, name: name || 'missing' });
+  return Object.keys(keys).length === 1 ? keys.name : keys;
+}
+
+/** Converts the options of `docker run` that apps and jobs share. */
+function convertContainer({ report, service: { keys } }: ServiceContext): Json {
+  const { extra_hosts = [], network_mode = 'bridge', security_opt = [], shm_size, stop_grace_period: grace } = keys;
   if (!['host', 'bridge', 'default', ''].includes(network_mode))
     report.at('network_mode').fail('only host and bridge are supported: remove it. To share a network, define a pod');
   for (const [i, option] of security_opt.entries()) {
-    const { fail, warn } = report.at('security_opt', i);
-    if (/^no-new-privileges|[:=](unconfined|disable)$/.test(option)) warn("ignored: the agent's --isolation applies");
+    const { fail, note } = report.at('security_opt', i);
+    if (/^no-new-privileges|[:=](unconfined|disable)$/.test(option)) note("ignored: the agent's --isolation applies");
     else fail('not supported: remove it, and configure --isolation on the agents');
   }
+  const hosts = Object.fromEntries(groupBy(extra_hosts.flat(), ([name]) => name));
+  return {
+    ...{ user: keys.user, groups: keys.group_add, workdir: keys.working_dir, stop_signal: keys.stop_signal },
+    ...{ cap_add: keys.cap_add, cap_drop: keys.cap_drop, ulimits: keys.ulimits, sysctls: keys.sysctls },
+    ...{ init: keys.init || undefined, read_only: keys.read_only || undefined },
+    shm_size: shm_size ? SIZE.format(shm_size) : undefined,
+    grace: grace === undefined ? undefined : DURATION.format(grace / 1000),
+    hosts: mapValues(hosts, (all) => [...new Set(all.map(([, address]) => address))]),
+    dns: withoutEmpty({ servers: keys.dns, search: keys.dns_search, options: keys.dns_opt }),
+  };
 }
 
-function convertHostname({ report, service }: ServiceContext): string | undefined {
+/** Programs such as RabbitMQ store their data under the host name, so it must outlast the task. */
+function convertHostname({ report, service }: ServiceContext, volumes: Json): string | undefined {
   const { hostname } = service.keys;
-  if (!hostname?.includes('_')) return hostname;
-  return report.at('hostname').warn('a host name cannot contain "_", so it is used only as an alias');
+  if (hostname && !hostname.includes('_')) return hostname;
+  if (hostname) report.at('hostname').note('a host name cannot contain "_", so it is used only as an alias');
+  if (!isInScope(service)) return undefined;
+  const hasData = (Object.values(volumes) as Json[]).some(({ read_only, tmpfs }) => !read_only && !tmpfs);
+  const name = service.key.slice(0, MAX_HOSTNAME_PREFIX).replace(/[.-]+$/, '');
+  return hasData && service.kind === 'app' && instancesOf(service) === 1 ? name : `${name}-${INSTANCE_PLACEHOLDER}`;
 }
 
 function convertCommand({ report, service: { keys } }: ServiceContext): Json {
@@ -148,125 +171,96 @@ function convertCommand({ report, service: { keys } }: ServiceContext): Json {
 
 function convertEnvironment({ project, report, service }: ServiceContext): Json {
   const { env_file = [], environment = {} } = service.keys;
+  const originOf = (...at: FieldPath) => project.originOf([...report.path, ...at]);
   const inherit = (name: string) => {
-    const value = project.variables.get(name);
+    const value = originOf('environment', name).variables.get(name);
     return value && report.at('environment').limit(value);
   };
   const own = new Map(Object.entries(environment).map(([name, value]) => [name, value ?? inherit(name)]));
-  const lookUp = (name: string) => project.variables.get(name) ?? own.get(name);
-  const all = new Map([...readEnvFiles(env_file, project.options, lookUp, report.at('env_file')), ...own]);
+  const files = env_file.map((file, i) => ({ ...file, directory: originOf('env_file', i).directory }));
+  const lookUp = (name: string) => originOf('env_file').variables.get(name) ?? own.get(name);
+  const all = new Map([...readEnvFiles(files, lookUp, report.at('env_file')), ...own]);
   return Object.fromEntries([...all].filter(([, value]) => value !== undefined));
 }
 
-function appKeys(context: ServiceContext, volumes: readonly Json[], imagePorts: readonly string[] | undefined): Json {
-  const { service } = context;
-  const { group_add = [], init, pull_policy, tty, [EXTENSION_KEY]: overrides } = service.keys;
-  const { portDefinitions, portMappings, ...network } = convertNetwork(context, imagePorts);
-  const parameters = [
-    ...Object.entries({ init, ...healthParameters(context) }),
-    ...group_add.map((group) => ['group-add', group]),
-  ]
-    .filter(([, value]) => value)
-    .map(([key, value]) => ({ key, value: String(value) }));
-  const docker = withoutEmpty({
-    image: imageOf(service) || 'missing',
-    forcePullImage: pull_policy === 'always' || undefined,
-    parameters,
+function convertDependencies({ service: { dependencies, keys } }: ServiceContext): Json {
+  const entries = dependencies.map(({ key, kind, name }) => {
+    const { condition = 'service_started' } = keys.depends_on?.[name] ?? {};
+    if (condition === 'service_started') return [key, 'started'];
+    return [key, kind === 'job' ? 'succeeded' : 'ready'];
   });
+  return Object.fromEntries(entries);
+}
+
+function appKeys(context: ServiceContext, hasVolume: boolean): Json {
   return {
-    imageSemantics: 'docker',
-    container: withoutEmpty({ type: 'MESOS', docker, portMappings: overrides?.ports ? [] : portMappings, volumes }),
-    portDefinitions,
-    ...convertUpdates(
-      context,
-      volumes.some((volume) => 'persistent' in volume),
-    ),
-    ...withoutEmpty({
-      ...network,
-      tty: tty || undefined,
-      constraints: convertPlacement(context),
-      dependencies: service.dependencies.flatMap(({ id, kind }) => (kind === 'app' ? id : [])),
-    }),
+    ...convertNetwork(context),
+    ...convertUpdates(context, hasVolume),
+    ...convertHealth(context),
+    tty: context.service.keys.tty || undefined,
   };
 }
 
-/** Returns options of `docker run`, because they inherit omitted settings from the image's HEALTHCHECK, as in Compose. */
-function healthParameters({ report, service }: ServiceContext): Json {
-  const { disable, retries, test = [], ...durations } = service.keys.healthcheck ?? {};
+/** The settings become options of `docker run`, because those inherit omitted ones from the image's HEALTHCHECK, as in Compose. */
+function convertHealth({ report, service: { keys } }: ServiceContext): Json {
+  const { disable, retries, test = [], ...durations } = keys.healthcheck ?? {};
   const [form, ...words] = test;
-  if (disable === true || form === 'NONE') return { 'no-healthcheck': true };
-  if (form !== undefined && (!['CMD', 'CMD-SHELL'].includes(form) || words.length === 0))
+  const { container, health, healthChecks } = keys[EXTENSION_KEY] ?? {};
+  const isOwn = (health ?? healthChecks ?? valueAt(container, ['docker', 'parameters'])) !== undefined;
+  const isDisabled = disable === true || form === 'NONE';
+  if (isDisabled && !isOwn) return { health: false };
+  if (!isDisabled && form !== undefined && (!['CMD', 'CMD-SHELL'].includes(form) || words.length === 0))
     report.at('healthcheck', 'test').fail('invalid test: write a string, or a list of CMD and a command');
-  return {
+  const times = Object.entries(durations).filter(([key]) => isOwn || key !== 'start_period');
+  const options = {
     'health-cmd': form === 'CMD' ? JSON.stringify(test) : words[0],
     'health-retries': retries,
-    ...Object.fromEntries(
-      Object.entries(durations).map(([key, ms]) => [`health-${key.replace('_', '-')}`, ms && `${ms}ms`]),
-    ),
+    ...Object.fromEntries(times.map(([key, ms]) => [`health-${key.replace('_', '-')}`, ms && `${ms}ms`])),
+  };
+  const parameters = Object.entries(isDisabled ? { 'no-healthcheck': true } : options)
+    .filter(([, value]) => value)
+    .map(([key, value]) => ({ key, value: String(value) }));
+  return {
+    health: isOwn ? undefined : { grace: 'unlimited' },
+    ...(parameters.length > 0 && { marathon: { container: { docker: { parameters } } } }),
   };
 }
 
-function jobKeys(context: ServiceContext, volumes: readonly Json[]): Json {
-  const { report, service } = context;
-  const { deploy, pull_policy, restart = '', scale = 1 } = service.keys;
+function jobKeys({ report, service }: ServiceContext): Json {
+  const { deploy, restart = '', scale = 1 } = service.keys;
   if ((deploy?.replicas ?? scale) !== 1 || deploy?.mode === 'global')
     report
       .at(scale === 1 ? 'deploy' : 'scale')
       .fail('a service that runs to completion runs exactly once: remove the replica count or mode');
-  for (const key of ['ports', 'group_add', 'init', 'tty'] as const)
-    if (service.keys[key]) report.at(key).warn('ignored for a service that runs to completion');
-  const image = imageOf(service) || 'missing';
-  const constraints = convertPlacement(context).map(([attribute, operator, value]) => ({ attribute, operator, value }));
-  return withoutEmpty({
-    ...(pull_policy === 'always'
-      ? { ucr: { image: { id: image, forcePull: true } }, imageSemantics: 'docker' }
-      : { image }),
-    retries: Number(/^on-failure:(\d+)$/.exec(restart)?.[1] ?? 0),
-    placement: withoutEmpty({ constraints }),
-    volumes,
-  });
-}
-
-/** Replaces the name in each reference to a secret, including those from `x-mesoctl`. */
-function withSecrets(task: Json, pinSecret: (name: string) => string): Json {
-  const result = { ...task };
-  const replace = (entry: unknown) =>
-    isJsonObject(entry) && typeof entry.secret === 'string' ? { ...entry, secret: pinSecret(entry.secret) } : entry;
-  for (const key of ['env', 'files'])
-    if (isJsonObject(task[key]))
-      result[key] = Object.fromEntries(Object.entries(task[key]).map(([name, entry]) => [name, replace(entry)]));
-  if (typeof task.pull_secret === 'string') result.pull_secret = pinSecret(task.pull_secret);
-  return result;
-}
-
-/** Merges as a JSON merge patch (RFC 7396): maps are merged, null removes a key, and other values replace it. */
-function merge(base: unknown, patch: unknown): unknown {
-  if (!isJsonObject(patch)) return patch;
-  const result = new Map(Object.entries(isJsonObject(base) ? base : {}));
-  for (const [key, value] of Object.entries(patch)) result.set(key, merge(result.get(key), value));
-  return Object.fromEntries([...result].filter(([, value]) => value !== null && value !== undefined));
-}
-
-function sorted(value: unknown): unknown {
-  return isJsonObject(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
+  for (const key of ['ports', 'tty'] as const)
+    if (service.keys[key]) report.at(key).note('ignored for a service that runs to completion');
+  return { retries: Number(/^on-failure:(\d+)$/.exec(restart)?.[1]) || undefined };
 }
 
 /** The Compose keys from which a key of another name may come. */
 const SOURCE_KEYS: Readonly<Record<string, readonly string[]>> = {
   args: ['command'],
-  constraints: ['deploy'],
-  container: ['volumes'],
+  dns: ['dns', 'dns_search', 'dns_opt'],
   env: ['environment', 'env_file'],
   files: ['volumes', 'configs'],
+  grace: ['stop_grace_period'],
+  groups: ['group_add'],
+  hosts: ['extra_hosts'],
   instances: ['deploy', 'scale'],
-  resourceLimits: ['mem_limit', 'cpus', 'deploy'],
+  limits: ['mem_limit', 'cpus', 'deploy'],
+  marathon: ['healthcheck', 'deploy'],
+  needs: ['depends_on', 'links'],
+  rollout: ['deploy'],
   routes: ['ports', 'labels'],
+  volumes: ['tmpfs', 'volumes'],
+  where: ['deploy'],
   workdir: ['working_dir'],
 };
 
-function originOf(at: FieldPath, { origins, report, service: { keys } }: ServiceContext): FieldPath {
+function sourceInService(at: FieldPath, { origins, report, service: { keys } }: ServiceContext): FieldPath {
   const key = String(at[0]);
-  if (key in (keys[EXTENSION_KEY] ?? {})) return [...report.path, EXTENSION_KEY, ...at];
+  if (valueAt(keys[EXTENSION_KEY], at.slice(0, 2)) !== undefined && at.length > 0)
+    return [...report.path, EXTENSION_KEY, ...at];
   const source = SOURCE_KEYS[key]?.find((one) => one in keys);
   return origins.get(at.slice(0, 2).join('.')) ?? [...report.path, ...(source === undefined ? at : [source])];
 }

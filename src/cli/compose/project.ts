@@ -1,21 +1,13 @@
-/** Reads a Compose document into a project: interpolated, type-checked, and with its profiles and start order resolved. Pure. */
+/** Reads Compose files into a project: merged, type-checked, and with its profiles and dependencies resolved. */
 
-import { basename, resolve } from 'node:path';
+import { basename } from 'node:path';
 import type { z } from 'zod';
+import { MesoError } from '../../base/error.js';
 import { isJsonObject } from '../../base/json-object.js';
-import { isRejection, type Rejection } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
-import type { YAMLMap } from '../../base/text/yaml.js';
-import { parseWithSchema } from '../../services/api/definition-formats.js';
-import {
-  type FieldError,
-  type FieldPath,
-  ID_SEGMENT_PATTERN,
-  isEmpty,
-  validateAppId,
-} from '../../services/api/definitions.js';
-import { pairsOf } from '../../views/operations/parse-definitions.js';
-import type { FileEntry } from '../config-files/local-files.js';
+import type { Node } from '../../base/text/yaml.js';
+import { type FieldPath, ID_SEGMENT_PATTERN, isEmpty, validateAppId } from '../../services/api/definitions.js';
+import type { DefinitionSource } from '../app/definition-files.js';
 import {
   CONFIG_KEYS,
   type ComposeService,
@@ -24,77 +16,38 @@ import {
   IGNORED_KEYS,
   type Json,
   REFUSED_KEYS,
+  readValue,
   SECRET_KEYS,
   SERVICE_KEYS,
   type ValuesOf,
   VOLUME_KEYS,
 } from './compose-schema.js';
-import { type DotenvContext, type Interpolation, interpolate, parseDotenv } from './variables.js';
-import { composeValueOf } from './yaml-values.js';
-
-/** Twice the size of a request to the scheduler. */
-const MAX_TOTAL_MIB = 32;
-
-/** Collects errors and warnings by their path in the Compose file, so that one run reports all of them. */
-export class Diagnostics {
-  constructor(
-    readonly path: FieldPath = [],
-    readonly errors: FieldError[] = [],
-    readonly warnings: FieldError[] = [],
-    private readonly budget = { chars: MAX_TOTAL_MIB * 2 ** 20 },
-  ) {}
-
-  /** Returns a view that reports at a path below this one. */
-  at(...path: FieldPath): Diagnostics {
-    return new Diagnostics([...this.path, ...path], this.errors, this.warnings, this.budget);
-  }
-
-  readonly fail = (why: string): undefined => void this.errors.push({ at: this.path, why });
-  readonly warn = (why: string): undefined => void this.warnings.push({ at: this.path, why });
-
-  /** Counts a value against the limit for the whole project, which a few variables could otherwise multiply. Beyond it, values are empty. */
-  readonly limit = (value: string): string => {
-    if (this.budget.chars < 0) return '';
-    this.budget.chars -= value.length;
-    if (this.budget.chars >= 0) return value;
-    // The error has no path, because those of disabled services are dropped.
-    const why = `the project's values exceed ${MAX_TOTAL_MIB} MiB in total after interpolation: shorten its variables, or use them less often`;
-    this.errors.push({ at: [], why });
-    return '';
-  };
-}
-
-/** Reads the user's files by absolute path. */
-export interface LocalFiles {
-  /** Returns undefined if the file does not exist. */
-  text(path: string): string | undefined | Rejection;
-  secret(path: string): Uint8Array | Rejection;
-  entries(target: string, path: string): readonly FileEntry[] | Rejection;
-}
+import type { Diagnostics } from './diagnostics.js';
+import { expand, FileMerger } from './merge-files.js';
+import { readVariables } from './user-files.js';
+import { type Origin, originAt, plainValueOf, readNode } from './yaml-values.js';
 
 export interface ProjectOptions {
   readonly name: string | undefined;
   readonly profiles: readonly string[] | undefined;
   /** Absolute paths of the files that replace `.env`. */
   readonly envFiles: readonly string[] | undefined;
-  readonly environment: Readonly<Record<string, string | undefined>>;
-  /** The absolute directory of relative paths. */
+  readonly environment: ReadonlyMap<string, string>;
+  /** The absolute directory of the first file. */
   readonly directory: string;
   /** True if the file came through a pipe, so that `docker compose config` may have made its paths absolute. */
   readonly isPiped: boolean;
-  readonly files: LocalFiles;
 }
 
 export interface Service {
   readonly name: string;
-  readonly id: string;
+  /** The key in the document's `services`. */
+  readonly key: string;
   readonly kind: 'app' | 'job';
   readonly keys: ComposeService;
 }
 
 export interface ActiveService extends Service {
-  /** Stages are deployed in ascending order, and the jobs of a stage run before its apps start. */
-  readonly stage: number;
   readonly dependencies: readonly Service[];
 }
 
@@ -104,7 +57,9 @@ export interface Project {
   /** The name under Compose, which may contain underscores. */
   readonly composeName: string;
   readonly options: ProjectOptions;
-  readonly variables: ReadonlyMap<string, string>;
+  /** The project's own `x-mesoctl`. */
+  readonly overrides: Json;
+  readonly originOf: (at: FieldPath) => Origin;
   /** The services of the selected profiles, each after its dependencies. */
   readonly services: readonly ActiveService[];
   readonly allServices: readonly Service[];
@@ -113,17 +68,24 @@ export interface Project {
   readonly secrets: ReadonlyMap<string, ValuesOf<typeof SECRET_KEYS>>;
 }
 
-export function readProject(root: YAMLMap, options: ProjectOptions, report: Diagnostics): Project {
-  const variables = readVariables(options, report);
-  const expand = (text: string, at: FieldPath) => {
-    const { fail, limit, warn } = report.at(...at);
-    if (at.at(-1) === '<<') fail('only maps can be merged: write <<: *ANCHOR');
-    if (text.includes('\u00A0'))
-      warn('a non-breaking space is kept as it is. If you pasted the value, retype its spaces');
-    return limit(interpolate(text, { fail, warn, lookUp: (name) => variables.get(name) }));
-  };
-  const written = composeValueOf(pairsOf(root).get('name')?.value, ['name'], expand);
-  const given = options.name ?? (variables.get('COMPOSE_PROJECT_NAME') || written || basename(options.directory));
+export function readProject(
+  sources: readonly DefinitionSource[],
+  options: ProjectOptions,
+  report: Diagnostics,
+): Project {
+  const { directory } = options;
+  const variables = readVariables(options.environment, options.envFiles, directory, report);
+  const context = { directory, variables };
+  // The name is a variable of all other values, so it is read first.
+  const written = sources.flatMap(({ documents, file }) =>
+    documents.map(({ document, lines }) => {
+      const node = document.get('name', true);
+      const origin = { ...context, file, lines, offset: (node as Node | undefined)?.range?.[0] ?? 0 };
+      return readNode(node, ['name'], origin, (text, at) => expand(text, at, origin, report)).value;
+    }),
+  );
+  const given =
+    options.name ?? (variables.get('COMPOSE_PROJECT_NAME') || written.findLast(Boolean) || basename(directory));
   const composeName = String(given)
     .toLowerCase()
     .replace(/[^\w-]/g, '')
@@ -131,51 +93,28 @@ export function readProject(root: YAMLMap, options: ProjectOptions, report: Diag
   const name = toIdSegment(composeName);
   if (name === '') report.at('name').fail('the project name needs a letter from a-z or a digit: set it with --project');
   variables.set('COMPOSE_PROJECT_NAME', composeName);
-  const file = readKeys(FILE_KEYS, composeValueOf(root, [], expand), report);
+  const root = new FileMerger(report).merge(sources, context);
+  if (root === undefined) throw new MesoError('BAD_INPUT', `${sources[0]?.file} is not a Compose file: add "services"`);
+  const file = readKeys(FILE_KEYS, plainValueOf(root), report);
   const section = <Keys extends z.ZodRawShape>(key: 'services' | 'volumes' | 'configs' | 'secrets', keys: Keys) =>
     new Map(Object.entries(file[key] ?? {}).map(([own, value]) => [own, readKeys(keys, value, report.at(key, own))]));
   const profiles = options.profiles ?? variables.get('COMPOSE_PROFILES')?.split(/\s*,\s*/) ?? [];
-  const allServices = nameServices(name || 'project', section('services', SERVICE_KEYS), report);
+  const allServices = nameServices(section('services', SERVICE_KEYS), report);
   warnOfUnknownProfiles(allServices, profiles, report.at('services'));
   const services = orderServices(allServices, profiles, report.at('services'));
-  warnOfNetworks(services, file.networks ?? {}, report.at('networks'));
+  // The output of "docker compose config" keeps the key "profiles", although its profiles have already been selected.
+  for (const { keys, name: own } of options.isPiped && profiles.length === 0 ? allServices : [])
+    if (keys.profiles?.[0] !== undefined)
+      report.at('services').warn(`${own} is not deployed, because it has a profile: add --profile ${keys.profiles[0]}`);
+  noteNetworks(services, file.networks ?? {}, report.at('networks'));
   return {
-    ...{ name: name || 'project', composeName, options, variables, services, allServices },
+    ...{ name: name || 'project', composeName, options, services, allServices },
+    overrides: file[EXTENSION_KEY] ?? {},
+    originOf: (at) => originAt(root, at),
     volumes: section('volumes', VOLUME_KEYS),
     configs: section('configs', CONFIG_KEYS),
     secrets: section('secrets', SECRET_KEYS),
   };
-}
-
-type VariableSources = Pick<ProjectOptions, 'directory' | 'envFiles' | 'environment' | 'files'>;
-
-export function readVariables(options: VariableSources, report: Diagnostics): Map<string, string> {
-  const { envFiles, environment } = options;
-  const exported = new Map(Object.entries(environment) as [string, string][]);
-  const files = (envFiles ?? ['.env']).map((path) => ({ path, required: envFiles !== undefined }));
-  return new Map([...readEnvFiles(files, options, (name) => exported.get(name), report), ...exported]);
-}
-
-export function readEnvFiles(
-  list: NonNullable<ComposeService['env_file']>,
-  { directory, files }: VariableSources,
-  lookUp: Interpolation['lookUp'],
-  { fail, limit, warn }: Diagnostics,
-): Map<string, string> {
-  const values = new Map<string, string>();
-  for (const { format, path, required } of list) {
-    const text = files.text(resolve(directory, path));
-    const context: DotenvContext = {
-      lookUp,
-      limit,
-      fail: (why) => fail(`${path} ${why}`),
-      warn: (why) => warn(`${path} ${why}`),
-    };
-    if (isRejection(text)) fail(`cannot read ${path}: ${text.message}`);
-    else if (text !== undefined) parseDotenv(text, values, context, format === 'raw');
-    else if (required) fail(`the env file ${path} does not exist: create it, or correct the path`);
-  }
-  return values;
 }
 
 /** Parses each key separately and omits the invalid ones, so that the remaining keys are still converted and checked. */
@@ -185,21 +124,17 @@ function readKeys<Keys extends z.ZodRawShape>(keys: Keys, given: unknown, report
   for (const [key, value] of Object.entries(isJsonObject(given) ? given : {})) {
     if (!Object.hasOwn(keys, key)) reportOtherKey(key, value, Object.keys(keys), report.at(key));
     else if (value !== null) {
-      const read = parseWithSchema(
-        (keys[key] as z.ZodType).transform((data) => ({ data })),
-        value,
-      );
-      if ('data' in read) values[key] = read.data;
-      else for (const { at, why } of read) report.at(key, ...at).fail(why);
+      const read = readValue(keys[key] as z.ZodType, value, report.at(key));
+      if (read !== undefined) values[key] = read;
     }
   }
   return values as ValuesOf<Keys>;
 }
 
-function reportOtherKey(key: string, value: unknown, known: readonly string[], { fail, warn }: Diagnostics): undefined {
-  if (key === EXTENSION_KEY) return fail('has no meaning here: move it into a service or a volume');
+function reportOtherKey(key: string, value: unknown, known: readonly string[], { fail, note }: Diagnostics): undefined {
+  if (key === EXTENSION_KEY) return fail('has no meaning here: move it to a service, a volume or the top level');
   if (key.startsWith('x-') || isEmpty(value) || value === false || value === 'false') return;
-  if (IGNORED_KEYS.has(key)) return warn(`ignored: ${IGNORED_KEYS.get(key)}`);
+  if (IGNORED_KEYS.has(key)) return note(`ignored: ${IGNORED_KEYS.get(key)}`);
   const meant = findNearest(key, known);
   return fail(`not supported: ${REFUSED_KEYS.get(key) ?? `remove it${meant ? `, or write "${meant}"` : ''}`}`);
 }
@@ -209,19 +144,18 @@ export function toIdSegment(name: string): string {
   return ID_SEGMENT_PATTERN.test(lower) ? lower : (lower.match(/[a-z0-9]+/g) ?? []).join('-');
 }
 
-function nameServices(project: string, all: ReadonlyMap<string, ComposeService>, report: Diagnostics): Service[] {
+function nameServices(all: ReadonlyMap<string, ComposeService>, report: Diagnostics): Service[] {
   const awaited = [...all.values()]
     .flatMap(({ depends_on = {} }) => Object.entries(depends_on))
     .flatMap(([name, { condition }]) => (condition === 'service_completed_successfully' ? name : []));
   const names = new Map<string, string>();
   return [...all].map(([name, keys]) => {
     const plain = toIdSegment(name);
-    const segment = validateAppId(`/${plain}`) === undefined ? plain : toIdSegment(`${plain}-service`);
-    const kind = awaited.includes(name) ? 'job' : 'app';
-    const id = kind === 'job' ? `${project}.${segment}` : `/${project}/${segment}`;
-    if (names.has(id)) report.at('services', name).fail(`service ${names.get(id)} also becomes ${id}: rename one`);
-    names.set(id, name);
-    return { name, id, kind, keys };
+    const key = validateAppId(`/${plain}`) === undefined ? plain : toIdSegment(`${plain}-service`);
+    const kind = awaited.includes(name) || keys[EXTENSION_KEY]?.kind === 'job' ? 'job' : 'app';
+    if (names.has(key)) report.at('services', name).fail(`service ${names.get(key)} also becomes ${key}: rename one`);
+    names.set(key, name);
+    return { name, key, kind, keys };
   });
 }
 
@@ -244,13 +178,12 @@ function orderServices(all: readonly Service[], profiles: readonly string[], rep
         fail(`the service is not enabled: add --profile ${other.keys.profiles?.[0]}`);
       return [];
     });
-    const stage = Math.max(0, ...dependencies.map((other) => other.stage + (service.kind === 'job' ? 1 : 0)));
-    const active = { ...service, stage, dependencies };
+    const active = { ...service, dependencies };
     ordered.set(service, active);
     return active;
   };
   for (const service of all.filter(isActive)) visit(service, [service.name]);
-  if (ordered.size === 0 && report.errors.every(({ at }) => at.join() !== 'services'))
+  if (ordered.size === 0 && report.all.every(({ at, level }) => level !== 'error' || at.join() !== 'services'))
     report.fail(`no service is enabled: add one, or select a profile with --profile. ${describeProfiles(all)}`);
   return [...ordered.values()];
 }
@@ -266,16 +199,16 @@ function warnOfUnknownProfiles(all: readonly Service[], profiles: readonly strin
       warn(`no service has the profile "${profile}". ${describeProfiles(all)}`);
 }
 
-function warnOfNetworks(services: readonly Service[], networks: Json, report: Diagnostics): void {
+function noteNetworks(services: readonly Service[], networks: Json, report: Diagnostics): void {
   const joined = services.flatMap(({ keys }) =>
     keys.network_mode ? [] : [Object.keys(keys.networks ?? { default: null })],
   );
   if (joined.some((own) => joined.some((other) => !own.some((name) => other.includes(name)))))
-    report.warn('the file separates services by networks, but all services of a project can reach each other');
+    report.note('the file separates services by networks, but all services of a project can reach each other');
   for (const [name, network] of Object.entries(networks)) {
     if (!isJsonObject(network) || !joined.flat().includes(name)) continue;
-    if (network.external) report.at(name).warn('the names of services in other projects do not resolve');
-    if (network.internal) report.at(name).warn('"internal" is ignored: the services can reach other networks');
+    if (network.external) report.at(name).note('the names of services in other projects do not resolve');
+    if (network.internal) report.at(name).note('"internal" is ignored: the services can reach other networks');
   }
 }
 
@@ -289,4 +222,6 @@ export interface ServiceContext {
   readonly root: Diagnostics;
   /** The source of single entries of the definition, such as `routes.0`, for the positions of validation errors. */
   readonly origins: Map<string, FieldPath>;
+  /** The service that has each route of the project so far. */
+  readonly routes: Map<string, string>;
 }

@@ -1,37 +1,74 @@
 /** Reads YAML nodes into the values that Compose sees. Its Go parser takes `010` for 8 and `1.10` for 1.1, but `no` and `22:22` for text. Pure. */
 
-import { isMap, isScalar, isSeq } from '../../base/text/yaml.js';
+import { isMap, isScalar, isSeq, type LineCounter, type Node } from '../../base/text/yaml.js';
 import type { FieldPath } from '../../services/api/definitions.js';
 import { pairsOf } from '../../views/operations/parse-definitions.js';
 import { EXTENSION_KEY } from './compose-schema.js';
 
-/** Returns the value of the node at `at`, with `expand` applied to every string except keys. */
-export function composeValueOf(node: unknown, at: FieldPath, expand: (text: string, at: FieldPath) => string): unknown {
-  if (isSeq(node))
-    return node.items.flatMap((item, i) => (isReset(item) ? [] : [composeValueOf(item, [...at, i], expand)]));
-  if (isMap(node)) {
-    // Anchored fragments below x- keys are read where they are used.
-    const pairs = [...pairsOf(node)].filter(
-      ([key = '', { value }]) =>
-        !isReset(value) &&
-        (key !== '<<' || isScalar(value)) &&
-        (at.length > 0 || key === EXTENSION_KEY || !key.startsWith('x-')),
-    );
-    return Object.fromEntries(pairs.map(([key = '', { value }]) => [key, composeValueOf(value, [...at, key], expand)]));
-  }
-  if (!isScalar(node) || node.value === null) return null;
-  const { source = '', tag, type, value } = node;
-  if (typeof value === 'boolean') return value;
-  if (type !== 'PLAIN' || tag?.endsWith(':str') === true) return expand(String(value), at);
-  // These keys follow the rules of definition files, which keep digits as written.
-  if (at.includes(EXTENSION_KEY))
-    return typeof value === 'number' && `${value}` === source ? value : expand(source, at);
-  return parseNumber(source) ?? formatTimestamp(source) ?? expand(source, at);
+/** The directory of a file's relative paths, and its variables. Both differ for the files of `include` and `extends`. */
+export interface FileContext {
+  readonly directory: string;
+  readonly variables: ReadonlyMap<string, string>;
+}
+
+/** The position of a value, or of its key. */
+export interface Origin extends FileContext {
+  readonly file: string;
+  readonly lines: LineCounter;
+  readonly offset: number;
+}
+
+/** A value that keeps its origin when files are merged. */
+export interface Located {
+  readonly value: string | number | boolean | null | Located[] | Map<string, Located>;
+  readonly origin: Origin;
+  readonly tag?: string | undefined;
+}
+
+type Expand = (text: string, at: FieldPath, origin: Origin) => string;
+
+/** Reads the node at `at`, with `expand` applied to every string except keys. */
+export function readNode(node: unknown, at: FieldPath, origin: Origin, expand: Expand): Located {
+  const { tag } = (node ?? {}) as Node;
+  const child = (own: unknown, step: string | number, position = own) =>
+    readNode(own, [...at, step], { ...origin, offset: (position as Node | null)?.range?.[0] ?? 0 }, expand);
+  if (tag === '!reset') return { value: null, origin, tag };
+  if (isSeq(node)) return { value: node.items.map((item, i) => child(item, i)).filter(isKept), origin, tag };
+  if (!isMap(node)) return { value: scalarOf(node, at, (text) => expand(text, at, origin)), origin, tag };
+  // Anchored fragments below x- keys are read where they are used.
+  const pairs = [...pairsOf(node)].filter(
+    ([key = '', { value }]) =>
+      (key !== '<<' || isScalar(value)) && (at.length > 0 || key === EXTENSION_KEY || !key.startsWith('x-')),
+  );
+  return { value: new Map(pairs.map(([name = '', { key, value }]) => [name, child(value, name, key)])), origin, tag };
 }
 
 /** Compose drops a value with the tag `!reset`, even in a single file. */
-function isReset(node: unknown): boolean {
-  return (isScalar(node) || isSeq(node) || isMap(node)) && node.tag === '!reset';
+function isKept({ tag }: Located): boolean {
+  return tag !== '!reset';
+}
+
+export function plainValueOf({ value }: Located): unknown {
+  if (!(value instanceof Map)) return Array.isArray(value) ? value.map(plainValueOf) : value;
+  return Object.fromEntries([...value].flatMap(([key, own]) => (isKept(own) ? [[key, plainValueOf(own)]] : [])));
+}
+
+/** Returns the origin of `at` or its nearest ancestor. A key may also be written as the list item `KEY` or `KEY=VALUE`. */
+export function originAt({ origin, value }: Located, [step, ...rest]: FieldPath): Origin {
+  const isNamed = (item: Located, i: number) =>
+    typeof step === 'number' ? i === step : String(item.value).split(/[=:]/, 1)[0] === step;
+  const child = Array.isArray(value) ? value.find(isNamed) : value instanceof Map && value.get(String(step));
+  return child && step !== undefined ? originAt(child, rest) : origin;
+}
+
+function scalarOf(node: unknown, at: FieldPath, expand: (text: string) => string): Located['value'] {
+  if (!isScalar(node) || node.value === null) return null;
+  const { source = '', tag, type, value } = node;
+  if (typeof value === 'boolean') return value;
+  if (type !== 'PLAIN' || tag?.endsWith(':str') === true) return expand(String(value));
+  // These keys follow the rules of definition files, which keep digits as written.
+  if (at.includes(EXTENSION_KEY)) return typeof value === 'number' && `${value}` === source ? value : expand(source);
+  return parseNumber(source) ?? formatTimestamp(source) ?? expand(source);
 }
 
 /** Returns a safe integer as a number, and any other number as the text that Go prints. */

@@ -20,7 +20,7 @@ const SIZE_ADVICE = 'put large files into the image, or fetch them from a URL';
 export function readLocalFiles(
   target: string,
   source: string,
-  { allowsPipe = false } = {},
+  { allowsEmpty = false, allowsPipe = false } = {},
 ): readonly FileEntry[] | Rejection {
   const entries: FileEntry[] = [];
   let bytesLeft = MAX_FILE_CONTENT_BYTES;
@@ -51,7 +51,7 @@ export function readLocalFiles(
   } catch (error) {
     return reject('invalid', getErrorMessage(error));
   }
-  return entries.length === 0 ? reject('invalid', 'the directory contains no files') : entries;
+  return entries.length === 0 && !allowsEmpty ? reject('invalid', 'the directory contains no files') : entries;
 }
 
 /** Returns the text that the paths below a directory start with. */

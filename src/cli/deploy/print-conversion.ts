@@ -23,7 +23,7 @@ import {
   isComposeSource,
   readDefinitionSources,
 } from '../app/definition-files.js';
-import type { ComposeFlags } from '../compose/compose-file.js';
+import type { ComposeFlags } from '../compose/convert-compose.js';
 import { openConsole } from '../output/console.js';
 import { formatJsonOrYaml } from '../output/output-format.js';
 import { inspectCluster, splitServices } from '../project/fallback/inspect-cluster.js';

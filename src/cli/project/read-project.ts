@@ -10,8 +10,13 @@ import type { ProjectDocument } from '../../services/api/documents.js';
 import { parseDefinitionFile } from '../../views/operations/parse-definitions.js';
 import { type DefinitionSource, isProjectSource, readDefinitionSources } from '../app/definition-files.js';
 import { invalidFlagError } from '../args/bad-flag.js';
-import { type ComposeFlags, localFiles } from '../compose/compose-file.js';
-import { type ComposeConversion, convertCompose, findComposeFiles } from '../compose/convert-compose.js';
+import {
+  type ComposeConversion,
+  type ComposeFlags,
+  convertCompose,
+  findComposeFiles,
+} from '../compose/convert-compose.js';
+import { readSecretFile } from '../compose/user-files.js';
 import { FileInliner } from '../config-files/inline-files.js';
 import { type Console, openConsole } from '../output/console.js';
 import { formatJsonOrYaml } from '../output/output-format.js';
@@ -50,7 +55,7 @@ export function readProject(sources: readonly DefinitionSource[], flags: Compose
   const errors: string[] = [];
   for (const [key, { env, from }] of Object.entries(declared)) {
     const value =
-      from === undefined ? env && readVariable(env) : localFiles().secret(resolve(native.directory, String(from)));
+      from === undefined ? env && readVariable(env) : readSecretFile(resolve(native.directory, String(from)));
     if (isRejection(value))
       errors.push(source.locate(['secrets', key], `cannot read ${from ?? 'the variable'}: ${value.message}`));
     else if (value) secrets.set(key, value);

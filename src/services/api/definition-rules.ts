@@ -7,6 +7,7 @@ export { parseArrayIndexes } from '../spec/array-indexes.js';
 export {
   definedImageOptionKeys,
   type ImageOptions,
+  INSTANCE_PLACEHOLDER,
   toDockerParameterName,
   validateImageOptions,
   withImageOptions,

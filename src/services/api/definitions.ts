@@ -52,7 +52,14 @@ export {
 } from '../spec/network/routes.js';
 export type { PodSpec } from '../spec/pod-spec.js';
 export { MAX_PRIORITY, MIN_PRIORITY, priorityOf } from '../spec/priority.js';
-export { COMPOSE_PROJECT_LABEL, projectNameOf, serviceIdOf } from '../spec/project-spec.js';
+export {
+  ANONYMOUS_VOLUME_PREFIX,
+  COMPOSE_PROJECT_LABEL,
+  isGitPlaceholder,
+  LOCAL_VOLUME_PREFIX,
+  projectNameOf,
+  serviceIdOf,
+} from '../spec/project-spec.js';
 export { maxLatenessMs } from '../spec/schedule/job-due-time.js';
 export { hasFiles, MAX_FILE_CONTENT_BYTES, MAX_FILES, mapFiles, withoutContent } from '../spec/secrets/file-map.js';
 export { type SpecWithSecrets, secretReferencesOf, secretSourceOf } from '../spec/secrets/secret-references.js';

@@ -22,6 +22,7 @@ export { toProjectDocument } from '../spec/native/print-project.js';
 export { readNativeDocument } from '../spec/native/read-document.js';
 export { valueAt } from '../spec/native/request-draft.js';
 export { DURATION, SIZE } from '../spec/native/units.js';
+export { printTmpfs } from '../spec/native/volumes.js';
 export type { NativeDocument };
 
 export interface DocumentError {

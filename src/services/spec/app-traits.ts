@@ -14,9 +14,6 @@ const MIN_CPUS = 0.001;
 
 export const DEFAULT_CHECK_DELAY_SECONDS = 15;
 
-/** `grace: unlimited`. It is an ordinary grace period of 68 years, so every release and Marathon's clients preserve and apply it. */
-export const UNLIMITED_GRACE_SECONDS = 2 ** 31 - 1;
-
 /** Label of a port mapping. With the value `container`, `$PORT0` and `$PORT_NAME` hold the container port and not the host port. */
 export const PORT_VARIABLES_LABEL = 'mesoctl.port-variables';
 

@@ -62,6 +62,7 @@ test('flags, a native text, Marathon and Compose print the same document', async
     environment: {VERSION: "1.10"}
     volumes: ["/srv/www:/www:ro"]
     deploy: {replicas: 2, resources: {reservations: {cpus: "0.5", memory: 1G}}}
+    restart: always
     x-mesoctl: {health: {tcp: true, port: 80, interval: 10s}, resourceLimits: null, upgradeStrategy: null, rollout: null}
 `),
   );
@@ -69,7 +70,7 @@ test('flags, a native text, Marathon and Compose print the same document', async
   const inputs = [
     buildAppDocument('shop/web', flags, {}),
     sourcesOf(text)[0]?.value,
-    compose.services[0]?.source.value,
+    { ...compose.services.web, kind: 'app', name: 'shop/web', role: 'marathon' },
   ];
   for (const input of [...inputs, undefined]) {
     const { ask, native, port } = await start();

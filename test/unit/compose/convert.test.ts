@@ -1,19 +1,12 @@
 /** The conversion of each Compose key. The tier `compose` compares values with docker-compose itself. */
 import { expect, test } from 'vitest';
-import { MesoError } from '../../../src/base/error.js';
-import { stringify } from '../../../src/base/text/yaml.js';
-import { readDefinitionSources } from '../../../src/cli/app/definition-files.js';
-import { ComposeFile } from '../../../src/cli/compose/compose-file.js';
-import { inspectCluster } from '../../../src/cli/compose/inspect-cluster.js';
-import type { ServicesSession } from '../../../src/cli/services/services-session.js';
-import { readDocument } from '../../../src/services/plan/read-documents.js';
-import { parseDefinitions } from '../../../src/views/operations/parse-definitions.js';
-import { type ConvertOptions, convertFile, type Files, writeProject } from './compose-directory.js';
+import { type ConvertOptions, convertFile, errorsOf, type Files, writeProject } from './compose-directory.js';
 
 const FILES = {
   'conf/a': 'A',
   'conf/run.sh': 'B',
   'keys/password': 'hunter2',
+  'data/.gitkeep': '',
   vars: 'A=1\nB=2',
   broken: 'A=1\nB="hunter2',
 };
@@ -27,30 +20,51 @@ const convert = (text: Files[string], options?: ConvertOptions, files: Files = F
 /** Converts a service whose `keys` are on line 3. */
 const web = (keys: string, options?: ConvertOptions) =>
   convert(`services:\n  web: {image: nginx,\n    ${keys}}${TOP}`, options);
-const errorsOf = (result: Promise<unknown>) =>
-  result.then(
-    () => [],
-    (error: Error) => error.message.split('\n'),
-  );
 const parameters = (values: object) => ({
-  container: { docker: { parameters: Object.entries(values).map(([key, value]) => ({ key, value })) } },
+  marathon: { container: { docker: { parameters: Object.entries(values).map(([key, value]) => ({ key, value })) } } },
 });
-const volumes = (...list: object[]) => ({ container: { volumes: list } });
-const strategy = (minimumHealthCapacity: number, maximumOverCapacity: number) => ({
-  upgradeStrategy: { minimumHealthCapacity, maximumOverCapacity },
+const rollout = (min_ready: string, max_extra: string, others = {}) => ({
+  rollout: { min_ready, max_extra, ...others },
 });
 const ROUTER = 'traefik.http.routers.a';
 
 test.each<[string, object]>([
-  ['restart: always, privileged: false', { id: '/shop/web', scope: 'shop', instances: 1, ...strategy(0, 0) }],
-  ['mem_limit: 0', { cpus: 0.1, mem: 128, resourceLimits: { cpus: 'unlimited', mem: 'unlimited' } }],
-  ['volumes: ["/srv:/a:ro,rslave"]', volumes({ hostPath: '/srv', mode: 'RO' })],
+  ['privileged: false', { instances: 1, restart: 'on-failure', hostname: 'web-{instance}', ...rollout('0%', '0%') }],
+  ['restart: unless-stopped', { restart: 'always' }],
+  ['restart: no', { restart: 'never' }],
+  ['restart: always, deploy: {restart_policy: {condition: none}}', { restart: 'never' }],
+  ['restart: "no", deploy: {restart_policy: {delay: 1s}}', { restart: 'always' }],
+  ['mem_limit: 0', { cpus: 0.1, mem: '128M', limits: { cpus: 'unlimited', mem: 'unlimited' } }],
+  [
+    'volumes: ["/srv:/a:ro,rslave"]',
+    { volumes: { '/a': { host: '/srv', read_only: true } }, hostname: 'web-{instance}' },
+  ],
+  [
+    'extra_hosts: ["a:10.0.0.1", "a=[::1]", "b:::2", "host.docker.internal:host-gateway"]',
+    { hosts: { a: ['10.0.0.1', '::1'], b: ['::2'], 'host.docker.internal': ['host-gateway'] } },
+  ],
+  ['extra_hosts: {a: 10.0.0.1, b: [10.0.0.2, 10.0.0.3]}', { hosts: { a: ['10.0.0.1'], b: ['10.0.0.2', '10.0.0.3'] } }],
+  [
+    'dns: 10.0.0.1, dns_search: [a.test, ""], dns_opt: ["ndots:2"]',
+    { dns: { servers: ['10.0.0.1'], search: ['a.test'], options: ['ndots:2'] } },
+  ],
+  ['sysctls: [net.core.somaxconn=99], read_only: true', { sysctls: { 'net.core.somaxconn': '99' }, read_only: true }],
+  [
+    'tmpfs: [/run/, "/t:size=1m,exec"], volumes: [{type: tmpfs, target: /u, tmpfs: {size: 2m, mode: 01777}}]',
+    {
+      volumes: {
+        '/run': { tmpfs: true },
+        '/t': { tmpfs: { size: '1M', exec: true } },
+        '/u': { tmpfs: { size: '2M', mode: '1777' } },
+      },
+    },
+  ],
   [`entrypoint: sh -c, command: "'a b' $$c"`, { entrypoint: 'sh', args: ['-c', 'a b', '$c'] }],
   ['entrypoint: [], command: [sleep, 5]', { entrypoint: '', args: ['sleep', '5'] }],
   ['env_file: vars, environment: {B: no, C: 010, D: "1.10"}', { env: { A: '1', B: 'no', C: '8', D: '1.10' } }],
   ['ulimits: {nofile: {soft: "5", hard: 6}}', { ulimits: { nofile: { soft: 5, hard: 6 } } }],
   ['labels: [a=b=c, d]', { labels: { a: 'b=c', d: '' } }],
-  ['stop_grace_period: 1m30s, shm_size: 134217728', { grace: 90, shm_size: 128 }],
+  ['stop_grace_period: 1m30s, shm_size: 134217728', { grace: '90s', shm_size: '128M' }],
   [
     'ulimits: {nproc: "5"}, cap_add: [CHOWN], cap_drop: [ALL]',
     { ulimits: { nproc: 5 }, cap_add: ['CHOWN'], cap_drop: ['ALL'] },
@@ -59,8 +73,8 @@ test.each<[string, object]>([
     'user: 1000, working_dir: /a, stop_signal: INT, hostname: h',
     { user: '1000', workdir: '/a', stop_signal: 'INT', hostname: 'h' },
   ],
-  ['init: true, group_add: [5], tty: true', { tty: true, ...parameters({ init: 'true', 'group-add': '5' }) }],
-  ['pull_policy: always', { container: { docker: { image: 'nginx', forcePullImage: true } } }],
+  ['init: true, group_add: [5], tty: true', { tty: true, init: true, groups: ['5'] }],
+  ['pull_policy: always', { image: { name: 'nginx', pull: 'always' } }],
   [
     'ports: ["8080:80", "[::]:8080:80", "80:81", 82]',
     {
@@ -76,42 +90,48 @@ test.each<[string, object]>([
   ],
   [
     'healthcheck: {test: [CMD, up, a b], retries: 2, interval: 5s, timeout: 1s, start_period: 1m}',
-    parameters({
-      ...{ 'health-cmd': '["CMD","up","a b"]', 'health-retries': '2', 'health-interval': '5000ms' },
-      ...{ 'health-timeout': '1000ms', 'health-start-period': '60000ms' },
-    }),
+    {
+      health: { grace: 'unlimited' },
+      ...parameters({
+        'health-cmd': '["CMD","up","a b"]',
+        'health-retries': '2',
+        'health-interval': '5000ms',
+        'health-timeout': '1000ms',
+      }),
+    },
   ],
   ['healthcheck: {test: a || b}', parameters({ 'health-cmd': 'a || b' })],
-  ['healthcheck: {disable: true}', parameters({ 'no-healthcheck': 'true' })],
+  ['healthcheck: {disable: true}', { health: false }],
   ['deploy: {mode: global}', { instances: 'all' }],
-  ['deploy: {replicas: 3}', { instances: 3, ...strategy(0.666, 0) }],
+  ['deploy: {replicas: 3}', { instances: 3, ...rollout('66.6%', '0%') }],
   [
     'deploy: {replicas: 4, update_config: {order: start-first, parallelism: 2, failure_action: rollback, monitor: 5s}}',
-    { ...strategy(1, 0.5), rollout: { on_failure: 'rollback', min_healthy: 5 } },
+    rollout('100%', '50%', { on_failure: 'rollback', min_healthy: '5s' }),
   ],
   [
     'deploy: {placement: {max_replicas_per_node: 2, constraints: [node.hostname != a.b], preferences: [spread: node.labels.rack]}}',
-    {
-      constraints: [
-        ['hostname', 'MAX_PER', '2'],
-        ['hostname', 'UNLIKE', 'a\\.b'],
-        ['rack', 'GROUP_BY'],
-      ],
-    },
+    { unique: { by: 'hostname', max: 2 }, where: { hostname: { not: 'a.b' } }, spread: 'rack' },
   ],
-  ['mem_limit: 64m, cpus: 2', { cpus: 0.1, mem: 64, resourceLimits: { cpus: 2, mem: 64 } }],
+  [
+    'deploy: {placement: {constraints: [node.hostname != a, node.hostname != b]}}',
+    { where: { hostname: { not: 'a' } }, marathon: { constraints: [['hostname', 'UNLIKE', 'b']] } },
+  ],
+  ['mem_limit: 64m, cpus: 2', { cpus: 0.1, mem: '64M', limits: { cpus: 2, mem: '64M' } }],
   [
     'deploy: {resources: {reservations: {cpus: "1", memory: 1G}, limits: {memory: 2G}}}',
-    { cpus: 1, mem: 1024, resourceLimits: { mem: 2048 } },
+    { cpus: 1, mem: '1G', limits: { mem: '2G' } },
   ],
-  ['volumes: ["data:/a"]', volumes({ persistent: { size: 1024 } }, { containerPath: '/a', hostPath: 'data' })],
-  ['volumes: ["big:/a:ro"]', volumes({ persistent: { size: 10_240 } }, { mode: 'RO' })],
+  ['volumes: ["data:/a"]', { volumes: { '/a': { name: 'data' } }, hostname: 'web' }],
+  ['volumes: ["data:/a"], scale: 2', { hostname: 'web-{instance}' }],
+  ['volumes: ["nfs:/a"]', { volumes: { '/a': { driver: 'rexray', name: 'shop_nfs', options: { iops: '5' } } } }],
   [
-    'volumes: ["nfs:/a"]',
-    volumes({ external: { name: 'shop_nfs', options: { 'dvdi/driver': 'rexray', 'dvdi/iops': '5' } } }),
+    'volumes: ["./conf:/c/:ro"]',
+    { files: { '/c': { directory: true }, '/c/a': { content: 'A' }, '/c/run.sh': { content: 'B', mode: '0555' } } },
   ],
-  ['volumes: ["/srv:/a:ro,z"]', volumes({ containerPath: '/a', hostPath: '/srv', mode: 'RO' })],
-  ['volumes: ["./conf:/c/:ro"]', { files: { '/c/a': { content: 'A' }, '/c/run.sh': { content: 'B', mode: '0555' } } }],
+  [
+    'secrets: [password, {source: password, target: other, mode: 0444}]',
+    { files: { '/run/secrets/password': { mode: '0600' }, '/run/secrets/other': { mode: '0444' } } },
+  ],
   [
     'configs: [inline, {source: site, target: /s, mode: 0440}]',
     { files: { '/inline': { content: 'hi' }, '/s': { content: 'A', mode: '0440' } } },
@@ -119,56 +139,90 @@ test.each<[string, object]>([
   ['secrets: [outer]', { files: { '/run/secrets/outer': { secret: 'team/key', mode: '0444' } } }],
   ['container_name: Front, networks: {default: {aliases: [www]}}', { aliases: ['front', 'www'] }],
   [
-    'command: a, environment: [A=1], x-mesoctl: {cmd: b, mem: 1G, ports: {http: 80}, env: {B: 1.10}, files: {/f: {from: conf/a, mode: 0440}}}',
+    'command: a, environment: [A=1], x-mesoctl: {cmd: b, mem: 1G, env: {B: 1.10}, files: {/f: {from: conf/a, mode: 0440}}}',
     { cmd: 'b', mem: '1G', env: { A: '1', B: '1.10' }, files: { '/f': { content: 'A', mode: '0440' } } },
   ],
-])('converts %s to a definition that reads back the same', async (keys, expected) => {
-  const { documents, services, warnings } = await web(keys);
-  expect(documents.web).toMatchObject(expected);
-  expect(warnings).toEqual([]);
-  const [printed] = parseDefinitions(stringify(documents.web), 'web.yaml');
-  expect(printed?.json).toEqual(readDocument(services[0]?.source.value ?? {}, []).definitions[0]?.json);
+  [
+    'x-mesoctl: {image: {pull: always}, limits: {mem: 1G}, ports: {dns: {container: 53, protocol: udp}}, rollout: {min_ready: 50%}}',
+    {
+      image: { name: 'nginx', pull: 'always' },
+      limits: { cpus: 'unlimited', mem: '1G' },
+      ports: { dns: { container: 53 } },
+      ...rollout('50%', '0%'),
+    },
+  ],
+  [
+    'x-mesoctl: {mem: 512, resourceLimits: {mem: 1024}, pull_secret: key, health: {http: /}, read_only: true}',
+    {
+      mem: '512M',
+      limits: { cpus: 'unlimited', mem: '1G' },
+      image: { name: 'nginx', pull_secret: 'key' },
+      health: { http: '/', interval: '1m' },
+      read_only: true,
+    },
+  ],
+  ['x-mesoctl: {kind: job, schedule: "0 2 * * *"}', { kind: 'job', schedule: '0 2 * * *' }],
+])('converts %s', async (keys, expected) => {
+  const { notes, services, warnings } = await web(keys);
+  expect(services.web).toMatchObject(expected);
+  expect([...warnings, ...notes]).toEqual([]);
 });
 
 test.each([
-  ['restart: "no"', 'restarts whenever it exits'],
+  ['x-mesoctl: {maintainer: ann}', 'unknown and is ignored'],
+  ['command: a\u00A0b', 'non-breaking space'],
+  ['command: a && b', 'no shell runs'],
+  ['user: $NOBODY', 'NOBODY is not set'],
+  ['volumes: ["/srv:/a"]', 'whichever agent'],
+  ['volumes: ["./absent:/a:ro"]', 'gets an empty directory'],
+])('accepts %s with one warning', async (keys, text) => {
+  const { notes, warnings } = await web(keys);
+  expect({ notes, warnings }).toEqual({
+    notes: [],
+    warnings: [expect.stringMatching(`^compose.yaml line 3, .*${text}`)],
+  });
+});
+
+test.each([
+  ['restart: "on-failure:3"', 'limit is ignored'],
   ['logging: {driver: syslog}', 'app logs'],
   ['pull_policy: never', 'pulls it from its registry'],
   ['build: .', 'push it first'],
   ['hostname: my_web', 'only as an alias'],
-  ['x-mesoctl: {instnces: 2}', 'unknown and is ignored'],
-  ['command: a\u00A0b', 'non-breaking space'],
-  ['read_only: true', 'is writable'],
-  ['volumes: ["./conf:/c"]', 'read-only copy'],
-  ['volumes: [/cache]', 'lost at each restart'],
-  ['volumes: ["data:/a:ro,nocopy"]', '"nocopy" is ignored'],
-  ['volumes: [{type: volume, source: data, target: /a, volume: {nocopy: true}}]', '"nocopy" is ignored'],
+  ['volumes: ["./conf/a:/c"]', 'read-only copy'],
+  ['volumes: ["./conf:/c"]', 'is the volume local.conf'],
   ['volumes: ["/:/a:ro,rshared"]', '"rshared" is ignored'],
   [
     'volumes: [{type: bind, source: /a, target: /a, read_only: true, bind: {propagation: shared}}]',
     '"shared" is ignored',
   ],
-  ['command: a && b', 'no shell runs'],
-  ['user: $NOBODY', 'NOBODY is not set'],
   ['ports: ["127.0.0.1:80:80"]', 'gets no route'],
   ['ports: [{host_ip: "::1", published: 80, target: 80}]', 'gets no route'],
   ['ports: ["53:53/udp"]', 'no UDP'],
   ['network_mode: host, ports: ["80:80"]', 'listens directly'],
-])('accepts %s with one warning and no route', async (keys, text) => {
-  const { documents, warnings } = await web(keys);
-  expect(warnings).toEqual([expect.stringMatching(`^compose.yaml line 3, .*${text}`)]);
-  expect(documents.web).not.toHaveProperty('routes');
+])('accepts %s with one note about the service, and no route', async (keys, text) => {
+  const { notedServices, notes, services, warnings } = await web(keys);
+  expect(notes).toEqual([expect.stringMatching(`^compose.yaml line 3, .*${text}`)]);
+  expect({ notedServices, warnings }).toEqual({ notedServices: ['web'], warnings: [] });
+  expect(services.web).not.toHaveProperty('routes');
 });
 
 test.each([
   ['devices: [/dev/dri]', 'type DOCKER'],
-  ['sysctls: {a: 1}', 'set the values on the agents'],
+  ['privileged: true', 'control of the agent.*cap_add'],
+  ['sysctls: {vm.max_map_count: 1}', 'set this one on the agents'],
+  ['dns: [name]', 'not an IP address'],
+  ['extra_hosts: ["a:b"]', 'to IP addresses'],
+  ['tmpfs: "/a:suid"', 'write /PATH'],
+  ['restart: sometimes', 'unless-stopped'],
+  ['x-mesoctl: {read_only: maybe}', 'read_only'],
+  ['x-mesoctl: {resourceLimits: {mem: 1}}', 'less than the request'],
   ['enviroment: [A=1]', 'write "environment"'],
   ['environment: {<<: common}', 'only maps can be merged'],
-  ['extends: base', 'docker compose config'],
+  ['extends: base', 'has no service base'],
   ['ports: ["80:http"]', 'invalid port'],
   ['ports: ["80:80", "80:81"]', 'listed twice'],
-  ['volumes: ["./absent:/a"]', 'Use a named volume'],
+  ['volumes: [{type: bind, source: ./absent, target: /a, bind: {create_host_path: false}}]', 'create it'],
   ['volumes: ["other:/a"]', 'add it to the top-level'],
   ['volumes: ["./keys:/a:ro"]', 'secret password unencrypted'],
   ['env_file: broken', 'broken line 2: invalid entry: write NAME=VALUE, and close each quote$'],
@@ -191,11 +245,8 @@ test.each([
 });
 
 test.each([
-  [
-    'would not share data',
-    'a: {image: a, volumes: ["x:/a"]}, b: {image: a, volumes: ["y:/a"]}',
-    'volumes: {x: {name: n}, y: {name: n}}',
-  ],
+  ['already has the route http://*', 'a: {image: a, ports: ["80:80"]}, b: {image: a, ports: ["80:81"]}', ''],
+  ['which takes labels', 'a: {image: a}', 'x-mesoctl: {role: other}'],
   [
     'runs exactly once',
     'a: {image: a, scale: 0}, b: {image: a, depends_on: {a: {condition: service_completed_successfully}}}',
@@ -208,25 +259,30 @@ test.each([
 });
 
 test('drops values with the tag !reset', async () => {
-  const { documents } = await web('ports: !reset ["80:80"], user: !reset null, cap_add: [!reset CHOWN]');
-  expect(documents).toEqual((await web('')).documents);
+  const { document } = await web('ports: !reset ["80:80"], user: !reset null, cap_add: [!reset CHOWN]');
+  expect(document).toEqual((await web('')).document);
 });
 
-test('gives a rejection from the scheduler the line of the service that it names', async () => {
-  const sources = await readDefinitionSources([writeProject('services:\n  db: {image: a}\n  db-2: {image: a}')]);
-  const error = new MesoError('REFUSED', '/shop/db-2: cannot shrink\n/shop/dbx is locked', { suggestions: ['wait'] });
-  expect(new ComposeFile(sources, {}, {}).locateRejection(error)).toMatchObject({
-    code: 'REFUSED',
-    message: expect.stringMatching(/compose.yaml line 3, .*cannot shrink\n\/shop\/dbx is locked$/),
-    suggestions: ['wait'],
-  });
-});
-
-test('mounts the volume that external.name names', async () => {
-  const { documents } = await convert(
-    'services: {a: {image: a, volumes: ["x:/a"]}}\nvolumes: {x: {driver: nfs, external: {name: real}}}',
+test('gives a path in the document the line of its source', async () => {
+  const { source } = await convert(`services:
+  My_DB:
+    image: a
+    volumes:
+      - /srv:/a:ro
+      - data:/b
+    x-mesoctl: {priority: 5}
+volumes:
+  data:`);
+  const paths = [
+    ['services', 'my-db'],
+    ['services', 'my-db', 'image'],
+    ['services', 'my-db', 'volumes', '/b'],
+    ['services', 'my-db', 'priority'],
+    ['volumes', 'data', 'size'],
+  ];
+  expect(paths.map((at) => /^compose.yaml line (\d+), .*: why$/.exec(source.locate(at, 'why'))?.[1]).join()).toBe(
+    '2,3,6,7,9',
   );
-  expect(documents.a).toMatchObject(volumes({ external: { name: 'real' } }));
 });
 
 test('warns that the middlewares of a path prefix cover fewer paths than in Traefik', async () => {
@@ -247,7 +303,7 @@ services:
     image: b
     privileged: true
     ports: ["80:80"]
-    volumes: ["data:/a"]
+    volumes: ["other:/a"]
     cpus: many
     stop_signal: NOPE
     environment:
@@ -256,45 +312,65 @@ services:
   expect(lines).toEqual([1, 4, 9, 10, 11, 12, 13, 15]);
 });
 
-test('refuses a second document, and recommends docker compose config', async () => {
-  await expect(convert('services: {}\n---\nservices: {}')).rejects.toThrow(
-    'docker compose config | mesoctl app deploy -',
+test('refuses to merge a definition into a Compose file', async () => {
+  await expect(convert('services: {a: {image: a}}\n---\nid: web')).rejects.toThrow(/line 3, .*deploy it separately/);
+});
+
+test('names ports after their numbers', async () => {
+  const { services } = await web('expose: [53/udp, 80], ports: [80]');
+  expect(services.web?.ports).toEqual({ 'tcp-80': 80, 'udp-53': { container: 53, protocol: 'udp' } });
+});
+
+test('returns the values of the secrets that are used, and keeps them out of the document', async () => {
+  const options = { env: { TOKEN: 'hunter3' } };
+  const { document, secrets } = await web(
+    'secrets: [password, outer], x-mesoctl: {env: {T: {secret: shop/token}}}',
+    options,
   );
-});
-
-test('adds the ports of the image after the declared ones', async () => {
-  const { documents } = await web('expose: [53/udp, 80]', { imagePortsOf: () => ['22/tcp', '80/tcp'] });
-  expect(documents.web?.container).toMatchObject({
-    portMappings: ['udp-53', 'tcp-80', 'tcp-22'].map((name) => ({ name })),
-  });
-});
-
-test('refers to secrets by version, and keeps their values out of the definitions', async () => {
-  const options = { env: { TOKEN: 'hunter3' }, secretVersions: new Map([['shop/password', 3]]) };
-  const { documents, secrets } = await web('secrets: [password], x-mesoctl: {env: {T: {secret: shop/token}}}', options);
-  expect(documents.web?.files).toEqual({ '/run/secrets/password': { secret: 'shop/password@3', mode: '0444' } });
   expect([...secrets].map(([name, value]) => `${name} ${Buffer.from(value)}`)).toEqual([
-    'shop/token hunter3',
-    'shop/password hunter2',
+    'password hunter2',
+    'token hunter3',
   ]);
-  expect(JSON.stringify(documents)).not.toContain('hunter');
+  expect(JSON.stringify(document)).not.toContain('hunter');
+  expect((await web('', options)).secrets.size).toBe(0);
 });
 
-test('makes an awaited service a job, in a stage after its dependencies', async () => {
-  const { documents, services, warnings } = await convert(`services:
+test('makes an awaited service a job, and converts each condition', async () => {
+  const { notedServices, services } = await convert(`services:
   tasks: {image: a, links: ["My_DB:sql"], depends_on: {migrate: {condition: service_completed_successfully}}}
-  migrate: {image: a, depends_on: [My_DB], pull_policy: always}
+  migrate: {image: a, depends_on: {My_DB: {condition: service_healthy}}, restart: "on-failure:2"}
   My_DB: {image: a, networks: [back]}
-  probe: {image: a, network_mode: host}`);
-  const stages = services.map(({ service }) => `${service.stage} ${service.id}`);
-  expect(stages).toEqual(['0 /shop/my-db', '1 shop.migrate', '1 /shop/tasks-service', '0 /shop/probe']);
-  expect(documents).toMatchObject({
-    tasks: { dependencies: ['/shop/my-db'], aliases: ['tasks'] },
-    migrate: { run: { scope: 'shop' } },
-    My_DB: { aliases: ['my_db', 'sql'] },
+  probe: {image: a, network_mode: host, depends_on: [tasks]}`);
+  expect(services).toMatchObject({
+    'tasks-service': { needs: { 'my-db': 'started', migrate: 'succeeded' }, aliases: ['tasks'] },
+    migrate: { kind: 'job', needs: { 'my-db': 'ready' }, retries: 2 },
+    'my-db': { aliases: ['my_db', 'sql'] },
+    probe: { network: 'host', needs: { 'tasks-service': 'started' } },
   });
-  expect(documents.probe).not.toHaveProperty('scope');
-  expect(warnings).toEqual([expect.stringContaining('separates services'), expect.stringContaining('add "expose"')]);
+  expect(services.probe).not.toHaveProperty('hostname');
+  expect(notedServices).toEqual([undefined]);
+});
+
+test("applies the top-level x-mesoctl to the project's keys", async () => {
+  const { document } = await convert(
+    'services: {a: {image: a, volumes: ["./x:/x"]}}\nx-mesoctl: {release: {stable_for: 1m}, volumes: {local.x: {size: 5G}}}',
+  );
+  expect(document).toMatchObject({
+    release: { stable_for: '1m' },
+    volumes: { 'local.x': { size: '5G', fill: false } },
+  });
+});
+
+test('names the services that piped input omits because of their profiles', async () => {
+  const text = 'services: {a: {image: a}, b: {image: b, profiles: [tools]}}';
+  const { inactiveServices, warnings } = await convert(text, { isPiped: true });
+  expect(inactiveServices).toEqual(['b']);
+  expect(warnings).toEqual([expect.stringMatching(/b is not deployed.*--profile tools$/)]);
+  expect(await convert(text, { isPiped: true, profile: ['tools'] })).toMatchObject({
+    inactiveServices: [],
+    warnings: [],
+  });
+  expect((await convert(text)).warnings).toEqual([]);
 });
 
 test.each<[ConvertOptions, string[]]>([
@@ -304,7 +380,8 @@ test.each<[ConvertOptions, string[]]>([
 ])('selects the project and its services with %j', async (options, ids) => {
   const text =
     'name: my_site\nservices: {a: {image: a}, b: {image: b, profiles: [debug]}, c: {privileged: true, profiles: [c]}}';
-  expect((await convert(text, options)).services.map(({ service }) => service.id)).toEqual(ids);
+  const { name, services } = await convert(text, options);
+  expect(Object.keys(services).map((key) => `/${name}/${key}`)).toEqual(ids);
 });
 
 test.each<[string, (text: string) => Files[string]]>([
@@ -313,34 +390,14 @@ test.each<[string, (text: string) => Files[string]]>([
   ['UTF-16', (text) => Buffer.from(`\uFEFF${text}`, 'utf16le')],
 ])('reads a Compose file, .env and an env file with %s', async (_name, encode) => {
   const text = 'services:\n  web:\n    image: a\n    env_file: vars\n    environment:\n      C: |\n        $A\n';
-  const { documents } = await convert(encode(text), {}, { '.env': encode('A=ä\n'), vars: encode('B="1\n2"\n') });
-  expect(documents.web?.env).toEqual({ B: '1\n2', C: 'ä\n' });
+  const { services } = await convert(encode(text), {}, { '.env': encode('A=ä\n'), vars: encode('B="1\n2"\n') });
+  expect(services.web?.env).toEqual({ B: '1\n2', C: 'ä\n' });
 });
 
 test("lists the file's profiles if a selected one is unknown", async () => {
   const { warnings } = await web('profiles: [tools, debug]', { profile: ['debgu', 'tools', '*', ''] });
   expect(warnings).toEqual([expect.stringContaining(`profile "debgu". The file's profiles: debug, tools`)]);
   await expect(web('profiles: [debug]', { profile: ['debgu'] })).rejects.toThrow("The file's profiles: debug");
-});
-
-test.each([
-  ['my_shop', 'my-shop'],
-  ['my-shop', 'my_shop'],
-])('keeps the group of the project %s from the project %s', async (first, second) => {
-  const path = writeProject('services: {web: {image: a, network_mode: host}}');
-  const apps = [{ id: '/my-shop/web', spec: (await convertFile(path, { project: first })).documents.web }];
-  const services = {
-    apps: async () => apps,
-    jobs: async () => [],
-    groups: async () => [],
-    accountDefaults: async () => ({}),
-  };
-  const session = { cluster: { timeoutMs: 60_000 }, services } as unknown as ServicesSession;
-  const sources = await readDefinitionSources([path]);
-  const inspect = (project: string) =>
-    inspectCluster(new ComposeFile(sources, { project }, {}), new Map(), {}, session);
-  expect((await inspect(first)).owned.apps).toEqual(apps);
-  await expect(inspect(second)).rejects.toThrow(`belongs to the project ${first}. Choose another name with --project`);
 });
 
 const LARGE = { BIG: 'x'.repeat(512 * 1024) };

@@ -61,6 +61,9 @@ export function parseDefinitionDocument(
   return reader;
 }
 
+/** The schemas of the keys of an app, and of a job's `run`, in a document without `kind`. */
+export const olderKeySchemas = { app: appWithNamedPortsSchema.out.shape, job: jobFileSchema.out.shape.run.out.shape };
+
 const MAX_DEPTH = 50;
 
 class DocumentReader implements ParsedDefinitionFile {

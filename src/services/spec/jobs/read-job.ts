@@ -209,9 +209,10 @@ function withJobImage(run: RunSpec, json: RunJson, existing: RunSpec | undefined
 }
 
 function* validateJobImage(json: RunJson, run: RunSpec): Iterable<FieldError> {
-  for (const error of validateImageOptions(json, run.container?.docker !== undefined))
-    yield { ...error, at: ['run', ...error.at] };
-  yield* validateImageSettings(json, run, { at: ['run'], parametersAt: ['run'] });
+  const invalid = [...validateImageOptions(json, run.container?.docker !== undefined)];
+  for (const error of invalid) yield { ...error, at: ['run', ...error.at] };
+  // An invalid option would also be reported as one that needs a Docker Engine.
+  if (invalid.length === 0) yield* validateImageSettings(json, run, { at: ['run'], parametersAt: ['run'] });
   if (json.grace !== undefined && json.taskKillGracePeriodSeconds !== undefined)
     yield { at: ['run', 'grace'], why: 'cannot be combined with its long form "taskKillGracePeriodSeconds"' };
 }

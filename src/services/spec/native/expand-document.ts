@@ -10,6 +10,7 @@ import { isSingleInstance } from '../app-traits.js';
 import { defaultStrategy } from '../apps/complete-app.js';
 import { expandRollout } from '../apps/short-forms.js';
 import type { Constraint } from '../common-spec.js';
+import { isDeepEqual } from '../configuration.js';
 import {
   IMAGE_OPTION_KEYS,
   type ImageOptions,
@@ -27,7 +28,7 @@ import type {
   PodDocument,
   ScheduleKeys,
 } from './document-schema.js';
-import { expandAppHealth, expandPodHealth } from './health.js';
+import { expandAppHealth, expandPodHealth, IMAGE_CHECK_SETTINGS } from './health.js';
 import { expandPlacement } from './placement.js';
 import { defaultNetworkOf, expandAppPorts, expandEndpoints, expandNetwork, modeOf } from './ports.js';
 import { compact, itemsOf, type Json, type RequestDraft, valueAt } from './request-draft.js';
@@ -35,7 +36,6 @@ import { amountOf, DURATION, PERCENTAGE, SIZE, wholeAmountOf } from './units.js'
 import { expandPodVolumes, expandSharedVolumes, expandTmpfs, expandVolumes } from './volumes.js';
 
 export const DEFAULT_RESOURCES = { cpus: 0.1, mem: 128, disk: 0, gpus: 0 };
-export const NO_HEALTH_CHECK = { key: 'no-healthcheck', value: 'true' };
 
 export function expandDocument(document: NativeDocument, draft: RequestDraft): Json {
   if (document.kind === 'job') return expandJob(document, draft);
@@ -51,9 +51,10 @@ function expandApp(app: AppDocument, draft: RequestDraft): Json {
     ...(portMappings ?? hostPorts.portDefinitions ?? []),
     ...listAt<object>(marathon, portMappings ? ['container', 'portMappings'] : ['portDefinitions']),
   ];
-  const options = imageOptionsOf(app);
-  for (const { at, native, why } of validateImageOptions(options, image !== undefined))
-    draft.fail(at[0] === 'tmpfs' ? at.with(0, 'volumes') : at, native ?? why);
+  const invalid = [...validateImageOptions(imageOptionsOf(app), image !== undefined)];
+  // An invalid option would also be reported as one that needs a Docker Engine.
+  const options = invalid.length > 0 ? {} : imageOptionsOf(app);
+  for (const { at, native, why } of invalid) draft.fail(at[0] === 'tmpfs' ? at.with(0, 'volumes') : at, native ?? why);
   const volumes = expandVolumes(app.volumes, 'app', draft);
   const sharedVolumes = expandSharedVolumes(app, draft);
   const isPinned =
@@ -61,12 +62,13 @@ function expandApp(app: AppDocument, draft: RequestDraft): Json {
     [...volumes, ...listAt<Json>(marathon, ['container', 'volumes'])].some(
       ({ external, persistent }) => external ?? persistent,
     );
-  const check = health ? expandAppHealth(health, ports, ['health'], draft) : undefined;
+  const ofImage = image && IMAGE_CHECK_SETTINGS.find((setting) => isDeepEqual(setting.health, health));
+  const check = health && !ofImage ? expandAppHealth(health, ports, ['health'], draft) : undefined;
   const docker = image && {
     image: image.name,
     forcePullImage: image.pull === 'always',
     pullConfig: image.pull_secret && { secret: image.pull_secret },
-    parameters: withImageOptions(health === false ? [NO_HEALTH_CHECK] : [], options),
+    parameters: withImageOptions(ofImage ? [ofImage.parameter] : [], options),
   };
   const needsContainer = (docker ?? portMappings ?? volumes[0] ?? marathon.container) !== undefined;
   const type = valueAt(marathon, ['container', 'type']) ?? 'MESOS';

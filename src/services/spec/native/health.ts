@@ -1,6 +1,8 @@
 /** Converts `health` to the checks of apps and pods, and back. Pure. */
+
+import { UNLIMITED_GRACE_SECONDS, UNLIMITED_START_PERIOD } from '../../../wire/health-grace.js';
 import type { HealthCheck } from '../app-spec.js';
-import { DEFAULT_CHECK_DELAY_SECONDS, UNLIMITED_GRACE_SECONDS } from '../app-traits.js';
+import { DEFAULT_CHECK_DELAY_SECONDS } from '../app-traits.js';
 import { expandHealth } from '../apps/short-forms.js';
 import type { PodEndpoint, PodHealthCheck } from '../pod-spec.js';
 import type { FieldPath } from '../spec-errors.js';
@@ -12,6 +14,12 @@ import { DURATION, formatUnlessDefault, wholeAmountOf } from './units.js';
 const DEFAULTS = { interval: 10, timeout: 20, grace: 300, failures: 3 };
 
 type NamedPort = Partial<Pick<PodEndpoint, 'containerPort' | 'hostPort'>> & { readonly name?: string | undefined };
+
+/** The values of `health` that concern the image's HEALTHCHECK, with their Docker parameters. */
+export const IMAGE_CHECK_SETTINGS = [
+  { health: false, parameter: { key: 'no-healthcheck', value: 'true' } },
+  { health: { grace: 'unlimited' }, parameter: UNLIMITED_START_PERIOD },
+] as const;
 
 /** Returns the check of an app that has `ports`, or undefined after an error. */
 export function expandAppHealth(health: HealthKeys, ports: readonly NamedPort[], at: FieldPath, draft: RequestDraft) {

@@ -28,8 +28,8 @@ import { instanceCountOf } from '../rules/instance-count.js';
 import { dialectToStore } from '../schedule/cron-dialect.js';
 import { secretReferencesOf, secretSourceOf } from '../secrets/secret-references.js';
 import type { AppDocument, ContainerKeys, JobDocument, NativeDocument, PodDocument } from './document-schema.js';
-import { DEFAULT_RESOURCES, NO_HEALTH_CHECK } from './expand-document.js';
-import { printAppHealth, printPodHealth } from './health.js';
+import { DEFAULT_RESOURCES } from './expand-document.js';
+import { IMAGE_CHECK_SETTINGS, printAppHealth, printPodHealth } from './health.js';
 import { printPlacement } from './placement.js';
 import { defaultNetworkOf, printAppPorts, printEndpoints, printNetwork, printRoutes } from './ports.js';
 import { compact, type Json, oneOrList, shorten } from './request-draft.js';
@@ -69,7 +69,9 @@ function printApp(spec: AppSpec): AppDocument {
   const ports = printAppPorts(spec);
   const foreignPorts = ports === undefined ? declaredPortsOf(spec).map(withoutForeignDefaults) : [];
   const health = healthChecks[0] && printAppHealth(healthChecks[0], declaredPortsOf(spec));
-  const disablesCheck = health === undefined && parameters.length === 1 && isDeepEqual(parameters[0], NO_HEALTH_CHECK);
+  const ofImage = health
+    ? undefined
+    : IMAGE_CHECK_SETTINGS.find(({ parameter }) => isDeepEqual(parameters[0], parameter));
   const { process, resources } = printContainer(spec);
   const { network, networks } = printNetworks(spec, [{ ...process, ports }]);
   const { foreign, instances, ...service } = printServiceKeys(spec);
@@ -84,7 +86,7 @@ function printApp(spec: AppSpec): AppDocument {
     ...resources,
     volumes: { ...volumes, ...printSharedVolumes(spec.sharedVolumes), ...tmpfs },
     ports,
-    health: disablesCheck ? false : health,
+    health: ofImage?.health ?? health,
     network,
     scope: spec.scope,
     aliases: spec.aliases?.slice(),
@@ -97,7 +99,7 @@ function printApp(spec: AppSpec): AppDocument {
         type: container?.type === 'DOCKER' ? container.type : undefined,
         docker: compact({
           privileged: container?.docker?.privileged || undefined,
-          parameters: disablesCheck ? [] : parameters,
+          parameters: parameters.slice(ofImage ? 1 : 0),
         }),
         volumes: foreignVolumes,
         portMappings: isOnHostNetwork(spec) ? [] : foreignPorts,

@@ -1,0 +1,51 @@
+/** Collects errors, warnings and notes by their path in the merged Compose file, so that one run reports all of them. Pure. */
+import type { FieldError, FieldPath } from '../../services/api/definitions.js';
+import type { Origin } from './yaml-values.js';
+
+/** Twice the size of a request to the scheduler. */
+const MAX_TOTAL_MIB = 32;
+
+export interface Diagnostic extends FieldError {
+  /** A note describes a harmless difference from Docker. */
+  readonly level: 'error' | 'warning' | 'note';
+  /** Set if the path is that of a single file, before the merge. */
+  readonly origin?: Origin | undefined;
+}
+
+export class Diagnostics {
+  constructor(
+    readonly path: FieldPath = [],
+    readonly all: Diagnostic[] = [],
+    private readonly budget = { chars: MAX_TOTAL_MIB * 2 ** 20 },
+    private readonly origin?: Origin,
+  ) {}
+
+  /** Returns a view that reports at a path below this one. */
+  at(...path: FieldPath): Diagnostics {
+    return new Diagnostics([...this.path, ...path], this.all, this.budget, this.origin);
+  }
+
+  /** Returns a view that reports at a known position. */
+  from(origin: Origin): Diagnostics {
+    return new Diagnostics(this.path, this.all, this.budget, origin);
+  }
+
+  readonly fail = (why: string) => this.#add('error', why);
+  readonly warn = (why: string) => this.#add('warning', why);
+  readonly note = (why: string) => this.#add('note', why);
+
+  /** Counts a value against the limit for the whole project, which a few variables could otherwise multiply. Beyond it, values are empty. */
+  readonly limit = (value: string): string => {
+    if (this.budget.chars < 0) return '';
+    this.budget.chars -= value.length;
+    if (this.budget.chars >= 0) return value;
+    // The error has no path, because those of disabled services are dropped.
+    const why = `the project's values exceed ${MAX_TOTAL_MIB} MiB in total after interpolation: shorten its variables, or use them less often`;
+    this.all.push({ level: 'error', at: [], why });
+    return '';
+  };
+
+  #add(level: Diagnostic['level'], why: string): undefined {
+    this.all.push({ level, at: this.path, why, origin: this.origin });
+  }
+}

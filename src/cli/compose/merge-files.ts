@@ -1,0 +1,186 @@
+/** Interpolates Compose files, resolves their `include` and `extends`, and merges them by Compose's rules. */
+import { dirname, relative, resolve } from 'node:path';
+import { isRejection } from '../../base/rejection.js';
+import { isMap } from '../../base/text/yaml.js';
+import { parseYamlDocuments } from '../../base/text/yaml-text.js';
+import type { FieldPath } from '../../services/api/definitions.js';
+import type { DefinitionSource } from '../app/definition-files.js';
+import { EXTENDS, INCLUDE, readValue } from './compose-schema.js';
+import type { Diagnostics } from './diagnostics.js';
+import { readText, readVariables } from './user-files.js';
+import { interpolate } from './variables.js';
+import { type FileContext, type Located, type Origin, plainValueOf, readNode } from './yaml-values.js';
+
+type Source = Pick<DefinitionSource, 'documents' | 'file'>;
+
+/** Files that include each other several times can multiply the work, even without a cycle. */
+const MAX_FILES = 1_000;
+const MAX_DEPTH = 100;
+
+/** The paths below a service, with their steps separated by spaces, whose values are replaced as a whole. */
+const REPLACED = /^(command|entrypoint|healthcheck test|ulimits \S+)$/;
+/** The paths whose values may be lists, but are merged by name. */
+const NAMED_ITEMS = /^(environment|(deploy )?labels|sysctls|depends_on|networks)$/;
+/** The paths whose values are merged as lists, even if they are written as a scalar or a map. */
+const LISTED = /^(dns(_opt|_search)?|env_file|tmpfs|extra_hosts)$/;
+
+export class FileMerger {
+  readonly #report: Diagnostics;
+  /** The `services` of the files that `extends` has named, by their path and the variables of the extending file. */
+  readonly #bases = new Map<FileContext['variables'], Map<string, Located | undefined>>();
+  #filesLeft = MAX_FILES;
+
+  constructor(report: Diagnostics) {
+    this.#report = report;
+  }
+
+  /** Merges all documents in their order. `including` has the paths of the files whose `include` led to them. */
+  merge(sources: readonly Source[], context: FileContext, including: readonly string[] = []): Located | undefined {
+    const files = sources.flatMap((source) =>
+      this.#read(source, context).map((own) =>
+        this.#withExtends(this.#withIncludes(own, [...including, resolve(source.file)])),
+      ),
+    );
+    return files.reduce<Located | undefined>((base, own) => mergeValues(base, own, []), undefined);
+  }
+
+  #read({ documents, file }: Source, context: FileContext): readonly Located[] {
+    return documents.flatMap(({ document: { contents }, lines }) => {
+      const origin = { ...context, file, lines, offset: contents?.range?.[0] ?? 0 };
+      if (isMap(contents) && !contents.has('id') && !contents.has('kind'))
+        return readNode(contents, [], origin, (text, at, own) => expand(text, at, own, this.#report));
+      this.#report.from(origin).fail('this is not a Compose document, so it cannot be merged: deploy it separately');
+      return [];
+    });
+  }
+
+  #open(path: string, { fail }: Diagnostics): Source | undefined {
+    const file = relative('.', path);
+    if (--this.#filesLeft < 0) return fail(`a project can read at most ${MAX_FILES} files: include each one only once`);
+    const text = readText(path);
+    if (isRejection(text)) return fail(`cannot read ${file}: ${text.message}`);
+    if (text !== undefined) return { file, documents: parseYamlDocuments(text, file) };
+    return fail(`the file ${file} does not exist: correct the path, or download the file if it is a remote one`);
+  }
+
+  /** An included project has its own directory and variables. The including file overrides it. */
+  #withIncludes(root: Located, including: readonly string[]): Located {
+    const include = childOf(root, 'include');
+    const { directory, variables } = root.origin;
+    const report = this.#report.at('include').from(include?.origin ?? root.origin);
+    const entries = (include?.value && readValue(INCLUDE, plainValueOf(include), report)) || [];
+    return entries.reduce(
+      (own, { env_file, path, project_directory }, i) => {
+        const at = report.at(i).from(childOf(include, i)?.origin ?? root.origin);
+        const paths = path.map((one) => resolve(directory, one));
+        if (paths.some((one) => including.includes(one)))
+          return at.fail('the file includes itself, directly or through other files: remove this entry') ?? own;
+        const home = resolve(directory, project_directory ?? dirname(paths[0] ?? ''));
+        const envFiles = env_file?.map((one) => resolve(directory, one));
+        const context = { directory: home, variables: readVariables(variables, envFiles, home, at) };
+        const sources = paths.flatMap((one) => this.#open(one, at) ?? []);
+        return mergeValues(without(this.merge(sources, context, including), 'name'), own, []);
+      },
+      without(root, 'include'),
+    );
+  }
+
+  #withExtends(root: Located): Located {
+    const services = childOf(root, 'services');
+    if (!(services?.value instanceof Map)) return root;
+    const value = new Map([...services.value].map(([name, own]) => [name, this.#extend(own, name, services, [])]));
+    return { ...root, value: new Map(root.value as Map<string, Located>).set('services', { ...services, value }) };
+  }
+
+  /** `chain` has the services that extend this one. */
+  #extend(own: Located, name: string, siblings: Located, chain: readonly Located[]): Located {
+    const [written, rest] = [childOf(own, 'extends'), without(own, 'extends')];
+    if (!written?.value) return rest;
+    const report = this.#report.at('services', name, 'extends').from(written.origin);
+    const { file, service } = readValue(EXTENDS, plainValueOf(written), report) ?? {};
+    const services = file === undefined ? siblings : this.#servicesOf(file, written.origin, report);
+    if (service === undefined || services === undefined) return rest;
+    const base = childOf(services, service);
+    if (base === undefined) report.fail(`${file ?? 'the file'} has no service ${service}: correct the name`);
+    else if (chain.includes(base) || chain.length >= MAX_DEPTH)
+      report.fail(`the services extend each other in a cycle, or more than ${MAX_DEPTH} times: remove one "extends"`);
+    else return mergeValues(this.#extend(base, service, services, [...chain, own]), rest, ['services', name]);
+    return rest;
+  }
+
+  #servicesOf(file: string, { directory, variables }: FileContext, report: Diagnostics): Located | undefined {
+    const path = resolve(directory, file);
+    const known = this.#bases.get(variables) ?? new Map<string, Located | undefined>();
+    if (!known.has(path)) {
+      const source = this.#open(path, report);
+      const [root] = source === undefined ? [] : this.#read(source, { directory: dirname(path), variables });
+      const services = childOf(root, 'services');
+      if (source !== undefined && services === undefined) report.fail(`${file} has no services: correct the path`);
+      this.#bases.set(variables, known.set(path, services));
+    }
+    return known.get(path);
+  }
+}
+
+/** Interpolates the text at `at`. */
+export function expand(text: string, at: FieldPath, origin: Origin, report: Diagnostics): string {
+  const { fail, limit, warn } = report.at(...at).from(origin);
+  if (at.at(-1) === '<<') fail('only maps can be merged: write <<: *ANCHOR');
+  if (text.includes('\u00A0'))
+    warn('a non-breaking space is kept as it is. If you pasted the value, retype its spaces');
+  return limit(interpolate(text, { fail, warn, lookUp: (name) => origin.variables.get(name) }));
+}
+
+function childOf(parent: Located | undefined, step: string | number): Located | undefined {
+  const { value } = parent ?? {};
+  if (Array.isArray(value)) return value[Number(step)];
+  return value instanceof Map ? value.get(String(step)) : undefined;
+}
+
+function without<Own extends Located | undefined>(own: Own, key: string): Own {
+  return own?.value instanceof Map ? { ...own, value: new Map([...own.value].filter(([name]) => name !== key)) } : own;
+}
+
+/** Maps are merged and lists appended. The converters let a later mount replace an earlier one with the same target. */
+function mergeValues(base: Located | undefined, own: Located, at: readonly string[]): Located {
+  const path = at[0] === 'services' ? at.slice(2).join(' ') : '';
+  if (base === undefined || own.tag === '!reset' || own.tag === '!override' || REPLACED.test(path)) return own;
+  // A variable or label without a value replaces one that has a value.
+  if (own.value === null) return /^(environment|(deploy )?labels) /.test(path) ? own : base;
+  const [first, second] = [base, own].map((one) => {
+    if (NAMED_ITEMS.test(path)) return toMap(one, path);
+    return LISTED.test(path) ? toList(one) : one.value;
+  });
+  if (Array.isArray(first) && Array.isArray(second)) {
+    const known = new Set(first.map(({ value }) => value));
+    return { ...own, value: [...first, ...second.filter(({ value }) => !known.has(value))] };
+  }
+  if (!(first instanceof Map && second instanceof Map)) return own;
+  const merged = [...second].map(([key, child]) => [key, mergeValues(first.get(key), child, [...at, key])] as const);
+  return { ...own, origin: at.length < 3 ? base.origin : own.origin, value: new Map([...first, ...merged]) };
+}
+
+function toMap({ value }: Located, path: string): Located['value'] {
+  if (!Array.isArray(value) || value.some((item) => typeof item.value === 'object')) return value;
+  return new Map(
+    value.map(({ origin, value: item }) => {
+      const [name = '', ...rest] = String(item).split('=');
+      const started = new Map([
+        ['condition', { origin, value: 'service_started' }],
+        ['required', { origin, value: true }],
+      ]);
+      const assigned = rest.length === 0 ? null : rest.join('=');
+      return [name, { origin, value: path === 'depends_on' ? started : assigned }];
+    }),
+  );
+}
+
+function toList(own: Located): Located[] {
+  const { value } = own;
+  if (value instanceof Map)
+    return [...value].flatMap(([key, child]) =>
+      toList(child).map((item) => ({ ...item, value: `${key}=${String(item.value)}` })),
+    );
+  if (Array.isArray(value)) return value;
+  return value === null ? [] : [own];
+}

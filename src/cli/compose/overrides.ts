@@ -1,0 +1,113 @@
+/** Applies a service's `x-mesoctl`, which takes native keys, and also those of definitions without `kind`. Pure. */
+import type { z } from 'zod';
+import { isJsonObject } from '../../base/json-object.js';
+import { mapValues } from '../../base/map-values.js';
+import {
+  olderKeySchemas,
+  parseDefinitionDocument,
+  parseWithCoercion,
+  readAppOrPod,
+  readJob,
+  scalarTextOf,
+  serviceSchemas,
+  toAppRequest,
+  toJobRequest,
+} from '../../services/api/definition-formats.js';
+import { type FieldPath, isDeepEqual, isSpecErrors, withoutEmpty } from '../../services/api/definitions.js';
+import { readNativeDocument, toNativeDocument, valueAt } from '../../services/api/documents.js';
+import { EXTENSION_KEY, type Json } from './compose-schema.js';
+import type { ServiceContext } from './project.js';
+
+/** Both formats have these keys, but read them differently. A value that is valid in both has the meaning that 0.2.0 gave it. */
+const OLDER_FIRST = ['health', 'ports', 'rollout', 'volumes'];
+/** The older format refuses these keys beside the converted ones of their group. */
+const EXCLUSIVE_KEYS = [['where', 'spread', 'unique'], ['ports'], ['volumes']];
+/** The converted keys that an older key can change in part. */
+const BASE_KEYS = [
+  ...EXCLUSIVE_KEYS.flat(),
+  ...'image cpus mem limits init groups network instances rollout routes labels marathon metronome'.split(' '),
+];
+
+export function withOverrides(converted: Json, overrides: Json, context: ServiceContext): Json {
+  const { kind } = context.service;
+  const accepts = (schemas: z.ZodRawShape, key: string, base?: unknown) => {
+    if (!Object.hasOwn(schemas, key)) return false;
+    const value = merge(base, overrides[key]);
+    const schema = (schemas[key] as z.ZodType).transform(() => true);
+    return value === null || parseWithCoercion(schema, value, (at) => scalarTextOf(valueAt(value, at))) === true;
+  };
+  const { shape } = serviceSchemas[kind].out;
+  const isOlder = (key: string) => !Object.hasOwn(shape, key) || accepts(olderKeySchemas[kind], key);
+  const isNative = (key: string) =>
+    !isOlder(key) || (!OLDER_FIRST.includes(key) && accepts(shape, key, converted[key]));
+  const native = merge(converted, pick(overrides, isNative)) as Json;
+  if (Object.keys(overrides).every(isNative)) return native;
+  return merge(native, toNativePatch(pick(overrides, isOlder), converted, context)) as Json;
+}
+
+/** Applies the keys to the service in the older format, and returns what that changes in its native form. */
+function toNativePatch(keys: Json, converted: Json, { project, report, service }: ServiceContext): Json {
+  const before = toOlderBase(converted, keys, project.name);
+  if (before === undefined) {
+    report.at(EXTENSION_KEY).fail("its keys cannot be applied: correct the service's other errors, or use native keys");
+    return {};
+  }
+  const [from, to] = [before, merge(before, service.kind === 'job' ? { run: keys } : keys)].map((document) => {
+    const { definitions, errors, warnings } = parseDefinitionDocument(document, (at) =>
+      scalarTextOf(valueAt(document, at)),
+    );
+    const reportAt = (at: FieldPath) => report.at(EXTENSION_KEY, ...at.slice(at[0] === 'run' ? 1 : 0));
+    for (const { at, why } of errors) reportAt(at).fail(why);
+    for (const { at, why } of warnings) reportAt(at).warn(why);
+    const json = definitions[0]?.json ?? {};
+    const spec = service.kind === 'job' ? readJob(json) : readAppOrPod(json, { isPartial: false });
+    return isSpecErrors(spec) || errors.length > 0 ? undefined : toNativeDocument(spec);
+  });
+  return from === undefined || to === undefined ? {} : diff(from, to);
+}
+
+function toOlderBase(converted: Json, keys: Json, project: string): Json | undefined {
+  const { kind = 'app', network, volumes = {} } = converted;
+  const scope = network === undefined ? project : undefined;
+  const all = {
+    // A route or a check may rely on a port of the image.
+    ...(kind === 'app' && scope !== undefined && { ports: { 'tcp-80': 80 } }),
+    ...converted,
+    volumes: pick(volumes as Json, (path) => valueAt(volumes, [path, 'tmpfs']) === undefined),
+  };
+  const omitted = EXCLUSIVE_KEYS.filter((group) => group.some((key) => key in keys)).flat();
+  // The converted routes need the converted ports.
+  if ('ports' in keys) omitted.push('routes');
+  const spec = readNativeDocument({
+    ...pick(all, (key) => BASE_KEYS.includes(key) && !omitted.includes(key)),
+    ...{ kind, name: `${project}/service`, role: 'role', scope },
+  });
+  if (isSpecErrors(spec)) return undefined;
+  // A short form is refused beside its long form, even if that is empty. The keys below have defaults that depend on others.
+  const prune = (fields: object): Json =>
+    withoutEmpty(mapValues({ ...fields }, (value) => (isJsonObject(value) ? prune(value) : value)));
+  return prune(
+    'run' in spec ? toJobRequest(spec) : { ...toAppRequest(spec), networks: undefined, unreachableStrategy: undefined },
+  );
+}
+
+function pick(fields: Json, isKept: (key: string) => boolean): Json {
+  return Object.fromEntries(Object.entries(fields).filter(([key]) => isKept(key)));
+}
+
+/** Merges as a JSON merge patch (RFC 7396): maps are merged, null removes a key, and other values replace it. */
+export function merge(base: unknown, patch: unknown): unknown {
+  if (!isJsonObject(patch)) return patch;
+  const result = new Map(Object.entries(isJsonObject(base) ? base : {}));
+  for (const [key, value] of Object.entries(patch)) result.set(key, merge(result.get(key), value));
+  return Object.fromEntries([...result].filter(([, value]) => value !== null && value !== undefined));
+}
+
+/** Returns the merge patch that turns `from` into `to`. */
+function diff(from: Json, to: Json): Json {
+  const changed = pick({ ...from, ...to }, (key) => !isDeepEqual(from[key], to[key]));
+  return mapValues(changed, (_, key) => {
+    const [before, after = null] = [from[key], to[key]];
+    return isJsonObject(before) && isJsonObject(after) ? diff(before, after) : after;
+  });
+}

@@ -1,0 +1,91 @@
+/** Reads the local files that a Compose file names. */
+import { statSync } from 'node:fs';
+import { posix, resolve } from 'node:path';
+import { getErrorMessage } from '../../base/error.js';
+import { isRejection, type Rejection, reject } from '../../base/rejection.js';
+import { readTextFileSync } from '../../base/system/read-text.js';
+import { SECRET_LIMITS } from '../../security/secrets/secret-rules.js';
+import { type FileEntry, readLocalFiles } from '../config-files/local-files.js';
+import { readFileUpTo } from '../input/read-bytes.js';
+import type { Diagnostics } from './diagnostics.js';
+import { type DotenvContext, type Interpolation, parseDotenv } from './variables.js';
+
+function attempt<T>(read: () => T): T | Rejection {
+  try {
+    return read();
+  } catch (error) {
+    return reject('invalid', getErrorMessage(error));
+  }
+}
+
+/** Returns undefined if the path does not exist. Any other error is left for the read to report. */
+export function typeOfPath(path: string): 'directory' | 'file' | undefined {
+  const isDirectory = attempt(() => statSync(path, { throwIfNoEntry: false })?.isDirectory());
+  if (isDirectory === undefined) return undefined;
+  return isDirectory === true ? 'directory' : 'file';
+}
+
+/** Returns undefined if the path is missing or a directory. A directory named .env is usually a Python environment. */
+export function readText(path: string): string | undefined | Rejection {
+  return typeOfPath(path) === 'file' ? attempt(() => readTextFileSync(path)) : undefined;
+}
+
+export function readSecretFile(path: string): Uint8Array | Rejection {
+  const { valueBytes } = SECRET_LIMITS;
+  return attempt(() => readFileUpTo(path, valueBytes) ?? reject('invalid', `it exceeds ${valueBytes / 1024} KiB`));
+}
+
+/** Returns the permission bits of a regular file in octal. */
+export function modeOf(path: string): string | undefined {
+  const stats = attempt(() => statSync(path));
+  return !isRejection(stats) && stats.isFile() ? (stats.mode & 0o777).toString(8).padStart(4, '0') : undefined;
+}
+
+/** Returns the file `path`, or the files below it, as entries at `target`. They stay executable. */
+export function readEntries(target: string, path: string): readonly FileEntry[] | Rejection {
+  const entries = readLocalFiles(target, path, { allowsEmpty: true });
+  const isExecutable = (own: string) => /^0[1357]/.test(modeOf(resolve(path, posix.relative(target, own))) ?? '');
+  return isRejection(entries)
+    ? entries
+    : entries.map(([own, file]) => [own, isExecutable(own) ? { ...file, mode: '0555' } : file]);
+}
+
+export interface EnvFile {
+  readonly path: string;
+  /** The directory of a relative `path`. */
+  readonly directory: string;
+  readonly required: boolean;
+  readonly format?: 'raw' | undefined;
+}
+
+/** Returns `given`, and the other variables of `envFiles`, or of `.env` if that list is undefined. */
+export function readVariables(
+  given: ReadonlyMap<string, string>,
+  envFiles: readonly string[] | undefined,
+  directory: string,
+  report: Diagnostics,
+): Map<string, string> {
+  const files = (envFiles ?? ['.env']).map((path) => ({ path, directory, required: envFiles !== undefined }));
+  return new Map([...readEnvFiles(files, (name) => given.get(name), report), ...given]);
+}
+
+export function readEnvFiles(
+  list: readonly EnvFile[],
+  lookUp: Interpolation['lookUp'],
+  { fail, limit, warn }: Diagnostics,
+): Map<string, string> {
+  const values = new Map<string, string>();
+  for (const { directory, format, path, required } of list) {
+    const text = readText(resolve(directory, path));
+    const context: DotenvContext = {
+      lookUp,
+      limit,
+      fail: (why) => fail(`${path} ${why}`),
+      warn: (why) => warn(`${path} ${why}`),
+    };
+    if (isRejection(text)) fail(`cannot read ${path}: ${text.message}`);
+    else if (text !== undefined) parseDotenv(text, values, context, format === 'raw');
+    else if (required) fail(`the env file ${path} does not exist: create it, or correct the path`);
+  }
+  return values;
+}

@@ -1,0 +1,63 @@
+/** The errors of merged files, and the search for files. The tier `compose` compares the merged values with docker-compose itself. */
+import { dirname, join, relative, resolve } from 'node:path';
+import { expect, test } from 'vitest';
+import { findComposeFiles } from '../../../src/cli/compose/convert-compose.js';
+import { convertFile, errorsOf, writeProject } from './compose-directory.js';
+
+test('an error names the file and line of the value that the merge has kept', async () => {
+  const path = writeProject(
+    `include: [lib/db.yaml]
+services:
+  web:
+    extends: {file: lib/base.yaml, service: base}
+    cpus: replaced
+    cap_add: [FIRST]`,
+    {
+      'lib/db.yaml': 'services:\n  db:\n    image: a\n\n\n\n    privileged: true',
+      'lib/base.yaml': 'services:\n  base:\n    image: a\n    stop_signal: NOPE\n    user: ${',
+      'more.yaml': 'services:\n  web:\n    cpus: 1\n    cap_add:\n      - KILL\n      - SECOND',
+    },
+  );
+  const errors = await errorsOf(convertFile([path, join(dirname(path), 'more.yaml')]));
+  expect(errors.map((error) => /\w+\.yaml line \d+/.exec(error)?.[0]).sort()).toEqual([
+    ...['base.yaml line 4', 'base.yaml line 5', 'compose.yaml line 6', 'db.yaml line 7', 'more.yaml line 6'],
+  ]);
+});
+
+test.each([
+  ['include: [compose.yaml]', 'includes itself'],
+  ['include: [loop.yaml]', 'includes itself'],
+  ['include: ["oci://registry.test/a"]', 'download the file'],
+  ['include: loop.yaml', 'include: must be'],
+  ['  b: {image: a, extends: b}', 'in a cycle'],
+  ['  b: {image: a, extends: {file: loop.yaml, service: c}}', 'in a cycle'],
+  ['  b: {image: a, extends: {file: absent.yaml, service: c}}', 'does not exist'],
+  ['  b: {image: a, extends: {file: loop.yaml, service: d}}', 'has no service d'],
+])('refuses %s', async (line, message) => {
+  const loop =
+    'include: [compose.yaml]\nservices: {c: {image: a, extends: {file: loop.yaml, service: e}}, e: {extends: c}}';
+  const path = writeProject(`services:\n  a: {image: a}\n${line}`, { 'loop.yaml': loop });
+  expect(await errorsOf(convertFile(path))).toContainEqual(expect.stringMatching(`yaml line \\d, .*${message}`));
+});
+
+test('limits the files that repeated includes read', async () => {
+  const files = Array.from({ length: 30 }, (_, i) => [
+    `${i}.yaml`,
+    i < 29 ? `include: [${i + 1}.yaml, ${i + 1}.yaml]` : '{}',
+  ]);
+  const path = writeProject('include: [0.yaml]\nservices: {a: {image: a}}', Object.fromEntries(files));
+  await expect(convertFile(path)).rejects.toThrow('at most 1000 files');
+});
+
+test('finds the default file in a parent directory with its override file, unless COMPOSE_FILE names others', () => {
+  const directory = dirname(writeProject('', { 'docker-compose.override.yml': '', 'sub/a': '' }));
+  const find = (env: Record<string, string>) =>
+    findComposeFiles({}, env, join(directory, 'sub')).map((path) => relative(directory, resolve(path)));
+  expect(find({})).toEqual(['compose.yaml', 'docker-compose.override.yml']);
+  expect(find({ COMPOSE_FILE: 'a,../b', COMPOSE_PATH_SEPARATOR: ',' })).toEqual(['sub/a', 'b']);
+});
+
+test('reads no override file beside a named file', async () => {
+  const path = writeProject('services: {a: {image: a}}', { 'compose.override.yaml': 'services: {b: {image: a}}' });
+  expect(Object.keys((await convertFile(path)).services)).toEqual(['a']);
+});
