@@ -35,11 +35,14 @@ export function toBackend(view: ServicesView, instance: Instance): Backend | und
 /**
  * Returns the backends of an app. Those on disconnected agents are left out unless they are the majority, as with Envoy's
  * panic threshold: the agents may have lost only the master, and the other backends could not carry the whole load.
+ * With `allowsUnready`, an app without a ready instance has those that a status update has shown to be running.
  */
-export function backendsOf(view: ServicesView, appId: string): readonly Backend[] {
+export function backendsOf(view: ServicesView, appId: string, allowsUnready = false): readonly Backend[] {
   const running = [...view.instancesOf(appId).values()].flatMap((instance) => toBackend(view, instance) ?? []);
   const serving = running.filter(({ instance }) => isServing(view, instance));
-  const all = serving.length > 0 ? serving : running.filter((backend) => awaitsRecheck(view, backend));
+  const standsIn = (backend: Backend) =>
+    (allowsUnready && backend.instance.task !== undefined) || awaitsRecheck(view, backend);
+  const all = serving.length > 0 ? serving : running.filter(standsIn);
   const connected = all.filter(({ place }) => !view.isAgentSuspect(place.agentId));
   return connected.length >= all.length / 2 ? connected : all;
 }

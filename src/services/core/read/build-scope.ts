@@ -1,7 +1,7 @@
 /** Builds the form of a scope that SET_SCOPE carries. The same state gives the same result, also after a takeover. */
 import { isIpv4 } from '../../../base/subnet.js';
 import type { Port, Scope, ScopeID, Service } from '../../../wire/gen/mesoctl-scopes.js';
-import { SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
+import { DEFAULT_SCOPE, SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
 import { countScopeEntries } from '../../../wire/validation/scope-call.js';
 import { taskIdOf } from '../../api/records/instances.js';
 import { isServiceName } from '../../spec/network/scope.js';
@@ -34,7 +34,7 @@ export function buildScope(view: ServicesView, id: ScopeID): { readonly scope: S
       for (const name of claim.names.filter(isServiceName))
         if (!owners.has(name) || current.has(claim.names)) owners.set(name, builder);
     }
-    addBackends(view, appId, own);
+    addBackends(view, id, appId, own);
   }
   for (const [name, { names }] of owners) names.push(name);
   const all = Array.from(byAddress, ([address, { names, ports }]) => ({ address, names, ports: [...ports.values()] }));
@@ -48,10 +48,16 @@ function currentNamesOf(view: ServicesView, appId: string): ReadonlySet<ScopeCla
   return new Set(app?.isDeleting === false ? scopeClaimsOf(app.spec).map(({ names }) => names) : []);
 }
 
-/** An instance serves the ports of the definition that it runs. */
-function addBackends(view: ServicesView, appId: string, services: ReadonlyMap<string, ServiceBuilder>): void {
+/** An instance serves the ports of the definition that it runs. A name, unlike a VIP, does not require readiness, because checks may depend on it. */
+function addBackends(
+  view: ServicesView,
+  id: ScopeID,
+  appId: string,
+  services: ReadonlyMap<string, ServiceBuilder>,
+): void {
   let added = 0;
-  for (const backend of backendsOf(view, appId).toSorted((a, b) => (a.instance.id < b.instance.id ? -1 : 1))) {
+  const backends = backendsOf(view, appId, id.name !== DEFAULT_SCOPE);
+  for (const backend of backends.toSorted((a, b) => (a.instance.id < b.instance.id ? -1 : 1))) {
     // The scope will be truncated anyway, and instances times VIPs can reach many millions.
     if (added > SCOPE_WIRE_LIMITS.entries) return;
     for (const { ports, service } of scopeClaimsOf(backend.spec))
