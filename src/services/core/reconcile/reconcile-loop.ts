@@ -6,6 +6,7 @@
 import { isResidentApp } from '../../spec/app-traits.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { reconcileSecrets } from '../changes/secret-updates.js';
+import { withDefaultSpread } from '../decisions/default-spread.js';
 import { phaseOf } from '../decisions/phases.js';
 import { reconcileApp } from '../decisions/reconcile-app.js';
 import { recordInstanceEvent } from '../events/record-events.js';
@@ -63,7 +64,8 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   const isResident = transition === undefined && isResidentApp(appEntry.app.spec);
   if (isResident) syncResidentInstances(context, appEntry);
   const reservations = isResident ? context.state.reservations : undefined;
-  const { app, instanceIndex } = appEntry;
+  const { instanceIndex } = appEntry;
+  const app = { ...appEntry.app, spec: withDefaultSpread(context.state, appEntry.app.spec) };
   const phase = phaseOf(appEntry, context.state.secrets);
   const { launch, end } =
     transition ??
