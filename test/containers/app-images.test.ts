@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { AppResource } from '../../src/services/api/resources.js';
 import { savedFiles } from '../contract/images/saved-image.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import { requestApi, running } from '../e2e/services-fixture.js';
@@ -37,6 +38,9 @@ describe('apps with images', () => {
       Healthcheck: { Test: ['CMD', '/bin/busybox', 'true'], Interval: 1e9 },
     };
     writeFileSync(join(images, 'db:1.tar'), tar(savedFiles({ 'db:1': { layers: [shell], config } })));
+    const Healthcheck = { Test: ['CMD', '/bin/busybox', 'test', '-e', '/ready'], Interval: 2e8, Retries: 1 };
+    const slow = { layers: [shell], config: { ...config, User: '0', Volumes: {}, Healthcheck } };
+    writeFileSync(join(images, 'slow:1.tar'), tar(savedFiles({ 'slow:1': slow })));
     const [port = 0] = await freePorts(1);
     api = `http://127.0.0.1:${port}`;
     cluster = await startCluster({
@@ -90,6 +94,22 @@ describe('apps with images', () => {
     expect(await (await requestApi(api, '/v2/apps/db')).json()).toMatchObject({ app: { tasksHealthy: 1 } });
     // As process 1, sleep ignores SIGTERM.
     expect((await mesoctl(['app', 'restart', 'db'], env)).stderr).toContain('SIGKILL after the grace period of 1s');
+  });
+
+  test("survive a first start that outlasts the retries of the image's HEALTHCHECK, with an unlimited grace", async () => {
+    const file = join(images, 'slow.yaml');
+    writeFileSync(file, '{kind: app, name: slow, image: "slow:1", mem: 32M, grace: 1s, health: {grace: unlimited}}');
+    expect(await mesoctl(['app', 'deploy', file, '--detach'], env)).toMatchObject({ status: 0 });
+    const read = async () => (await (await requestApi(api, '/mesoctl/v2/apps/slow')).json()) as AppResource;
+    await until('the check has failed often', async () =>
+      /\([3-9] in a row|\(\d\d+ in/.test((await read()).verdict.message),
+    );
+    await mesoctl(['app', 'exec', 'slow', '--', 'busybox touch /ready'], env);
+    await until('the app is ready', async () => (await read()).verdict.code === 'ready');
+    expect((await read()).ended_tasks).toEqual([]);
+    await mesoctl(['app', 'exec', 'slow', '--', 'busybox rm /ready'], env);
+    await until('the task is replaced', async () => (await read()).ended_tasks.length > 0);
+    await requestApi(api, '/v2/apps/slow?force=true', undefined, 'DELETE');
   });
 
   test('get the options of job run, and its arguments after the ENTRYPOINT', async () => {

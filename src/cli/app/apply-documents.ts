@@ -88,7 +88,8 @@ export async function applyAndWait(
       onSettled({ change: { name }, isPaused, report, span }) {
         if (isPaused) return;
         const next = describeNextStep(name, report);
-        console.printMessage(`${name}: done, ${report.ready} of ${report.wanted} ready (${span}). ${next}`);
+        const outcome = report.verdict.code === 'completed' ? 'completed' : 'ready';
+        console.printMessage(`${name}: done, ${report.ready} of ${report.wanted} ${outcome} (${span}). ${next}`);
         for (const line of formatAppUrls(report)) console.printMessage(line);
       },
     });

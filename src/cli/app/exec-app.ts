@@ -88,5 +88,7 @@ export function chooseInstance(
     });
   // A draining instance is still running.
   if (first.phase === 'running' || first.phase === 'stopping') return first;
-  throw new MesoError('REFUSED', `${name}/${shown} is not running: it is ${first.phase}`, { suggestions });
+  throw new MesoError('REFUSED', `${name}/${shown} is not running: it is ${first.finished?.outcome ?? first.phase}`, {
+    suggestions,
+  });
 }

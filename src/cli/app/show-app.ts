@@ -55,7 +55,7 @@ export function appDetailsToJson(report: AppReport): Readonly<Record<string, unk
     instances: instances.map((instance) => ({
       id: instance.id,
       task: instance.taskId,
-      state: instance.phase,
+      state: instance.finished?.outcome ?? instance.phase,
       ready: instance.isReady,
       healthy: instance.isHealthy ?? null,
       host: instance.place?.host ?? null,
@@ -100,9 +100,9 @@ export function describeApp(report: AppReport, now: number): string {
 }
 
 function instanceSection(instances: readonly Instance[]): DetailSection {
-  const rows = instances.map(({ id, isAgentAway, isHealthy, isReady, phase, phaseSince, place }) => [
+  const rows = instances.map(({ finished, id, isAgentAway, isHealthy, isReady, phase, phaseSince, place }) => [
     instanceUuid(id).slice(0, 8),
-    phase === 'running' && !isReady ? 'not ready' : phase,
+    phase === 'running' && !isReady ? 'not ready' : (finished?.outcome ?? phase),
     isHealthy === undefined ? '' : isHealthy ? 'good' : 'bad',
     place === undefined ? '' : `${place.host}${isAgentAway === true ? ' (not connected)' : ''}`,
     place?.ports.filter((port) => port !== null).join(' ') ?? '',

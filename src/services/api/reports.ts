@@ -40,7 +40,7 @@ export interface AppReport {
   readonly version: string;
   readonly versions: readonly VersionReport[];
   readonly wanted: number;
-  /** An instance in a crash loop is not ready, even while its task runs. */
+  /** Includes completed instances. An instance in a crash loop is not ready, even while its task runs. */
   readonly ready: number;
   /** The number of instances that run an earlier definition and that no deployment replaces. Earlier releases do not report it. */
   readonly outdated?: number | undefined;

@@ -92,7 +92,7 @@ const appSummary = z
     version,
     number: count('Counts the versions from 1.'),
     wanted: count('The number of instances that should run.'),
-    ready: count('The number of instances that pass their checks, of any version.'),
+    ready: count('The number of instances that pass their checks or have completed, of any version.'),
     addresses: listOf(z.string(), "HOST:PORT of the ready instances' first port, at most 20."),
     verdict,
   })

@@ -12,7 +12,7 @@ import {
   describeRestoreWait,
 } from '../api/messages/reservation-messages.js';
 import { adviseOnSecret, describeUnavailableSecret } from '../api/messages/secret-messages.js';
-import { effectiveHealthChecks, type Instance, taskIdOf } from '../api/records/instances.js';
+import { effectiveHealthChecks, type Instance, isQueued, taskIdOf } from '../api/records/instances.js';
 import type { SharedVolumeStatus } from '../api/records/reservations.js';
 import type { AppReport } from '../api/reports.js';
 import type { Advice, VerdictCode } from '../api/verdict.js';
@@ -122,8 +122,8 @@ function findSharedVolumeObstacle({
   return idle.length === 0 || sharedVolumes.length === 0 ? undefined : findMountObstacle(sharedVolumes, own);
 }
 
-function isIdle({ isAgentAway, isReady, phase }: InstanceFacts): boolean {
-  return phase !== 'running' || (isAgentAway === true && !isReady);
+function isIdle({ finished, isAgentAway, isReady, phase }: InstanceFacts): boolean {
+  return finished === undefined && (phase !== 'running' || (isAgentAway === true && !isReady));
 }
 
 function findVolumeObstacle({
@@ -207,7 +207,7 @@ function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
     describeOfferRejections(offers.rejects, spec) ??
     'no agent has offered resources for it';
   // The launch backoff is not a wait for an agent.
-  const waiting = instances.filter(({ phase }) => phase === 'waiting');
+  const waiting = instances.filter(isQueued);
   const starts = waiting.map(({ notBefore = wait.since }) => Math.max(wait.since, notBefore));
   const isOverdue = (starts.length === 0 ? [wait.since] : starts).some((at) => now - at >= UNPLACED_AFTER_MS);
   if (!isOverdue) return findRecentFailure(app, now) ?? { code: 'starting', cause };

@@ -4,7 +4,7 @@ import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { simplifyFailureMessage } from '../api/messages/plain-cause.js';
 import { type ChangeFailure, isRolloutActive, type Rollout, type TaskFailureCode } from '../api/records/apps.js';
-import { type FailureStreak, type TaskFailure, taskIdOf } from '../api/records/instances.js';
+import { type FailureStreak, isCompleted, type TaskFailure, taskIdOf } from '../api/records/instances.js';
 import type { AppReport } from '../api/reports.js';
 import { type Advice, STATE_OF_VERDICT_CODE, type Verdict, type VerdictCode } from '../api/verdict.js';
 import { effectiveRolloutPolicy } from '../spec/app-traits.js';
@@ -25,7 +25,7 @@ interface Finding {
 
 const WHY = 'why app';
 
-const LOOP_TEXTS: Readonly<Record<TaskFailureCode, (count: number) => string>> = {
+const LOOP_TEXTS: Readonly<Record<Exclude<TaskFailureCode, 'run-failed'>, (count: number) => string>> = {
   'image-unavailable': (count) => `failed to start ${count} times`,
   'launch-failed': (count) => `failed to start ${count} times`,
   'crash-loop': (count) => `is in a crash loop: its task exited ${count} times`,
@@ -132,12 +132,13 @@ function judgeHaltedRollout(app: AppFacts): Finding | undefined {
   return { ...describeFailure(failure, '', remediesOf(app)), ...(advice && { advice }) };
 }
 
-/** Returns the longest streak of the current configuration. A change is not to blame for the tasks that it replaces. */
+/** Returns a final or else the longest streak of the current configuration. A change is not to blame for the tasks that it replaces. */
 export function findLongestStreak({ instances, rollout }: AppFacts, now: number): FailureStreak | undefined {
   let longest: FailureStreak | undefined;
   for (const instance of instances) {
     const streak =
       instance.configId === (rollout?.to ?? instance.configId) ? currentStreakOf(instance, now) : undefined;
+    if (streak?.code === 'run-failed') return streak;
     if (streak !== undefined && streak.count > (longest?.count ?? 0)) longest = streak;
   }
   return longest;
@@ -146,12 +147,18 @@ export function findLongestStreak({ instances, rollout }: AppFacts, now: number)
 function judgeLoop(app: AppFacts, now: number): Finding | undefined {
   const { rollout, spec } = app;
   const streak = findLongestStreak(app, now);
+  if (streak === undefined) return undefined;
+  const { code, count, message, taskId } = streak;
+  if (code === 'run-failed') {
+    const text = ` failed and is not restarted, because its restart policy is "never"${because(message)}`;
+    const restart = `app restart${app.deployments.length > 0 ? ' --force' : ''}`;
+    return { code, text, task: taskId, commands: [WHY, restart], advice: adviseOnFailure(app) };
+  }
   // The master refuses launches without their secret, which says nothing about the app.
-  if (streak === undefined || streak.count < LOOP_FAILURES || app.awaitedSecret !== undefined) return undefined;
+  if (count < LOOP_FAILURES || app.awaitedSecret !== undefined) return undefined;
   // The scheduler is going to pause or roll back this update, and that will be its outcome.
   if (rollout?.state === 'rolling' && isUpdate(rollout) && effectiveRolloutPolicy(spec).onFailure !== 'none')
     return undefined;
-  const { code, count, message, taskId } = streak;
   const text = ` ${LOOP_TEXTS[code](count)}${because(message)} The scheduler will keep restarting the app.`;
   return { code, text, task: taskId, commands: remediesOf(app), advice: adviseOnFailure(app) };
 }
@@ -200,6 +207,8 @@ function judgeProgress(app: AppFacts, now: number): Finding {
     return { ...details, code, text: ` ${verb} ${count}${old}${because(obstacle?.cause)}` };
   }
   if (spec.instances === 0) return { code: 'stopped', text: ' is scaled to 0 instances.', commands: ['app scale 1'] };
+  if (ready > 0 && instances.every(isCompleted))
+    return { code: 'completed', text: ' has completed.', task: instances[0]?.finished?.taskId, commands: ['app logs'] };
   // A single crash of a version that has proved itself needs no new proof.
   const streak = findLongestStreak(app, now);
   if ((isUnproven && ready > 0) || (streak?.count ?? 0) > 1) {

@@ -88,12 +88,13 @@ export function toAppResource(report: AppReport, current = report.rollout?.to): 
   };
 }
 
-/** Returns the task of an app's instance, or one task for each container of a pod. */
+/** Returns the task of an app's instance, or one task for each container of a pod. Those of a finished instance are among the ended tasks. */
 export function toInstanceTasks(
   instance: Omit<Instance, 'configId'>,
   { pod }: AppReport['spec'],
 ): readonly TaskResource[] {
-  const { ends, id: instanceId, incarnation, phase, place } = instance;
+  const { ends, finished, id: instanceId, incarnation, phase, place } = instance;
+  if (finished !== undefined) return [];
   const containers = place?.containers ?? (place ? undefined : pod?.containers.map(({ name }) => name));
   return (containers ?? [undefined]).map((container) => {
     const id = formatContainerTaskId({ instanceId, incarnation }, container);

@@ -12,6 +12,7 @@
  *   good i1 | bad all [times]           passes or fails HTTP checks
  *   app /p pod=web!,log                 defines a pod with the tasks i1.web and i1.log; "!" adds a health check
  *   healthy i1.web | unhealthy i1.web   reports the result of the agent's health check
+ *   app /w patient                      adds an HTTP check with an unlimited grace period
  *   wait 30s
  *   silent a1   back a1   gone a1   drain a1   leaves a1 10m
  *   crash                               fails over to a new process; with "without a1", a1 has not reconnected yet
@@ -49,6 +50,7 @@ import { verdictOf } from '../../../src/services/plan/verdict.js';
 import type { AppSpec, RolloutSpec } from '../../../src/services/spec/app-spec.js';
 import { withInstanceCount } from '../../../src/services/spec/apps/scaled-app.js';
 import type { Constraint } from '../../../src/services/spec/common-spec.js';
+import { UNLIMITED_GRACE_SECONDS } from '../../../src/wire/health-grace.js';
 import { ServicesSimulation } from '../../sim/services/services-simulation.js';
 import { appSpec, httpCheck, podKeys } from '../../sim/services/specs.js';
 import type { GoldenScript } from '../replay.js';
@@ -340,6 +342,8 @@ export class ServicesScript implements GoldenScript {
 
   #describe(instance: Instance): string {
     const { id, appId, incarnation, configId, place, isReady } = instance;
+    if (instance.finished)
+      return `${this.#nameOf(id)} ${this.#versionOf(appId, configId)} ${instance.finished.outcome}`;
     const where = place === undefined ? '' : ` on ${place.agentId}`;
     const task = incarnation === 1 ? '' : `, task ${incarnation}`;
     const ready = isReady ? ', ready' : '';
@@ -409,6 +413,8 @@ function specOf(id: string, before: AppSpec, words: readonly string[]): AppSpec 
     else if (key === 'needs') spec.dependencies = value.split(',');
     else if (key === 'spread') spec.constraints = [[value, 'GROUP_BY']] satisfies Constraint[];
     else if (key === 'http') spec.healthChecks = [httpCheck(value === '' ? {} : { gracePeriodSeconds: Number(value) })];
+    else if (key === 'patient') spec.healthChecks = [httpCheck({ gracePeriodSeconds: UNLIMITED_GRACE_SECONDS })];
+    else if (key === 'route') spec.routes = [{ url: 'http://a.test' }];
     else if (key === 'checks') spec.healthChecks = checksOf(value);
     else if (key === 'harmless') spec.healthChecks = [httpCheck({ gracePeriodSeconds: 60, maxConsecutiveFailures: 0 })];
     else if (key === 'readiness')

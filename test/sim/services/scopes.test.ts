@@ -3,6 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { MesoError } from '../../../src/base/error.js';
 import { createLogger } from '../../../src/base/system/logger.js';
+import { backendsOf } from '../../../src/services/core/decisions/backends.js';
 import { buildScope } from '../../../src/services/core/read/build-scope.js';
 import { findScopeConflict } from '../../../src/services/core/validation/scope-conflicts.js';
 import { ScopePublisher } from '../../../src/services/shell/scope-publisher.js';
@@ -65,6 +66,26 @@ it('keeps every address and backend in each step after a takeover', async () => 
   cluster.world.post({ kind: 'agents', changed: [late], gone: [], isWhole: false });
   cluster.advance(10_000);
   expect([...seen]).toEqual([JSON.stringify([second])]);
+});
+
+it('leads a name to running instances while none is ready, but not a VIP or a route', async () => {
+  const cluster = new ScopeCluster();
+  const healthChecks = [{ protocol: 'HTTP', gracePeriodSeconds: 3_600 }];
+  const container = { type: 'MESOS', portMappings: [{ containerPort: 5432, labels: { VIP_0: '1.2.3.4:80' } }] };
+  await cluster.put('/db', { ...DB, cmd: 'sick', instances: 2, healthChecks, container });
+  expect([cluster.summary(), cluster.summary(VIPS)]).toEqual([['db:5432=2'], ['1.2.3.4:80=0']]);
+  expect(backendsOf(cluster.view, '/db')).toEqual([]);
+  await cluster.put('/db', { cmd: 'good', instances: 1 });
+  await cluster.put('/db', { cmd: 'sick' });
+  expect([cluster.tasksOf('/db').length, cluster.summary()]).toEqual([2, ['db:5432=1']]);
+});
+
+it('gives a completed instance no traffic', async () => {
+  const cluster = new ScopeCluster();
+  await cluster.put('/db', { ...DB, restart: 'on-failure' });
+  for (const task of cluster.tasksOf('/db')) cluster.finish(task);
+  cluster.advance(MINUTE);
+  expect(cluster.summary()).toEqual(['db:5432=0']);
 });
 
 it('reads only the apps of scopes when the address of an agent changes', async () => {

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { TaskCheckResult } from '../../../src/daemon/agent/core/protocol.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { UNLIMITED_GRACE_SECONDS } from '../../../src/wire/health-grace.js';
 import { CoreHarness, frameworkInfo, statesOf } from './core-harness.js';
 
 const HTTP: mesos.HealthCheck = { type: 'HTTP', http: { port: 31_000 } };
@@ -151,6 +152,23 @@ describe('a health check', () => {
     const quick = new CheckedTaskFixture({ health_check });
     quick.find(answered(200));
     expect(healthOf(quick.find(answered(503)))[0]).toBe(false);
+  });
+
+  test('with an unlimited grace period reports a failing start after three intervals, and kills only after a success', () => {
+    const health_check = {
+      ...EAGER,
+      grace_period_seconds: UNLIMITED_GRACE_SECONDS,
+      interval_seconds: 9.9,
+      consecutive_failures: 1,
+    };
+    const task = new CheckedTaskFixture({ health_check });
+    expect([503, 503, 503].flatMap((status) => task.find(answered(status)))).toEqual([]);
+    const failures = [503, 503, 503].flatMap((status) => task.find(answered(status)));
+    expect(failures.at(-1)).toMatchObject({ healthy: false, message: expect.stringMatching(/\(\d in a row\).*503/) });
+    task.find(answered(200));
+    expect(task.agent.take('terminate-container')).toEqual([]);
+    task.find(answered(503));
+    expect(task.agent.take('terminate-container')).toHaveLength(1);
   });
 
   test.each([-3_600_000, 3_600_000])('keeps its grace period when the wall clock jumps by %i ms', (changeMs) => {

@@ -124,8 +124,8 @@ export interface VersionTarget {
   readonly reason: 'current' | 'canary' | 'minimum' | 'held';
 }
 
-/** The codes of a verdict that the failure of a single task can cause. */
-export type TaskFailureCode = 'image-unavailable' | 'launch-failed' | 'crash-loop' | 'unhealthy';
+/** The codes of a verdict that the failure of a single task can cause. `run-failed` is final. */
+export type TaskFailureCode = 'image-unavailable' | 'launch-failed' | 'crash-loop' | 'unhealthy' | 'run-failed';
 
 /** Why a change of an app did not succeed. It is stored, because a rollback removes the tasks that show it. */
 export interface ChangeFailure {

@@ -8,7 +8,7 @@ import type { ConfigId, TaskFailureCode } from './apps.js';
 import { formatContainerTaskId } from './instance-id.js';
 
 export type InstancePhase =
-  /** Waiting for an offer; it has no task yet. */
+  /** It has no task, and waits for an offer unless it is `finished`. */
   | 'waiting'
   /** Assigned to an agent and stored; the launch is in flight. */
   | 'placed'
@@ -29,6 +29,11 @@ export interface Instance {
   readonly configId: ConfigId;
   readonly phase: InstancePhase;
   readonly phaseSince: number;
+  /**
+   * The exit after which the app's `restart` policy starts no further task. Persisted. The phase is `waiting`, so the instance holds no agent, and
+   * releases before 0.3.0 can read it.
+   */
+  readonly finished?: FinalExit | undefined;
   /** Earliest relaunch time after an unexpected exit, in Unix ms. */
   readonly notBefore?: number | undefined;
   /** True if the instance replaces a task lost to an external cause, which gives it placement priority. */
@@ -69,6 +74,20 @@ export interface Instance {
   readonly leavingAt?: number | undefined;
   /** True if the instance is to be replaced because its agent is about to be drained. Persisted. */
   readonly isEvacuating?: true | undefined;
+}
+
+export interface FinalExit {
+  readonly outcome: 'completed' | 'failed';
+  readonly taskId: string;
+}
+
+export function isCompleted({ finished }: Pick<Instance, 'finished'>): boolean {
+  return finished?.outcome === 'completed';
+}
+
+/** Whether the instance waits for an offer. */
+export function isQueued({ finished, phase }: Pick<Instance, 'finished' | 'phase'>): boolean {
+  return phase === 'waiting' && finished === undefined;
 }
 
 /** The agent, ports and volumes assigned to an instance. Stored before its task is launched. */

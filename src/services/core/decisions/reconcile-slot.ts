@@ -4,7 +4,7 @@
  * Invariants: an instance is queued only on an agent that has none, not even a stopping or unreachable one. A task that
  * has been ready is stopped only while its agent is the one being updated.
  */
-import type { Instance } from '../../api/records/instances.js';
+import { type Instance, isCompleted, isQueued } from '../../api/records/instances.js';
 import type { SlotState } from '../state/agent-slots.js';
 import { createAgeComparator } from './victims.js';
 
@@ -61,7 +61,7 @@ function isFallbackUnplaceable(
   { availability, instances, isEligible, isOverdue }: Slot,
   { isHeld, target }: SlotPlan,
 ): boolean {
-  const isOldWaiting = instances.every(({ phase, configId }) => phase === 'waiting' && configId !== target);
+  const isOldWaiting = instances.every((instance) => isQueued(instance) && instance.configId !== target);
   return isOverdue && isOldWaiting && isEligible && availability === 'active' && !isHeld;
 }
 
@@ -71,12 +71,15 @@ function instancesToEnd(slot: Slot, { fallback, isHeld, target }: SlotPlan): rea
     instances.length === 1 &&
     launchConfigId !== undefined &&
     (configId === launchConfigId || (configId === target && isEligible));
-  const withdrawn = instances.filter((instance) => instance.phase === 'waiting' && !mayLaunch(instance));
+  // No status update removes a finished instance when its agent has left the cluster.
+  const withdrawn = instances.filter((instance) =>
+    instance.finished === undefined ? isQueued(instance) && !mayLaunch(instance) : availability === 'unlisted',
+  );
   if (withdrawn.length > 0 || isHeld || !isConnected(availability)) return withdrawn;
   const tasks = instances.filter(hasConfirmedTask);
   if (!isUpdating || (isEligible && availability !== 'active'))
     return tasks.filter(
-      ({ hasBeenReady, configId }) => hasBeenReady !== true && configId !== target && configId !== fallback,
+      (one) => one.hasBeenReady !== true && !isCompleted(one) && one.configId !== target && one.configId !== fallback,
     );
   const current = tasks
     .filter(({ configId }) => isEligible && configId === target)
@@ -92,10 +95,11 @@ function stateOf(slot: Slot, { target }: SlotPlan): SlotState | undefined {
   if (availability === 'unreachable' || (!isConnected(availability) && instances.every(isUnreachable)))
     return undefined;
   if (instances.some(({ phase }) => phase === 'stopping')) return 'pending';
-  if (first.phase === 'waiting') return waitingStateOf(first, isOverdue, target);
+  if (isQueued(first)) return waitingStateOf(first, isOverdue, target);
   const isConfirmed = instances.every(hasConfirmedTask);
   if (isConnected(availability) && isConfirmed && !isEligible) return 'excluded';
-  if (instances.length === 1 && first.configId === target) return first.isReady && isConfirmed ? 'ready' : 'pending';
+  if (instances.length === 1 && first.configId === target)
+    return (first.isReady || isCompleted(first)) && isConfirmed ? 'ready' : 'pending';
   return isConfirmed ? outdatedStateOf(slot) : 'unconfirmed';
 }
 
@@ -119,7 +123,9 @@ function isUnreachable({ phase }: Instance): boolean {
   return phase === 'unreachable' || phase === 'replaced';
 }
 
-/** Whether the task is starting or running. After a takeover, that takes a status update. */
-function hasConfirmedTask({ phase, task }: Instance): boolean {
-  return phase === 'placed' || phase === 'starting' || (phase === 'running' && task !== undefined);
+/** Whether the task is starting, running or finished. After a takeover, the first two take a status update. */
+function hasConfirmedTask({ finished, phase, task }: Instance): boolean {
+  return (
+    finished !== undefined || phase === 'placed' || phase === 'starting' || (phase === 'running' && task !== undefined)
+  );
 }

@@ -58,8 +58,9 @@ export function chooseReplaced(
   return chosen;
 }
 
-/** An unready instance that has been ready may just be awaiting its next check, so it stops after one that never was. */
+/** An unready instance that has been ready may just be awaiting its next check, so it stops after one that never was. A completed one stops before one that serves. */
 function orderWithin(status: InstanceStatus, byAge: Comparator): Comparator {
+  if (status === 'ready') return (a, b) => Number(a.isReady) - Number(b.isReady) || byAge(a, b);
   if (status !== 'unready') return byAge;
   return (a, b) => Number(a.hasBeenReady === true) - Number(b.hasBeenReady === true) || byAge(a, b);
 }

@@ -38,6 +38,7 @@ export function put(context: ServicesContext, appEntry: AppEntry, given: Instanc
   if (
     before === undefined ||
     before.configId !== instance.configId ||
+    before.finished !== instance.finished ||
     instanceStatusOf(before) !== instanceStatusOf(instance) ||
     // The status 'leaving' covers ready, unready and unconfirmed instances.
     (instanceStatusOf(instance) === 'leaving' &&
@@ -239,7 +240,7 @@ export function removeInstance(
   publishInstanceChange(context, instance, condition);
 }
 
-/** Requeues an instance with the next incarnation after its task has terminated. */
+/** Requeues an instance with the next incarnation after its task has terminated. If it is `finished`, that incarnation never launches. */
 export function requeueInstance(
   context: ServicesContext,
   appEntry: AppEntry,
@@ -259,6 +260,7 @@ export function requeueInstance(
     notBefore,
     isReplacement: notBefore === undefined || undefined,
     pinnedAgentId: appEntry.slots && instance.place?.agentId,
+    finished: instance.finished,
     failures: instance.failures,
     health: [],
     isReady: false,

@@ -1,8 +1,11 @@
 /** Classifies task status updates, independently of which master sent them. */
+
+import { parseFailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../wire/task-state.js';
-import type { ContainerStatusDetails, Instance, TaskStatusDetails } from '../../api/records/instances.js';
+import type { ContainerStatusDetails, FinalExit, Instance, TaskStatusDetails } from '../../api/records/instances.js';
 import { agentLocalAddressesIn } from '../../placement/task/task-addresses.js';
+import type { AppSpec } from '../../spec/app-spec.js';
 
 export type TaskStatusClass = 'starting' | 'running' | 'unreachable' | 'ended';
 
@@ -43,6 +46,15 @@ const AGENT_REASONS: ReadonlySet<mesos.TaskStatus_Reason | undefined> = new Set<
 /** Whether the task itself caused its termination, so that an immediate restart would probably fail too. */
 export function isCausedByTask({ state, reason }: mesos.TaskStatus): boolean {
   return !EXTERNAL_STATES.has(state) && !AGENT_REASONS.has(reason);
+}
+
+/** Returns the outcome of an exit that the `restart` policy makes final. A task that was killed, lost or never launched has not exited. */
+export function finalOutcomeOf({ restart }: AppSpec, status: mesos.TaskStatus): FinalExit['outcome'] | undefined {
+  if (restart === undefined || !isCausedByTask(status)) return undefined;
+  if (status.state === 'TASK_FINISHED') return 'completed';
+  const cause = parseFailureCause(status);
+  const hasExited = status.state === 'TASK_FAILED' && cause !== 'launch' && cause !== 'docker-engine';
+  return restart === 'never' && hasExited ? 'failed' : undefined;
 }
 
 const FAILURES: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([

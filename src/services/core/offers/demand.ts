@@ -3,7 +3,7 @@
 import { assertPresent } from '../../../base/assert.js';
 import type { TaskPriority } from '../../../wire/gen/mesoctl-claims.js';
 import { formatInstanceId } from '../../api/records/instance-id.js';
-import { type Instance, type InstancePlacement, taskIdOf } from '../../api/records/instances.js';
+import { type Instance, type InstancePlacement, isQueued, taskIdOf } from '../../api/records/instances.js';
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
 import { pinnedProfileOf } from '../../placement/matching/pinned-placement.js';
 import type { PlacementDemand, WaitingTask } from '../../placement/placement.js';
@@ -11,6 +11,7 @@ import { resourceProfileOf } from '../../placement/resource-profile.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isResidentApp } from '../../spec/app-traits.js';
 import { priorityOf } from '../../spec/priority.js';
+import { withDefaultSpread } from '../decisions/default-spread.js';
 import { requestedSecretVersions } from '../model/pinned-versions.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { AppEntry } from '../state/app-entry.js';
@@ -133,7 +134,8 @@ function pinnedTasksOf(
   const tasks = new Map<string, WaitingTask>();
   for (const agentId of agentIds) {
     const [instance, other] = appEntry.slots?.instancesOn(agentId) ?? [];
-    if (instance?.phase !== 'waiting' || instance.configId !== configId || other !== undefined) continue;
+    if (instance === undefined || !isQueued(instance) || instance.configId !== configId || other !== undefined)
+      continue;
     if (appEntry.backoffLeftMsOf(instance, monotonicMs) === 0) tasks.set(agentId, waitingTaskOf(instance));
   }
   return tasks;
@@ -205,7 +207,8 @@ interface Wanted {
 }
 
 /** Returns the configurations that have waiting instances and all their secrets, and are not in backoff. */
-function wantedOf({ secrets }: ServicesState, appEntry: AppEntry, monotonicMs: number): readonly Wanted[] {
+function wantedOf(state: ServicesState, appEntry: AppEntry, monotonicMs: number): readonly Wanted[] {
+  const { secrets } = state;
   const wanted: Wanted[] = [];
   for (const configId of appEntry.instanceIndex.configIds()) {
     if (!hasLaunchableInstance(appEntry, configId, monotonicMs)) continue;
@@ -213,7 +216,7 @@ function wantedOf({ secrets }: ServicesState, appEntry: AppEntry, monotonicMs: n
     if (app !== undefined && secrets.findUnavailable(app.spec) === undefined)
       wanted.push({
         configId,
-        spec: app.spec,
+        spec: withDefaultSpread(state, app.spec),
         secretVersions: requestedSecretVersions(secrets, app),
         imageDigests: app.imageDigests,
       });

@@ -1,7 +1,7 @@
 /** Collects the facts of an app's verdict from the view. Pure; times are Unix ms. */
 
 import { type App, isRolloutActive } from '../../api/records/apps.js';
-import type { Instance } from '../../api/records/instances.js';
+import { type Instance, isCompleted } from '../../api/records/instances.js';
 import { type AppFacts, isLiveInstance } from '../../plan/app-obstacle.js';
 import { isInCrashLoop } from '../../plan/failure-streak.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
@@ -47,8 +47,9 @@ export function deploymentsOf(view: ServicesView, appId: string): readonly strin
   return lock === undefined ? [] : [lock];
 }
 
-export function isReadyInstance({ isReady, phase }: Instance): boolean {
-  return isReady && phase === 'running';
+/** Whether the instance counts as ready. A completed one does, because the app lacks nothing. */
+export function isReadyInstance(instance: Instance): boolean {
+  return (instance.isReady && instance.phase === 'running') || isCompleted(instance);
 }
 
 /** Returns the instance as reports show it. It is not ready while its state is unknown, or between the crashes of a loop. */

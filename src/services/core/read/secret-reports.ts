@@ -2,6 +2,7 @@
 import type { SecretReference } from '../../../security/secrets/secret-rules.js';
 import { findLastHealthyVersion } from '../../api/records/app-versions.js';
 import type { App } from '../../api/records/apps.js';
+import { isQueued } from '../../api/records/instances.js';
 import type { Run } from '../../api/records/jobs.js';
 import { hasWaitingTask } from '../../api/records/jobs.js';
 import type { SecretStatus, SecretUpdate, UnavailableSecret } from '../../api/records/secrets.js';
@@ -91,7 +92,7 @@ export function findSecretAwaitedByApp(view: ServicesView, app: App): Unavailabl
   if (app.isDeleting || instances === 0) return undefined;
   const state = view.rolloutOf(id)?.state;
   const needed = new Set(state === 'rolling' || state === 'returning' ? [app.lastConfigChangeAt] : []);
-  for (const { phase, configId } of view.instancesOf(id).values()) if (phase === 'waiting') needed.add(configId);
+  for (const instance of view.instancesOf(id).values()) if (isQueued(instance)) needed.add(instance.configId);
   if (needed.size === 0) return undefined;
   return view
     .versionsOf(id)

@@ -6,7 +6,7 @@
  * that fails or does not fit affects one agent.
  */
 
-import type { Instance } from '../../api/records/instances.js';
+import { type Instance, isQueued } from '../../api/records/instances.js';
 import { isAgentLeaving } from '../../placement/open-offer.js';
 import {
   agentMeetsProfileConstraints,
@@ -53,7 +53,7 @@ export function reconcileAllAgentsApp(
     if (decision.launch !== undefined) launch.push({ configId: decision.launch, count: 1, agentId });
     for (const instance of decision.end ?? [])
       end.push({ instance, why: instance.configId === plan.target ? 'surplus' : 'rollout' });
-    const waiting = slot.instances.find(({ phase }) => phase === 'waiting');
+    const waiting = slot.instances.find(isQueued);
     if (waiting !== undefined && !slot.isOverdue) startOfferTimeout(context, appEntry, waiting, agentId);
   }
   if (slots.size !== sizeBefore) appEntry.revision++;

@@ -5,19 +5,22 @@
  * A rollback is never rolled back: if it fails, the rollout has failed.
  */
 
+import { isUnlimitedGrace, UNLIMITED_START_PERIOD } from '../../../wire/health-grace.js';
 import { formatFailedCheckCause } from '../../api/messages/failed-check.js';
 import { findLastHealthyVersion } from '../../api/records/app-versions.js';
 import type { App, ChangeFailure, Rollout, RolloutState } from '../../api/records/apps.js';
-import { taskIdOf } from '../../api/records/instances.js';
+import { type Instance, taskIdOf } from '../../api/records/instances.js';
 import { LOOP_FAILURES } from '../../plan/failure-streak.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveRolloutPolicy } from '../../spec/app-traits.js';
 import { withInstanceCount } from '../../spec/apps/scaled-app.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import { formatRoute } from '../../spec/network/routes.js';
 import { setCurrentAppVersion, storeApp } from '../apps/history.js';
 import { canaryCountOf, isCanaryPhase } from '../decisions/phases.js';
 import { publishRolloutChange } from '../events/publish.js';
 import { recordRolloutChange } from '../events/record-events.js';
+import { removeInstance } from '../instances/instances.js';
 import { inheritSecretState } from '../model/pinned-versions.js';
 import { findReleaseOf, isBeingReleased } from '../model/releases.js';
 import type { AppEntry } from '../state/app-entry.js';
@@ -73,8 +76,9 @@ export function forgetFailures(appEntry: AppEntry): void {
   appEntry.killedForFailure = [];
 }
 
-/** Starts a blocked rollout when its deployment step begins. */
+/** Starts a blocked rollout when its deployment step begins. It replaces the instances that have failed for good, or it could never finish. */
 export function beginRollout(context: ServicesContext, appEntry: AppEntry, rollout: Rollout): void {
+  for (const instance of failedInstancesOf(appEntry)) removeInstance(context, appEntry, instance, 'Failed');
   forgetFailures(appEntry);
   appEntry.quotaLimit = undefined;
   const state = rollout.pausedFrom === undefined ? 'rolling' : 'paused';
@@ -139,7 +143,9 @@ function isComplete({ app, instanceIndex, slots }: AppEntry, { to }: Rollout): b
 function rollBackIfUnstable(context: ServicesContext, appEntry: AppEntry): void {
   const { app, currentStreak, older } = appEntry;
   const { id: appId, instances } = app.spec;
-  if (app.isUnproven !== true || app.isDeleting || (currentStreak?.count ?? 0) < LOOP_FAILURES) return;
+  if (app.isUnproven !== true || app.isDeleting) return;
+  const final = findFinalFailure(appEntry);
+  if (final === undefined && (currentStreak?.count ?? 0) < LOOP_FAILURES) return;
   if (effectiveRolloutPolicy(app.spec).onFailure !== 'rollback' || findReleaseOf(context.state, app)) return;
   // The app's deployment has usually finished. The rollback then belongs to none, and does not lock the app.
   const rollout: Rollout = {
@@ -151,9 +157,22 @@ function rollBackIfUnstable(context: ServicesContext, appEntry: AppEntry): void 
     state: 'rolling',
     progressAt: context.now.unixMs,
   };
-  const reason = `${currentStreak?.count} tasks failed within the stability period`;
-  if (beginRollback(context, appEntry, rollout, taskFailureOf(appEntry, reason)))
-    context.outbox.log('warn', 'rolling back a version that is not stable', { app: appId, reason });
+  const failure = final ?? taskFailureOf(appEntry, `${currentStreak?.count} tasks failed within the stability period`);
+  if (beginRollback(context, appEntry, rollout, failure))
+    context.outbox.log('warn', 'rolling back a version that is not stable', { app: appId, reason: failure.reason });
+}
+
+/** Returns the instances of the current configuration that have failed for good. */
+function failedInstancesOf({ app, instanceIndex }: AppEntry): readonly Instance[] {
+  if (app.spec.restart !== 'never') return [];
+  return [...instanceIndex.of(app.lastConfigChangeAt).unready.values()].filter(({ finished }) => finished);
+}
+
+/** One such failure fails a rollout, because no second one is going to follow. */
+function findFinalFailure(appEntry: AppEntry): RolloutFailure | undefined {
+  const failures = failedInstancesOf(appEntry)[0]?.failures;
+  const reason = 'a task failed, and the restart policy is "never"';
+  return failures && { code: failures.code, reason, message: failures.message, taskId: failures.taskId };
 }
 
 function taskFailureOf({ currentStreak }: AppEntry, reason: string): RolloutFailure {
@@ -176,6 +195,11 @@ function watchDeadline(context: ServicesContext, appEntry: AppEntry): void {
   if (rollout === undefined || onFailure === 'none' || isBeingReleased(context.state, app)) return;
   if (context.state.secrets.findUnavailable(app.spec) !== undefined) {
     appEntry.progress.update(context.now.monotonicMs, false);
+    return;
+  }
+  const final = findFinalFailure(appEntry);
+  if (final !== undefined) {
+    fail(context, appEntry, rollout, final);
     return;
   }
   const { failures, unhealthy, hasRun } = appEntry.launchBackoff.attemptsOf(rollout.to);
@@ -203,13 +227,17 @@ function watchDeadline(context: ServicesContext, appEntry: AppEntry): void {
 }
 
 /**
- * Returns the rollout deadline, in seconds, for an app with a check that never kills tasks, or undefined for other
+ * Returns the rollout deadline, in seconds, for an app with a check that never kills new tasks, or undefined for other
  * apps. Such a check produces no task failures, so only a timeout can fail the rollout.
  */
-function checkDeadlineOf({ healthChecks, readinessChecks, rollout }: AppSpec): number | undefined {
-  if (readinessChecks.length === 0 && healthChecks.every(({ maxConsecutiveFailures }) => maxConsecutiveFailures > 0))
-    return undefined;
-  const graceSeconds = Math.max(0, ...healthChecks.map(({ gracePeriodSeconds }) => gracePeriodSeconds));
+function checkDeadlineOf({ container, healthChecks, readinessChecks, rollout }: AppSpec): number | undefined {
+  const graces = healthChecks.map(({ gracePeriodSeconds }) => gracePeriodSeconds);
+  const kills = healthChecks.every(({ maxConsecutiveFailures }) => maxConsecutiveFailures > 0);
+  const isUnlimited =
+    graces.some(isUnlimitedGrace) ||
+    container?.docker?.parameters.some((one) => isDeepEqual(one, UNLIMITED_START_PERIOD));
+  if (readinessChecks.length === 0 && kills && !isUnlimited) return undefined;
+  const graceSeconds = Math.max(0, ...graces.filter((seconds) => !isUnlimitedGrace(seconds)));
   return CHECK_DEADLINE_SECONDS + graceSeconds + (rollout?.minHealthySeconds ?? 0);
 }
 

@@ -3,6 +3,7 @@
  * rollback target when it ends. Nothing is stored, so a takeover restarts it.
  */
 
+import { isCompleted } from '../../api/records/instances.js';
 import { effectiveRolloutPolicy } from '../../spec/app-traits.js';
 import { markConfigurationHealthy } from '../apps/history.js';
 import { isBeingReleased } from '../model/releases.js';
@@ -11,6 +12,8 @@ import type { ServicesContext } from '../step/context.js';
 
 /** One instance in this many may fail once without restarting the period. Some task of a large app is always restarting. */
 const INSTANCES_PER_TOLERATED_FAILURE = 10;
+/** The time that ingresses get to load new backends, so that a route works when its deployment reports success. */
+const ROUTE_PROPAGATION_MS = 2_000;
 
 /** Begins, restarts or ends the period. `isAllReady` means that all desired instances run the current configuration. */
 export function advanceStabilityPeriod(context: ServicesContext, appEntry: AppEntry, isAllReady: boolean): void {
@@ -22,7 +25,8 @@ export function advanceStabilityPeriod(context: ServicesContext, appEntry: AppEn
   const needsProof = app.isUnproven === true && !isBeingReleased(context.state, app);
   if (isObserved && isAllReady && needsProof && period?.configId !== app.lastConfigChangeAt)
     period = beginPeriod(context, appEntry);
-  const isOver = period !== undefined && period.endsAtMs - context.now.monotonicMs < 1;
+  const isOver =
+    period !== undefined && (period.endsAtMs - context.now.monotonicMs < 1 || hasCompleted(appEntry, period));
   appEntry.stability = isOver ? undefined : period;
   if (period === undefined || !isOver) return;
   const { rollout } = appEntry;
@@ -34,10 +38,18 @@ export function advanceStabilityPeriod(context: ServicesContext, appEntry: AppEn
   if (context.state.secretUsers.has(app.spec.id)) context.changed.add(app.spec.id);
 }
 
+/** A completed instance cannot crash, so nothing remains to be observed. */
+function hasCompleted({ instanceIndex }: AppEntry, { configId, instances }: StabilityPeriod): boolean {
+  const { ready } = instanceIndex.of(configId);
+  for (const instance of ready.values()) if (!isCompleted(instance)) return false;
+  return ready.size >= instances;
+}
+
 function beginPeriod(context: ServicesContext, { app, instanceIndex }: AppEntry): StabilityPeriod {
   const configId = app.lastConfigChangeAt;
-  // Each instance has already stayed healthy for `minHealthySeconds`.
-  const leftMs = context.stabilityPeriodMs - effectiveRolloutPolicy(app.spec).minHealthySeconds * 1000;
+  // Each instance has already stayed healthy for `minHealthySeconds`, but it got no traffic meanwhile.
+  const minMs = app.spec.routes === undefined ? 0 : Math.min(ROUTE_PROPAGATION_MS, context.stabilityPeriodMs);
+  const leftMs = Math.max(minMs, context.stabilityPeriodMs - effectiveRolloutPolicy(app.spec).minHealthySeconds * 1000);
   if (leftMs > 0) context.after(leftMs, () => context.changed.add(app.spec.id));
   const instances = instanceIndex.of(configId).ready.size;
   return { configId, instances, endsAtMs: context.now.monotonicMs + leftMs, failures: 0 };

@@ -2,15 +2,16 @@
  * Indexes the instances of one app by configuration, then by status. The index is updated incrementally, so the cost of
  * a reconciler decision does not grow with the number of instances.
  */
-import type { Instance } from '../../api/records/instances.js';
+import { type Instance, isCompleted } from '../../api/records/instances.js';
 
 export type InstanceStatus =
   /** No task yet. */
   | 'waiting'
   /** The task is being launched or is starting. */
   | 'starting'
-  /** The task is running but not ready. */
+  /** The task is running but not ready, or has failed for good. */
   | 'unready'
+  /** The task is ready, or has completed. */
   | 'ready'
   /**
    * Loaded after a takeover, with no status update yet. It is assumed to be running, but never justifies killing
@@ -41,6 +42,8 @@ export function instanceStatusOf(instance: Instance): InstanceStatus {
   const isLeaving = instance.leavingAt !== undefined || instance.isEvacuating === true;
   switch (instance.phase) {
     case 'waiting':
+      if (instance.finished === undefined) return 'waiting';
+      return isCompleted(instance) ? 'ready' : 'unready';
     case 'replaced':
     case 'stopping':
       return instance.phase;

@@ -6,6 +6,7 @@
  * Every kill for a failed probe first passes the guard against mass kills (`state/probed-tasks.ts`).
  */
 
+import { isUnlimitedGrace, quietSecondsOf } from '../../../wire/health-grace.js';
 import {
   effectiveHealthChecks,
   type HealthResult,
@@ -79,7 +80,12 @@ export function handleHealthCheckReport(
   const before = instance.health[report.check] ?? NO_RESULT;
   const { monotonicMs } = context.now;
   const ageMs = monotonicMs - (appEntry.runningSinceMs.get(instance.id) ?? monotonicMs);
-  const isEarly = before.firstSuccessAt === undefined && ageMs < definition.gracePeriodSeconds * 1000;
+  const { gracePeriodSeconds, intervalSeconds } = definition;
+  const isEarly =
+    before.firstSuccessAt === undefined && ageMs < quietSecondsOf(gracePeriodSeconds, intervalSeconds) * 1000;
+  // Only readiness is stored, so it stands for the first success after a takeover.
+  const isSpared =
+    isUnlimitedGrace(gracePeriodSeconds) && before.firstSuccessAt === undefined && instance.hasBeenReady !== true;
   // The grace period does not hide the failure of an instance that was healthy before the takeover.
   const outcome = report.probe && outcomeOf(report.probe);
   if (outcome !== undefined && !report.isGood && isEarly && !before.isAlive) {
@@ -107,6 +113,7 @@ export function handleHealthCheckReport(
   if (
     outcome === undefined ||
     report.isGood ||
+    isSpared ||
     !hasReachedMaxFailures(definition, before) ||
     !couldRestart(context, appEntry, next)
   )

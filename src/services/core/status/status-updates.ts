@@ -33,6 +33,7 @@ import { withImageInfoFromStatus } from '../model/image-notices.js';
 import {
   buildTaskStatusDetails,
   classifyTaskStatus,
+  finalOutcomeOf,
   isCausedByTask,
   isFailure,
   type TaskStatusClass,
@@ -367,13 +368,20 @@ function handleTerminal(
     return;
   }
   publishInstanceChange(context, ended, conditionOfEnd(status.state));
-  const code = failureCodeOf(instance, status);
+  const outcome = finalOutcomeOf(spec, status);
+  const taskId = status.task_id.value;
+  if (outcome === 'completed') {
+    requeueInstance(context, appEntry, { ...ended, finished: { outcome, taskId }, failures: undefined }, undefined);
+    return;
+  }
+  const code = outcome === 'failed' ? 'run-failed' : failureCodeOf(instance, status);
   const message = (code === 'unhealthy' ? appEntry.lastFailure?.message : status.message) || status.state;
   const next =
     code === undefined
       ? { ...ended, failures: currentStreakOf(instance, context.now.unixMs) }
-      : withTaskFailure(context, appEntry, ended, { code, taskId: status.task_id.value, message });
-  if (isCausedByTask(status)) requeueWithBackoff(context, appEntry, next, spec);
+      : withTaskFailure(context, appEntry, ended, { code, taskId, message });
+  if (outcome === 'failed') requeueInstance(context, appEntry, { ...next, finished: { outcome, taskId } }, undefined);
+  else if (isCausedByTask(status)) requeueWithBackoff(context, appEntry, next, spec);
   else requeueInstance(context, appEntry, next, undefined);
 }
 

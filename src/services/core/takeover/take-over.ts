@@ -160,6 +160,7 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
     isReplacement,
     isRetired: stored.isRetired,
     isEvacuating: stored.isEvacuating,
+    finished: stored.finished,
     failures: stored.failures,
     lastAddresses: stored.lastAddresses,
     pinnedAgentId: stored.pinnedAgentId,

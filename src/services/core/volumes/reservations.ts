@@ -102,7 +102,13 @@ export function abandonReservation(context: ServicesContext, reservation: Reserv
   putReservation(context, reservation);
   const appEntry = context.state.appEntry(reservation.appId);
   const instance = appEntry?.instances.get(reservation.instanceId);
-  if (appEntry !== undefined && instance !== undefined) stopInstance(context, appEntry, instance, 0);
+  if (appEntry !== undefined && instance !== undefined && needsReservation(instance, reservation))
+    stopInstance(context, appEntry, instance, 0);
+}
+
+/** A finished instance needs only its own volumes. */
+export function needsReservation({ finished }: Instance, reservation: Reservation): boolean {
+  return finished === undefined || holdsData(reservation);
 }
 
 /** Marks a reservation as released. Its volumes are destroyed once no task uses them and their agent is connected. */

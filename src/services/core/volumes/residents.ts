@@ -6,7 +6,7 @@
  * a stopping instance waits for that instance's reservation.
  */
 
-import type { Instance, InstancePlacement } from '../../api/records/instances.js';
+import { type Instance, type InstancePlacement, isQueued } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
@@ -15,7 +15,7 @@ import type { AppEntry } from '../state/app-entry.js';
 import { compareByPreference, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
-import { putReservation } from './reservations.js';
+import { needsReservation, putReservation, releaseReservation } from './reservations.js';
 import { reassignWaitingInstances } from './resize-rollout.js';
 
 /** Brings an app's instances in line with its reservations. Runs before the reconciler. */
@@ -24,14 +24,16 @@ export function syncResidentInstances(context: ServicesContext, appEntry: AppEnt
   // The previous scheduler may have stored only part of a multi-write step.
   for (const reservation of state.reservations.of(appEntry.app.spec.id)) {
     const instance = appEntry.instances.get(reservation.instanceId);
-    if (instance !== undefined && !isReservationRetained(reservation)) stopInstance(context, appEntry, instance, 0);
+    if (instance !== undefined && !needsReservation(instance, reservation)) releaseReservation(context, reservation);
+    else if (instance !== undefined && !isReservationRetained(reservation))
+      stopInstance(context, appEntry, instance, 0);
     if (instance?.phase === 'unreachable') context.volumes.invalidateDemand();
   }
   // Prefer existing volumes to new ones.
   const vacant = retainedReservationsOf(state, appEntry).filter(
     ({ instanceId }) => !appEntry.instances.has(instanceId),
   );
-  const waiting = instancesWithoutReservation(state, appEntry).filter(({ phase }) => phase === 'waiting');
+  const waiting = instancesWithoutReservation(state, appEntry).filter(isQueued);
   for (const instance of waiting.slice(0, vacant.length)) removeInstance(context, appEntry, instance, 'Killed');
   leaveOutdatedReservations(
     context,
@@ -48,7 +50,7 @@ function leaveOutdatedReservations(context: ServicesContext, appEntry: AppEntry,
   );
   for (const reservation of outdated.slice(0, limit)) {
     const instance = appEntry.instances.get(reservation.instanceId);
-    if (instance?.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
+    if (instance !== undefined && isQueued(instance)) removeInstance(context, appEntry, instance, 'Killed');
     putReservation(context, { ...reservation, isSpare: true });
   }
 }

@@ -2,7 +2,7 @@
 
 import type { App } from '../../api/records/apps.js';
 import { formatContainerTaskId, parseTaskId } from '../../api/records/instance-id.js';
-import { findContainerStatus, type Instance, type TaskFailure } from '../../api/records/instances.js';
+import { findContainerStatus, type Instance, isQueued, type TaskFailure } from '../../api/records/instances.js';
 import type { Permissions } from '../../auth/permissions.js';
 import { marathonConditionOf } from '../../core/events/condition.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
@@ -114,8 +114,8 @@ function writeInstanceStatus(instance: Instance, { spec, version }: App) {
 
 function stateOf(instance: Instance, { healthChecks }: AppSpec): { status: InstanceState; message?: string } {
   const { isHealthy, isReady, phase, task } = instance;
-  if (phase === 'waiting' || phase === 'placed') return { status: 'PENDING' };
-  if (phase === 'stopping' || isPodTerminating(instance)) return { status: 'TERMINAL' };
+  if (isQueued(instance) || phase === 'placed') return { status: 'PENDING' };
+  if (phase === 'stopping' || instance.finished || isPodTerminating(instance)) return { status: 'TERMINAL' };
   if (phase === 'unreachable' || phase === 'replaced')
     return { status: 'DEGRADED', message: 'pod instance has become unreachable' };
   // An instance that was ready before a takeover is assumed to be running until a status update arrives.

@@ -60,7 +60,7 @@ export function formatProblemMetrics(
     ),
     gauge(
       'app_instances_ready',
-      'Instances of the app that run and pass their checks.',
+      'Instances of the app that run and pass their checks, or have completed.',
       listedApps.map(({ labels, ready }) => [labels, ready]),
     ),
     formatQueueMetrics({ jobs, maySee }, now),

@@ -122,7 +122,7 @@ const health = fields({
   ),
   grace: key(
     textIn(DURATION, 'duration', 'unlimited'),
-    'The time after the start in which failures before the first success do not count.',
+    'The time after the start in which failures before the first success do not count. With `unlimited`, they never replace the instance.',
     '5m',
   ),
 });
@@ -188,7 +188,7 @@ const serverKeys = {
   ),
   health: key(
     z.union([health, z.literal(false)], { error: 'must be an object such as {http: /health}, or false' }),
-    "A check with one of `http`, `https`, `tcp` and `cmd`. Without it, an app uses its image's check, which `false` disables.",
+    "A check with one of `http`, `https`, `tcp` and `cmd`. Without it, an app uses its image's check, which `false` disables. `{grace: unlimited}` alone applies to that check.",
   ),
   tty: key(flag, 'Gives the program a terminal.', false),
 };

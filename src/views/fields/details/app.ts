@@ -37,7 +37,7 @@ export function appDetails(report: AppReport): Details {
   const { events = [], id, instances = [], ready, secrets, spec, verdict, wanted } = report;
   return {
     name: appDisplayName(id),
-    status: `${appStateLabel(report)}, ${ready} of ${wanted} ready${verdict.state === 'ok' ? '' : ` (${verdict.code})`}`,
+    status: `${appStateLabel(report)}, ${ready} of ${wanted}${verdict.code === 'completed' ? '' : ' ready'}${verdict.state === 'ok' ? '' : ` (${verdict.code})`}`,
     severity: severityOfApp(report),
     fields: detailFields([...statusFields(report), ...definitionFields(report)]),
     sections: [

@@ -134,7 +134,9 @@ function isServing({ isReady, phase }: Instance): boolean {
 }
 
 function instanceStatus(instance: Instance): Pick<InstanceRow, 'severity' | 'state' | 'note'> {
-  const { isHealthy, notBefore, phase, task } = instance;
+  const { failures, finished, isHealthy, notBefore, phase, task } = instance;
+  if (finished?.outcome === 'completed') return { severity: 'normal', state: 'Completed', note: '' };
+  if (finished !== undefined) return { severity: 'bad', state: 'Failed', note: failures?.message ?? '' };
   const message = task?.message ?? '';
   switch (phase) {
     case 'waiting':

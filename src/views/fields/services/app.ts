@@ -21,7 +21,8 @@ export function severityOfApp({ problem, state, verdict }: Pick<AppReport, 'prob
 }
 
 /** Returns the state that all views show. An app that the problem list calls down is `down`, whatever else it is doing. */
-export function appStateLabel({ problem, ready, state }: AppReport): string {
+export function appStateLabel({ problem, ready, state, verdict }: AppReport): string {
+  if (state === 'running' && verdict.code === 'completed') return verdict.code;
   // A scheduler of 0.1.0 reports no problems.
   return problem?.code === 'down' || (state === 'degraded' && ready === 0) ? 'down' : state;
 }

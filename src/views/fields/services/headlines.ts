@@ -41,7 +41,7 @@ export function readyAppsText({ complete, total }: AppCounts): string {
 
 /** Returns the state and the verdict, such as `failing (crash-loop)`. The state alone says `deploying` for a new app that keeps crashing. */
 export function appStatusLabel({ state, verdict }: Pick<AppRow, 'state' | 'verdict'>): string {
-  return verdict === 'ready' || verdict === 'stopped' || verdict === 'stopping' ? state : `${state} (${verdict})`;
+  return [state, 'ready', 'stopped', 'stopping'].includes(verdict) ? state : `${state} (${verdict})`;
 }
 
 export function appHeadline(row: AppRow): Headline {
@@ -49,8 +49,8 @@ export function appHeadline(row: AppRow): Headline {
   return { title: `${key} is ${appStatusLabel(row)}`, severity, lead: `${readyInstancesText(row)}. ${note}` };
 }
 
-export function readyInstancesText({ ready, wanted }: AppRow): string {
-  return `${formatCount(ready)} of ${formatCountWithNoun(wanted, 'instance')} ready`;
+export function readyInstancesText({ ready, verdict, wanted }: AppRow): string {
+  return `${formatCount(ready)} of ${formatCountWithNoun(wanted, 'instance')} ${verdict === 'completed' ? verdict : 'ready'}`;
 }
 
 /** Shortens an instance ID such as `shop_web.instance-7f3a...` to `7f3a2c91`. */

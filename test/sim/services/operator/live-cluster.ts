@@ -246,6 +246,10 @@ export class LiveCluster {
 
   /* -------------------------------------------------------------- tasks */
 
+  finish(task: Task): void {
+    this.#update(task, 'TASK_FINISHED');
+  }
+
   crash(task: Task): void {
     this.#update(task, 'TASK_FAILED', { message: 'Command exited with status 1' });
   }

@@ -30,6 +30,6 @@ export function evaluateFailedHealthCheck(
   const isStarting = !checks.hasBeenHealthy && thresholds.graceMs > 0 && elapsedMs <= thresholds.graceMs;
   if (isStarting) return { checks, kill: false };
   const failures = checks.failures + 1;
-  const kill = failures >= thresholds.consecutiveFailures;
+  const kill = failures >= thresholds.consecutiveFailures && (checks.hasBeenHealthy || !thresholds.awaitsFirstSuccess);
   return { checks: { ...checks, failures, killed: kill }, healthy: false, kill };
 }

@@ -112,13 +112,18 @@ function evaluateHealth(context: TaskContext, task: TaskRun, result: TaskCheckRe
     ? evaluatePassedHealthCheck(checks, task.statuses.at(-1)?.healthy)
     : evaluateFailedHealthCheck(checks, thresholds, context.now.monotonicMs - task.checkedSinceMs);
   task.checks = decision.checks;
+  const isSpared = thresholds.awaitsFirstSuccess && !checks.hasBeenHealthy;
   if (decision.healthy !== undefined)
     sendCheckUpdate(context, task, {
       reason: 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED',
       healthy: decision.healthy,
       message: decision.healthy
         ? undefined
-        : failureText(decision.checks.failures, thresholds.consecutiveFailures, result),
+        : failureText(
+            decision.checks.failures,
+            isSpared ? UNREACHABLE_THRESHOLD : thresholds.consecutiveFailures,
+            result,
+          ),
     });
   return kill;
 }

@@ -1,5 +1,6 @@
 /** Timing and failure thresholds of task checks, with the Mesos defaults. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { isUnlimitedGrace, quietSecondsOf } from '../../../../wire/health-grace.js';
 import { MAX_CHECK_TIMEOUT_MS, MIN_CHECK_INTERVAL_MS } from '../limits.js';
 import type { CheckKind } from '../protocol.js';
 
@@ -15,6 +16,8 @@ export interface HealthThresholds {
   /** Period after the task starts in which failures are ignored, until the first success. */
   readonly graceMs: number;
   readonly consecutiveFailures: number;
+  /** True if later failures are reported, but kill only a task that has been healthy. */
+  readonly awaitsFirstSuccess: boolean;
 }
 
 /** Returns the check's timing, or undefined if the task has no check of this kind. */
@@ -34,8 +37,10 @@ export function resolveCheckTiming(
 }
 
 export function resolveHealthThresholds(check: mesos.HealthCheck): HealthThresholds {
+  const { grace_period_seconds: grace = 10, interval_seconds: interval = 10 } = check;
   return {
-    graceMs: 1000 * (check.grace_period_seconds ?? 10),
+    graceMs: 1000 * quietSecondsOf(grace, interval),
+    awaitsFirstSuccess: isUnlimitedGrace(grace),
     consecutiveFailures: check.consecutive_failures ?? 3,
   };
 }

@@ -7,6 +7,7 @@ import { FileInliner } from '../../../../../src/cli/config-files/inline-files.js
 import { checkDocuments } from '../../../../../src/services/api/documents.js';
 import type { AppSpec } from '../../../../../src/services/spec/app-spec.js';
 import { readAppOrPod } from '../../../../../src/services/spec/apps/read-pod.js';
+import { serializeApp } from '../../../../../src/services/spec/apps/write-app.js';
 import { readJob } from '../../../../../src/services/spec/jobs/read-job.js';
 import { toNativeDocument } from '../../../../../src/services/spec/native/print-document.js';
 import { measureJson } from '../../../../../src/services/spec/rules/definition-size.js';
@@ -17,6 +18,14 @@ const app = (keys: string) => parse(`{kind: app, name: a, ${keys}}`);
 const pod = (keys: string) => parse(`{kind: pod, name: p, ${keys}}`);
 const job = (keys: string) => parse(`{kind: job, name: j, ${keys}}`);
 const storedApp = (json: object) => valid(readAppOrPod({ id: 'a', ...json }, { isPartial: false }));
+
+it('keeps the restart policy in a request of Marathon, whose responses omit it', () => {
+  const existing = read(app('cmd: x, restart: never')) as AppSpec;
+  const json = serializeApp(existing);
+  expect(json).not.toHaveProperty('restart');
+  expect(readAppOrPod(json, { existing, isPartial: false })).toMatchObject({ restart: 'never' });
+  expect(read(app('cmd: x, restart: always'), { existing })).not.toHaveProperty('restart');
+});
 
 describe('errors', () => {
   it.each([
@@ -44,6 +53,8 @@ describe('errors', () => {
     [app('volumes: {d: 1G}'), ': there is nothing to run'],
     [app('cmd: x, where: {a: {}}'), 'where.a: needs "not" or "matches"'],
     [app('cmd: x, where: {a: b, c: {matches: "("}}'), 'where.c: "(" is not a supported regular expression'],
+    [app('cmd: x, health: {grace: unlimited}'), 'health: a health check needs exactly one of'],
+    [app('cmd: x, restart: unless-stopped'), 'restart: must be'],
     [app('image: x, health: {http: /}'), 'health: the check needs a port'],
     [app('image: x, ports: ["8080:80"]'), 'ports.0: must be a port number'],
     [app('image: x, network: host, ports: {h: {container: 80, host: 81}}'), 'ports.h: the host network cannot map'],
@@ -201,6 +212,12 @@ it.each([
   app(
     'image: x, instances: 2, mem: 1G, ports: {a: 80, b: {container: 53, host: 53, protocol: udp}}, health: {tcp: true, port: b}',
   ),
+  app('image: x, instances: 1, health: {grace: unlimited}, restart: on-failure'),
+  app(
+    'image: x, instances: 1, health: {grace: unlimited}, marathon: {container: {docker: {parameters: [{key: health-retries, value: "2"}]}}}',
+  ),
+  app('image: x, instances: 1, health: {cmd: y, grace: unlimited}'),
+  pod('instances: 1, containers: {a: {cmd: x, health: {cmd: y, grace: unlimited}}}, restart: never'),
   app('image: x, instances: 1, ports: [80], health: false, rollout: {min_ready: 50%, drain: 5s}'),
   app('image: x, instances: 1, ports: {a: 80, b: {container: 81, host: 0}}, network: overlay'),
   app(
