@@ -14,6 +14,7 @@ import type * as secrets from '../wire/gen/mesoctl-secrets.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type { MessageType } from '../wire/schema.js';
 import type { Access } from './access.js';
+import { isSafeToRetry, LOOKUPS, MEMBERSHIP_CHANGES } from './call-kinds.js';
 import { type HttpResponse, readBody } from './http-request.js';
 import { LeaderRoute, type LeaderRouteOptions, type RoutedRequest } from './leader-route.js';
 import { fetchMasterVersion, listMemberVersions, type MemberVersion } from './member-versions.js';
@@ -88,36 +89,6 @@ const WATCH_HEARTBEATS: HeartbeatOptions = { initialMs: 1_000, maxMissed: 2.5 };
 const WATCH_RESPONSE_TIMEOUT_MS = 5_000;
 /** Short timeout for in-memory lookups, so that a hung master does not block the user and another master is tried. */
 const LOOKUP_TIMEOUT_MS = 5_000;
-const LOOKUPS: ReadonlySet<string> = new Set([
-  'FIND',
-  'LIST',
-  'WHY',
-  'GET_INFO',
-  'GET_RELEASES',
-  'MEMBERS',
-  'CHECK',
-  'FRAMEWORK_CALLS',
-  'GET_TICKET',
-  'WHOAMI',
-  'LIST_NODES',
-  'LIST_TOKENS',
-  'LIST_USERS',
-  'STORE_READ',
-  'LEASE_GET',
-  'LIST_SECRETS',
-  'READ_SECRET',
-  'LIST_CLAIMS',
-]);
-/** Idempotent calls, which are safe to retry. */
-const REPEATABLE: ReadonlySet<string> = new Set([
-  'LEASE_TAKE',
-  'LEASE_RELEASE',
-  'CLAIM',
-  'RELEASE_CLAIM',
-  'RESOLVE_IMAGE',
-]);
-/** Raft membership changes. Their 503 responses carry the leader's reason and are not retried. */
-const MEMBERSHIP_CHANGES: ReadonlySet<string> = new Set(['ADD_MEMBER', 'REMOVE_MEMBER', 'TRANSFER_LEADERSHIP']);
 /** Maximum response size. The state of a cluster with 100,000 tasks is about 100 MB as JSON. */
 const MAX_RESPONSE_BYTES = 1024 ** 3;
 
@@ -556,8 +527,7 @@ export class OperatorClient {
     { what, signal, timeoutMs = this.#timeoutMs, route = this.#route }: ExchangeOptions,
   ): Promise<Response> {
     const isLookup = LOOKUPS.has(what);
-    const isRepeatable =
-      isLookup || REPEATABLE.has(what) || what.startsWith('GET_') || what.endsWith('_FILE') || what.endsWith('_FILES');
+    const isRepeatable = isSafeToRetry(what);
     const response = await route.send({
       what,
       path,

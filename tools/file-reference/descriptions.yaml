@@ -44,6 +44,9 @@ files.mode: Octal permission bits with a leading zero. The default is `0400` for
 priority: From 1 to 100. Within a role, waiting work with a higher priority starts first. The default is 50. A change restarts nothing, and running tasks keep their old priority for preemption.
 restart: With `on-failure` or `never`, an instance [can finish](docs/apps.md#instances-that-finish). The default is `always`.
 instances: The number of instances, or `all` for [one on each agent](docs/apps.md#one-instance-on-each-agent). If you omit it, an existing app keeps its count.
+sharedVolumes: The stored form of a service's mounts of its project's volumes. Change them in the project's file.
+sharedVolumes.volume: The volume, as `PROJECT:NAME`.
+sharedVolumes.mode: Read-only or read-write.
 allAgents: "The stored form of `instances: all`, which `app show --json` prints."
 cpus: The number of CPUs, which can be fractional.
 mem: Memory, in MB or with a unit, such as `256M`.

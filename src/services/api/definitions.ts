@@ -58,7 +58,6 @@ export {
   isGitPlaceholder,
   LOCAL_VOLUME_PREFIX,
   projectNameOf,
-  serviceIdOf,
 } from '../spec/project-spec.js';
 export { maxLatenessMs } from '../spec/schedule/job-due-time.js';
 export { hasFiles, MAX_FILE_CONTENT_BYTES, MAX_FILES, mapFiles, withoutContent } from '../spec/secrets/file-map.js';

@@ -15,10 +15,8 @@ export type {
   VolumeKeys,
 } from '../spec/native/document-schema.js';
 export { IMAGE_PORTS_LABEL } from '../spec/native/image-ports.js';
-export { isProjectDocument } from '../spec/native/parse-document.js';
 export { defaultNetworkOf } from '../spec/native/ports.js';
 export { toNativeDocument } from '../spec/native/print-document.js';
-export { toProjectDocument } from '../spec/native/print-project.js';
 export { readNativeDocument } from '../spec/native/read-document.js';
 export { valueAt } from '../spec/native/request-draft.js';
 export { DURATION, SIZE } from '../spec/native/units.js';

@@ -8,7 +8,7 @@ import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobChange, JobChangeResult } from '../core/protocol/job-protocol.js';
 import { isDeepEqual } from '../spec/configuration.js';
-import { selectPins } from '../spec/images/image-digests.js';
+import { selectPins } from '../spec/image-digests.js';
 import type { JobSpec, RunSettings, RunSpec, Schedule } from '../spec/job-spec.js';
 import { cycleMessage, hasChildrenMessage, parentsFirst, unknownParentMessage } from '../spec/jobs/dependency-graph.js';
 import { validateBatchSettings, validateJobDependencies } from '../spec/rules/batch-rules.js';

@@ -5,7 +5,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { InstancePlacement } from '../api/records/instances.js';
 import type { OfferRejectionCount, OfferRejectionReason } from '../api/records/queues.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import type { ImageDigests } from '../spec/images/image-digests.js';
+import type { ImageDigests } from '../spec/image-digests.js';
 import type { ReservingFramework } from './reserved-resources.js';
 import type { SchedulerAgent } from './scheduler-agent.js';
 import type { ConstraintValues } from './spread.js';

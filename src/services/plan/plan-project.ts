@@ -4,7 +4,7 @@ import type { ProjectChangeResponse } from '../api/changes.js';
 import { invalidFieldsError } from '../api/invalid-fields.js';
 import type { Release } from '../api/records/projects.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { digestOf, type ImageDigests } from '../spec/images/image-digests.js';
+import { digestOf, type ImageDigests } from '../spec/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import type { NativeDocument, ProjectDocument, ServiceDocument } from '../spec/native/document-schema.js';
 import { recordedImagePortsOf, takesImagePorts, withImagePorts } from '../spec/native/image-ports.js';

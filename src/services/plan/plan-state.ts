@@ -4,7 +4,7 @@ import type { Job } from '../api/records/jobs.js';
 import type { AppReport } from '../api/reports.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { ReadAppOptions } from '../spec/apps/read-app.js';
-import type { ImageDigests } from '../spec/images/image-digests.js';
+import type { ImageDigests } from '../spec/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import type { Definition } from './read-documents.js';
 

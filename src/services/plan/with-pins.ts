@@ -1,7 +1,7 @@
 /** Adds the digests of its images to the plan of an app or job. Pure. */
 import { describeChange } from '../api/messages/describe-change.js';
 import { describeDigestChanges } from '../api/messages/image-messages.js';
-import type { ImageDigests } from '../spec/images/image-digests.js';
+import type { ImageDigests } from '../spec/image-digests.js';
 import type { PlannedObject } from './plan-state.js';
 
 /** A different digest is a change, even if the definition is the same. */

@@ -6,8 +6,8 @@ import type { OperatorClient } from '../../client/operator-client.js';
 import type { ResolvedImage, ResolveImage } from '../../wire/gen/mesoctl-images.js';
 import type { ServicesEffect } from '../core/protocol/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import { type ImageUse, imagesOf, pinnedName } from '../spec/image-digests.js';
 import { mayUseDockerEngine } from '../spec/images/docker-requirements.js';
-import { type ImageUse, imagesOf, pinnedName } from '../spec/images/image-digests.js';
 import type { RunSpec } from '../spec/job-spec.js';
 import { buildSecretReference } from '../spec/secrets/secret-volumes.js';
 

@@ -4,7 +4,7 @@
  * rollout. An instance's checks therefore never change, and their results can be stored by index.
  */
 import type { AppSpec } from './app-spec.js';
-import type { ImageDigests } from './images/image-digests.js';
+import type { ImageDigests } from './image-digests.js';
 
 const IN_PLACE: ReadonlySet<string> = new Set<keyof AppSpec>([
   'instances',

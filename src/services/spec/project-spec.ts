@@ -1,7 +1,7 @@
 /** The canonical project definition, with all defaults filled in. Durations are in seconds and sizes in MB. */
 import type { AppSpec } from './app-spec.js';
 import type { PersistentVolume } from './common-spec.js';
-import type { ImageDigests } from './images/image-digests.js';
+import type { ImageDigests } from './image-digests.js';
 import type { JobSpec } from './job-spec.js';
 
 export const MAX_SERVICES = 100;

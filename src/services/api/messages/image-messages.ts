@@ -1,7 +1,7 @@
 /** Messages about the digests to which images are pinned. Pure. */
 import { replaceControlChars } from '../../../base/text/sanitize.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { digestOf, type ImageDigests, imagesOf } from '../../spec/images/image-digests.js';
+import { digestOf, type ImageDigests, imagesOf } from '../../spec/image-digests.js';
 
 interface PinnedImages {
   readonly spec: Pick<AppSpec, 'container' | 'pod'>;

@@ -1,7 +1,7 @@
 /** The versions, rollouts and events of apps, as the scheduler stores and reports them. Times named `...At` are Unix milliseconds. */
 
 import type { AppSpec } from '../../spec/app-spec.js';
-import type { ImageDigests } from '../../spec/images/image-digests.js';
+import type { ImageDigests } from '../../spec/image-digests.js';
 import type { SecretVersions } from '../../spec/secrets/secret-references.js';
 
 /**

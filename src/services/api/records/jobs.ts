@@ -2,7 +2,7 @@
 
 import type { FailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { ImageDigests } from '../../spec/images/image-digests.js';
+import type { ImageDigests } from '../../spec/image-digests.js';
 import type { JobSpec, RunCondition, RunSettings } from '../../spec/job-spec.js';
 import type { EndedTask, InstancePlacement } from './instances.js';
 

@@ -3,7 +3,7 @@
 import type { App } from '../../api/records/apps.js';
 import { isReleaseActive, type Project, type Release, type ReleasePlan } from '../../api/records/projects.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import { digestOf, imagesOf } from '../../spec/images/image-digests.js';
+import { digestOf, imagesOf } from '../../spec/image-digests.js';
 import { assignServicePorts } from '../../spec/network/service-ports.js';
 import {
   type NeedCondition,

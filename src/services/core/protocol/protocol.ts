@@ -14,7 +14,7 @@ import type { Reservation } from '../../api/records/reservations.js';
 import type { EvacuationAction } from '../../api/reports.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../../spec/app-spec.js';
-import type { ImageDigests } from '../../spec/images/image-digests.js';
+import type { ImageDigests } from '../../spec/image-digests.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import type { FieldPath, SpecErrors } from '../../spec/spec-errors.js';
 import type { AgentUpdate, ArchiveEntry, Deployment, Group } from '../model/records.js';

@@ -5,7 +5,7 @@ import type { App, ChangeAuthorAndMessage, Rollout } from '../../api/records/app
 import type { AppSpec } from '../../spec/app-spec.js';
 import { volumeKindOf } from '../../spec/app-traits.js';
 import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
-import { type ImageDigests, selectPins } from '../../spec/images/image-digests.js';
+import { type ImageDigests, selectPins } from '../../spec/image-digests.js';
 import { instanceCountOf } from '../../spec/rules/instance-count.js';
 import { archiveApp } from '../apps/archive.js';
 import { setCurrentAppVersion, storeApp } from '../apps/history.js';

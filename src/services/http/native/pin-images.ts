@@ -7,7 +7,7 @@ import type { ServicesView } from '../../core/model/view.js';
 import { agentMeetsConstraint, isAgentOnlyConstraint } from '../../placement/fixed-constraints.js';
 import { buildImageCall, mayFetchLogin } from '../../shell/image-calls.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { digestOf, type ImageDigests, type ImageUse, imagesOf, pinnedName } from '../../spec/images/image-digests.js';
+import { digestOf, type ImageDigests, type ImageUse, imagesOf, pinnedName } from '../../spec/image-digests.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import type { FieldPath } from '../../spec/spec-errors.js';
 import type { SpecWarning } from '../../spec/warnings.js';

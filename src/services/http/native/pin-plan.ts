@@ -4,7 +4,7 @@ import { findLastHealthyVersion } from '../../api/records/app-versions.js';
 import type { PlannedObject } from '../../plan/plan-state.js';
 import type { Plan } from '../../plan/planner.js';
 import { withPins } from '../../plan/with-pins.js';
-import { selectPins } from '../../spec/images/image-digests.js';
+import { selectPins } from '../../spec/image-digests.js';
 import type { ApiRequest } from '../api-request.js';
 import { type PinOptions, pinImages, type WorkloadToPin } from './pin-images.js';
 

@@ -6,8 +6,8 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import { parseTaskId, uuidOf } from '../../api/records/instance-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasDockerSemantics } from '../../spec/app-traits.js';
+import { type ImageDigests, pinnedName } from '../../spec/image-digests.js';
 import { type AgentDockerSupport, mayUseDockerEngine } from '../../spec/images/docker-requirements.js';
-import { type ImageDigests, pinnedName } from '../../spec/images/image-digests.js';
 import { INSTANCE_PLACEHOLDER, SHORT_ID_LENGTH } from '../../spec/images/image-options.js';
 import { ROOT_USER } from '../../spec/images/image-semantics.js';
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { checkDocuments, toProjectDocument } from '../../../../src/services/api/documents.js';
+import { checkDocuments } from '../../../../src/services/api/documents.js';
 import { persistentVolumesOf } from '../../../../src/services/spec/app-traits.js';
+import { toProjectDocument } from '../../../../src/services/spec/native/print-project.js';
 import { secretReferencesOf } from '../../../../src/services/spec/secrets/secret-references.js';
 import { planOf } from '../../apps/plan-fixture.js';
 import { appOf, changesOf, digest, ProjectCluster } from './project-cluster.js';

@@ -13,7 +13,7 @@ import {
 } from '../../../../src/services/plan/plan-project.js';
 import type { ExistingVolume } from '../../../../src/services/plan/project-volumes.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { imagesOf } from '../../../../src/services/spec/images/image-digests.js';
+import { imagesOf } from '../../../../src/services/spec/image-digests.js';
 import type { JobSpec } from '../../../../src/services/spec/job-spec.js';
 import {
   DEFAULT_RELEASE_SETTINGS,

@@ -1,6 +1,6 @@
 /** The images of apps, pods and jobs, and the digests to which their tags are pinned. Pure. */
-import type { AppSpec } from '../app-spec.js';
-import type { RunSpec } from '../job-spec.js';
+import type { AppSpec } from './app-spec.js';
+import type { RunSpec } from './job-spec.js';
 
 /** `sha256:...` digests by image reference, as the definition writes it. An image without an entry is not pinned. */
 export type ImageDigests = Readonly<Record<string, string>>;
