@@ -46,12 +46,12 @@ export class MultihostCluster {
   readonly #tokens = new Map<User, string>();
 
   /** Call `stop` even if this rejects. */
-  async start(): Promise<void> {
+  async start(agentArgs: readonly string[] = []): Promise<void> {
     // Tasks run as nobody, and their sandboxes are below this directory.
     chmodSync(this.site.scratchDir, 0o755);
     this.#startResolvers();
     await this.#startMasters();
-    await this.#startAgents();
+    await this.#startAgents(agentArgs);
     for (const user of Object.keys(ACCOUNTS) as User[]) await this.#createUser(user);
     await this.until('all agents are active', async () => (await this.activeAgents()) === AGENTS.length);
     await this.scheduler();
@@ -185,13 +185,13 @@ export class MultihostCluster {
     await Promise.all(MASTERS.map(start));
   }
 
-  async #startAgents(): Promise<void> {
+  async #startAgents(agentArgs: readonly string[]): Promise<void> {
     const { stderr } = await this.until('a leader issues a join token', () =>
       this.#asRoot('token', 'create', '--join', 'agent'),
     );
     const [, master = '', token = ''] = /^mesoctl agent join (\S+) --token (\S+)$/m.exec(stderr) ?? [];
     this.joinedAt = this.#hostAt(master);
-    const args = ['--token', token, '--docker-registry', this.#writeImage()];
+    const args = ['--token', token, '--docker-registry', this.#writeImage(), ...agentArgs];
     await Promise.all(
       AGENTS.map((name) =>
         this.site.startAgent(

@@ -114,7 +114,7 @@ export class NamespacedCluster {
       port: 5051,
       launcher: this.network.launcherOf(name),
       nodeArgs: this.#nodeArgs,
-      resources: 'cpus:2;mem:1024;disk:1024',
+      ...(!args.includes('--resources') && { resources: 'cpus:2;mem:1024;disk:1024' }),
       args,
     });
     this.agents.set(name, daemon);
