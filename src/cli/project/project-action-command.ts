@@ -16,7 +16,9 @@ export abstract class ProjectActionCommand extends BaseCommand {
   protected abstract readonly action: 'promote' | 'abort' | 'restart' | 'stop' | 'start';
 
   async run(): Promise<void> {
-    const { args, flags } = await this.parse(this.ctor as typeof ProjectActionCommand);
+    // oclif ignores the arguments that a command inherits.
+    const { baseFlags, flags: own } = this.ctor as typeof ProjectActionCommand;
+    const { args, flags } = await this.parse({ args: projectArgs, baseFlags, flags: own });
     const { actOnProject } = await import('./change-project.js');
     const force = 'force' in flags && flags.force === true ? { force: true } : {};
     process.exitCode = await actOnProject(
