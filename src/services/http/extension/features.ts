@@ -1,6 +1,7 @@
 /** Reports which features of definitions (`spec/rules/definition-features.ts`) and which new volume states are in use, for `upgrade check`. */
 
 import { isRunBlocked } from '../../api/records/jobs.js';
+import { outlivesApp } from '../../api/records/reservations.js';
 import type { UsedFeaturesReport } from '../../api/reports.js';
 import type { Workload } from '../../auth/permissions.js';
 import type { ServicesView } from '../../core/model/view.js';
@@ -38,6 +39,9 @@ export async function listUsedFeatures({ permissions, services: { jobs, view } }
       add(run.jobId, run.spec.run, newFeaturesOfRun(run.spec, isRunBlocked(run)));
   });
   for (const [name, [{ plan }]] of view.projects) add(name, { role: plan.spec.role }, [PROJECTS_FEATURE]);
+  // An earlier scheduler destroys a volume that no app has, such as that of a deleted project.
+  for (const one of view.allReservations())
+    if (outlivesApp(one) && !needsUnreserve(one)) add(one.appId, { role: one.role }, [PROJECTS_FEATURE]);
   return jsonReply({
     features: [...features],
     examples: [...examples],

@@ -257,6 +257,19 @@ describe('the feature gate', () => {
     expect(used.json.features).toContain('project releases');
   });
 
+  it.each([
+    ['', true],
+    ['?volumes=true', false],
+  ])('reports a deleted project only while it has volumes, after DELETE%s', async (query, isReported) => {
+    const { ask, converge, port } = await startWith([
+      { ...WITH_VOLUME, volumes: { data: { size: '64M', per_instance: true } } },
+    ]);
+    await ask('DELETE', `projects/shop${query}`);
+    converge();
+    const used = await port.ask('GET', '/mesoctl/v1/features/used', undefined, { authorization: 'ops' });
+    expect(used.json.features.includes('project releases')).toBe(isReported);
+  });
+
   it('checks every app of a request, although the first needs only an older level', async () => {
     const { apply, masters } = await startWith([shop()]);
     masters.push({ name: 'm2', features: 5 });
