@@ -4,9 +4,8 @@ import { isJsonObject } from '../../base/json-object.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { parseSize } from '../../base/text/size.js';
-import { mapSchema, parseWithSchema, strictSchemaFactory } from '../../services/api/definition-formats.js';
+import { mapSchema, strictSchemaFactory } from '../../services/api/definition-formats.js';
 import { parseTmpfs } from '../../wire/container-settings.js';
-import type { Diagnostics } from './diagnostics.js';
 import { type CommandWords, splitCommand } from './variables.js';
 
 export const EXTENSION_KEY = 'x-mesoctl';
@@ -22,17 +21,6 @@ const isScalar = (value: unknown) => ['string', 'number', 'boolean'].includes(ty
 const text = z.preprocess((value) => (isScalar(value) ? String(value) : value), z.string());
 const texts = z.array(text);
 const ignored = z.unknown().optional();
-
-/** Returns the parsed value, or reports its errors. */
-export function readValue<T>(schema: z.ZodType<T>, value: unknown, report: Diagnostics): T | undefined {
-  const read = parseWithSchema(
-    schema.transform((data) => ({ data })),
-    value,
-  );
-  if ('data' in read) return read.data;
-  for (const { at, why } of read) report.at(...at).fail(why);
-  return undefined;
-}
 
 function unwrap<T>(result: T | Rejection, context: z.RefinementCtx): T {
   if (!isRejection(result)) return result;
@@ -89,7 +77,10 @@ function parsePortRange(written: string): readonly number[] | Rejection {
   if (!/^\d+(-\d+)?$/.test(written) || first < 1 || last < first || last > 65_535)
     return reject('invalid', 'invalid port: write numbers from 1 to 65535, as in "80" or "8080:80"');
   if (last - first >= MAX_PORT_RANGE)
-    return reject('invalid', `a range can have at most ${MAX_PORT_RANGE} ports: narrow it, or use network_mode: host`);
+    return reject(
+      'invalid',
+      `a range can have at most ${MAX_PORT_RANGE} ports: narrow it, or replace it with network_mode: host`,
+    );
   return Array.from({ length: last - first + 1 }, (_, i) => first + i);
 }
 
@@ -288,7 +279,7 @@ export const REFUSED_KEYS = byKey({
     "it would give the service control of the agent's machine. Remove it, and list the capabilities that the service needs in cap_add",
   'devices device_cgroup_rules':
     "the scheduler does not know which agent has a device, and a raw device can expose the agent's data. Remove it, or run this service as an app of type DOCKER",
-  runtime: 'remove it, or run this service as an app of type DOCKER',
-  gpus: 'write x-mesoctl: {gpus: 1}',
-  volumes_from: 'mount the same named volumes in both services',
+  'runtime pid': 'remove it, or run this service as an app of type DOCKER',
+  gpus: 'replace it with x-mesoctl: {gpus: 1}',
+  volumes_from: 'remove it, and mount the same named volumes in both services',
 });

@@ -20,7 +20,7 @@ export function convertResources({ report, service: { keys } }: ServiceContext):
     reservations,
   })) {
     const own = report.at('deploy', 'resources', name);
-    if (devices !== undefined) own.at('devices').fail('not supported: for GPUs, write x-mesoctl: {gpus: 1}');
+    if (devices !== undefined) own.at('devices').fail('not supported: for GPUs, replace it with x-mesoctl: {gpus: 1}');
     if (pids !== undefined) own.at('pids').note("ignored: the agent's limit applies");
   }
   // As in Docker, 0 means that a value is not set.

@@ -27,6 +27,8 @@ type Mount = NonNullable<ComposeService['volumes']>[number] & {
 
 const DEFAULT_VOLUME_SIZE = '1G';
 const MAX_VOLUME_NAME_LENGTH = 63;
+/** A missing data directory is normal, but a missing file usually means that a setup step was skipped. */
+const FILE_NAME = /[^/]\.[a-z]{2,5}$/;
 /** Omits the name, because `environment: $NAME` is a common mistake that puts the value in its place. */
 const UNSET_VARIABLE = 'the variable that "environment" names is not set: export it, or set it in .env';
 const STATELESS_REMEDY = 'a global service or one with canaries has no volumes, so mount an absolute path of the agent';
@@ -136,8 +138,8 @@ export class MountConverter {
       report[type === undefined ? 'fail' : 'warn'](
         `the service cannot write to ${source}: ${STATELESS_REMEDY}, or add :ro`,
       );
-    else if (type === undefined && !isVolume)
-      report.warn(`${source} does not exist, so the service gets an empty directory, as under Docker`);
+    else if (type === undefined && (!isVolume || FILE_NAME.test(source)))
+      report.warn(`${source} does not exist, so the service gets an empty directory, as under Docker. Create it first`);
     if (type === 'file' && !read_only)
       report.note(`the service gets a read-only copy of ${source}. If it writes to the file, mount its directory`);
     const entries =

@@ -101,9 +101,10 @@ export function isTraefikLabel(name: string): boolean {
   return /^traefik\./i.test(name);
 }
 
-const ROUTER_LABEL = /^(traefik\.http\.routers\.[^.]+)\.(rule|tls|tls\.certresolver|entrypoints|service|middlewares)$/;
+const ROUTER_LABEL =
+  /^(traefik\.http\.routers\.[^.]+)\.(rule|tls|tls\.certresolver|tls\.domains\[\d+\]\.(?:main|sans)|entrypoints|service|middlewares)$/;
 const PORT_LABEL = /^traefik\.http\.services\.([^.]+)\.loadbalancer\.server\.port$/;
-const HARMLESS_LABEL = /^traefik\.(enable|(docker|swarm)\.network)$/;
+const HARMLESS_LABEL = /^traefik\.(enable|constraint-label[\w-]*|(docker|swarm)\.network)$/;
 
 interface Label {
   readonly value: string;
@@ -128,6 +129,8 @@ function traefikRoutes({ report, service: { keys } }: ServiceContext): readonly 
     else if (router !== undefined) label.report.fail(`the router has no rule: add ${router}.rule`);
     else if (backend !== undefined && /^[1-9]\d*$/.test(label.value)) ports.set(backend, Number(label.value));
     else if (backend !== undefined) label.report.fail('must be a port number');
+    else if (/^traefik\.(tcp|udp)\./.test(name))
+      label.report.fail('not supported: remove it, and publish the port in "ports". The ingress adds no TLS to it');
     else if (isTraefikLabel(name) && !HARMLESS_LABEL.test(name))
       label.report.fail(
         'not supported: remove it. Define middlewares in the --extra-config of "mesoctl ingress start"',
@@ -155,7 +158,10 @@ function routesOfRouter(
   // An entry point of another name may be private, and a route is public.
   if (!entryPoints.every((name) => /^(https?|web(-?secure)?)$/.test(name)))
     return label('entrypoints')?.report.fail('an ingress has only public entry points: write web or websecure');
-  const hasTls = label('tls.certresolver') !== undefined || !/^(false|f|0)$/i.test(label('tls')?.value ?? 'false');
+  const domains = label('tls.domains[0].main');
+  domains?.report.note("ignored: the ingress uses a certificate for each of the rule's hosts");
+  const hasTls =
+    (label('tls.certresolver') ?? domains) !== undefined || !/^(false|f|0)$/i.test(label('tls')?.value ?? 'false');
   const schemes = new Set(entryPoints.map((name) => (hasTls || /^https|secure$/.test(name) ? 'https' : 'http')));
   const addresses = parseRule(rule);
   if (addresses === undefined)

@@ -1,4 +1,6 @@
 /** Collects errors, warnings and notes by their path in the merged Compose file, so that one run reports all of them. Pure. */
+import type { z } from 'zod';
+import { parseWithSchema } from '../../services/api/definition-formats.js';
 import type { FieldError, FieldPath } from '../../services/api/definitions.js';
 import type { Origin } from './yaml-values.js';
 
@@ -48,4 +50,15 @@ export class Diagnostics {
   #add(level: Diagnostic['level'], why: string): undefined {
     this.all.push({ level, at: this.path, why, origin: this.origin });
   }
+}
+
+/** Returns the parsed value, or reports its errors. */
+export function readValue<T>(schema: z.ZodType<T>, value: unknown, report: Diagnostics): T | undefined {
+  const read = parseWithSchema(
+    schema.transform((data) => ({ data })),
+    value,
+  );
+  if ('data' in read) return read.data;
+  for (const { at, why } of read) report.at(...at).fail(why);
+  return undefined;
 }

@@ -16,13 +16,12 @@ import {
   IGNORED_KEYS,
   type Json,
   REFUSED_KEYS,
-  readValue,
   SECRET_KEYS,
   SERVICE_KEYS,
   type ValuesOf,
   VOLUME_KEYS,
 } from './compose-schema.js';
-import type { Diagnostics } from './diagnostics.js';
+import { type Diagnostics, readValue } from './diagnostics.js';
 import { expand, FileMerger } from './merge-files.js';
 import { readVariables } from './user-files.js';
 import { type Origin, originAt, plainValueOf, readNode } from './yaml-values.js';

@@ -228,7 +228,7 @@ test.each([
   ['env_file: broken', 'broken line 2: invalid entry: write NAME=VALUE, and close each quote$'],
   ['depends_on: [web]', 'dependency cycle'],
   ['depends_on: [db]', 'no such service'],
-  ['labels: [traefik.tcp.routers.a.rule=x]', 'remove it'],
+  ['labels: [traefik.tcp.routers.a.rule=x]', 'publish the port'],
   [`labels: ["${ROUTER}.rule=Host(\`a\`) && (PathPrefix(\`/a\`) || PathPrefix(\`/b\`))"]`, 'rule is not supported'],
   [`labels: ["${ROUTER}.rule=Host(\`a\`)", ${ROUTER}.entrypoints=vpn]`, 'only public entry points'],
   [
@@ -283,6 +283,19 @@ volumes:
   expect(paths.map((at) => /^compose.yaml line (\d+), .*: why$/.exec(source.locate(at, 'why'))?.[1]).join()).toBe(
     '2,3,6,7,9',
   );
+});
+
+test('takes the names of a certificate as a request for TLS, and ignores a label that selects a Traefik', async () => {
+  const { notes, services } = await web(
+    `labels: ["${ROUTER}.rule=Host(\`a.test\`)", "${ROUTER}.tls.domains[0].main=a.test", traefik.constraint-label=public]`,
+  );
+  expect(services.web?.routes).toEqual([{ url: 'https://a.test/' }]);
+  expect(notes).toEqual([expect.stringContaining('a certificate for each')]);
+});
+
+test('warns of a missing file, but not of a missing data directory', async () => {
+  const { warnings } = await web('volumes: ["./ca.pem:/ca.pem", "./db:/db", "./.cache:/c", "./conf.d:/d"]');
+  expect(warnings).toEqual([expect.stringContaining('./ca.pem does not exist')]);
 });
 
 test('warns that the middlewares of a path prefix cover fewer paths than in Traefik', async () => {

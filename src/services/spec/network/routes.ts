@@ -114,7 +114,7 @@ export function* validateRoutes(spec: AppSpec): Iterable<FieldError> {
   if (routes.length > MAX_ROUTES_PER_APP) {
     yield {
       at: ['routes'],
-      why: `an app can have at most ${MAX_ROUTES_PER_APP} routes: combine hosts with a wildcard such as *.example.com`,
+      why: `an app can have at most ${MAX_ROUTES_PER_APP} routes: publish fewer ports, or combine hosts with a wildcard such as *.example.com`,
     };
     return;
   }
