@@ -122,7 +122,8 @@ class AppChecks {
       return;
     }
     // A failure restores what exists now, or what the latest release would have restored.
-    const inherited = project?.[0].state === 'succeeded' ? [] : Object.values(project?.[0].plan.before ?? {});
+    const open = project?.[0].state === 'succeeded' ? undefined : project?.[0].plan;
+    const inherited = Object.values((open?.action === 'rollback' ? open.spec.services : open?.before) ?? {});
     for (const service of [...members, ...existing, ...inherited])
       if (service !== null) yield permissions.whyNotRun(workloadOf(service));
   }

@@ -42,10 +42,13 @@ export function judgeProject(facts: ReleaseFacts): Verdict {
     release.state !== 'rolled-back' && steps.some(([id, { change }]) => change === 'create' && !services.has(id));
   if (isReleaseActive(release) || (isIncomplete && release.plan.before === undefined && release.state !== 'succeeded'))
     return judgeRelease(facts);
-  // A job counts only when it has failed, and not if that failure was rolled back.
-  const counts = (id: string, { state, subject }: Verdict) =>
-    subject.kind === 'app' ||
-    (state === 'failed' && !(release.state === 'rolled-back' && release.steps[id]?.runId !== undefined));
+  // A job counts only when it has failed. A migration's failed run may belong to a definition that is gone, so it must also be due.
+  const counts = (id: string, { state, subject }: Verdict) => {
+    const { migration, state: progress } = release.steps[id] ?? {};
+    const isDue =
+      migration === 'due' && progress !== 'restored' && release.state !== 'rolled-back' && !release.plan.isStopped;
+    return subject.kind === 'app' || (state === 'failed' && (migration === undefined || isDue));
+  };
   const verdicts = [...services].flatMap(([id, verdict]) => (counts(id, verdict) ? verdict : []));
   const isStopped = verdicts.length === 0 ? release.plan.isStopped : verdicts.every(({ code }) => code === 'stopped');
   const start = sh`mesoctl project start ${release.project}`;

@@ -21,6 +21,8 @@ export interface Release {
   readonly state: (typeof RELEASE_STATES)[number];
   /** A step for every service of the project, by the id of its app or job. Each follows those that it needs. */
   readonly steps: Readonly<Record<string, ReleaseStep>>;
+  /** The images that have last run on each volume, in this release or an earlier one. */
+  readonly writers?: readonly VolumeWriter[] | undefined;
   /** What a release that is preparing waits for. */
   readonly obstacle?: ReleaseFailure | undefined;
   /** Why the release did not succeed. An active release that has one is rolling back. */
@@ -28,6 +30,13 @@ export interface Release {
   /** Why its rollback did not succeed either. */
   readonly rollbackFailure?: ReleaseFailure | undefined;
   readonly endedAt?: number | undefined;
+}
+
+export interface VolumeWriter {
+  /** The id of the app. */
+  readonly id: string;
+  readonly volume: string;
+  readonly images: readonly { readonly name: string; readonly digest?: string | undefined }[];
 }
 
 /** The part of a release that never changes. It is stored once. */
@@ -56,8 +65,6 @@ export interface ReleaseStep {
   readonly configId?: ConfigId | undefined;
   /** True once a task of the new definition has run. */
   readonly hasStarted?: true | undefined;
-  /** True if an earlier release that did not succeed has run a task of the service. */
-  readonly hasStartedEarlier?: true | undefined;
   /** Set for a job that another service needs. */
   readonly migration?: 'due' | 'succeeded' | undefined;
   readonly runId?: string | undefined;

@@ -8,7 +8,8 @@ import { needsNewTasks } from '../../spec/configuration.js';
 import type { NeedCondition, ServiceSpec } from '../../spec/project-spec.js';
 import { needsOf, targetOf } from '../model/releases.js';
 import type { ServicesContext } from '../step/context.js';
-import { prerequisitesOf, runsMigrations } from './plan-release.js';
+import { runsMigrations } from './migrations.js';
+import { prerequisitesOf } from './plan-release.js';
 import { appStatusOf, changeRun, deployService } from './services.js';
 import { awaitPredecessors, watchApp, withStep } from './steps.js';
 
@@ -116,9 +117,8 @@ function follow(context: ServicesContext, release: Release, step: ReleaseStep, t
   if (step.state !== 'applying') return {};
   const run = context.jobs.findRun(step.runId ?? '');
   if (run === undefined) return overridden;
-  const hasStarted = run.startedAt === undefined ? undefined : true;
-  if (!isRunFinished(run)) return { hasStarted };
-  if (run.state === 'succeeded') return { state: 'applied', migration: 'succeeded', hasStarted: true };
+  if (!isRunFinished(run)) return {};
+  if (run.state === 'succeeded') return { state: 'applied' };
   const { code, message, subject } = verdictOf({ kind: 'run', run });
   return { code, serviceId: id, reason: message.replace(/\.?$/, '.'), taskId: subject.task };
 }

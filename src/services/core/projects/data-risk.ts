@@ -1,67 +1,107 @@
-/** Decides which services a rollback leaves on their new version, because the old one might not understand their data. Pure. */
+/** Decides which services a rollback leaves on their new version, because the old one might not understand their data. */
 
-import type { ProjectSpec, ServiceSpec } from '../../spec/project-spec.js';
-import { serviceNameOf } from '../../spec/project-spec.js';
-import { findService, imagesOfService, needsOf } from '../model/releases.js';
+import type { Release, VolumeWriter } from '../../api/records/projects.js';
+import { isDeepEqual } from '../../spec/configuration.js';
+import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
+import { findService, imagesOfService, isDeployedAs, needsOf, targetOf } from '../model/releases.js';
+import { deployedServiceOf } from '../read/projects.js';
+import type { ServicesContext } from '../step/context.js';
+import { appStatusOf, shareVolume } from './services.js';
 
-export interface RollbackFacts {
+interface Rollback {
   /** The new version. */
   readonly spec: ProjectSpec;
   /** What the rollback would restore, by id. Null removes the service. */
   readonly restored: Readonly<Record<string, ServiceSpec | null>>;
-  /** Whether a task of the service's new version may have run. */
-  hasStarted(id: string): boolean;
+  /** The number of the release to which it returns. The default is the last one that succeeded. */
+  readonly target?: number | undefined;
 }
 
-/** Returns the reason for each service that stays, by id. */
-export function findKeptServices(facts: RollbackFacts): ReadonlyMap<string, string> {
-  const kept = new Map<string, string>();
-  for (const service of Object.values(facts.spec.services)) {
-    const reason = findUpgradedData(facts, service) ?? findIrreversibleJob(facts, service);
-    if (reason !== undefined) kept.set(service.spec.id, reason);
+/** Returns the release's `writers`, brought up to date with the apps for which there is this evidence. */
+export function observeWriters(
+  context: ServicesContext,
+  release: Release,
+  evidence: 'hasRun' | 'mayHaveRun',
+): Release['writers'] {
+  const { jobs, state } = context;
+  let { writers } = release;
+  for (const id of Object.keys(release.steps)) {
+    const app = deployedServiceOf(state, jobs, id);
+    if (app === undefined) continue;
+    for (const volume of writableVolumesOf(app, release.plan.spec)) {
+      const writer = { id, volume, images: imagesOfService(app) };
+      if (writers?.some((one) => isDeepEqual(one, writer)) || !appStatusOf(context, id)?.[evidence]) continue;
+      const others = writers?.filter((one) => one.volume !== volume || (one.id !== id && state.apps.has(one.id)));
+      writers = [...(others ?? []), writer];
+    }
   }
+  return writers;
+}
+
+/** Returns the reason for each service that stays, by id. The default is the rollback of `latest` itself. */
+export function findKeptServices(
+  context: ServicesContext,
+  latest: Release,
+  { restored, spec, target }: Rollback = { spec: latest.plan.spec, restored: latest.plan.before ?? {} },
+): ReadonlyMap<string, string> {
+  const deployedOf = (id: string) => deployedServiceOf(context.state, context.jobs, id);
+  const writers = observeWriters(context, latest, 'mayHaveRun') ?? [];
+  const added = Object.keys(restored).filter((id) => restored[id] === null);
+  // A service that is gone may have been renamed.
+  const successorsOf = (old: ServiceSpec) =>
+    deployedOf(old.spec.id) ? [] : added.filter((id) => shareVolume(old, deployedOf(id)));
+  const isLeaving = ({ id }: VolumeWriter) => (id in restored ? !restored[id] : !deployedOf(id));
+  const kept = new Map<string, string>();
+  const returning = Object.values(restored).filter((old) => old !== null);
+  for (const old of returning) {
+    const { id } = old.spec;
+    const deployed = deployedOf(id);
+    if (deployed !== undefined && hasImages(old, imagesOfService(deployed))) continue;
+    const upgrade = writableVolumesOf(old, spec)
+      .flatMap((volume) => {
+        const all = writers.filter((one) => one.volume === volume);
+        return all.find((one) => one.id === id) ?? all.filter(isLeaving);
+      })
+      .find(({ images }) => !hasImages(old, images));
+    if (upgrade === undefined) continue;
+    const risk = `has started a different image on the volume ${upgrade.volume}, and may have upgraded the data`;
+    for (const one of [...successorsOf(old), id])
+      kept.set(one, `${one === upgrade.id ? 'it' : serviceNameOf(upgrade.id)} ${risk}`);
+  }
+  for (const [id, job] of findIrreversibleNeeds(context, { restored, spec, target }))
+    kept.set(id, `it needs the irreversible job ${serviceNameOf(job)}, which has started`);
   // The loop also visits the entries that it adds.
   for (const id of kept.keys())
-    for (const [needed] of needsOf(facts.spec, id))
-      if (!kept.has(needed)) kept.set(needed, `${serviceNameOf(id)} needs it`);
-  // A renamed service must not return to the volume that its successor uses.
-  for (const [id, old] of Object.entries(facts.restored)) {
-    if (old === null || findService(facts.spec, id) !== undefined) continue;
-    const successor = [...kept.keys()].find(
-      (other) => facts.restored[other] === null && shareVolume(old, findService(facts.spec, other)),
-    );
-    if (successor !== undefined) kept.set(id, `${serviceNameOf(successor)} has taken over its volume`);
+    for (const [needed] of needsOf(spec, id)) if (!kept.has(needed)) kept.set(needed, `${serviceNameOf(id)} needs it`);
+  for (const old of returning) {
+    const successor = successorsOf(old).find((id) => kept.has(id));
+    if (successor !== undefined) kept.set(old.spec.id, `${serviceNameOf(successor)} has taken over its volume`);
   }
-  return new Map([...kept].filter(([id]) => id in facts.restored));
+  return new Map([...kept].filter(([id]) => id in restored));
 }
 
-function findUpgradedData({ hasStarted, restored, spec }: RollbackFacts, service: ServiceSpec): string | undefined {
-  const { id } = service.spec;
-  if (service.kind !== 'app' || !(id in restored) || !hasStarted(id)) return undefined;
-  const removed = Object.values(restored).flatMap((old) => (old === null || findService(spec, old.spec.id) ? [] : old));
-  const predecessors = restored[id] ? [restored[id]] : removed;
-  const volume = writableVolumesOf(service, spec).find((one) =>
-    predecessors.some((old) => writableVolumesOf(old, spec).includes(one) && !haveSameImages(old, service)),
-  );
-  return volume && `it has started a different image on the volume ${volume}, and may have upgraded the data`;
-}
-
-function findIrreversibleJob({ hasStarted, spec }: RollbackFacts, service: ServiceSpec): string | undefined {
-  const [job] =
-    needsOf(spec, service.spec.id).find(([id]) => {
-      const needed = findService(spec, id);
-      return needed?.kind === 'job' && needed.isIrreversible === true && hasStarted(id);
-    }) ?? [];
-  return job && `it needs the irreversible job ${serviceNameOf(job)}, which has started`;
-}
-
-/** Whether both services write to one shared volume. */
-export function shareVolume(one: ServiceSpec, other: ServiceSpec | undefined): boolean {
-  const writtenBy = (service: ServiceSpec | undefined) =>
-    service?.kind === 'app'
-      ? (service.spec.sharedVolumes ?? []).flatMap(({ mode, volume }) => (mode === 'RW' ? volume : []))
-      : [];
-  return writtenBy(one).some((volume) => writtenBy(other).includes(volume));
+/**
+ * Yields each service with an irreversible job that it needs, if either would return to a version from before that job
+ * started. A version that the operator has chosen since then is safe.
+ */
+function* findIrreversibleNeeds({ jobs, state }: ServicesContext, { restored, spec: { name }, target }: Rollback) {
+  const chosen: ProjectSpec[] = [];
+  const isChosen = (old: ServiceSpec) =>
+    chosen
+      .flatMap((spec) => [targetOf({ spec }, old.spec.id), targetOf({ spec, isStopped: true }, old.spec.id)])
+      .some((target) => target !== undefined && isDeployedAs(old, target));
+  const goesBack = (old: ServiceSpec | null | undefined) => old !== undefined && (old === null || !isChosen(old));
+  for (const { number, plan, state: outcome, steps } of state.projects.get(name) ?? []) {
+    if (target === undefined ? outcome === 'succeeded' : number === target) return;
+    if (plan.action === 'deploy' || plan.action === 'start' || outcome === 'succeeded') chosen.push(plan.spec);
+    for (const id of Object.keys(steps))
+      for (const [needed] of needsOf(plan.spec, id)) {
+        const [job, step] = [findService(plan.spec, needed), steps[needed]];
+        if (job?.kind !== 'job' || job.isIrreversible !== true) continue;
+        const hasStarted = step?.hasStarted || jobs.findRun(step?.runId ?? '')?.state === 'starting';
+        if (hasStarted && (goesBack(restored[id]) || goesBack(restored[needed]))) yield [id, needed] as const;
+      }
+  }
 }
 
 /** Names the volumes to which an app writes, without those that have `rollback: allow`. */
@@ -83,8 +123,8 @@ function writableVolumesOf(service: ServiceSpec, { name, volumes }: ProjectSpec)
 }
 
 /** Digests decide where both are known. */
-function haveSameImages(one: ServiceSpec, other: ServiceSpec): boolean {
-  const [these, those] = [imagesOfService(one), imagesOfService(other)];
+function hasImages(service: ServiceSpec, those: VolumeWriter['images']): boolean {
+  const these = imagesOfService(service);
   return (
     these.length === those.length &&
     these.every(({ digest, name }, i) =>

@@ -20,9 +20,11 @@ import { ProgressClock } from '../state/progress-clock.js';
 import type { ServicesContext } from '../step/context.js';
 import { findAwaitedVolume } from '../volumes/shared-volumes.js';
 import { applySteps, removedBy } from './apply-release.js';
+import { observeWriters } from './data-risk.js';
+import { awaitMigrations, recordMigrations } from './migrations.js';
 import { endRelease, failRelease, rollBack } from './roll-back.js';
 import { appStatusOf, deployService } from './services.js';
-import { awaitMigrations, withObstacle, withStep } from './steps.js';
+import { withObstacle, withStep } from './steps.js';
 import { releaseIdOf, storeRelease } from './store-release.js';
 
 /** A verdict can change with time alone, so an active release is also judged at this interval. */
@@ -54,6 +56,7 @@ export class ReleaseRunner {
     const { changedProjects, state, timers } = this.#context;
     let hasChanged = false;
     for (const name of [...changedProjects]) {
+      recordMigrations(this.#context, name);
       changedProjects.delete(name);
       const [before] = state.projects.get(name) ?? [];
       timers.cancel(this.#progress.get(name)?.timer);
@@ -91,7 +94,8 @@ export class ReleaseRunner {
       progress.clock.update(context.now.monotonicMs, false);
       return active;
     }
-    const [release, cause] = this.#step(active, progress);
+    const writers = observeWriters(context, active, 'hasRun');
+    const [release, cause] = this.#step(writers === active.writers ? active : { ...active, writers }, progress);
     const failure = cause ?? this.#findMissedDeadline(release, progress);
     if (failure === undefined) return release;
     if (failure.code === 'superseded') return endRelease(context, { ...release, failure }, 'superseded');
@@ -128,16 +132,12 @@ export class ReleaseRunner {
     const pulls = [...progress.pulls.values()];
     const failure = pulls.find(({ code }) => code === 'image-unavailable');
     if (failure !== undefined) return [active, failure];
-    let release = awaitMigrations(context, active);
     const volume = action === 'stop' ? undefined : findAwaitedVolume(context.state, spec);
     const obstacle =
-      release.obstacle ??
+      awaitMigrations(context, active) ??
       pulls[0] ??
       (volume === undefined ? undefined : { code: 'volume-unavailable' as const, reason: `${volume.cause}.` });
-    if (obstacle !== undefined) return [withObstacle(release.steps === active.steps ? active : release, obstacle)];
-    for (const [id, { migration }] of Object.entries(release.steps))
-      if (migration === 'due') release = withStep(release, id, { runId: undefined });
-    return [{ ...release, state: 'applying' }];
+    return [obstacle === undefined ? { ...active, state: 'applying', obstacle } : withObstacle(active, obstacle)];
   }
 
   /** An app that stops before its replacement starts would be down while its agent pulls the image, or for good if it cannot. */

@@ -21,6 +21,7 @@ import {
 import type { ServicesContext } from '../step/context.js';
 import { declareProjectVolumes, deleteProjectVolumes, validateProjectVolumes } from '../volumes/shared-volumes.js';
 import { findKeptServices } from './data-risk.js';
+import { recordMigrations } from './migrations.js';
 import { planRelease, type ReleaseRequest } from './plan-release.js';
 import { failRelease, rollsBackOnFailure } from './roll-back.js';
 import { appStatusOf, changeOf, controlRollout, deployService, isReplacedBy } from './services.js';
@@ -34,6 +35,7 @@ export function handleProjectRequest(
   change: Change,
   by: ChangeAuthorAndMessage,
 ): AppChangeResult {
+  recordMigrations(context, change.name);
   const project = findProject(context.state, context.jobs, change.name);
   if ((project?.[0].number ?? null) !== change.basedOn) return { type: 'stale' };
   const begin = (action: ReleaseRequest['action'], wanted: Wanted | string) =>
@@ -122,13 +124,9 @@ function prepareRollback(
   for (const service of Object.values(target.plan.spec.services))
     if (!isDeepEqual(service, findService(current, service.spec.id)))
       restored[service.spec.id] = { ...service, deferred: undefined };
-  const later = project.filter(({ number }) => number > target.number);
-  const hasStarted = (id: string) =>
-    later.some(({ steps }) => steps[id]?.hasStarted) ||
-    (id.startsWith('/') && appStatusOf(context, id)?.mayHaveRun === true);
   const kept = change.acceptsDataRisk
     ? new Map<string, string>()
-    : findKeptServices({ spec: current, restored, hasStarted });
+    : findKeptServices(context, project[0], { spec: current, restored, target: target.number });
   const [first] = kept;
   if (first !== undefined && kept.size === Object.keys(restored).length)
     return `cannot roll back ${serviceNameOf(first[0])}: ${first[1]}. If release ${target.number} can use the data as it is now, add --accept-data-risk`;

@@ -7,29 +7,13 @@ import { deployedServiceOf } from '../read/projects.js';
 import { hasRolloutEnded, setRollout } from '../rollouts/rollouts.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices } from './data-risk.js';
+import { awaitMigrations } from './migrations.js';
 import { appStatusOf, controlRollout, deployService } from './services.js';
-import { awaitMigrations, awaitPredecessors, watchApp, withStep } from './steps.js';
+import { awaitPredecessors, watchApp, withObstacle, withStep } from './steps.js';
 
 /** A first release has nothing to return to. A rollback is never rolled back, and neither is a stop or a start. */
 export function rollsBackOnFailure({ plan }: Release): boolean {
   return plan.before !== undefined && (plan.action === 'deploy' || plan.action === 'restart');
-}
-
-export function mayHaveStarted(context: ServicesContext, { steps }: Release, id: string): boolean {
-  const { hasStarted, hasStartedEarlier, runId, state } = steps[id] ?? {};
-  if (hasStarted || hasStartedEarlier) return true;
-  if (runId !== undefined) return context.jobs.findRun(runId)?.state === 'starting';
-  return (
-    state !== 'waiting' &&
-    state !== 'restoring' &&
-    state !== 'restored' &&
-    appStatusOf(context, id)?.mayHaveRun === true
-  );
-}
-
-export function findKeptByRollback(context: ServicesContext, release: Release): ReadonlyMap<string, string> {
-  const { before = {}, spec } = release.plan;
-  return findKeptServices({ spec, restored: before, hasStarted: (id) => mayHaveStarted(context, release, id) });
 }
 
 export function failRelease(
@@ -77,11 +61,11 @@ export function endRelease(context: ServicesContext, release: Release, state: Re
 
 /** Restores the services in reverse order. */
 export function rollBack(context: ServicesContext, active: Release): Release | ReleaseFailure {
-  let release = awaitMigrations(context, active);
+  let release = withObstacle(active, awaitMigrations(context, active));
   if (release.obstacle !== undefined) return release;
   // The rule is applied once, when nothing has been restored yet.
   if (!Object.values(release.steps).some(({ state }) => state === 'restoring' || state === 'restored'))
-    for (const [id, keptBecause] of findKeptByRollback(context, release))
+    for (const [id, keptBecause] of findKeptServices(context, release))
       if (needsRestoring(context, release, id)) release = withStep(release, id, { state: 'kept', keptBecause });
   const ids = Object.keys(release.steps).toReversed();
   for (const id of ids) {

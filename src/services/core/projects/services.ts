@@ -17,7 +17,6 @@ import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
 import { appFactsOf } from '../read/app-facts.js';
 import { deployedServiceOf } from '../read/projects.js';
 import type { ServicesContext } from '../step/context.js';
-import { shareVolume } from './data-risk.js';
 
 /** One instance in this many may be restarting, as in the stability period of a single app. */
 const INSTANCES_PER_TOLERATED_FAILURE = 10;
@@ -48,6 +47,7 @@ export function appStatusOf({ now, state }: ServicesContext, id: string): AppSta
     ready: passing,
     starting,
     unconfirmed,
+    unreachable,
     unready,
   } = appEntry.instanceIndex.of(appEntry.app.lastConfigChangeAt);
   const streak = findLongestStreak(facts, now.unixMs);
@@ -61,7 +61,7 @@ export function appStatusOf({ now, state }: ServicesContext, id: string): AppSta
     isSettled: isUp || (isMostlyUp && verdict.state !== 'failed'),
     isServing: isUp || ready > 0,
     hasRun,
-    mayHaveRun: hasRun || (starting.size + unconfirmed.size > 0 && streak === undefined),
+    mayHaveRun: hasRun || (starting.size + unconfirmed.size + unreachable.size > 0 && streak === undefined),
     isFailing: streak !== undefined || isFailing(facts, now.unixMs),
     ready: passing.size,
     streak,
@@ -154,6 +154,15 @@ function withoutClaimsOf(taker: AppSpec, donor: AppSpec): AppSpec | undefined {
   const aliases = donor.aliases?.filter((alias) => !names.includes(alias));
   if (routes?.length === donor.routes?.length && aliases?.length === donor.aliases?.length) return undefined;
   return { ...donor, routes: routes?.length ? routes : undefined, aliases: aliases?.length ? aliases : undefined };
+}
+
+/** Whether both services write to one shared volume. */
+export function shareVolume(one: ServiceSpec, other: ServiceSpec | undefined): boolean {
+  const writtenBy = (service: ServiceSpec | undefined) =>
+    service?.kind === 'app'
+      ? (service.spec.sharedVolumes ?? []).flatMap(({ mode, volume }) => (mode === 'RW' ? volume : []))
+      : [];
+  return writtenBy(one).some((volume) => writtenBy(other).includes(volume));
 }
 
 /** Whether the app `leaving` must be gone before the new service starts, because that takes over its name or its data. */

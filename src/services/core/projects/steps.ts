@@ -1,14 +1,13 @@
 /** What applying a release and rolling it back have in common. */
 
 import { simplifyFailureMessage } from '../../api/messages/plain-cause.js';
-import { isRunFinished } from '../../api/records/jobs.js';
 import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
 import { LOOP_FAILURES } from '../../plan/failure-streak.js';
 import { nameOf } from '../../plan/planner.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { ServiceSpec } from '../../spec/project-spec.js';
 import type { ServicesContext } from '../step/context.js';
-import { appStatusOf, changeRun, deployService, isReplacedBy } from './services.js';
+import { appStatusOf, deployService, isReplacedBy } from './services.js';
 
 /** Returns the same release if the step has these values already. */
 export function withStep(release: Release, id: string, changes: Partial<ReleaseStep>): Release {
@@ -23,31 +22,6 @@ export function withObstacle(release: Release, obstacle: ReleaseFailure | undefi
   return isDeepEqual(release.obstacle, obstacle) ? release : { ...release, obstacle };
 }
 
-/** Sets `obstacle` while a migration of any release runs, and records its success. A run without a task is stopped instead. */
-export function awaitMigrations(context: ServicesContext, active: Release): Release {
-  let [release, obstacle]: [Release, ReleaseFailure?] = [active];
-  for (const { steps } of context.state.projects.get(release.project) ?? [])
-    for (const [id, { runId }] of Object.entries(steps)) {
-      const run = runId === undefined ? undefined : context.jobs.findRun(runId);
-      if (run === undefined) continue;
-      if (release.steps[id]?.runId === runId && run.startedAt !== undefined)
-        release = withStep(release, id, {
-          hasStarted: true,
-          migration: run.state === 'succeeded' ? 'succeeded' : 'due',
-        });
-      if (isRunFinished(run)) continue;
-      if (run.state === 'waiting' && run.ending === undefined)
-        changeRun(context, release, { type: 'stop-run', jobId: id, runId: run.id });
-      obstacle = {
-        code: 'running',
-        serviceId: id,
-        reason: `It waits for a run of ${id}. To stop that: mesoctl job stop ${id}`,
-        taskId: run.taskId,
-      };
-    }
-  return withObstacle(release, obstacle);
-}
-
 /** Removes those of the apps `leaving` whose name or data `service` takes over. Returns whether one has yet to stop. */
 export function awaitPredecessors(
   context: ServicesContext,
@@ -60,8 +34,21 @@ export function awaitPredecessors(
     const app = context.state.apps.get(id);
     return app !== undefined && isReplacedBy(app.spec, service, isNew);
   });
-  for (const id of replaced) deployService(context, release, id, null);
-  return replaced.length > 0;
+  // The successor could not start on an unreachable agent, so the app stays until that returns.
+  const isReachable = (id: string) =>
+    [...context.state.instancesOf(id).values()].every(({ phase }) => phase !== 'unreachable');
+  for (const id of replaced.filter(isReachable)) deployService(context, release, id, null);
+  return replaced.length > 0 || (isNew && mayMeetRemovedApp(context, release, service));
+}
+
+/** Whether a task of a removed app may still run on the agent of the service's volumes. Its reservation lasts until it has exited. */
+function mayMeetRemovedApp({ state }: ServicesContext, { project }: Release, service: ServiceSpec): boolean {
+  if (service.kind !== 'app') return false;
+  const agentIds = service.spec.sharedVolumes?.map(({ volume }) => state.sharedVolumeOf(volume).current?.place.agentId);
+  return [...state.reservations.ofProject(project)].some(
+    (one) =>
+      agentIds?.includes(one.place.agentId) && (state.apps.get(one.appId)?.isDeleting ?? one.state === 'released'),
+  );
 }
 
 /** Follows the deployment of an app. Its failures count only while its dependencies are ready. */

@@ -6,18 +6,22 @@ import { declareProjectVolumes } from '../volumes/shared-volumes.js';
 
 const MAX_RELEASES = 20;
 
-/** Adds a release, or replaces the latest one. */
+/** Adds a release, or replaces the one with its number. */
 export function storeRelease(context: ServicesContext, release: Release): void {
   const { outbox, state } = context;
   const { plan, ...progress } = release;
   const stored = state.projects.get(release.project) ?? [];
-  const older = stored.filter(({ number }) => number !== release.number);
-  if (older.length === stored.length) outbox.put({ kind: 'release-plan', id: releaseIdOf(release), plan });
+  const others = stored.filter(({ number }) => number !== release.number);
+  if (others.length === stored.length) outbox.put({ kind: 'release-plan', id: releaseIdOf(release), plan });
   outbox.put({ kind: 'release', id: releaseIdOf(release), release: progress });
-  const lastSuccess = older.find((one) => one.state === 'succeeded');
-  const evicted = older.length < MAX_RELEASES ? undefined : older.findLast((one) => one !== lastSuccess);
+  const lastSuccess = others.find((one) => one.state === 'succeeded');
+  const evicted = others.length < MAX_RELEASES ? undefined : others.findLast((one) => one !== lastSuccess);
   if (evicted !== undefined) removeRelease(context, evicted);
-  state.projects.set(release.project, [release, ...older.filter((one) => one !== evicted)]);
+  const releases: [Release, ...Release[]] = [release, ...others.filter((one) => one !== evicted)];
+  state.projects.set(
+    release.project,
+    releases.sort((a, b) => b.number - a.number),
+  );
   context.projectChanged(release.project);
   if (stored[0]?.plan !== plan || release.endedAt !== undefined) declareProjectVolumes(context);
 }

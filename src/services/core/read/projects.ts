@@ -53,14 +53,11 @@ export function currentServicesOf(view: ServicesView, jobs: JobsView, project: P
   return Object.keys(steps).flatMap((id): CurrentService[] => {
     const deployed = deployedServiceOf(view, jobs, id);
     if (deployed === undefined || roleOfService(deployed) !== plan.spec.role) return [];
-    const release = findDeployingRelease(project, id);
-    const [service, target] = [release && findService(release.plan.spec, id), release && targetOf(release.plan, id)];
-    const isUnmodified =
-      target !== undefined &&
-      (target.deferred === undefined
-        ? isDeployedAs(deployed, target)
-        : isStillDeferred(deployed, target, release?.steps[id]));
-    if (service !== undefined && isUnmodified) return [{ deployed, service, isModified: false }];
+    const candidates = findDeployingReleases(project, id);
+    const release = candidates.find((one) => isDeployedBy(one, deployed));
+    const source = release ?? candidates[0];
+    const service = source && findService(source.plan.spec, id);
+    if (service !== undefined && release !== undefined) return [{ deployed, service, isModified: false }];
     const { configId: _, ...modified } = deployed;
     return [
       {
@@ -72,20 +69,22 @@ export function currentServicesOf(view: ServicesView, jobs: JobsView, project: P
   });
 }
 
-function isStillDeferred(deployed: DeployedService, target: ServiceSpec, step: ReleaseStep | undefined): boolean {
+function isDeployedBy({ plan, steps }: Release, deployed: DeployedService): boolean {
+  const [target, step] = [targetOf(plan, deployed.spec.id), steps[deployed.spec.id]];
+  if (target?.deferred === undefined) return target !== undefined && isDeployedAs(deployed, target);
   if (deployed.kind !== 'app' || target.kind !== 'app') return true;
   return deployed.configId === step?.configId && deployed.spec.instances === target.spec.instances;
 }
 
-/** Returns the newest release whose definition of the service has not been rolled back. */
-function findDeployingRelease(project: Project, id: string): Release | undefined {
-  let isUndone = false;
-  return project.find(({ plan, state, steps }) => {
-    const { change, state: progress } = steps[id] ?? {};
-    isUndone =
-      progress === 'restoring' || progress === 'restored' || (isUndone && state !== 'succeeded' && progress !== 'kept');
-    return !isUndone && (progress !== 'waiting' || change === 'none') && findService(plan.spec, id) !== undefined;
+/** Returns the releases from which the service can have its definition: the last successful one, and those that have applied it since. */
+function findDeployingReleases(project: Project, id: string): readonly Release[] {
+  const releases = project.filter(({ plan, state, steps }) => {
+    // The rollback of a later release completes an unfinished rollback.
+    const isApplied = plan.action === 'rollback' || ['applying', 'applied', 'kept'].includes(steps[id]?.state ?? '');
+    return isApplied && state !== 'rolled-back' && findService(plan.spec, id) !== undefined;
   });
+  const oldest = releases.find(({ state }) => state === 'succeeded')?.number ?? 0;
+  return releases.filter(({ number }) => number >= oldest);
 }
 
 /** Returns the definition that a restart would deploy. A stopped project has the instance counts for its start. */

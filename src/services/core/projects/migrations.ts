@@ -1,0 +1,84 @@
+/** Decides which migrations are due, and follows their runs, which can outlast the release that started them. */
+
+import { isRunFinished } from '../../api/records/jobs.js';
+import type { Project, Release, ReleaseFailure, ReleasePlan, ReleaseStep } from '../../api/records/projects.js';
+import { isDeepEqual } from '../../spec/configuration.js';
+import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
+import { findService } from '../model/releases.js';
+import type { ServicesContext } from '../step/context.js';
+import { changeRun } from './services.js';
+import { withStep } from './steps.js';
+import { storeRelease } from './store-release.js';
+
+export function runsMigrations({ action, isStopped }: Pick<ReleasePlan, 'action' | 'isStopped'>): boolean {
+  return (action === 'deploy' || action === 'start') && isStopped !== true;
+}
+
+/**
+ * A migration is due until it has succeeded with its definition. It is due again for a new app that it needs, and if a
+ * file returns to it after another one has run.
+ */
+export function migrationOf(
+  project: Project | undefined,
+  { action, spec }: Pick<ReleasePlan, 'action' | 'spec'>,
+  job: ServiceSpec,
+  { deployed, hasNewDependency }: { readonly deployed: ServiceSpec | undefined; readonly hasNewDependency: boolean },
+): ReleaseStep['migration'] {
+  const { id } = job.spec;
+  const record = project?.find((release) => release.steps[id]?.migration !== undefined && hasJob(release, job));
+  const lastRun = project?.find(({ steps }) => steps[id]?.hasStarted);
+  const returns = action === 'deploy' && !isSameJob(deployed, job) && lastRun !== undefined && !hasJob(lastRun, job);
+  if (record?.steps[id]?.migration === 'succeeded' && !hasNewDependency && !returns) return 'succeeded';
+  return Object.values(spec.services).some(({ needs }) => Object.hasOwn(needs, serviceNameOf(id))) ? 'due' : undefined;
+}
+
+/** Stores that a run has started or succeeded, in its own release. A success also counts for the later ones with that job. */
+export function recordMigrations(context: ServicesContext, name: string): void {
+  const releases = () => context.state.projects.get(name) ?? [];
+  for (const { id, owner, run } of runsOf(context, name)) {
+    const job = findService(owner.plan.spec, id);
+    if (job === undefined || owner.steps[id]?.migration !== 'due') continue;
+    const hasSucceeded = run.state === 'succeeded';
+    for (const release of releases().filter((one) => one.number >= owner.number && hasJob(one, job))) {
+      const updated = withStep(release, id, {
+        ...(release.number === owner.number && (hasSucceeded || run.startedAt !== undefined) && { hasStarted: true }),
+        ...(hasSucceeded && { migration: 'succeeded' }),
+      });
+      if (updated !== release) storeRelease(context, updated);
+    }
+  }
+}
+
+/** Returns an obstacle while a migration of any release runs. A run without a task is stopped instead. */
+export function awaitMigrations(context: ServicesContext, release: Release): ReleaseFailure | undefined {
+  let obstacle: ReleaseFailure | undefined;
+  for (const { id, run } of runsOf(context, release.project)) {
+    if (isRunFinished(run)) continue;
+    if (run.state === 'waiting' && run.ending === undefined)
+      changeRun(context, release, { type: 'stop-run', jobId: id, runId: run.id });
+    const reason = `It waits for a run of ${id}. To stop that: mesoctl job stop ${id}`;
+    obstacle = { code: 'running', serviceId: id, reason, taskId: run.taskId };
+  }
+  return obstacle;
+}
+
+function* runsOf({ jobs, state }: ServicesContext, name: string) {
+  for (const owner of state.projects.get(name) ?? [])
+    for (const [id, { runId }] of Object.entries(owner.steps)) {
+      const run = runId === undefined ? undefined : jobs.findRun(runId);
+      if (run !== undefined) yield { id, owner, run };
+    }
+}
+
+function hasJob({ plan }: Release, job: ServiceSpec): boolean {
+  const own = findService(plan.spec, job.spec.id);
+  return plan.action === 'adopt' ? job.deferred !== undefined || isDeepEqual(own?.spec, job.spec) : isSameJob(own, job);
+}
+
+function isSameJob(one: ServiceSpec | undefined, other: ServiceSpec): boolean {
+  return (
+    one?.kind === 'job' &&
+    other.kind === 'job' &&
+    isDeepEqual([one.spec.run, one.imageDigests ?? {}], [other.spec.run, other.imageDigests ?? {}])
+  );
+}
