@@ -1,6 +1,6 @@
 /** Shrunk scenarios in which the operator model has found a fault. */
 import { expect, it } from 'vitest';
-import { play } from './find-violation.js';
+import { APP_MODEL } from './find-violation.js';
 import type { Policy, Scenario } from './scenario.js';
 
 const TWO_PER_RACK: Policy = {
@@ -277,5 +277,5 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
 };
 
 it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {
-  expect(await play(scenario)).toBeUndefined();
+  expect(await APP_MODEL.play(scenario)).toBeUndefined();
 });

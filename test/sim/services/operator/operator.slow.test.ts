@@ -1,15 +1,15 @@
-/** The operator model over many seeds. The long form draws new seeds until `--duration` is over. */
+/** The operator model over many seeds. The long form draws new seeds until `--duration` is over, half of it for each kind of scenario. */
 import { randomInt } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { commitSeed } from '../../../harness/commit-seed.js';
 import { isLong, soakDurationMs } from '../../../harness/long.js';
 import { cpuTimeMs } from '../../../harness/random-budget.js';
-import { checkSeed } from './find-violation.js';
+import { checkSeed, MODELS } from './find-violation.js';
 
 const SEEDS = 300;
 const CPU_BUDGET_MS = 5_000;
-const SOAK_MS = isLong ? soakDurationMs('1h') : 0;
+const SOAK_MS = isLong ? soakDurationMs('1h') / MODELS.length : 0;
 
 function* seeds(): Generator<number> {
   if (isLong) {
@@ -21,18 +21,18 @@ function* seeds(): Generator<number> {
   for (let seed = first; seed < first + SEEDS && cpuTimeMs() < endMs; seed++) yield seed;
 }
 
-it(
-  'does what the operator expects for many seeds',
-  async ({ onTestFinished }) => {
+it.for(MODELS)(
+  'does what the operator expects for many $name seeds',
+  { timeout: SOAK_MS + 300_000 },
+  async (model, { onTestFinished }) => {
     let count = 0;
-    if (isLong) onTestFinished(() => console.log(`The operator model passed ${count} seeds.`));
+    if (isLong) onTestFinished(() => console.log(`The operator model passed ${count} ${model.name} seeds.`));
     for (const seed of seeds()) {
-      await checkSeed(seed);
+      await checkSeed(model, seed);
       count++;
       // Yield, because a scenario does no I/O and the test worker has to respond to its runner.
       await setImmediate();
     }
     expect(count).toBeGreaterThan(0);
   },
-  SOAK_MS + 300_000,
 );

@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest';
 import { commitSeed } from '../../../harness/commit-seed.js';
 import { budgetedRuns } from '../../../harness/random-budget.js';
-import { checkSeed } from './find-violation.js';
+import { checkSeed, MODELS } from './find-violation.js';
 
-it('does what the operator expects in random scenarios', async () => {
-  for (const run of budgetedRuns(50, 3)) await expect(checkSeed(commitSeed() + run)).resolves.toBeUndefined();
+it.each(MODELS)('does what the operator expects in random $name scenarios', async (model) => {
+  for (const run of budgetedRuns(50, 3)) await expect(checkSeed(model, commitSeed() + run)).resolves.toBeUndefined();
 });

@@ -5,9 +5,9 @@ import type { Invariant } from './reference-model.js';
 import type { Action, Checks, Policy, Program, Scenario } from './scenario.js';
 import type { Product } from './session.js';
 
-export interface OperatorBug extends PlantedBug {
+export interface OperatorBug<S = Scenario> extends PlantedBug {
   readonly invariant: Invariant;
-  readonly scenario: Scenario;
+  readonly scenario: S;
 }
 
 const POLICY: Policy = {

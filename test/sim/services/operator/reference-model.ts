@@ -85,6 +85,14 @@ export type Invariant =
   | 'job timeout'
   | 'secrets'
   | 'convergence'
+  | 'migration'
+  | 'needs order'
+  | 'release ends'
+  | 'broken release fails'
+  | 'data risk'
+  | 'digests'
+  | 'volumes'
+  | 'verdicts'
   | 'reports';
 
 export class Violation extends Error {

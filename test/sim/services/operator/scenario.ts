@@ -159,13 +159,19 @@ const ACTIONS: readonly ((choices: Choices, random: Random) => Action)[] = [
   () => ({ do: 'run-job' }),
 ];
 
-function pick<const T>(random: Random, items: readonly T[]): T {
+export function pick<const T>(random: Random, items: readonly T[]): T {
   return items[Math.floor(random.next() * items.length)] as T;
 }
 
+/** What the scenarios of apps and of releases have in common. */
+export interface AnyScenario {
+  readonly policy: object;
+  readonly steps: readonly { readonly do: string; readonly thenSeconds?: number }[];
+}
+
 /** Returns one line for the settings and one for each step. */
-export function describeScenario({ steps, policy, ...initial }: Scenario): string {
-  const lines = steps.map(({ do: verb, thenSeconds, ...details }) => {
+export function describeScenario({ steps, policy, ...initial }: AnyScenario): string {
+  const lines = steps.map(({ do: verb, thenSeconds = 0, ...details }) => {
     const wait = thenSeconds === 0 ? '' : `, then wait ${thenSeconds}s`;
     return `  ${[verb, ...wordsOf(details)].join(' ')}${wait}`;
   });
@@ -174,7 +180,7 @@ export function describeScenario({ steps, policy, ...initial }: Scenario): strin
 
 function wordsOf(fields: object): readonly string[] {
   return Object.entries(fields).flatMap(([key, value]) => {
-    if (typeof value === 'boolean') return value ? [key] : [];
+    if (typeof value === 'boolean' || value === undefined) return value ? [key] : [];
     return typeof value === 'object' ? wordsOf(value) : [`${key}=${value}`];
   });
 }

@@ -1,0 +1,89 @@
+/** Short scenarios in which releases have had a fault. */
+import { expect, it } from 'vitest';
+import { RELEASE_MODEL } from '../find-violation.js';
+import type { Scenario } from './scenario.js';
+import { after, deploy, edit, SETTLE, upgrade } from './steps.js';
+
+const SCENARIOS: Readonly<Record<string, Scenario>> = {
+  'a start after a rollback does not repeat the earlier migration': after([
+    { do: 'move-tag', service: 'migrate' },
+    edit('web', 'sick'),
+    deploy(13),
+    { do: 'abort', thenSeconds: 13 },
+    { do: 'start', force: true },
+  ]),
+  'a migration that outlasts its release is not repeated': after([
+    edit('migrate'),
+    deploy(2),
+    { do: 'stop', force: true },
+  ]),
+  'a project that returns to a superseded release is not modified': after([
+    { do: 'move-tag', service: 'worker' },
+    edit('cache', 'sick'),
+    deploy(5),
+    edit('worker'),
+    deploy(),
+  ]),
+  'a failed migration that was rolled back does not count against later releases': after([
+    edit('migrate', 'crashing'),
+    deploy(),
+    SETTLE,
+    { do: 'restart' },
+  ]),
+  'a rollback does not follow an unproven service that it keeps': after([
+    edit('migrate'),
+    upgrade('worker'),
+    deploy(5),
+    { do: 'rollback' },
+  ]),
+  'a rollback respects an irreversible migration that a later one has replaced': after([
+    upgrade('migrate'),
+    edit('web'),
+    deploy(),
+    SETTLE,
+    edit('migrate'),
+    deploy(),
+    SETTLE,
+    { do: 'rollback', successesAgo: 2 },
+  ]),
+  'a failure respects the irreversible migration of a superseded release': after([
+    upgrade('migrate'),
+    edit('web'),
+    deploy(2),
+    edit('migrate'),
+    edit('cache', 'unstable'),
+    deploy(),
+  ]),
+  'a rollback does not return a pruned service to upgraded data': after([
+    upgrade('worker'),
+    deploy(),
+    SETTLE,
+    { do: 'remove', service: 'worker' },
+    deploy(),
+    SETTLE,
+    { do: 'rollback', successesAgo: 2 },
+  ]),
+  'a failure skips a broken release from before a superseded stop': after([
+    edit('web', 'sick'),
+    deploy(2),
+    { do: 'stop', force: true },
+    edit('web', 'crashing'),
+    deploy(),
+  ]),
+  'a failure after a superseded rollback restores only one name of a renamed service': after(
+    [{ do: 'rename' }, deploy(), SETTLE, { do: 'rollback', thenSeconds: 13 }, deploy(13), { do: 'abort' }],
+    { stopSeconds: 4 },
+  ),
+  'a renamed service waits for its predecessor on a lost agent': after(
+    [{ do: 'lose', agent: 'a2' }, { do: 'rename' }, deploy(21)],
+    { stopSeconds: 4 },
+  ),
+  'a renamed service waits for a predecessor whose agent is lost while it stops': after(
+    [{ do: 'rename' }, deploy(), { do: 'lose', agent: 'a2' }],
+    { stopSeconds: 4 },
+  ),
+};
+
+it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {
+  expect(await RELEASE_MODEL.play(scenario)).toBeUndefined();
+});
