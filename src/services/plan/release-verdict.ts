@@ -46,7 +46,11 @@ export function judgeProject(facts: ReleaseFacts): Verdict {
   const counts = (id: string, { state, subject }: Verdict) => {
     const { migration, state: progress } = release.steps[id] ?? {};
     const isDue =
-      migration === 'due' && progress !== 'restored' && release.state !== 'rolled-back' && !release.plan.isStopped;
+      migration === 'due' &&
+      progress !== 'waiting' &&
+      progress !== 'restored' &&
+      release.state !== 'rolled-back' &&
+      !release.plan.isStopped;
     return subject.kind === 'app' || (state === 'failed' && (migration === undefined || isDue));
   };
   const verdicts = [...services].flatMap(([id, verdict]) => (counts(id, verdict) ? verdict : []));

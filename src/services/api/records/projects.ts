@@ -44,6 +44,7 @@ export interface ReleasePlan {
   readonly action: (typeof RELEASE_ACTIONS)[number];
   /** The number of the release that a rollback restores. */
   readonly restores?: number | undefined;
+  readonly acceptsDataRisk?: true | undefined;
   readonly createdAt: number;
   readonly by: ChangeAuthorAndMessage;
   readonly spec: ProjectSpec;

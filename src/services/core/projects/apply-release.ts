@@ -8,6 +8,7 @@ import { needsNewTasks } from '../../spec/configuration.js';
 import type { NeedCondition, ServiceSpec } from '../../spec/project-spec.js';
 import { needsOf, targetOf } from '../model/releases.js';
 import type { ServicesContext } from '../step/context.js';
+import { findKeptServices } from './data-risk.js';
 import { runsMigrations } from './migrations.js';
 import { prerequisitesOf } from './plan-release.js';
 import { appStatusOf, changeRun, deployService } from './services.js';
@@ -17,7 +18,7 @@ type Outcome = Partial<ReleaseStep> | ReleaseFailure;
 
 /** Returns the release with the progress of its steps, and the first failure among them. */
 export function applySteps(context: ServicesContext, active: Release): readonly [Release, ReleaseFailure?] {
-  let release = active;
+  let release = keepUpgradedServices(context, active);
   const ids = Object.keys(release.steps);
   for (const id of release.plan.isStopped ? ids.toReversed() : ids) {
     const [step, target] = [release.steps[id], targetOf(release.plan, id)];
@@ -28,6 +29,20 @@ export function applySteps(context: ServicesContext, active: Release): readonly 
     release = withStep(release, id, outcome);
   }
   return [release];
+}
+
+/** A new image can start between the request for a rollback and the service's turn. */
+function keepUpgradedServices(context: ServicesContext, active: Release): Release {
+  const { number, plan, steps } = active;
+  if (plan.action !== 'rollback' || plan.acceptsDataRisk) return active;
+  const waiting = Object.keys(steps).filter((id) => steps[id]?.state === 'waiting');
+  const restored = Object.fromEntries(waiting.map((id) => [id, targetOf(plan, id) ?? null]));
+  let release = active;
+  for (const [id, keptBecause] of findKeptServices(context, active, { spec: plan.spec, restored, target: number })) {
+    const configId = context.state.apps.get(id)?.lastConfigChangeAt;
+    release = withStep(release, id, { change: 'none', state: 'kept', keptBecause, configId });
+  }
+  return release;
 }
 
 /** Returns the ids of the services that the release removes, each before those that it needs. */

@@ -27,6 +27,7 @@ export function planRelease(
   const { spec } = request;
   const previous = project?.[0];
   const inherited = previous === undefined ? {} : inheritBaseline(context, previous);
+  const isRollback = request.action === 'rollback';
   const members =
     project === undefined ? [] : currentServicesOf(state, jobs, project).map(({ service }) => service.spec.id);
   const ids = [
@@ -60,7 +61,11 @@ export function planRelease(
     if (change !== 'none' || isDue) before[id] = deployed ?? null;
   }
   const isFirst = previous === undefined || (previous.plan.before === undefined && previous.state !== 'succeeded');
-  const plan = { ...request, createdAt: now.unixMs, before: isFirst ? undefined : { ...before, ...inherited } };
+  const plan = {
+    ...request,
+    createdAt: now.unixMs,
+    before: isFirst ? undefined : isRollback ? before : { ...before, ...inherited },
+  };
   const writers = previous && observeWriters(context, previous, 'mayHaveRun');
   return { project: spec.name, number: (previous?.number ?? 0) + 1, plan, state: 'preparing', steps, writers };
 }

@@ -146,6 +146,7 @@ function prepareRollback(
     removed: Object.keys(restored).filter((id) => restored[id] === null && !kept.has(id)),
     isStopped: currentReleaseOf(project).plan.isStopped,
     restores: target.number,
+    acceptsDataRisk: change.acceptsDataRisk || undefined,
     target,
     kept,
   };

@@ -23,7 +23,19 @@ export function failRelease(
   action: ReleaseSettings['onFailure'],
 ): Release {
   if (release.state === 'rolling-back') return endRelease(context, { ...release, rollbackFailure: failure }, 'failed');
-  if (action === 'pause') for (const id of Object.keys(release.steps)) controlRollout(context, release, id, 'pause');
+  if (action === 'pause') {
+    // A paused rollout fills a vacancy with the last healthy version, which can be older than the release's baseline.
+    const restored = Object.fromEntries(
+      Object.keys(release.steps).flatMap((id) => {
+        const old = context.state.appEntry(id)?.appOf(context.state.rolloutOf(id)?.from ?? '');
+        return old === undefined
+          ? []
+          : [[id, { kind: 'app', spec: old.spec, imageDigests: old.imageDigests ?? {}, needs: {} }] as const];
+      }),
+    );
+    const kept = findKeptServices(context, release, { spec: release.plan.spec, restored, target: release.number });
+    for (const id of Object.keys(release.steps)) if (!kept.has(id)) controlRollout(context, release, id, 'pause');
+  }
   if (action !== 'rollback' || !rollsBackOnFailure(release))
     return endRelease(context, { ...release, failure }, 'failed');
   return { ...release, state: 'rolling-back', failure, obstacle: undefined, endedAt: undefined };

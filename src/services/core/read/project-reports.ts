@@ -78,8 +78,9 @@ function toReleaseResource(facts: ReleaseFacts): ReleaseResource {
       const isAsBefore =
         step.state === 'restoring' || step.state === 'restored' || (step.state === 'waiting' && endedAt !== undefined);
       const earlier = isAsBefore && step.change !== 'none' ? (plan.before?.[id] ?? null) : undefined;
+      const kept = step.state === 'kept' && plan.action === 'rollback' ? plan.before?.[id] : undefined;
       return {
-        ...describeService(id, earlier === undefined ? findService(plan.spec, id) : earlier),
+        ...describeService(id, kept ?? (earlier === undefined ? findService(plan.spec, id) : earlier)),
         change: step.change,
         state: step.state,
         migrates: step.migration === 'due' || step.runId !== undefined,

@@ -4,7 +4,7 @@
  */
 import { assertPresent } from '../../../../src/base/assert.js';
 import { seededRandom } from '../../../../src/base/random.js';
-import { Timers } from '../../../../src/base/timers.js';
+import { type TimerHandle, Timers } from '../../../../src/base/timers.js';
 import { appIdFromInstanceId, parseTaskId } from '../../../../src/services/api/records/instance-id.js';
 import type {
   ProbeResult,
@@ -92,7 +92,7 @@ export class LiveCluster {
   readonly #probes = new Map<string, ProbeTarget>();
   readonly #agenda = new Timers<() => void>();
   /** The pending transition of each agent. */
-  readonly #transitions = new Map<AgentName, number>();
+  readonly #transitions = new Map<AgentName, TimerHandle>();
 
   constructor(options: LiveClusterOptions) {
     this.#options = options;
@@ -141,7 +141,7 @@ export class LiveCluster {
     world.settle();
   }
 
-  #after(ms: number, run: () => void): number {
+  #after(ms: number, run: () => void): TimerHandle {
     return this.#agenda.arm(this.nowMs + ms, run);
   }
 

@@ -82,6 +82,14 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     [{ do: 'rename' }, deploy(), { do: 'lose', agent: 'a2' }],
     { stopSeconds: 4 },
   ),
+  'a rollback keeps a service whose new image starts after the request': after(
+    [edit('migrate', 'slow'), upgrade('worker'), deploy(3), { do: 'rollback' }],
+    { stopSeconds: 4 },
+  ),
+  'a paused release does not start the old image on upgraded data': after(
+    [upgrade('db'), deploy(16), edit('db'), edit('cache', 'unstartable'), deploy(20)],
+    { onFailure: 'pause', stopSeconds: 10 },
+  ),
 };
 
 it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {

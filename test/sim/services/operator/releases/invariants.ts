@@ -52,7 +52,7 @@ export class Invariants implements Observer {
   readonly #launched = new Map<string, Version>();
   readonly #started = new Set<string>();
   readonly #passed = new Set<string>();
-  /** The migrations to which a file has returned after another one ran. */
+  /** The migrations to which a file has returned after another one ran, or whose database is new. */
   readonly #dueAgain = new Set<string>();
   #lastMigration: string | undefined;
   /** The image that ran last on each volume. */
@@ -68,6 +68,11 @@ export class Invariants implements Observer {
 
   get successes(): readonly Attempt[] {
     return this.attempts.filter(({ state }) => state === 'succeeded');
+  }
+
+  get isMigrated(): boolean {
+    const name = nameOf(this.definitions.get('migrate'));
+    return this.#passed.has(name) && !this.#dueAgain.has(name);
   }
 
   disturb(): void {
@@ -102,6 +107,9 @@ export class Invariants implements Observer {
     const isKnown = this.attempts.some(({ wanted }) => nameOf(wanted.get(task.service)) === name);
     check(isKnown, 'digests', `${name} is launched, but no file had that command with that digest`);
     this.#launched.set(name, task);
+    const defined = this.definitions.get(task.service);
+    if (volumeOf(task) !== undefined)
+      check(!this.#endangersData(defined, task), 'data risk', `${name} is launched in place of ${nameOf(defined)}`);
     if (task.service !== 'migrate' || attempt === undefined) return;
     check(this.#findMigration() === undefined, 'migration', `${name} is launched while another one runs`);
     check(attempt.hasMigrated !== true, 'migration', `release ${attempt.number} runs ${name} twice`);
@@ -161,6 +169,7 @@ export class Invariants implements Observer {
     const migration = nameOf(wanted.get('migrate'));
     if (isDeployment(request) && migration !== this.#lastMigration && migration !== nameOf(before.get('migrate')))
       this.#dueAgain.add(migration);
+    if (!before.has('db')) this.#dueAgain.add(migration);
     if (target !== undefined) this.#baseline.push(wanted);
     this.attempts.unshift(attempt);
     return attempt;
@@ -220,7 +229,11 @@ export class Invariants implements Observer {
       if (version === undefined) continue;
       const starts = request.do === 'deploy' || request.do === 'start';
       if (service === 'migrate') {
-        check(!starts || this.#passed.has(actual), 'migration', `${outcome}, which has not succeeded`);
+        check(
+          !starts || !wanted.has('web') || this.#passed.has(actual),
+          'migration',
+          `${outcome}, which has not succeeded`,
+        );
         continue;
       }
       const count = world.core.view.apps.get(idOf(service))?.spec.instances;

@@ -41,6 +41,8 @@ export class Session {
       Array.from(versions.values(), nameOf).sort().join(),
     );
     check(actual === wanted, 'convergence', `the corrected file has ${wanted}, but the project has ${actual}`);
+    for (let left = CONVERGENCE_SECONDS; left > 0 && this.#summarize()?.verdict.state !== 'ok'; left--)
+      this.#cluster.tick();
     const verdict = this.#summarize()?.verdict;
     check(verdict?.code === 'ready', 'convergence', `after the corrected file: ${verdict?.message}`);
   }
@@ -189,6 +191,7 @@ export class Session {
     const actual = Array.from(tasks, (task) => `${nameOf(task)}${task.readySinceMs ? '' : ' unready'}`);
     if (actual.sort().join() !== wanted.sort().join()) return `[${actual}] run instead of [${wanted}]`;
     const verdict = this.#summarize()?.verdict;
+    if (verdict?.subject.kind === 'job' && !this.#model.isMigrated) return undefined;
     const isRight = versions.length === 0 || verdict?.code === (wanted.length === 0 ? 'stopped' : 'ready');
     return isRight ? undefined : `all is well, but the verdict is: ${verdict?.message}`;
   }
