@@ -1,6 +1,7 @@
 /** Response types of the `/mesoctl/v1` API, used by `mesoctl app`, `mesoctl job`, `top` and the web UI. */
 
 import type { AppSpec } from '../spec/app-spec.js';
+import type { ProjectSummary } from './projects.js';
 import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, Rollout, VersionTarget } from './records/apps.js';
 import type { EndedTask, Instance, TaskFailure } from './records/instances.js';
 import type { Job, Run, RunMember } from './records/jobs.js';
@@ -32,6 +33,8 @@ export interface InstanceReport extends Omit<Instance, 'configId'> {
  */
 export interface AppReport {
   readonly id: string;
+  /** The name of the project whose service it is. */
+  readonly project?: string | undefined;
   readonly state: AppState;
   /** Schedulers before 0.3.0 report no verdicts, so `ServicesClient` adds them. */
   readonly verdict: Verdict;
@@ -108,6 +111,8 @@ export interface ListHead<Row> {
 
 /** A summary of the apps and jobs that the caller may see. Its size does not depend on their number. */
 export interface OverviewReport {
+  /** The projects, problems first. Absent from earlier releases. */
+  readonly projects?: ListHead<ProjectSummary> | undefined;
   /** The apps, problems first. `complete` counts those with all desired instances ready. */
   readonly apps: ListHead<AppReport> & { readonly complete: number };
   /** The rollouts in progress. `done` counts the ready instances of the new version. */
@@ -152,6 +157,7 @@ export interface AppHistory {
  * JobReport[]}` with only each job's newest run. `?run=ID` selects one run, except in earlier releases.
  */
 export interface JobReport extends Job {
+  readonly project?: AppReport['project'];
   readonly verdict: Verdict;
   readonly runs: readonly RunReport[];
   /** Undefined if the definition names no secret. */

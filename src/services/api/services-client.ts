@@ -12,6 +12,7 @@ import {
   type SchedulerRequest,
 } from './connection/scheduler-connection.js';
 import { HttpNativeClient, type NativeClient, withFallback } from './native-client.js';
+import type { ProjectSummary } from './projects.js';
 import type { Run, RunMember } from './records/jobs.js';
 import type { QueuedRun } from './records/queues.js';
 import type { RoutesReport } from './records/routes.js';
@@ -63,6 +64,14 @@ export class ServicesClient {
     return this.#connection.address;
   }
 
+  /** Unlike `native.projects`, this returns none if the scheduler predates projects. */
+  projects(signal: AbortSignal): Promise<readonly ProjectSummary[]> {
+    return new HttpNativeClient(this.#connection).projects(signal).catch((error: unknown) => {
+      if (error instanceof MesoError && error.code === 'NOT_FOUND') return [];
+      throw error;
+    });
+  }
+
   async apps(signal: AbortSignal): Promise<readonly AppReport[]> {
     const { apps } = (await this.#request({ path: '/mesoctl/v1/apps' }, signal)) as {
       readonly apps: readonly AppReport[];
@@ -85,7 +94,9 @@ export class ServicesClient {
 
   /** Fetches the problem list and the overview. Returns undefined if the scheduler predates this route. */
   async problems(signal: AbortSignal): Promise<ProblemsReport | undefined> {
-    const report = (await this.#requestOptional('/mesoctl/v1/problems?overview', signal)) as ProblemsReport | undefined;
+    const report = (await this.#requestOptional('/mesoctl/v1/problems?overview&projects', signal)) as
+      | ProblemsReport
+      | undefined;
     if (report?.overview === undefined) return report;
     const { overview } = report;
     const apps = { ...overview.apps, rows: await withAppVerdicts(overview.apps.rows) };

@@ -16,6 +16,8 @@ export type AppState =
 
 /** All kinds of problems, most urgent first, with their severity. */
 export const SEVERITIES = {
+  /** The rollback of a project failed, or left services on the new version. */
+  'rollback-failed': 'bad',
   /** An app wants instances, and none is ready. */
   down: 'bad',
   /** An instance is in a crash loop, or its replacement waits for a long back-off. */
@@ -48,7 +50,7 @@ export const SEVERITIES = {
 type ProblemCode = keyof typeof SEVERITIES;
 
 export interface ServiceProblem {
-  readonly kind: 'app' | 'job' | 'volume';
+  readonly kind: 'project' | 'app' | 'job' | 'volume';
   readonly id: string;
   readonly code: ProblemCode;
   readonly severity: 'bad' | 'waiting';

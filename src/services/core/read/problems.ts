@@ -11,10 +11,12 @@ import { uuidOf } from '../../api/records/instance-id.js';
 import type { Instance } from '../../api/records/instances.js';
 import { isRunFinished, type Job, type Run } from '../../api/records/jobs.js';
 import { type AppState, SEVERITIES, type ServiceProblem } from '../../api/records/problems.js';
+import type { Project } from '../../api/records/projects.js';
 import type { Verdict } from '../../api/verdict.js';
 import { type AppFacts, findObstacle, RECENT_FAILURE_MS } from '../../plan/app-obstacle.js';
 import { isInCrashLoop } from '../../plan/failure-streak.js';
 import { verdictOf } from '../../plan/verdict.js';
+import { serviceNameOf } from '../../spec/project-spec.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
 import type { OrphanedReservation, ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
@@ -229,6 +231,20 @@ export function toOrphanProblem({
   const cause = isPartial ? `the definition of ${appId} no longer names ${paths}` : 'no app knows its reservation';
   const id = `${appId}/${uuidOf(instanceId).slice(0, SHORT_UUID_LENGTH)}${isPartial ? `:${paths}` : ''}`;
   return { ...toProblem('volume', id, { code: 'orphaned', summary: `on ${host} is orphaned`, cause, since }), agentId };
+}
+
+/** A failed rollback can leave every service healthy, but on versions that were never released together. */
+export function findProjectProblem([latest]: Project): ServiceProblem | undefined {
+  const { endedAt = 0, failure, number, plan, project, rollbackFailure, state, steps } = latest;
+  if (state !== 'failed') return undefined;
+  const kept = Object.entries(steps).flatMap(([id, { keptBecause }]) =>
+    keptBecause === undefined ? [] : `${serviceNameOf(id)} was not rolled back: ${keptBecause}.`,
+  );
+  const failed = plan.action === 'rollback' ? failure : rollbackFailure;
+  if (failed === undefined && kept.length === 0) return undefined;
+  const summary = `was not fully rolled back in release ${number}`;
+  const cause = [failed?.reason ?? '', ...kept].join(' ');
+  return toProblem('project', project, { code: 'rollback-failed', summary, cause, since: endedAt });
 }
 
 function toProblem(kind: ServiceProblem['kind'], id: string, diagnosis: Diagnosis): ServiceProblem {

@@ -22,6 +22,13 @@ export function listProjects(view: ServicesView, jobs: JobsView): readonly Proje
   return [...view.projects.values(), ...findAdoptable(view, jobs)];
 }
 
+/** Returns the name of the project that has this app or job as a service. */
+export function findOwningProject(view: ServicesView, { id, labels }: ServiceSpec['spec']): string | undefined {
+  const name = projectNameOf(id);
+  const [latest] = view.projects.get(name ?? '') ?? [];
+  return (latest === undefined ? labels[COMPOSE_PROJECT_LABEL] === name : id in latest.steps) ? name : undefined;
+}
+
 /** Returns the app or job as it is defined now. It has no `needs`. */
 export function deployedServiceOf(view: ServicesView, jobs: JobsView, id: string): DeployedService | undefined {
   const [app, job] = [view.apps.get(id), jobs.jobs.get(id)];

@@ -11,6 +11,7 @@ import { findHeldInstance } from '../../core/decisions/restart-blockers.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import { asReported, deploymentsOf } from '../../core/read/app-facts.js';
 import { appStatusOf } from '../../core/read/problems.js';
+import { findOwningProject } from '../../core/read/projects.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../../core/read/secret-reports.js';
 import { findReachableEndpoint } from '../../placement/task/task-addresses.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
@@ -110,6 +111,7 @@ export function buildAppReport(view: ServicesView, app: App, now = Date.now()): 
   const claim = view.scopes.claimsOf(id).find(({ scope }) => scope.name === app.spec.scope);
   return {
     id,
+    project: findOwningProject(view, app.spec),
     state,
     verdict,
     spec: mapFiles(app.spec, withoutContent),

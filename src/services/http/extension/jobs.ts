@@ -8,6 +8,7 @@ import { findDecidingRun, isRunFinished, type Job, type Run, type RunMember } fr
 import type { JobReport, RunMembersPage, RunReport } from '../../api/reports.js';
 import { forbiddenIdMessage } from '../../auth/permissions.js';
 import type { JobChangeResult } from '../../core/protocol/job-protocol.js';
+import { findOwningProject } from '../../core/read/projects.js';
 import { findSecretAwaitedByRuns, jobSecretStatuses } from '../../core/read/secret-reports.js';
 import { toRunMember } from '../../jobs/outcome-pages.js';
 import { verdictOf } from '../../plan/verdict.js';
@@ -53,6 +54,7 @@ export function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueu
   const deciding = findDecidingRun(visible);
   return {
     ...job,
+    project: findOwningProject(request.services.view, job.spec),
     verdict: verdictOf({ kind: 'job', job: { spec: job.spec, run: deciding && buildRunReport(deciding, queue) } }),
     runs: runs.slice(0, maxRuns).map((run) => buildRunReport(withoutFileContents(run), queue)),
     secrets: jobSecretStatuses(secrets, job.spec.run),

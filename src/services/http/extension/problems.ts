@@ -4,17 +4,23 @@ import { compareApps } from '../../api/app-order.js';
 import type { App } from '../../api/records/apps.js';
 import type { Job } from '../../api/records/jobs.js';
 import type { ServiceProblem } from '../../api/records/problems.js';
+import { isReleaseActive, type Project } from '../../api/records/projects.js';
 import type { ListHead, OverviewReport, ProblemsReport } from '../../api/reports.js';
+import { ownerOfRelease } from '../../auth/permissions.js';
 import { desiredInstancesOf } from '../../core/model/view.js';
 import {
   type AppStatus,
   appStatusOf,
   compareProblems,
   findJobProblem,
+  findProjectProblem,
   toOrphanProblem,
 } from '../../core/read/problems.js';
+import { projectSummaryOf } from '../../core/read/project-reports.js';
+import { listProjects } from '../../core/read/projects.js';
 import { hasRolloutEnded } from '../../core/rollouts/rollouts.js';
 import { routesOf } from '../../spec/network/routes.js';
+import { projectNameOf } from '../../spec/project-spec.js';
 import type { ApiRequest } from '../api-request.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { jsonReply, type Reply } from '../reply.js';
@@ -50,17 +56,23 @@ export async function listProblems(request: ApiRequest): Promise<Reply> {
   });
   const orphans = view.orphans().filter((orphan) => permissions.maySee(orphan));
   const found = [...orphans.map(toOrphanProblem), ...[...apps, ...jobs].flatMap(({ problem }) => problem ?? [])];
+  // Clients of 0.2.0 cannot display the problem of a project, so a client asks for projects.
+  const projects = (query.has('projects') ? listProjects(view, services.jobs) : []).filter(([latest]) =>
+    permissions.maySeeOwner(ownerOfRelease(latest)),
+  );
+  found.push(...projects.flatMap((project) => findProjectProblem(project) ?? []));
   return jsonReply({
     total: found.length,
     problems: found.sort(compareProblems).slice(0, MAX_PROBLEMS),
     overview: query.has('overview')
-      ? buildOverview(request, apps.sort(compareApps), jobs.sort(compareJobs))
+      ? buildOverview(request, sortProjects(projects, found), apps.sort(compareApps), jobs.sort(compareJobs))
       : undefined,
   } satisfies ProblemsReport);
 }
 
 function buildOverview(
   request: ApiRequest,
+  projects: readonly Project[],
   apps: readonly AssessedApp[],
   jobs: readonly AssessedJob[],
 ): OverviewReport {
@@ -75,6 +87,7 @@ function buildOverview(
     .slice(0, MAX_OVERVIEW_ROWS)
     .flatMap(({ app, id, ready }) => routesOf(app.spec).map(({ key }) => ({ key, app: id, ready: ready.length })));
   return {
+    projects: headOf(projects, (project) => projectSummaryOf(view, request.services.jobs, project, Date.now())),
     apps: {
       ...headOf(apps, ({ app }) => buildAppReport(view, app)),
       complete: apps.filter(({ app, ready }) => ready.length >= wantedBy(app)).length,
@@ -90,6 +103,13 @@ function buildOverview(
       rows: routes.slice(0, MAX_OVERVIEW_ROWS),
     },
   };
+}
+
+/** Projects with a problem come first, then those with an active release. */
+function sortProjects(projects: readonly Project[], problems: readonly ServiceProblem[]): readonly Project[] {
+  const affected = new Set(problems.map(({ id, kind }) => (kind === 'project' ? id : projectNameOf(id))));
+  const rank = ([latest]: Project) => (affected.has(latest.project) ? -1 : Number(!isReleaseActive(latest)));
+  return projects.toSorted((a, b) => rank(a) - rank(b) || (a[0].project < b[0].project ? -1 : 1));
 }
 
 function headOf<Item, Row>(items: readonly Item[], toRow: (item: Item) => Row): ListHead<Row> {

@@ -351,6 +351,16 @@ describe('reads', () => {
 });
 
 describe('authorization', () => {
+  it('lists a project in the overview only on request, and not for another role', async () => {
+    const { port } = await startWith([shop()]);
+    const count = async (authorization: string, query: string) =>
+      (await port.ask('GET', `/mesoctl/v1/problems?overview${query}`, undefined, { authorization })).json.overview
+        .projects.total;
+    expect([await count('ann', '&projects'), await count('ann', ''), await count('bob', '&projects')]).toEqual([
+      1, 0, 0,
+    ]);
+  });
+
   it('tells another role only that the name is taken', async () => {
     const { as, machine } = await startWith([shop({ report: { kind: 'job', ...WEB } })]);
     const { act, apply, ask, plan } = as('bob');
