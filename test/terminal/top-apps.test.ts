@@ -1,8 +1,10 @@
 /** Tests the apps screen of `mesoctl top` against a real cluster. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { mesoctl } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';
+import { connectToProjects, MIGRATED, serve } from '../harness/project-cluster.js';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 
 let cluster: Cluster;
@@ -58,4 +60,39 @@ test('top lists a new app, scales it, shows its logs and usage, and deletes the 
   await top.waitForText('type hello to confirm');
   top.type('hello\r');
   await top.waitForText('Apps 0');
+  await top.end();
 }, 120_000);
+
+test('top groups apps under their project, rolls back its release, and explains a data risk', async () => {
+  const { commandOf, deploy, untilRelease } = await connectToProjects(cluster);
+  await deploy('shop', { services: { web: serve('web-1'), cache: serve('cache') } }, '1 succeeded');
+  await deploy('shop', { services: { web: serve('web-2'), cache: serve('cache') } }, '2 succeeded');
+  const args = [mesoctlPath, 'top', '--master', cluster.master.address, '--screen', 'apps'];
+  const top = new PtyProgram({ command: process.execPath, args });
+  const see = (pattern: RegExp) => top.waitFor(String(pattern), (screen) => pattern.test(screen));
+  await see(/Apps 2 .*>project shop +RUNNING +2\/2.*\n {4}\/shop\/cache .*\n {4}\/shop\/web .*a actions/s);
+  top.type('a');
+  await see(/--accept-data-risk/);
+  top.type('b');
+  await see(/Roll back shop to release 1 on/);
+  top.type('y');
+  await untilRelease('shop', '3 succeeded');
+  expect(await commandOf('/shop/web')).toContain('web-1');
+
+  await deploy('shop', { services: { ...MIGRATED, cache: serve('cache') } }, '4 succeeded');
+  top.type('\r');
+  await see(/projects > shop.*release 4 succeeded/s);
+  top.type('\t');
+  await see(/migrate stdout \| schema upgraded/);
+  top.type('\t\t\tab');
+  await see(/Roll back shop to release 3 on/);
+  top.type('y');
+  await see(/irreversible job migrate.*--accept-data-risk/s);
+  top.type('\x1b');
+  await see(/3: rollback to 1/);
+  top.type('aB');
+  await see(/type shop to confirm/);
+  top.type('shop\r');
+  await untilRelease('shop', '5 succeeded');
+  expect(await commandOf('/shop/web')).toContain('web-1');
+}, 280_000);

@@ -68,7 +68,7 @@ async function waitUntilRendered(page: Page): Promise<void> {
 }
 
 /** These pages need a real cluster, so editing.test.ts checks them. */
-const REAL_CLUSTER_PATHS = /^\/(secrets|volumes|routes)|\/edit$/;
+const REAL_CLUSTER_PATHS = /^\/(projects|secrets|volumes|routes)|\/edit$/;
 
 for (const { path } of ROUTES.filter((route) => !REAL_CLUSTER_PATHS.test(route.path)))
   test(`the page ${path} is accessible and fits the screen in every display mode`, async ({ web }) => {

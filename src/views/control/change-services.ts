@@ -1,9 +1,9 @@
-/** Sends a view's app and job changes to the services scheduler. Rejections keep the scheduler's own message. */
+/** Sends a view's project, app and job changes to the services scheduler. Rejections keep the scheduler's own message. */
 import { MesoError } from '../../base/error.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
 import { withConflictAdvice } from '../../services/api/services-error.js';
 import { appDisplayName } from '../fields/services/app-name.js';
-import type { AppChange, JobChange } from '../fields/services/service-rows.js';
+import type { AppChange, JobChange, ProjectChange } from '../fields/services/service-rows.js';
 
 /** Applies `change` to an app. Resolves once the scheduler has accepted it. */
 export async function changeApp(
@@ -45,6 +45,19 @@ export async function changeJob(
     default:
       await native.act({ kind: 'job', name: job, action: change.action === 'suspend' ? 'pause' : 'resume' }, signal);
   }
+}
+
+export async function changeProject(
+  client: ServicesClient | undefined,
+  { change, project: name }: { readonly project: string; readonly change: ProjectChange },
+  signal: AbortSignal,
+): Promise<void> {
+  const { from, ...action } = change;
+  await requireServices(client)
+    .native.act({ kind: 'project', name, ...action, if_version: String(from) }, signal)
+    .catch((error) => {
+      throw withConflictAdvice(error, 'version-mismatch', ['cancel, and review the latest release']);
+    });
 }
 
 export function requireServices(services: ServicesClient | undefined): ServicesClient {

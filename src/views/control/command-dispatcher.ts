@@ -66,7 +66,7 @@ export class CommandDispatcher {
       client: options.client,
       clock,
       onUpdate: (update) => {
-        if (update.kind === 'app') this.#logTasks = update.found?.logTasks ?? [];
+        if (update.kind === 'app' || update.kind === 'project') this.#logTasks = update.found?.logTasks ?? [];
         ui.onServices(update);
         onResult();
       },
@@ -91,6 +91,10 @@ export class CommandDispatcher {
       case 'change-app':
       case 'change-job':
         void this.#runAction(() => this.#services.change(command));
+        return;
+      case 'change-project':
+        // A refusal that explains a data risk does not fit into the status bar.
+        void this.#runAction(() => this.#services.change(command), `The change of ${command.project} failed`);
         return;
       case 'follow-services':
         this.#services.follow(command.topic);
@@ -141,12 +145,12 @@ export class CommandDispatcher {
     }
   }
 
-  async #runAction(action: () => Promise<string>): Promise<void> {
+  async #runAction(action: () => Promise<string>, failureTitle?: string): Promise<void> {
     const { ui, onResult } = this.#options;
     try {
       ui.onActionDone({ ok: true, text: await action() });
     } catch (error) {
-      ui.onActionDone({ ok: false, text: failureText(error) });
+      ui.onActionDone({ ok: false, text: failureText(error), title: failureTitle });
     }
     onResult();
   }

@@ -7,7 +7,7 @@ import { findSchedulerConnection, type ServicesLookupOptions } from '../../servi
 import type { SchedulerConnectionOptions } from '../../services/api/connection/scheduler-connection.js';
 import type { Run, RunMember } from '../../services/api/records/jobs.js';
 import type { ServiceProblem } from '../../services/api/records/problems.js';
-import type { AppListPage, AppReport, JobReport, ProblemsReport } from '../../services/api/reports.js';
+import type { AppListPage, AppReport, JobReport, ProblemsReport, VolumesReport } from '../../services/api/reports.js';
 import { type RunMemberQuery, ServicesClient } from '../../services/api/services-client.js';
 import type { DisplayedHost } from '../fields/services/app-name.js';
 import type { AgentNameLookup } from '../model/agent-display-names.js';
@@ -56,6 +56,11 @@ class DisplayServicesClient extends ServicesClient {
   override async runMembers(run: Run, query: RunMemberQuery, signal: AbortSignal): Promise<readonly RunMember[]> {
     const members = await super.runMembers(run, query, signal);
     return members.map((member) => ({ ...member, host: this.names.ofId(member.agentId) ?? member.host }));
+  }
+
+  override async volumes(signal: AbortSignal): Promise<VolumesReport> {
+    const report = await super.volumes(signal);
+    return { ...report, volumes: report.volumes.map((volume) => this.#nameHost(volume)) };
   }
 
   override async problems(signal: AbortSignal): Promise<ProblemsReport | undefined> {

@@ -15,6 +15,7 @@ import type { AppDetail, AppVersion, ServiceExplanation } from '../fields/servic
 import { describeVersions } from '../fields/services/versions.js';
 import { failureText } from './failure-text.js';
 import { RunMemberLoader } from './member-loader.js';
+import { ProjectLoader } from './project-loader.js';
 import type { ViewClock } from './ui-commands.js';
 
 const EXPLANATION_MAX_AGE_MS = 4_000;
@@ -33,6 +34,7 @@ interface ExplanationRequest {
 
 export class ServiceDetailLoader {
   readonly members = new RunMemberLoader();
+  readonly project: ProjectLoader;
   readonly #client: ExplainClient;
   readonly #clock: ViewClock;
   #versions: readonly AppVersion[] = [];
@@ -41,6 +43,7 @@ export class ServiceDetailLoader {
   constructor({ client, clock }: { readonly client: ExplainClient; readonly clock: ViewClock }) {
     this.#client = withCachedDenial(client);
     this.#clock = clock;
+    this.project = new ProjectLoader(clock);
   }
 
   async app(

@@ -4,8 +4,8 @@
 
 import type { ServicesClient } from '../../services/api/services-client.js';
 import type { ExplainClient } from '../explain/explanation.js';
-import { appChangeAcceptedText, jobChangePrompt } from '../fields/services/change-prompts.js';
-import { changeApp, changeJob } from './change-services.js';
+import { appChangeAcceptedText, jobChangePrompt, projectChangePrompt } from '../fields/services/change-prompts.js';
+import { changeApp, changeJob, changeProject } from './change-services.js';
 import { ServicesFeed } from './services-feed.js';
 import type { ServicesTopic, ServicesUpdate } from './services-updates.js';
 import type { ServicesChange, ViewClock } from './ui-commands.js';
@@ -48,6 +48,11 @@ export class ServicesDispatcher {
   async change(command: ServicesChange): Promise<string> {
     const { connect, signal } = this.#options;
     const services = await connect(signal);
+    if (command.kind === 'change-project') {
+      await changeProject(services, command, signal);
+      this.#followed?.feed.markChanged('project', command.project);
+      return projectChangePrompt(command.project, command.change).outcome;
+    }
     const isApp = command.kind === 'change-app';
     await (isApp ? changeApp(services, command, signal) : changeJob(services, command, signal));
     // Refresh explicitly, because some changes produce no event.

@@ -7,26 +7,26 @@
  * the full refresh, so no change is missed.
  */
 
+import { projectNameOf } from '../../services/api/definitions.js';
 import type { ServicesClient } from '../../services/api/services-client.js';
 import type { ExplainClient } from '../explain/explanation.js';
 import { queueRow } from '../fields/services/app-rows.js';
 import { failureText, isForbidden } from './failure-text.js';
+import type { ProjectSource } from './project-loader.js';
 import { ServiceDetailLoader } from './service-loader.js';
 import {
-  type AppOrJobRef,
   appDetailUpdate,
   appListUpdate,
   jobDetailUpdate,
   jobListUpdate,
   type ServicesTopic,
   type ServicesUpdate,
+  type WorkloadRef,
 } from './services-updates.js';
 import type { ViewClock } from './ui-commands.js';
 
-type Services = Pick<
-  ServicesClient,
-  'app' | 'apps' | 'events' | 'frameworkId' | 'history' | 'job' | 'jobs' | 'queue' | 'runMembers'
->;
+type Services = ProjectSource &
+  Pick<ServicesClient, 'apps' | 'events' | 'frameworkId' | 'history' | 'jobs' | 'projects' | 'queue' | 'runMembers'>;
 
 export interface ServicesFeedOptions {
   readonly topic: ServicesTopic;
@@ -83,6 +83,8 @@ export class ServicesFeed {
   #mayListen = true;
   #wake = new AbortController();
   #rowCount = 0;
+  /** The projects on the screen. A change of one service affects all rows of its project. */
+  #projects = new Set<string | undefined>();
   #lastFullRefresh = NEVER;
   #lastPartialRefresh = NEVER;
   /** The delay policy for the next full refresh. */
@@ -91,6 +93,7 @@ export class ServicesFeed {
   constructor(options: ServicesFeedOptions) {
     this.#options = options;
     this.#loader = new ServiceDetailLoader(options);
+    if (options.topic.kind === 'project') this.#projects.add(options.topic.id);
   }
 
   /** Runs the refresh loop until the signal aborts. Never rejects. */
@@ -112,15 +115,17 @@ export class ServicesFeed {
     this.#disconnect();
   }
 
-  /** Schedules a refresh of a changed app or job, if the screen shows it. */
-  markChanged(kind: AppOrJobRef['kind'], id: string): void {
+  /** Schedules a refresh of a changed project, app or job, if the screen shows it. */
+  markChanged(kind: WorkloadRef['kind'], id: string): void {
     const { topic } = this.#options;
     const isOne = 'id' in topic;
     const isRelevant = isOne ? topic.kind === kind && topic.id === id : (topic.kind === 'apps') === (kind === 'app');
-    if (!isRelevant || this.#delayPolicy === EVENT_DELAY || this.#changed.has(id)) return;
+    const isOfProject = this.#projects.has(kind === 'project' ? id : projectNameOf(id));
+    if (!(isRelevant || isOfProject) || this.#delayPolicy === EVENT_DELAY || this.#changed.has(id)) return;
     this.#changed.add(id);
     if (
       isOne ||
+      isOfProject ||
       topic.kind === 'queue' ||
       this.#changed.size > Math.max(MAX_INDIVIDUAL_FETCHES, this.#rowCount / ROWS_PER_REQUEST_COST)
     ) {
@@ -163,6 +168,7 @@ export class ServicesFeed {
     const update = await fetchTopic(this.#options.topic, connection, this.#loader, signal);
     this.#lastFullRefresh = { endMs: clock.unixMs(), durationMs: clock.unixMs() - startMs };
     this.#rowCount = 'rows' in update ? update.rows.length : 0;
+    if (update.kind === 'apps') this.#projects = new Set(update.rows.flatMap(({ project }) => project?.key ?? []));
     return update;
   }
 
@@ -242,7 +248,7 @@ async function fetchTopic(
 ): Promise<ServicesUpdate> {
   switch (topic.kind) {
     case 'apps':
-      return appListUpdate(await services.apps(signal), 'others', frameworkId);
+      return appListUpdate(await services.apps(signal), 'others', frameworkId, await services.projects(signal));
     case 'jobs':
       return jobListUpdate(await services.jobs(signal), 'others', frameworkId);
     case 'queue': {
@@ -250,6 +256,8 @@ async function fetchTopic(
       if (queue === undefined) return { kind: 'failed', reason: 'it runs an earlier release, which has no queue' };
       return { kind: 'queue', rows: queue.rows.map(queueRow), removed: 'others' };
     }
+    case 'project':
+      return { kind: 'project', found: await loader.project.load(services, topic.id, signal) };
     case 'app': {
       const report = await services.app(topic.id, signal);
       return appDetailUpdate(report, frameworkId, report && (await loader.app(services, report, signal)));

@@ -1,17 +1,25 @@
 /** The app and job topics that a screen can subscribe to, and the updates that it receives. */
 
+import type { ProjectSummary } from '../../services/api/projects.js';
 import type { RunMember } from '../../services/api/records/jobs.js';
 import type { AppReport, JobReport } from '../../services/api/reports.js';
+import { toListedProject } from '../fields/services/project-rows.js';
 import { appDetail, jobDetail } from '../fields/services/service-details.js';
-import { type ListedApp, type ListedJob, toListedApp, toListedJob } from '../fields/services/service-fields.js';
-import type { AppDetail, JobDetail, QueueRow } from '../fields/services/service-rows.js';
+import {
+  type ListedApp,
+  type ListedJob,
+  toListedApp,
+  toListedJob,
+  toProjectGroup,
+} from '../fields/services/service-fields.js';
+import type { AppDetail, JobDetail, ProjectDetail, QueueRow } from '../fields/services/service-rows.js';
 
-export interface AppOrJobRef {
-  readonly kind: 'app' | 'job';
+export interface WorkloadRef {
+  readonly kind: 'project' | 'app' | 'job';
   readonly id: string;
 }
 
-export type ServicesTopic = { readonly kind: 'apps' | 'jobs' | 'queue' } | AppOrJobRef;
+export type ServicesTopic = { readonly kind: 'apps' | 'jobs' | 'queue' } | WorkloadRef;
 
 /** Keys of removed rows. `others` means every row that is absent from this update. */
 type RemovedKeys = readonly string[] | 'others';
@@ -32,14 +40,20 @@ export type ServicesUpdate =
   | ({ readonly kind: 'queue' } & RowsUpdate<QueueRow>)
   /** The details of one app. `found` is undefined if the app does not exist. */
   | { readonly kind: 'app'; readonly found: AppDetail<ListedApp> | undefined }
+  | { readonly kind: 'project'; readonly found: ProjectDetail | undefined }
   | { readonly kind: 'job'; readonly found: JobDetail<ListedJob> | undefined };
 
 export function appListUpdate(
   apps: readonly AppReport[],
   removed: RemovedKeys,
   frameworkId: string | undefined,
+  projects: readonly ProjectSummary[] = [],
 ): ServicesUpdate {
-  return { kind: 'apps', rows: apps.map((app) => toListedApp(app, frameworkId)), removed };
+  const members = new Map(projects.map(({ name }): [string, ListedApp[]] => [name, []]));
+  const others: ListedApp[] = [];
+  for (const app of apps) (members.get(app.project ?? '') ?? others).push(toListedApp(app, frameworkId));
+  const groups = projects.flatMap((one) => toProjectGroup(toListedProject(one), members.get(one.name) ?? []));
+  return { kind: 'apps', rows: [...groups, ...others], removed };
 }
 
 export function jobListUpdate(

@@ -1,7 +1,7 @@
 /** The commands that screens send to the command dispatcher, and the results that they receive. */
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
 import type { TableName } from '../fields/rows.js';
-import type { AppChange, AppUsage, JobChange } from '../fields/services/service-rows.js';
+import type { AppChange, AppUsage, JobChange, ProjectChange } from '../fields/services/service-rows.js';
 import type { ServicesTopic, ServicesUpdate } from './services-updates.js';
 
 /** The clock that is injected into views. */
@@ -18,8 +18,9 @@ export interface OpenShellCommand {
   readonly taskId: string;
 }
 
-/** An app or job change that the user has confirmed. The result goes to `onActionDone`. */
+/** A change that the user has confirmed. The result goes to `onActionDone`. */
 export type ServicesChange =
+  | { readonly kind: 'change-project'; readonly project: string; readonly change: ProjectChange }
   | { readonly kind: 'change-app'; readonly app: string; readonly change: AppChange }
   | { readonly kind: 'change-job'; readonly job: string; readonly change: JobChange };
 
@@ -57,8 +58,8 @@ export interface CommandResultListener {
   onLog(state: LogState): void;
   onAppUsage(usage: AppUsage): void;
   onServices(update: ServicesUpdate): void;
-  /** Receives the result of an action, as one line for the status bar. */
-  onActionDone(outcome: { readonly ok: boolean; readonly text: string }): void;
+  /** Receives the result of an action, as one line for the status bar. With a `title`, it opens a panel instead. */
+  onActionDone(outcome: { readonly ok: boolean; readonly text: string; readonly title?: string | undefined }): void;
   onDetail(table: TableName, key: string, detail: EntityDetailState): void;
   onWhy(table: TableName, key: string, lines: readonly string[]): void;
 }

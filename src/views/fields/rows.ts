@@ -84,6 +84,13 @@ export interface RowByTable {
 
 export type TableName = keyof RowByTable;
 
+/** The lists that come from the services scheduler instead of the model. */
+export type ServicesTableName = 'projects' | 'apps' | 'jobs';
+
+export function isServicesTable(table: string): table is ServicesTableName {
+  return table === 'projects' || table === 'apps' || table === 'jobs';
+}
+
 /** One entry of the problem list. */
 export interface Problem {
   readonly severity: Severity;
@@ -92,7 +99,7 @@ export interface Problem {
   /** When the problem began, in Unix seconds. */
   readonly since: number;
   /** With `key`, identifies the entity that this entry opens. An empty key stands for the list of all apps. */
-  readonly table: TableName | 'apps' | 'jobs' | 'masters';
+  readonly table: TableName | ServicesTableName | 'masters';
   readonly key: string;
   /** Set for an orphaned volume. `table` and `key` name its agent, because only the web UI lists volumes. */
   readonly isVolume?: true;

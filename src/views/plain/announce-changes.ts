@@ -33,7 +33,7 @@ const MAX_FOLLOWED_PROBLEMS = 100;
 export function currentAnnouncementCursor(model: ClusterModel): AnnouncementCursor {
   const { first } = model.problems(MAX_FOLLOWED_PROBLEMS);
   const serviceProblems = first
-    .filter(({ table }) => ['apps', 'jobs', 'masters'].includes(table))
+    .filter(({ table }) => ['projects', 'apps', 'jobs', 'masters'].includes(table))
     .map(({ text }) => text);
   return { sequence: model.events[0]?.sequence ?? 0, connection: model.connection.kind, serviceProblems };
 }

@@ -1,4 +1,5 @@
 /** The root component of `top`. It owns the state that all screens share, and mounts the current screen. */
+
 import { useReducer } from 'react';
 import { currentRoute, initialState, reduce } from './app-state.js';
 import type { Destination, KeyResult } from './effects.js';
@@ -10,6 +11,7 @@ import { OverviewScreen } from './screens/overview/overview-screen.js';
 import { ProblemsScreen } from './screens/problems-screen.js';
 import { AppScreen } from './screens/services/app-screen.js';
 import { JobScreen } from './screens/services/job-screen.js';
+import { ProjectScreen } from './screens/services/project-screen.js';
 import { APP_SCREEN_SPEC, JOB_SCREEN_SPEC, QUEUE_SCREEN_SPEC } from './screens/services/service-kinds.js';
 import { ServicesScreen } from './screens/services/services-screen.js';
 import { TaskScreen } from './screens/task-screen.js';
@@ -44,11 +46,16 @@ export function App(props: AppProps) {
 
 function CurrentScreen({ to }: { readonly to: Destination }) {
   const { apply } = useTop();
-  useResults({ onActionDone: ({ ok, text }) => apply({ kind: 'toast', text, isBad: !ok }) });
+  useResults({
+    onActionDone: ({ ok, text, title }) =>
+      apply(title ? { kind: 'show', title, lines: [text] } : { kind: 'toast', text, isBad: !ok }),
+  });
 
   if (to.kind === 'open-problems') return <ProblemsScreen />;
-  if (to.kind === 'open-service')
-    return to.topic.kind === 'app' ? <AppScreen id={to.topic.id} /> : <JobScreen id={to.topic.id} />;
+  if (to.kind === 'open-service') {
+    const WorkloadScreen = { project: ProjectScreen, app: AppScreen, job: JobScreen }[to.topic.kind];
+    return <WorkloadScreen id={to.topic.id} />;
+  }
   if (to.kind === 'open') {
     const { table, key } = to.subject;
     return table === 'tasks' ? <TaskScreen taskKey={key} /> : <EntityScreen table={table} rowKey={key} />;

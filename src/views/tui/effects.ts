@@ -1,7 +1,7 @@
 /** The effects that key handlers return: navigation, overlays, messages and commands. They are plain data. */
-import type { AppOrJobRef } from '../control/services-updates.js';
+import type { WorkloadRef } from '../control/services-updates.js';
 import type { Field } from '../fields/field.js';
-import type { Problem, TableName } from '../fields/rows.js';
+import { isServicesTable, type Problem, type TableName } from '../fields/rows.js';
 import type { ClusterModel, SortOrder } from '../model/cluster-model.js';
 import type { ScreenName, UiCommand } from './ui.js';
 
@@ -51,7 +51,7 @@ export interface EntityRef {
 export type Destination =
   | { readonly kind: 'go'; readonly screen: ScreenName; readonly filter?: string | undefined }
   | { readonly kind: 'open'; readonly subject: EntityRef; readonly page?: string | undefined }
-  | { readonly kind: 'open-service'; readonly topic: AppOrJobRef; readonly page?: string | undefined }
+  | { readonly kind: 'open-service'; readonly topic: WorkloadRef; readonly page?: string | undefined }
   | { readonly kind: 'open-problems' };
 
 export type OverlayRequest =
@@ -92,19 +92,20 @@ export function toast(text: string): ScreenEffect {
 /** Identifies an entity, an app, a job or a master. An empty key stands for the list of all apps or jobs. */
 export type Link = Pick<Problem, 'table' | 'key'>;
 
-/** Returns undefined for an app, a job or a master, which is not a row of the model. */
+/** Returns undefined for a project, an app, a job or a master, which is not a row of the model. */
 export function entityOf(link: Link | undefined): EntityRef | undefined {
-  if (link === undefined || link.table === 'apps' || link.table === 'jobs' || link.table === 'masters')
-    return undefined;
+  if (link === undefined || isServicesTable(link.table) || link.table === 'masters') return undefined;
   return { table: link.table, key: link.key };
 }
+
+const WORKLOAD_KINDS = { projects: 'project', apps: 'app', jobs: 'job' } as const;
 
 export function openEffect({ key, table }: Link, page?: string): Destination {
   // Masters have no screen, and the problem list shows the details.
   if (table === 'masters') return { kind: 'open-problems' };
-  if (table !== 'apps' && table !== 'jobs') return { kind: 'open', subject: { table, key }, page };
-  if (key === '') return { kind: 'go', screen: table };
-  return { kind: 'open-service', topic: { kind: table === 'apps' ? 'app' : 'job', id: key }, page };
+  if (!isServicesTable(table)) return { kind: 'open', subject: { table, key }, page };
+  if (key === '') return { kind: 'go', screen: table === 'jobs' ? table : 'apps' };
+  return { kind: 'open-service', topic: { kind: WORKLOAD_KINDS[table], id: key }, page };
 }
 
 /** IDs by their label. Empty and undefined values are not shown. */

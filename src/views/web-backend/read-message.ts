@@ -59,6 +59,8 @@ const part = z.discriminatedUnion('part', [
     tasks: z.array(z.object({ key: text, label: text, isLive: z.boolean() })).max(MAX_FOLLOWED_TASKS),
     file: z.enum(['stdout', 'stderr']).optional(),
   }),
+  z.object({ part: z.literal('projects') }),
+  z.object({ part: z.literal('project'), project: text }),
   z.object({ part: z.literal('jobs') }),
   z.object({ part: z.literal('job'), job: text }),
 ]);
@@ -80,6 +82,12 @@ const jobChange = z.discriminatedUnion('action', [
   z.object({ action: z.enum(['stop', 'retry']), run: text }),
 ]);
 
+const projectChange = z.discriminatedUnion('action', [
+  z.object({ action: z.enum(['promote', 'abort']), from: count }),
+  z.object({ action: z.enum(['stop', 'start']), from: count, force }),
+  z.object({ action: z.literal('rollback'), from: count, release: count, accept_data_risk: z.boolean() }),
+]);
+
 const question = z.discriminatedUnion('ask', [
   z.object({ ask: z.literal('mesos'), call }),
   z.object({ ask: z.literal('mesoctl'), call }),
@@ -92,6 +100,7 @@ const question = z.discriminatedUnion('ask', [
   z.object({ ask: z.literal('launch'), task: text }),
   z.object({ ask: z.literal('files'), task: text, path: text }),
   z.object({ ask: z.literal('read'), task: text, path: text, offset: z.int().min(-1) }),
+  z.object({ ask: z.literal('changeProject'), project: text, change: projectChange }),
   z.object({ ask: z.literal('changeApp'), app: text, change: appChange }),
   z.object({ ask: z.literal('changeJob'), job: text, change: jobChange }),
   z.object({ ask: z.literal('definition'), kind, id: text }),

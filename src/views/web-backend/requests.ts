@@ -11,7 +11,7 @@ import * as master from '../../wire/gen/master.js';
 import * as api from '../../wire/gen/mesoctl-api.js';
 import { decodeJsonValue, encodeJson } from '../../wire/json/json.js';
 import { fetchAppUsage } from '../control/app-usage.js';
-import { changeApp, changeJob } from '../control/change-services.js';
+import { changeApp, changeJob, changeProject } from '../control/change-services.js';
 import { explainEntity } from '../control/explain-entity.js';
 import { findEntity } from '../control/find-entity.js';
 import { type TaskFindMatch, taskDetailRecord } from '../fields/entities/task-detail.js';
@@ -80,6 +80,9 @@ export async function handleBrowserRequest(
       return await deleteSecret(context, request);
     case 'deleteVolume':
       return await deleteVolume(context, request);
+    case 'changeProject':
+      await changeProject(await findServicesClient(context, signal), request, signal);
+      return {};
     case 'changeApp':
       await changeApp(await findServicesClient(context, signal), request, signal);
       return {};

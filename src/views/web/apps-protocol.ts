@@ -8,7 +8,9 @@ import type {
   AppRow,
   JobDetail,
   JobRow,
+  ListedProject,
   OverviewList,
+  ProjectDetail,
   QueueRow,
 } from '../fields/services/service-rows.js';
 
@@ -17,6 +19,13 @@ interface ServicesPayloadBase {
   readonly services: 'here' | 'none';
   /** Error message of the latest request to the scheduler. Empty if it succeeded. */
   readonly error: string;
+}
+
+export interface ProjectsPayload extends ServicesPayloadBase, OverviewList<ListedProject> {}
+
+export interface ProjectPayload extends ServicesPayloadBase {
+  /** Null if the project does not exist. */
+  readonly found: ProjectDetail | null;
 }
 
 export interface AppsSubscriptionRequest {

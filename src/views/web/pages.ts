@@ -17,6 +17,7 @@ import Maintenance from './pages/maintenance.js';
 import Masters from './pages/masters.js';
 import Offers from './pages/offers.js';
 import Overview from './pages/overview.js';
+import Project from './pages/project.js';
 import Role from './pages/role.js';
 import Roles from './pages/roles.js';
 import Routes from './pages/routes.js';
@@ -30,6 +31,7 @@ import type { PagePath, PageProps } from './routes.js';
 export const PAGES: Readonly<Record<PagePath, ComponentType<PageProps>>> = {
   '/': Overview,
   '/apps': Apps,
+  '/projects/:project': Project,
   '/apps/:app': App,
   '/apps/:app/edit': AppEditor,
   '/new-app': AppEditor,

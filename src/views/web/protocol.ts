@@ -16,7 +16,13 @@ import type { Amounts } from '../fields/amounts.js';
 import type { Details } from '../fields/details/details.js';
 import type { FieldKind } from '../fields/field.js';
 import type { EventRow, Problem, Severity, TableName } from '../fields/rows.js';
-import type { AppChange, AppUsage, JobChange, ServicesOverview } from '../fields/services/service-rows.js';
+import type {
+  AppChange,
+  AppUsage,
+  JobChange,
+  ProjectChange,
+  ServicesOverview,
+} from '../fields/services/service-rows.js';
 import type {
   AppLogSubscriptionRequest,
   AppPayload,
@@ -26,6 +32,8 @@ import type {
   JobPayload,
   JobSubscriptionRequest,
   JobsPayload,
+  ProjectPayload,
+  ProjectsPayload,
 } from './apps-protocol.js';
 import type {
   OperationPayloads,
@@ -138,6 +146,8 @@ export type SubscriptionRequest =
   | AppsSubscriptionRequest
   | AppSubscriptionRequest
   | AppLogSubscriptionRequest
+  | { readonly part: 'projects' }
+  | { readonly part: 'project'; readonly project: string }
   | { readonly part: 'jobs' }
   | JobSubscriptionRequest;
 
@@ -160,6 +170,8 @@ export interface PayloadByName extends OperationPayloads {
   readonly apps: AppsPayload;
   readonly app: AppPayload;
   readonly appLog: LogPayload;
+  readonly projects: ProjectsPayload;
+  readonly project: ProjectPayload;
   readonly jobs: JobsPayload;
   readonly job: JobPayload;
 }
@@ -510,6 +522,7 @@ export type BrowserRequest =
   | { readonly ask: 'read'; readonly task: string; readonly path: string; readonly offset: number }
   /** Changes an app. The response only confirms acceptance; subscriptions report the progress. */
   | { readonly ask: 'changeApp'; readonly app: string; readonly change: AppChange }
+  | { readonly ask: 'changeProject'; readonly project: string; readonly change: ProjectChange }
   | { readonly ask: 'changeJob'; readonly job: string; readonly change: JobChange };
 
 export interface ResponseByName extends OperationResponses {
@@ -526,6 +539,7 @@ export interface ResponseByName extends OperationResponses {
   readonly files: readonly FileEntry[];
   readonly read: FileTextChunk;
   readonly changeApp: Readonly<Record<string, never>>;
+  readonly changeProject: Readonly<Record<string, never>>;
   readonly changeJob: Readonly<Record<string, never>>;
 }
 

@@ -19,6 +19,7 @@ import {
   type DetailValue,
   detailFields,
   type FieldEntry,
+  linkSpan,
   tableSection,
   timeSpan,
 } from './details.js';
@@ -90,8 +91,9 @@ function statusFields(report: AppReport): readonly FieldEntry[] {
 }
 
 function definitionFields(report: AppReport): readonly FieldEntry[] {
-  const { addresses, by, scope, spec, version } = report;
+  const { addresses, by, project, scope, spec, version } = report;
   return [
+    ['Project', project && linkSpan('projects', project)],
     ['Instances', spec.allAgents && 'all (one on each agent)'],
     ['Command', codeSpan(formatSpecCommand(spec))],
     ...buildImageDetailFields(spec, report.imageDigests),

@@ -7,11 +7,11 @@
  */
 import { formatAge, formatAgeSince, formatLocalDateTime, formatTimeAndAge } from '../../../base/text/format.js';
 import { replaceControlChars } from '../../text/width.js';
-import type { Severity, TableName } from '../rows.js';
+import type { ServicesTableName, Severity, TableName } from '../rows.js';
 
 /** The target of a link: an entity by its row key, a filtered list, or an external page. */
 export type DetailLink =
-  | { readonly table: TableName | 'apps' | 'jobs'; readonly key: string }
+  | { readonly table: TableName | ServicesTableName; readonly key: string }
   | { readonly list: TableName; readonly filter: string }
   | { readonly url: string };
 
@@ -124,7 +124,7 @@ export function codeSpan(text: string | undefined): DetailSpan {
   return text ? { text, style: 'code' } : '';
 }
 
-export function linkSpan(table: TableName | 'apps' | 'jobs', key: string, text: string = key): TextSpan {
+export function linkSpan(table: TableName | ServicesTableName, key: string, text: string = key): TextSpan {
   return { text, link: { table, key } };
 }
 

@@ -26,7 +26,15 @@ import {
 
 const MAX_ARRAY_TEXT = 100;
 
-export function jobDetails({ imageDigests, nextDueAt, runs: [last], secrets, spec, verdict }: JobReport): Details {
+export function jobDetails({
+  imageDigests,
+  nextDueAt,
+  project,
+  runs: [last],
+  secrets,
+  spec,
+  verdict,
+}: JobReport): Details {
   const { dependencies, id, run, schedules, suspended } = spec;
   const parents = joinSpans((dependencies ?? []).map((parent) => linkSpan('jobs', parent)));
   const { array, maxFailures, nodes, preemptible, priority, retries, retryDeadlineSeconds, timeoutSeconds } = run;
@@ -36,6 +44,7 @@ export function jobDetails({ imageDigests, nextDueAt, runs: [last], secrets, spe
     severity: severityOfRun(last),
     fields: detailFields([
       ['Verdict', verdict.state !== 'ok' && `${verdict.code}: ${verdict.message}`, 'headline'],
+      ['Project', project && linkSpan('projects', project)],
       ['Command', codeSpan(formatSpecCommand(run))],
       ...buildImageDetailFields(run, imageDigests),
       workloadGraceField(run),

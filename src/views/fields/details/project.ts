@@ -1,7 +1,18 @@
 /** Describes a project for `project show`, `top` and the web UI. Pure. */
-import type { ProjectSummary } from '../../../services/api/projects.js';
-import { describeReleaseAction, describeStep, severityOfVerdict } from '../services/project-rows.js';
-import { codeSpan, type Details, detailFields, linkSpan, tableSection, timeSpan } from './details.js';
+import { formatMegabytes } from '../../../base/text/format.js';
+import type { ProjectSummary, ReleaseResource } from '../../../services/api/projects.js';
+import type { VolumeReport } from '../../../services/api/reports.js';
+import { describeReleaseAction, describeStep, releaseRow, severityOfVerdict } from '../services/project-rows.js';
+import { toVolumeRows } from '../services/volume-rows.js';
+import {
+  codeSpan,
+  type DetailSection,
+  type Details,
+  detailFields,
+  linkSpan,
+  tableSection,
+  timeSpan,
+} from './details.js';
 
 const SHORT_DIGEST_LENGTH = 'sha256:'.length + 12;
 
@@ -19,13 +30,17 @@ export function projectDetails({ name, release, role, rollback_to, services, ver
         .join(' '),
     ),
   ]);
-  const notes = services.flatMap(({ deferred, modified, name, routes, verdict }) => [
-    ...routes.map((route) => [name, route]),
-    ...(verdict.state === 'ok' ? [] : [[name, verdict.message]]),
+  const routes = services.flatMap(({ name, routes }) => routes.map((route) => [route, name]));
+  const steps = release.state === 'succeeded' ? [] : release.services;
+  const needsNote = ({ code, message, state }: ProjectSummary['verdict']) =>
+    state !== 'ok' && code !== 'stabilizing' && !steps.some((step) => step.message === message);
+  const notes = services.flatMap(({ deferred, modified, name, verdict }) => [
+    ...(needsNote(verdict) ? [[name, verdict.message]] : []),
     ...(modified ? [[name, 'It was changed outside a release.']] : []),
     ...(deferred.length === 0 ? [] : [[name, `Its next change or restart also applies: ${deferred.join(', ')}.`]]),
   ]);
-  const steps = release.state === 'succeeded' ? [] : release.services.map((step) => [step.name, describeStep(step)]);
+  const outcomes = steps.map((step) => [step.name, describeStep(step)]);
+  const progress = `${steps.filter((step) => step.state === 'applied').length} of ${steps.length} done`;
   const { by, created_at, number, state } = release;
   const author = by === undefined ? '' : ` by ${by}`;
   return {
@@ -42,13 +57,40 @@ export function projectDetails({ name, release, role, rollback_to, services, ver
       [
         'Cause',
         release.verdict.state !== 'ok' && release.verdict.message !== verdict.message && release.verdict.message,
+        'headline',
       ],
       ['Rollback to', rollback_to?.toString(), 'minor'],
     ]),
     sections: [
+      tableSection(`Release ${number}`, ['Service', 'Outcome'], outcomes, state === 'applying' ? progress : state),
       tableSection('Services', ['Service', 'Verdict', 'Ready', 'Image'], rows),
-      tableSection('Routes and notes', ['Service', 'Detail'], notes),
-      tableSection(`Release ${number}`, ['Service', 'Outcome'], steps),
+      tableSection('Notes', ['Service', 'Detail'], notes),
+      tableSection('Routes', ['Route', 'Service'], routes),
     ],
   };
+}
+
+/** Lists the project's shared volumes, and those of single instances. */
+export function projectVolumeSection({ name, services }: ProjectSummary, all: readonly VolumeReport[]): DetailSection {
+  const own = all.filter(({ appId }) => appId.startsWith(`/${name}:`) || services.some(({ id }) => appId === `/${id}`));
+  const rows = toVolumeRows(own).map(({ agentId, host, reference, severity, size, state }) => [
+    reference,
+    { text: state, severity },
+    size === undefined ? '' : formatMegabytes(size),
+    linkSpan('agents', agentId, host),
+  ]);
+  return tableSection('Volumes', ['Volume', 'State', 'Size', 'Agent'], rows);
+}
+
+export function historySection(releases: readonly ReleaseResource[]): DetailSection {
+  const rows = releases
+    .map(releaseRow)
+    .map((row) => [
+      `${row.key}: ${describeReleaseAction(row)}`,
+      { text: row.state, severity: row.severity },
+      timeSpan(Date.parse(row.created_at) / 1000, 'age'),
+      row.by ?? '',
+      row.note,
+    ]);
+  return tableSection('History', ['Release', 'State', 'Age', 'By', 'Note'], rows);
 }

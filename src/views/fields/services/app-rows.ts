@@ -26,6 +26,7 @@ import {
   scheduleText,
   severityOfRun,
 } from './job.js';
+import { toListedProject } from './project-rows.js';
 import type {
   AppFailure,
   AppRollout,
@@ -69,15 +70,17 @@ function noteOf(report: AppReport): string {
   return state === 'deploying' ? 'Other apps of its deployment have not finished.' : '';
 }
 
-/** Returns undefined if there are neither apps nor jobs. */
-export function toServicesOverview({ apps, deployments, jobs, routes }: OverviewReport): ServicesOverview | undefined {
-  if (apps.total + jobs.total === 0) return undefined;
+/** Returns undefined if there are no projects, apps or jobs. */
+export function toServicesOverview(report: OverviewReport): ServicesOverview | undefined {
+  const { apps, deployments, jobs, projects = { total: 0, rows: [] }, routes } = report;
+  if (projects.total + apps.total + jobs.total === 0) return undefined;
   const rollouts = deployments.rows.map(({ rollout, ...counts }) => ({
     key: rollout.appId,
     text: rolloutText(rollout),
     ...counts,
   }));
   return {
+    projects: { ...projects, rows: projects.rows.map(toListedProject) },
     apps: { ...apps, rows: apps.rows.map(appRow) },
     deployments: { ...deployments, rows: rollouts },
     jobs: { ...jobs, rows: jobs.rows.map((job) => jobRow(job, undefined)) },

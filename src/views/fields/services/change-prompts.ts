@@ -1,7 +1,7 @@
-/** Confirmation prompts and success messages for app and job changes, shared by the web UI and `top`. Pure. */
+/** Confirmation prompts and success messages for project, app and job changes, shared by the web UI and `top`. Pure. */
 
 import { formatCount, formatCountWithNoun } from '../../../base/text/format.js';
-import type { AppChange, AppRow, AppVersion, JobChange, RolloutControlAction } from './service-rows.js';
+import type { AppChange, AppRow, AppVersion, JobChange, ProjectChange, RolloutControlAction } from './service-rows.js';
 
 /** Maximum instance count that a user can enter when scaling an app. */
 export const MAX_APP_INSTANCES = 100_000;
@@ -133,5 +133,35 @@ export function jobChangePrompt(job: string, change: JobChange): ChangePrompt & 
         description: 'Stops active runs and deletes the run history.',
         outcome: `deleted ${job}`,
       };
+  }
+}
+
+export function projectChangePrompt(
+  project: string,
+  change: ProjectChange,
+): ChangePrompt & { readonly outcome: string } {
+  const release = `release ${change.from} of ${project}`;
+  const superseding = 'force' in change && change.force ? ` This supersedes release ${change.from}.` : '';
+  const prompt = (name: string, doing: string, object: string, description: string) => ({
+    name,
+    summary: `${name} ${object}`,
+    description: description + superseding,
+    outcome: `${doing} ${object}`,
+  });
+  switch (change.action) {
+    case 'rollback': {
+      const description = change.accept_data_risk
+        ? 'Also restores services whose data may have been upgraded (--accept-data-risk). The data stays as it is, and the old version may fail on it or corrupt it.'
+        : `Restores the services of release ${change.release}, but no data. A service whose data may have been upgraded keeps its version, unless you accept the data risk.`;
+      return prompt('Roll back', 'rolling back', `${project} to release ${change.release}`, description);
+    }
+    case 'promote':
+      return prompt('Promote', 'promoting', release, STEPS.promote.description);
+    case 'abort':
+      return prompt('Abort', 'aborting', release, 'Ends the release, and rolls it back where possible.');
+    case 'stop':
+      return prompt('Stop', 'stopping', project, 'Stops all instances and schedules. The data stays.');
+    case 'start':
+      return prompt('Start', 'starting', project, 'Starts the services and resumes the schedules.');
   }
 }

@@ -1,7 +1,10 @@
 /** The rows of projects and releases, and the words for what a release does. Pure. */
+
 import type { ProjectSummary, ReleaseResource } from '../../../services/api/projects.js';
+import { isReleaseActive } from '../../../services/api/records/projects.js';
 import type { Verdict } from '../../../services/api/verdict.js';
 import type { Severity } from '../rows.js';
+import type { ListedProject, ProjectChange } from './service-rows.js';
 
 export type ProjectRow = ReturnType<typeof projectRow>;
 export type ReleaseRow = ReturnType<typeof releaseRow>;
@@ -27,6 +30,53 @@ export function projectRow(project: ProjectSummary) {
     ready: total('ready'),
     wanted: total('wanted'),
   };
+}
+
+export function toListedProject(project: ProjectSummary): ListedProject {
+  const { key, ready, release, severity, verdict, wanted } = projectRow(project);
+  const state = stateOf(project);
+  const cause = causeOf(project);
+  return {
+    key,
+    ready,
+    wanted,
+    state,
+    severity: state === 'failing' || release.state === 'failed' ? 'bad' : severity,
+    verdict: verdict.code,
+    release: `${release.number} ${release.state.replace('-', ' ')}`,
+    note: cause.state === 'ok' ? '' : cause.message,
+    changedAt: Date.parse(release.created_at) / 1000,
+    changes: changesOf(project),
+  };
+}
+
+/** The verdict of an active release is pending even while a service fails, so the services count too. */
+function stateOf({ release, services, verdict }: ProjectSummary): ListedProject['state'] {
+  if (verdict.state === 'failed' || services.some((one) => one.kind === 'app' && one.verdict.state === 'failed'))
+    return 'failing';
+  if (isReleaseActive(release)) return 'deploying';
+  if (verdict.state !== 'ok' && verdict.code !== 'stabilizing') return 'waiting';
+  return verdict.code === 'stopped' ? 'stopped' : 'running';
+}
+
+/** Returns the verdict to explain. Only the release's says why it was rolled back, or why it was not. */
+export function causeOf({ release, verdict }: ProjectSummary): Verdict {
+  return verdict.state === 'ok' || release.state === 'failed' ? release.verdict : verdict;
+}
+
+function changesOf({ release, rollback_to, services, stopped }: ProjectSummary): readonly ProjectChange[] {
+  const { number: from, state } = release;
+  const isActive = isReleaseActive(release);
+  const changes: ProjectChange[] = [];
+  // During an automatic rollback, `rollback_to` is already the release before the one that is being restored.
+  if (state !== 'rolling-back') {
+    if (rollback_to !== undefined)
+      changes.push({ action: 'rollback', from, release: rollback_to, accept_data_risk: false });
+    if (isActive && services.some(({ verdict }) => verdict.code === 'awaiting-promotion'))
+      changes.push({ action: 'promote', from });
+    if (isActive) changes.push({ action: 'abort', from });
+  }
+  return [...changes, { action: stopped ? 'start' : 'stop', from, force: isActive }];
 }
 
 export function releaseRow(release: ReleaseResource) {

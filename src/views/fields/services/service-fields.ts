@@ -28,6 +28,7 @@ import type {
   AppVersion,
   InstanceRow,
   JobRow,
+  ListedProject,
   QueueRow,
   RolloutControlAction,
   RunRow,
@@ -45,6 +46,10 @@ export interface ListedApp extends AppRow {
   /** Row key of the task in `failure`. Empty if there is none. */
   readonly failedTask: string;
   readonly createdAt: number;
+  /** The project under which `top` lists the row, and the worst rank among its rows. */
+  readonly group?: { readonly name: string; readonly rank: number };
+  /** Set if the row stands for a project. */
+  readonly project?: ListedProject;
 }
 
 export interface ListedJob extends JobRow {
@@ -78,6 +83,27 @@ export function toListedApp(report: AppReport, frameworkId: string | undefined):
     failedTask: lastFailure === undefined || frameworkId === undefined ? '' : `${frameworkId}/${lastFailure.taskId}`,
   };
 }
+
+/** Returns a row for the project, followed by those of its apps. */
+export function toProjectGroup(project: ListedProject, apps: readonly ListedApp[]): readonly ListedApp[] {
+  const rank =
+    project.severity === 'bad' ? 0 : APP_STATE_SORT_RANKS[project.state === 'stopped' ? 'suspended' : project.state];
+  const group = { name: project.key, rank: Math.min(rank, ...apps.map((app) => app.rank)) };
+  const note = project.note || `Release ${project.release}.`;
+  return [{ ...NO_APP, ...project, note, project, rank }, ...apps].map((row) => ({ ...row, group }));
+}
+
+const NO_APP = {
+  cpus: 0,
+  memMb: 0,
+  failure: null,
+  steps: [],
+  isLocked: false,
+  hasOlderVersions: false,
+  address: '',
+  failedTask: '',
+  createdAt: 0,
+};
 
 export function toListedJob(report: JobReport, frameworkId: string | undefined): ListedJob {
   const row = jobRow(report, frameworkId);
@@ -131,16 +157,22 @@ function hostColumn<R extends { readonly host: string }>(): Field<R> {
 }
 
 export const APP_FIELDS: readonly Field<ListedApp>[] = [
-  field('problem', 'problem', ({ rank }) => rank),
+  field('problem', 'problem', ({ rank }) => rank, {
+    // Within a rank, projects come first, each with its apps.
+    sortValue: ({ group, project, rank }) =>
+      group ? `${group.rank} ${group.name} ${project ? '' : rank}` : `${rank}~`,
+  }),
   column('app', 'text', ({ key }) => key, {
     aliases: ['id', 'name'],
     priority: 1,
     width: 12,
     maxWidth: 48,
     isFlexible: true,
+    text: ({ group, key, project }, { asTree }) =>
+      replaceControlChars(project ? `project ${key}` : `${group && asTree ? '  ' : ''}${key}`),
   }),
   stateColumn(({ state }) => state, {
-    enumValues: [...Object.keys(APP_STATE_SORT_RANKS), 'down'].map((state) => state.toUpperCase()),
+    enumValues: [...Object.keys(APP_STATE_SORT_RANKS), 'down', 'stopped'].map((state) => state.toUpperCase()),
   }),
   column('ready', 'number', ({ ready }) => ready, {
     priority: 2,
@@ -148,14 +180,14 @@ export const APP_FIELDS: readonly Field<ListedApp>[] = [
     text: ({ ready, wanted }) => `${formatCount(ready)}/${formatCount(wanted)}`,
   }),
   field('wanted', 'number', ({ wanted }) => wanted, { aliases: ['instances'] }),
-  column('cpu', 'number', ({ cpus }) => cpus, {
+  column('cpu', 'number', ({ cpus, project }) => (project ? undefined : cpus), {
     heading: 'CPU EACH',
     aliases: ['cpus'],
     priority: 7,
     width: 4,
     isWide: true,
   }),
-  column('mem', 'size', ({ memMb }) => memMb, {
+  column('mem', 'size', ({ memMb, project }) => (project ? undefined : memMb), {
     heading: 'MEM EACH',
     aliases: ['memory'],
     priority: 6,

@@ -4,7 +4,7 @@
  *
  * Times are Unix seconds; memory is in MB.
  */
-import type { Details } from '../details/details.js';
+import type { DetailSection, Details } from '../details/details.js';
 import type { Problem, ProblemList, Severity } from '../rows.js';
 
 /** The result of one poll of the scheduler. `overview` is undefined if the user sees neither apps nor jobs. */
@@ -18,6 +18,7 @@ export interface ServicesStatus extends ProblemList {
 
 /** The rows of `OverviewReport`, which documents their order. */
 export interface ServicesOverview {
+  readonly projects: OverviewList<ListedProject>;
   readonly apps: OverviewList<AppRow> & { readonly complete: number };
   readonly deployments: OverviewList<DeploymentRow>;
   readonly jobs: OverviewList<JobRow>;
@@ -80,6 +81,26 @@ export interface AppUsage {
   readonly memLimitMb: number;
   /** Why a task's history is missing. Empty if all requests succeeded. */
   readonly error: string;
+}
+
+export interface ListedProject extends Pick<AppRow, 'changedAt' | 'ready' | 'severity' | 'verdict' | 'wanted'> {
+  /** The name, such as `shop`. */
+  readonly key: string;
+  readonly state: 'deploying' | 'failing' | 'waiting' | 'stopped' | 'running';
+  /** The number and state of the latest release, such as `4 rolled back`. */
+  readonly release: string;
+  readonly note: string;
+  /** The changes that apply in the current state. */
+  readonly changes: readonly ProjectChange[];
+}
+
+export interface ProjectDetail extends WorkloadDetail {
+  readonly row: ListedProject;
+  readonly title: string;
+  readonly history: DetailSection;
+  /** The releases that a rollback can restore, newest first. */
+  readonly restorable: readonly number[];
+  readonly logTasks: readonly AppLogTask[];
 }
 
 export interface AppRow {
@@ -244,6 +265,13 @@ export type AppChange =
   | { readonly action: 'rollback'; readonly version: string; readonly from: string; readonly force: boolean }
   | { readonly action: RolloutControlAction }
   | { readonly action: 'delete' };
+
+/** It is rejected unless `from` is still the latest release. `force` supersedes that release. */
+export type ProjectChange = { readonly from: number } & (
+  | { readonly action: 'promote' | 'abort' }
+  | { readonly action: 'stop' | 'start'; readonly force: boolean }
+  | { readonly action: 'rollback'; readonly release: number; readonly accept_data_risk: boolean }
+);
 
 export type JobChange =
   | { readonly action: 'run' | 'suspend' | 'resume' | 'delete' }

@@ -35,6 +35,8 @@ export function formatShowCommand(table: Problem['table'], key: string): string 
       return formatListCommand(table);
     case 'masters':
       return 'mesoctl master list';
+    case 'projects':
+      return sh`mesoctl project show ${key}`;
     case 'apps':
       return key === '' ? 'mesoctl app list' : sh`mesoctl app show ${key.slice(1)}`;
     case 'jobs':

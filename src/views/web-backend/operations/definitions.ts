@@ -10,7 +10,11 @@ import { withinTimeout } from '../../../client/within-timeout.js';
 import type { NativeClient } from '../../../services/api/native-client.js';
 import { withConflictAdvice } from '../../../services/api/services-error.js';
 import { requireServices } from '../../control/change-services.js';
-import { type LocatedDefinition, parseDefinitions, type SourceDocument } from '../../operations/parse-definitions.js';
+import {
+  type LocatedDefinition,
+  parseDefinitionFile,
+  type SourceDocument,
+} from '../../operations/parse-definitions.js';
 import { submitDocuments } from '../../operations/submit-documents.js';
 import type { DefinitionKind, DeployRequest, DeployResult, StoredDefinition } from '../../web/operations-protocol.js';
 import type { BrowserClientContext } from '../subscriptions/subscription.js';
@@ -34,9 +38,10 @@ export async function fetchDefinition(
 export async function deployDefinition(context: BrowserClientContext, request: DeployRequest): Promise<DeployResult> {
   await requireOperateLevel(context);
   const { base, force, isDryRun, kind } = request;
-  const definition = requireOneDefinition(parseDefinitions(parseWithinLimits(request.text), FILE), request);
+  const definition = requireOneDefinition(parseDefinitionFile(parseWithinLimits(request.text), FILE), request);
   const { id, source } = definition;
-  const { native } = requireServices(await findScheduler(context));
+  const services = requireServices(await findScheduler(context));
+  const { native } = services;
   const { stored: current, version = null } = (await readStored(native, kind, id)) ?? {};
   if (base === undefined && current !== undefined)
     throw errorAtName(
@@ -55,6 +60,9 @@ export async function deployDefinition(context: BrowserClientContext, request: D
   if (hasChanges && current !== undefined && current.revision !== base?.revision)
     return { outcome: 'conflict', current };
   const messages = [...warnings.map(({ message }) => message), ...planned.warnings];
+  const project = await withDeadline(async (signal) => (await services[kind](id, signal))?.project);
+  if (project !== undefined)
+    messages.push(`The next deployment of the project ${project} overwrites this change. Change its file too.`);
   const preview = { id, summary: `${planned.name}: ${planned.summary}`, isLocked, warnings: messages };
   if (!hasChanges) return { ...preview, outcome: 'unchanged', diff: [] };
   if (!isDryRun)
@@ -117,9 +125,14 @@ function parseWithinLimits(text: string): readonly ParsedYamlDocument[] {
 }
 
 function requireOneDefinition(
-  [first, second]: readonly LocatedDefinition[],
+  { definitions: [first, second], projects: [project] }: ReturnType<typeof parseDefinitionFile>,
   { base, kind }: DeployRequest,
 ): LocatedDefinition {
+  if (project !== undefined)
+    throw new MesoError(
+      'BAD_INPUT',
+      project.locate(['kind'], 'the editor takes one app or job. For a project, use: mesoctl project deploy -f FILE'),
+    );
   if (first === undefined) throw new MesoError('BAD_INPUT', `The text defines no ${kind}.`);
   if (second !== undefined)
     throw errorAtName(

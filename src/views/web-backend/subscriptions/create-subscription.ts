@@ -19,6 +19,7 @@ import {
   createModelSubscription,
 } from './model-subscriptions.js';
 import { subscribeToProblems } from './problems-subscription.js';
+import { subscribeToProject, subscribeToProjects } from './projects-subscription.js';
 import type { BrowserClientContext, BrowserSubscription } from './subscription.js';
 import { TableSubscription } from './table-subscription.js';
 import { subscribeToTaskLog, subscribeToTaskUsage } from './task-subscriptions.js';
@@ -65,6 +66,10 @@ export function createSubscription(
       return subscribeToMasters(context);
     case 'maintenance':
       return subscribeToMaintenance(context);
+    case 'projects':
+      return subscribeToProjects(context);
+    case 'project':
+      return subscribeToProject(context, request.project);
     case 'apps':
       return subscribeToApps(context, request);
     case 'app':

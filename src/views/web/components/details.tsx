@@ -14,6 +14,7 @@ import {
   hasContent,
   spansOf,
 } from '../../fields/details/details.js';
+import { isServicesTable } from '../../fields/rows.js';
 import { Age, TimeRemaining } from '../live/age.js';
 import { buildPathWithQuery, detailPath, Link } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
@@ -145,8 +146,7 @@ function linkTo(link: DetailLink, content: ReactNode): ReactNode {
       content
     );
   const { table, key } = link;
-  if (table === 'apps' || table === 'jobs')
-    return <Link to={detailPath(table, key.replace(/^\//, ''))}>{content}</Link>;
+  if (isServicesTable(table)) return <Link to={detailPath(table, key.replace(/^\//, ''))}>{content}</Link>;
   return (
     <EntityLink table={table} id={key}>
       {content}

@@ -1,6 +1,6 @@
 /** List of current problems, most severe first, each with its age, an expandable explanation and a link. */
 import { type ReactNode, useState } from 'react';
-import type { Problem, TableName } from '../../fields/rows.js';
+import { isServicesTable, type Problem, type TableName } from '../../fields/rows.js';
 import { Age } from '../live/age.js';
 import { useRequest } from '../live/hooks.js';
 import { detailPath, hasPage, Link } from '../shell/router.js';
@@ -13,6 +13,7 @@ const NOUNS = {
   tasks: 'task',
   offers: 'offer',
   roles: 'role',
+  projects: 'project',
   apps: 'app',
   jobs: 'job',
   masters: 'masters',
@@ -46,7 +47,7 @@ function Issue({ problem }: { readonly problem: Problem }) {
       <div>
         <strong>{text}</strong>
         {isOpen &&
-          (isVolume || table === 'apps' || table === 'jobs' || table === 'masters' ? (
+          (isVolume || isServicesTable(table) || table === 'masters' ? (
             <Lines lines={details} />
           ) : (
             <Reason table={table} id={key} />
@@ -71,7 +72,7 @@ function pathOfProblem({ isVolume, key, table }: Problem): string {
   if (isVolume) return '/volumes';
   if (table === 'masters') return '/masters';
   if (table === 'apps') return key === '' ? '/apps' : detailPath(table, key.slice(1));
-  return table === 'jobs' ? detailPath(table, key) : entityPath(table, key);
+  return isServicesTable(table) ? detailPath(table, key) : entityPath(table, key);
 }
 
 function Reason({ table, id }: { readonly table: TableName; readonly id: string }) {

@@ -13,6 +13,7 @@ import { Grid } from '../table/grid.js';
 import { EditorLink } from './apps/app-links.js';
 import { ServicesErrorBanner, ServicesPlaceholder } from './apps/no-services.js';
 import { APP_COLUMNS, JOB_COLUMNS, QUEUE_COLUMNS } from './apps/service-columns.js';
+import { ProjectsPanel } from './apps/services-overview.js';
 
 const FEW = 100;
 const MANY = 500;
@@ -23,6 +24,7 @@ export default function Apps() {
   const payload = useSubscription({ part: 'apps', text, count: shown === 'more' ? MANY : FEW });
   const isHere = payload !== undefined && payload.services === 'here' && (payload.error === '' || payload.total > 0);
   const jobs = useSubscription(isHere ? { part: 'jobs' } : undefined);
+  const projects = useSubscription(isHere ? { part: 'projects' } : undefined);
   if (!isHere) return <ServicesPlaceholder payload={payload} title="Apps" command="mesoctl app list" />;
   return (
     <Page
@@ -36,6 +38,7 @@ export default function Apps() {
       command="mesoctl app list"
     >
       <ServicesErrorBanner error={payload.error} />
+      {projects && <ProjectsPanel list={projects} />}
       <Panel title="All apps" about={`${formatCount(payload.total)}, problems first`}>
         {payload.total > 0 && (
           <div className="filters">

@@ -22,7 +22,7 @@ import { fieldColumn, type GridColumn } from '../table/columns.js';
 import { AGENT_COLUMN, STATE_COLUMN } from '../table/common-columns.js';
 import { Grid } from '../table/grid.js';
 import { TASK_COLUMNS } from '../table/task-columns.js';
-import { ServicesOverviewPanels } from './apps/services-overview.js';
+import { ProjectsPanel, ServicesOverviewPanels } from './apps/services-overview.js';
 import { buildClusterHeadline } from './cluster-summary.js';
 
 /** Number of problems shown until the user expands the list. */
@@ -49,6 +49,7 @@ export default function Overview() {
           )}
         </ProblemListView>
       )}
+      {problems.overview && <ProjectsPanel list={problems.overview.projects} all="/apps" />}
       {problems.overview && <ServicesOverviewPanels overview={problems.overview} />}
       {totals.agentCount === 0 ? <NoAgents /> : <Resources totals={totals} sight={cluster.sight} />}
       <div className="cols">

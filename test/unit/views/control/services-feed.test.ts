@@ -2,12 +2,15 @@
  * Tests with fake timers when the feed queries the services: after events, occasionally without events, and never after
  * it stops.
  */
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
 import { pause } from '../../../../src/base/system/pause.js';
+import type { ProjectSummary } from '../../../../src/services/api/projects.js';
 import type { ServicesStreamEvent } from '../../../../src/services/api/services-client.js';
 import { ServicesFeed } from '../../../../src/views/control/services-feed.js';
 import type { ServicesTopic, ServicesUpdate } from '../../../../src/views/control/services-updates.js';
+import { app, ProjectSimulation, shop } from '../../../sim/services/projects/project-simulation.js';
 import { reportOf } from '../../apps/fixtures.js';
 
 const APP = reportOf({});
@@ -61,6 +64,7 @@ class Scheduler {
     this.#wake();
   }
 
+  projects = async (): Promise<ProjectSummary[]> => [];
   frameworkId = async () => 'F';
   history = async () => ({ versions: [] });
 
@@ -204,4 +208,14 @@ test('leaves no requests, updates, streams or timers after it is aborted', async
   over.abort();
   expect(await scheduler.askedIn(60_000)).toEqual([]);
   expect([scheduler.news, scheduler.openStreams, vi.getTimerCount()]).toEqual([[], 0, 0]);
+});
+
+test("fetches the whole list after an event of a project's service, which also changes the project's row", async () => {
+  const world = new ProjectSimulation();
+  world.release(shop([app('web', 'serve')]));
+  const scheduler = new Scheduler();
+  scheduler.projects = async () => [world.summary];
+  await (await scheduler.follow({ kind: 'apps' })).askedIn(1_000);
+  scheduler.publish({ appId: '/shop/web' });
+  expect(await scheduler.askedIn(500)).toEqual(['apps']);
 });

@@ -98,7 +98,7 @@ function InstancesPage({ service, app: { explanation, rollout, row }, rows }: Ap
   );
 }
 
-function LogsPage({ banner, screen }: Service) {
+export function LogsPage({ banner, screen }: Service) {
   const log = useLog(APP_LOG_KEY);
   return (
     <DetailScreen {...log.addTo(screen)}>

@@ -1,4 +1,4 @@
-/** Builds the available actions for an app, job or run, with confirmation prompts that match the web UI's wording. */
+/** Builds the available actions for a project, app, job or run, with confirmation prompts that match the web UI's wording. */
 
 import { formatCount } from '../../../../base/text/format.js';
 import {
@@ -6,6 +6,7 @@ import {
   type ChangePrompt,
   jobChangePrompt,
   MAX_APP_INSTANCES,
+  projectChangePrompt,
 } from '../../../fields/services/change-prompts.js';
 import type { ListedApp } from '../../../fields/services/service-fields.js';
 import type {
@@ -13,6 +14,8 @@ import type {
   AppVersion,
   JobChange,
   JobRow,
+  ListedProject,
+  ProjectChange,
   RolloutControlAction,
   RunRow,
 } from '../../../fields/services/service-rows.js';
@@ -21,6 +24,24 @@ import { clusterLabel } from '../../overlays/confirmations.js';
 import type { UiCommand } from '../../ui.js';
 
 const STEP_KEYS: Readonly<Record<RolloutControlAction, string>> = { promote: 'g', pause: 'p', resume: 'u', abort: 'a' };
+
+const PROJECT_KEYS = { ...STEP_KEYS, rollback: 'b', stop: 'p', start: 'u' };
+
+export function projectActions(
+  { changes, key: project }: ListedProject,
+  context: ScreenContext,
+): readonly MenuAction[] {
+  const withConfirmation = (change: ProjectChange, typed?: string): MenuAction => {
+    const prompt = projectChangePrompt(project, change);
+    const effect = confirmEffect(prompt, context, { command: { kind: 'change-project', project, change }, typed });
+    return { key: PROJECT_KEYS[change.action], name: prompt.name, description: prompt.description, effect };
+  };
+  return changes.flatMap((change) => {
+    if (change.action !== 'rollback') return withConfirmation(change);
+    const risky = withConfirmation({ ...change, accept_data_risk: true }, project);
+    return [withConfirmation(change), { ...risky, key: 'B', description: 'The same, with --accept-data-risk.' }];
+  });
+}
 
 /** Returns the actions available for an app. `toVersions` opens the page for choosing a rollback version. */
 export function appActions(app: ListedApp, context: ScreenContext, toVersions: ScreenEffect): readonly MenuAction[] {

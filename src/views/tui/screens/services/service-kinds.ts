@@ -1,7 +1,7 @@
 /** The app-specific and job-specific behaviour that the shared list and detail screens use. */
 
 import { formatAgeSince } from '../../../../base/text/format.js';
-import type { RowsUpdate, ServicesUpdate } from '../../../control/services-updates.js';
+import type { RowsUpdate, ServicesUpdate, WorkloadRef } from '../../../control/services-updates.js';
 import type { Field } from '../../../fields/field.js';
 import { EXAMPLE_APP_COMMAND, EXAMPLE_JOB_COMMAND, readyAppsText } from '../../../fields/services/headlines.js';
 import {
@@ -14,7 +14,7 @@ import {
 import type { QueueRow } from '../../../fields/services/service-rows.js';
 import type { AnyRow } from '../../../model/row-slot.js';
 import type { KeyHint, MenuAction, ScreenContext, ScreenEffect } from '../../effects.js';
-import { appActions, jobAction, jobActions } from './service-actions.js';
+import { appActions, jobAction, jobActions, projectActions } from './service-actions.js';
 
 export interface ServiceScreenSpec<R extends AnyRow> {
   readonly list: 'apps' | 'jobs' | 'queue';
@@ -28,8 +28,8 @@ export interface ServiceScreenSpec<R extends AnyRow> {
   readonly log?: KeyHint;
   /** The menu action that `x` selects. The default deletes the app or job. */
   readonly removal?: KeyHint;
-  /** Returns the ID of the row's app or job, if that is not its key. */
-  readonly ownerOf?: (row: R) => string;
+  /** Returns what the row opens, if that is not the app or job with its key. */
+  readonly ownerOf?: (row: R) => WorkloadRef;
   /** Extracts this kind's rows from an update. Returns undefined if the update is of another kind. */
   readonly rowsIn: (update: ServicesUpdate) => RowsUpdate<R> | undefined;
   /** Returns the state under which a row is counted in the summary, or undefined to leave it out. */
@@ -50,6 +50,7 @@ export const APP_SCREEN_SPEC: ServiceScreenSpec<ListedApp> = {
   empty: `No apps yet. Try: ${EXAMPLE_APP_COMMAND}`,
   log: { key: 'l', label: 'log of the last failure' },
   rowsIn: (update) => (update.kind === 'apps' ? update : undefined),
+  ownerOf: ({ key, project }) => ({ kind: project ? 'project' : 'app', id: key }),
   stateOf: ({ state }) => state,
   lead: (rows) =>
     readyAppsText({ total: rows.length, complete: rows.filter(({ ready, wanted }) => ready >= wanted).length }),
@@ -60,9 +61,13 @@ export const APP_SCREEN_SPEC: ServiceScreenSpec<ListedApp> = {
     return `${other}Last failure ${formatAgeSince(failure.at, now)} ago: ${failure.text}`;
   },
   actions: (app, context) =>
-    appActions(app, context, { kind: 'open-service', topic: { kind: 'app', id: app.key }, page: 'Versions' }),
-  openLog: ({ failedTask, key }, context) =>
-    openTaskEffect(context, failedTask, 'Log', `No task of ${key} has failed. Select an instance to view its log.`),
+    app.project
+      ? projectActions(app.project, context)
+      : appActions(app, context, { kind: 'open-service', topic: { kind: 'app', id: app.key }, page: 'Versions' }),
+  openLog: ({ failedTask, key, project }, context) =>
+    project
+      ? { kind: 'open-service', topic: { kind: 'project', id: key }, page: 'Logs' }
+      : openTaskEffect(context, failedTask, 'Log', `No task of ${key} has failed. Select an instance to view its log.`),
 };
 
 export const JOB_SCREEN_SPEC: ServiceScreenSpec<ListedJob> = {
@@ -92,7 +97,7 @@ export const QUEUE_SCREEN_SPEC: ServiceScreenSpec<QueueRow> = {
   fields: QUEUE_FIELDS,
   empty: 'No run is waiting.',
   removal: { key: 's', label: 'stop the run' },
-  ownerOf: ({ job }) => job,
+  ownerOf: ({ job }) => ({ kind: 'job', id: job }),
   rowsIn: (update) => (update.kind === 'queue' ? update : undefined),
   stateOf: () => undefined,
   noteOf: ({ name, note }) => `${name} ${note}`,

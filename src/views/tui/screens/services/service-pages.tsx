@@ -1,8 +1,8 @@
-/** The data and the pages that the detail screens of apps and jobs share. */
+/** The data and the pages that the detail screens of projects, apps and jobs share. */
 import type { ReactElement, ReactNode } from 'react';
 import { formatCount } from '../../../../base/text/format.js';
-import type { AppOrJobRef, ServicesUpdate } from '../../../control/services-updates.js';
-import type { AppDetail, JobDetail } from '../../../fields/services/service-rows.js';
+import type { ServicesUpdate, WorkloadRef } from '../../../control/services-updates.js';
+import type { AppDetail, JobDetail, ProjectDetail } from '../../../fields/services/service-rows.js';
 import type { AnyRow } from '../../../model/row-slot.js';
 import { detailItems, FieldSummary, Headline } from '../../components/details.js';
 import { Paragraph, Stack } from '../../components/layout.js';
@@ -19,7 +19,7 @@ import { unlessDisabled, useServices } from './use-services.js';
 
 export const NO_TASK_MESSAGE = 'The selected row has no task.';
 
-type ServiceDetail = AppDetail | JobDetail;
+type ServiceDetail = AppDetail | JobDetail | ProjectDetail;
 
 interface ServiceOptions<Found> {
   readonly pages: readonly string[];
@@ -30,7 +30,7 @@ interface ServiceOptions<Found> {
 
 /** Follows one app or job. After its deletion, `found` stays at the last known state. */
 export function useService<Found extends ServiceDetail>(
-  topic: AppOrJobRef,
+  topic: WorkloadRef,
   { pages, read, actions }: ServiceOptions<Found>,
 ) {
   const { id, kind } = topic;
@@ -80,7 +80,11 @@ export function ServiceTextPage({ page, found, screen, banner }: Service) {
   );
 }
 
-function textItems(page: string, { definition, details, explanation }: ServiceDetail, now: number): ReactElement[] {
+export function textItems(
+  page: string,
+  { definition, details, explanation }: ServiceDetail,
+  now: number,
+): ReactElement[] {
   if (page === 'Info') return detailItems(details, now);
   if (page === 'Definition') return paragraphs(definition);
   const lines =
@@ -178,7 +182,11 @@ export function TaskListPage<R extends AnyRow & { readonly task: string }>({
     >
       {banner}
       <SummaryAbove summary={summary}>
-        <ListView list={list} title={`${props.title} ${formatCount(found?.rows.length ?? 0)}`} empty={props.empty} />
+        <ListView
+          list={list}
+          title={`${props.title} ${formatCount(found && 'rows' in found ? found.rows.length : 0)}`}
+          empty={props.empty}
+        />
       </SummaryAbove>
     </DetailScreen>
   );

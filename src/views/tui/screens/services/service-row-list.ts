@@ -33,10 +33,6 @@ class ServiceRowList<R extends AnyRow> extends RowList<R> {
     return this.all.values();
   }
 
-  get size(): number {
-    return this.all.size;
-  }
-
   has(key: string): boolean {
     return this.all.has(key);
   }

@@ -8,7 +8,7 @@ import { PageTabs } from '../../components/header.js';
 import { Label } from '../../components/label.js';
 import { SplitRow, Stack, TALL_MIN_ROWS } from '../../components/layout.js';
 import { Screen } from '../../components/screen.js';
-import { type KeyHint, type KeyResult, openEffect, SERVICES_PAGES, toast } from '../../effects.js';
+import { type KeyHint, type KeyResult, SERVICES_PAGES, toast } from '../../effects.js';
 import { bind, type Keymap } from '../../hooks/use-keys.js';
 import { useRetainedState, useTop } from '../../hooks/use-top.js';
 import { FILTER_HINT, ListStatus, ListView, REVERSE_SORT_HINT, SORT_HINT, useList } from '../../tables/list-view.js';
@@ -34,7 +34,7 @@ export function ServicesScreen<R extends AnyRow>({ spec, initialFilter }: Servic
     fields,
     list: table,
     noun,
-    ownerOf = ({ key }) => key,
+    ownerOf = ({ key }) => ({ kind: noun, id: key }),
     removal = { key: 'd', label: `delete the ${noun}` },
     title,
   } = spec;
@@ -46,7 +46,12 @@ export function ServicesScreen<R extends AnyRow>({ spec, initialFilter }: Servic
     const changed = spec.rowsIn(update);
     if (changed === undefined) return;
     rows.apply(changed);
-    setTotals(summarize([...rows.rows], spec));
+    setTotals(
+      summarize(
+        [...rows.rows].filter((row) => ownerOf(row).kind === noun),
+        spec,
+      ),
+    );
   });
   const selected = list.selected?.row;
   const page = SERVICES_PAGES.findIndex(({ name }) => name === table);
@@ -70,10 +75,10 @@ export function ServicesScreen<R extends AnyRow>({ spec, initialFilter }: Servic
     ...services.keys,
     ...bind(['8', ']'], () => ({ kind: 'go', screen: other })),
     '[': () => ({ kind: 'go', screen: pageAt(-1) }),
-    enter: onRow((row) => openEffect({ table: `${noun}s`, key: ownerOf(row) })),
-    w: onRow((row) => openEffect({ table: `${noun}s`, key: ownerOf(row) }, 'Why')),
+    enter: onRow((row) => ({ kind: 'open-service', topic: ownerOf(row) })),
+    w: onRow((row) => ({ kind: 'open-service', topic: ownerOf(row), page: 'Why' })),
     l: onRow((row) => spec.openLog(row, top)),
-    i: onRow((row) => ({ kind: 'ids', ids: { [noun]: ownerOf(row) } })),
+    i: onRow((row) => ({ kind: 'ids', ids: { [ownerOf(row).kind]: ownerOf(row).id } })),
     a: onAction(),
     x: onAction(removal.key),
   };
@@ -102,7 +107,11 @@ export function ServicesScreen<R extends AnyRow>({ spec, initialFilter }: Servic
         ...(spec.log ? [spec.log] : []),
       ]}
       status={services.hasData && <ListStatus list={list} />}
-      command={table === 'queue' ? 'mesoctl job queue' : formatShowCommand(table, selected?.key ?? '')}
+      command={
+        table === 'queue'
+          ? 'mesoctl job queue'
+          : formatShowCommand(selected ? `${ownerOf(selected).kind}s` : table, selected?.key ?? '')
+      }
     >
       {isTall && (
         <SplitRow right={top.columns >= LEAD_MIN_COLUMNS && totals.lead}>
@@ -111,7 +120,12 @@ export function ServicesScreen<R extends AnyRow>({ spec, initialFilter }: Servic
       )}
       {services.banner}
       {services.hasData && (
-        <ListView list={list} title={`${title} ${formatCount(rows.size)}`} counts={totals.counts} empty={spec.empty} />
+        <ListView
+          list={list}
+          title={`${title} ${formatCount(totals.size)}`}
+          counts={totals.counts}
+          empty={spec.empty}
+        />
       )}
       {isTall && (
         <Stack height={NOTE_LINES} paddingLeft={2} overflow="hidden">
@@ -139,5 +153,5 @@ function summarize<R extends AnyRow>(rows: readonly R[], { lead, stateOf }: Serv
   const counts = [...states]
     .sort(([a, ofA], [b, ofB]) => severityRank(ofB.severity) - severityRank(ofA.severity) || (a < b ? -1 : 1))
     .map(([state, { count, severity }]) => stateCount(state, count, severity === 'bad'));
-  return { counts, lead: rows.length === 0 ? undefined : lead?.(rows) };
+  return { counts, size: rows.length, lead: rows.length === 0 ? undefined : lead?.(rows) };
 }

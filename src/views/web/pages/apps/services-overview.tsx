@@ -1,10 +1,11 @@
-/** The first panels of the overview page: apps, deployments in progress, jobs and routes. */
+/** The first panels of the overview page: projects, apps, deployments in progress, jobs and routes. */
 
 import { formatCount } from '../../../../base/text/format.js';
 import { readyAppsText } from '../../../fields/services/headlines.js';
 import type {
   AppRow,
   DeploymentRow,
+  ListedProject,
   OverviewList,
   OverviewRouteRow,
   ServicesOverview,
@@ -12,8 +13,8 @@ import type {
 import { CountOfTotal } from '../../components/amount.js';
 import { CapacityBar } from '../../components/capacity-bar.js';
 import { Panel } from '../../components/panel.js';
-import { StatusLabel } from '../../components/state.js';
-import { Link } from '../../shell/router.js';
+import { capitalize, StatusLabel } from '../../components/state.js';
+import { detailPath, Link } from '../../shell/router.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
 import { AppLink } from './app-links.js';
@@ -61,6 +62,10 @@ export function ServicesOverviewPanels({
   );
 }
 
+export function ProjectsPanel(props: Pick<ListPanelProps<ListedProject>, 'all' | 'list'>) {
+  return <ListPanel title="Projects" maxRows={props.list.total} columns={PROJECT_COLUMNS} {...props} />;
+}
+
 interface ListPanelProps<Row> {
   readonly title: string;
   readonly about?: string;
@@ -96,6 +101,29 @@ function ListPanel<Row extends { readonly key: string }>({
     </Panel>
   );
 }
+
+const PROJECT_COLUMNS: readonly GridColumn<ListedProject>[] = [
+  {
+    heading: 'Project',
+    cardSlot: 'title',
+    style: 'name',
+    cell: ({ key }) => <Link to={detailPath('projects', key)}>{key}</Link>,
+  },
+  {
+    heading: 'Health',
+    cardSlot: 'status',
+    cell: ({ severity, state }) => <StatusLabel severity={severity}>{capitalize(state)}</StatusLabel>,
+  },
+  {
+    heading: 'Ready',
+    cardSlot: 'left',
+    style: 'num',
+    label: 'ready',
+    cell: ({ ready, wanted }) => <CountOfTotal part={ready} whole={wanted} />,
+  },
+  { heading: 'Release', cardSlot: 'right', cell: ({ release }) => `#${release}` },
+  { heading: 'Note', isHeadingHidden: true, cardSlot: 'detail', style: 'flex widest', cell: ({ note }) => note },
+];
 
 const SHORT_APP_COLUMNS: readonly GridColumn<AppRow>[] = [
   ...APP_COLUMNS.filter(({ heading }) => ['App', 'Health', 'Ready'].includes(heading)),

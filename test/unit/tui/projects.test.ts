@@ -1,0 +1,77 @@
+/** Tests the rows, actions and problems of projects, with the reports of a simulated scheduler. */
+import { expect, onTestFinished, test } from 'vitest';
+import { ServicesClient } from '../../../src/services/api/services-client.js';
+import { findProjectProblem } from '../../../src/services/core/read/problems.js';
+import { buildAppReport } from '../../../src/services/http/extension/apps.js';
+import { appListUpdate } from '../../../src/views/control/services-updates.js';
+import { projectDetails } from '../../../src/views/fields/details/project.js';
+import { serviceProblemList } from '../../../src/views/fields/health/problems.js';
+import { toListedProject } from '../../../src/views/fields/services/project-rows.js';
+import { FakeServices } from '../../harness/fake-services.js';
+import { app, ProjectSimulation, shop } from '../../sim/services/projects/project-simulation.js';
+import { FRAMEWORK, ServicesDriver } from './services-driver.js';
+
+const version = (worker: string) => shop([app('api', 'serve'), app('worker', worker)]);
+
+function deployed(): ProjectSimulation {
+  const world = new ProjectSimulation();
+  for (const worker of ['serve one', 'serve two']) world.release(version(worker));
+  return world;
+}
+
+function problemsOf({ core }: ProjectSimulation) {
+  const problems = [...core.view.projects.values()].flatMap((project) => findProjectProblem(project) ?? []);
+  return serviceProblemList({ problems, total: problems.length }).first;
+}
+
+test('a failed rollback is a problem until the next release, and a successful one is none', () => {
+  const world = deployed();
+  expect([world.release(version('crash 1')), problemsOf(world)]).toEqual(['rolled-back', []]);
+  world.overrides.set('serve one', 'crash 0');
+  world.request({ action: 'rollback', release: 1, acceptsDataRisk: false });
+  world.finish();
+  const details = [expect.stringMatching(/worker.*status 1/), 'Next: mesoctl why project shop'];
+  expect(problemsOf(world)).toMatchObject([{ table: 'projects', key: 'shop', severity: 'bad', details }]);
+  world.release(version('serve three'));
+  expect(problemsOf(world)).toEqual([]);
+});
+
+test('no rollback is offered during an automatic one, because it would go back two releases', () => {
+  const { summary } = deployed();
+  const actionsIn = (state: 'applying' | 'rolling-back') =>
+    toListedProject({ ...summary, release: { ...summary.release, state } }).changes.map(({ action }) => action);
+  expect([actionsIn('applying'), actionsIn('rolling-back')]).toEqual([['rollback', 'abort', 'stop'], ['stop']]);
+});
+
+test("a project's apps stay together at the position of the worst, without the other apps of its group", () => {
+  const world = deployed();
+  world.overrides.set('serve two', 'crash 0');
+  world.run(20);
+  const { view } = world.core;
+  const driver = new ServicesDriver();
+  const own = [...view.apps.values()].map((one) => buildAppReport(view, one, world.unixMs));
+  driver.trouble = appListUpdate([...driver.apps.values(), ...own], 'others', FRAMEWORK, [world.summary]);
+  expect(driver.press('8').text()).toMatch(
+    /!>project shop +FAILING.*\n! {3}\/shop\/worker.*\n {4}\/shop\/api.*\n! \/mail/,
+  );
+  expect(driver.press('a p y').takeCommands()).toContainEqual({
+    kind: 'change-project',
+    project: 'shop',
+    change: { action: 'stop', from: 2, force: false },
+  });
+});
+
+test('a service shows its image with the beginning of the pinned digest', () => {
+  const { summary } = deployed();
+  const images = [{ name: 'nginx:1', digest: `sha256:${'ab'.repeat(32)}` }];
+  const { sections } = projectDetails({ ...summary, services: summary.services.map((one) => ({ ...one, images })) });
+  expect(JSON.stringify(sections)).toContain('"nginx:1@sha256:abababababab"');
+});
+
+test('a scheduler without the native API has no projects', async () => {
+  const fake = await FakeServices.start();
+  onTestFinished(() => fake.close());
+  fake.hasNativeApi = false;
+  const address = { host: '127.0.0.1', port: Number(fake.address.split(':')[1]) };
+  expect(await new ServicesClient({ address }).projects(AbortSignal.timeout(60_000))).toEqual([]);
+});
