@@ -4,6 +4,7 @@ import type { ProjectChangeResponse } from '../api/changes.js';
 import { invalidFieldsError } from '../api/invalid-fields.js';
 import type { Release } from '../api/records/projects.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import { isDeepEqual } from '../spec/configuration.js';
 import { digestOf, type ImageDigests } from '../spec/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import type { NativeDocument, ProjectDocument, ServiceDocument } from '../spec/native/document-schema.js';
@@ -11,6 +12,7 @@ import { recordedImagePortsOf, takesImagePorts, withImagePorts } from '../spec/n
 import { targetOfDocument } from '../spec/native/read-document.js';
 import { expandService, readProjectDocument, toProjectSpec } from '../spec/native/read-project.js';
 import { type Json, valueAt } from '../spec/native/request-draft.js';
+import { keepServicePorts } from '../spec/network/service-ports.js';
 import type { ProjectSpec, ServiceSpec } from '../spec/project-spec.js';
 import type { FieldError, FieldPath } from '../spec/spec-errors.js';
 import { prefixWarningPaths } from '../spec/warnings.js';
@@ -99,7 +101,8 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
     if (lacksPorts && resolved !== undefined) step.entry.warnings.push(UNKNOWN_PORTS_WARNING);
     // The pin of another service must not restart one that has none.
     const pinned = isUnchanged ? own : { ...pins, ...own };
-    return { ...step, images: { spec, at: definition.at, pinned, isUnchanged, lacksPorts } };
+    const service = withoutAssignedPorts(step.service, existing.get(spec.id), state.app(spec.id)?.spec);
+    return { ...step, service, images: { spec, at: definition.at, pinned, isUnchanged, lacksPorts } };
   });
   const others = Object.keys(current?.services ?? {}).filter(
     (name) => !Object.hasOwn(document.services, name) && !keep.includes(name),
@@ -133,6 +136,17 @@ function planService(planned: PlannedObject, { services }: ProjectDocument, rele
     service: { ...service, deferred: keys },
     entry: { ...entry, change: 'none' as const, keys: [], restarts: false, summary: words, files: [], deferred: keys },
   };
+}
+
+/** The service ports that the scheduler has assigned since the last release must not make a repeated document a new release. */
+function withoutAssignedPorts(
+  service: ServiceSpec,
+  released: ServiceSpec | undefined,
+  stored: AppSpec | undefined,
+): ServiceSpec {
+  if (service.kind !== 'app' || released?.kind !== 'app') return service;
+  const isSame = isDeepEqual(keepServicePorts(released.spec, stored), service.spec);
+  return isSame ? { ...service, spec: released.spec } : service;
 }
 
 /** A stopped project stores other instance counts and triggers than it starts with. */
