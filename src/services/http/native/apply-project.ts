@@ -3,15 +3,18 @@ import { assert } from '../../../base/assert.js';
 import type { PlanRequest, PlanResponse } from '../../api/changes.js';
 import { invalidFieldsError } from '../../api/invalid-fields.js';
 import type { Project } from '../../api/records/projects.js';
+import { findService } from '../../core/model/releases.js';
 import { currentSpecOf } from '../../core/read/projects.js';
 import { hasCurrentData, needsUnreserve } from '../../core/state/reservation-index.js';
 import { describeWarnings } from '../../plan/describe-plan.js';
-import { planProject } from '../../plan/plan-project.js';
-import { isTooLarge, requireVersion } from '../../plan/planner.js';
+import { type ProjectPlan, planProject } from '../../plan/plan-project.js';
+import { isTooLarge, nameOf, requireVersion } from '../../plan/planner.js';
 import type { ExistingVolume } from '../../plan/project-volumes.js';
 import { isProjectDocument } from '../../spec/native/parse-document.js';
-import { projectNameOf, serviceNameOf } from '../../spec/project-spec.js';
+import { routesOf } from '../../spec/network/routes.js';
+import { type ProjectSpec, projectNameOf, serviceIdOf, serviceNameOf } from '../../spec/project-spec.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
+import type { FieldError } from '../../spec/spec-errors.js';
 import type { ApiRequest } from '../api-request.js';
 import type { Reply } from '../reply.js';
 import { checkSecrets, planStateOf } from './apply.js';
@@ -53,6 +56,8 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
   const wanted = { document, at, keep, prune, pull };
   const unpinned = planProject(wanted, state);
   requireVersion('project', name, project?.[0].number.toString(), body.if_version);
+  const conflicts = findConflicts(request, unpinned, state.current, body.force === true);
+  if (conflicts.length > 0) throw invalidFieldsError(conflicts);
   if (body.allow_missing_secrets !== true) await checkSecrets(request, unpinned, pendingSecrets);
   const pinned = await pinImages(request, unpinned.images, { pull, isPlan, isProject: true, pendingSecrets });
   const { left_over, removed, spec, volumes, warnings, ...plan } = planProject(wanted, state, pinned);
@@ -83,6 +88,36 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
       };
     },
   };
+}
+
+/** A name or route that the caller can see to be taken is an error in the document, with a path. The core refuses the other conflicts. */
+function findConflicts(
+  { permissions, services }: ApiRequest,
+  { left_over, objects, removed, spec: project }: ProjectPlan,
+  current: ProjectSpec | undefined,
+  force: boolean,
+): FieldError[] {
+  const idsOf = (names: readonly string[]) => names.map((one) => serviceIdOf(project.name, one, 'app'));
+  const replaced = new Set(idsOf([...Object.keys(project.services), ...removed]));
+  const owners = new Map<string, string>();
+  for (const [id, { isDeleting, spec }] of services.view.apps)
+    if (!isDeleting && !replaced.has(id) && permissions.maySee(spec))
+      for (const { key } of routesOf(spec)) owners.set(key, id);
+  return objects.flatMap(({ before, definition: { at }, kind, spec }) => {
+    if (before !== undefined && !force && !(current && findService(current, spec.id))) {
+      const remedy = 'take it over with --force, delete it, or choose another project name';
+      return { at, why: `${nameOf(spec.id)} exists and is not part of this project: ${remedy}` };
+    }
+    return (kind === 'app' ? routesOf(spec) : []).flatMap(({ key }, i) => {
+      const owner = owners.get(key);
+      if (owner === undefined) return [];
+      const remedy = idsOf(left_over).includes(owner) ? 'deploy with --prune' : 'remove it there';
+      return {
+        at: [...at, 'routes', i],
+        why: `${owner} already has the route ${key}: use another port or host, or ${remedy}`,
+      };
+    });
+  });
 }
 
 /** Lists the project's shared volumes, and those of its present and deleted apps. */
