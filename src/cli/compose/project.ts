@@ -6,7 +6,7 @@ import { MesoError } from '../../base/error.js';
 import { isJsonObject } from '../../base/json-object.js';
 import { findNearest } from '../../base/text/nearest.js';
 import type { Node } from '../../base/text/yaml.js';
-import { type FieldPath, ID_SEGMENT_PATTERN, isEmpty, validateAppId } from '../../services/api/definitions.js';
+import { type FieldPath, isEmpty, toIdSegment, validateAppId } from '../../services/api/definitions.js';
 import type { DefinitionSource } from '../app/definition-files.js';
 import {
   CONFIG_KEYS,
@@ -136,11 +136,6 @@ function reportOtherKey(key: string, value: unknown, known: readonly string[], {
   if (IGNORED_KEYS.has(key)) return note(`ignored: ${IGNORED_KEYS.get(key)}`);
   const meant = findNearest(key, known);
   return fail(`not supported: ${REFUSED_KEYS.get(key) ?? `remove it${meant ? `, or write "${meant}"` : ''}`}`);
-}
-
-export function toIdSegment(name: string): string {
-  const lower = name.toLowerCase();
-  return ID_SEGMENT_PATTERN.test(lower) ? lower : (lower.match(/[a-z0-9]+/g) ?? []).join('-');
 }
 
 function nameServices(all: ReadonlyMap<string, ComposeService>, report: Diagnostics): Service[] {

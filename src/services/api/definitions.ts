@@ -11,6 +11,7 @@ export {
   isWithinGroup,
   jobIdOfName,
   parentGroupId,
+  toIdSegment,
   validateAppId,
 } from '../spec/app-id.js';
 export type { AppSpec, AppVolume, HealthCheck, RouteSpec } from '../spec/app-spec.js';

@@ -65,3 +65,9 @@ export function taskNameOf(id: string): string {
 export function jobIdOfName(name: string): string {
   return name.replace(/^\//, '').replaceAll('/', '.');
 }
+
+/** Converts a name of Compose, such as `my_shop`, to a valid segment. */
+export function toIdSegment(name: string): string {
+  const lower = name.toLowerCase();
+  return ID_SEGMENT_PATTERN.test(lower) ? lower : (lower.match(/[a-z0-9]+/g) ?? []).join('-');
+}

@@ -1,9 +1,8 @@
 /** Converts a Compose project to separate apps and jobs, with the role, secret versions and image ports of the cluster. */
-import { COMPOSE_PROJECT_LABEL, parentGroupId } from '../../../services/api/definitions.js';
+import { COMPOSE_PROJECT_LABEL, parentGroupId, toIdSegment } from '../../../services/api/definitions.js';
 import { splitProject } from '../../../services/api/documents.js';
 import type { SourceDocument } from '../../../views/operations/parse-definitions.js';
 import { locateError } from '../../../views/operations/submit-documents.js';
-import { toIdSegment } from '../../compose/project.js';
 import { type ServicesSession, send } from '../../services/services-session.js';
 import { planSecrets } from '../project-secrets.js';
 import { type LocalProject, requireSameProject } from '../read-project.js';

@@ -1,6 +1,7 @@
 /** Finds projects, including those that await adoption, and compares their services with their releases. Pure. */
 
 import type { DeployedService, Project, Release, ReleaseStep } from '../../api/records/projects.js';
+import { toIdSegment } from '../../spec/app-id.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import {
   COMPOSE_PROJECT_LABEL,
@@ -113,13 +114,17 @@ function findAdoptable(view: ServicesView, jobs: JobsView, only?: string): reado
   const groups = new Map<string, DeployedService[]>();
   for (const workloads of [view.apps, jobs.jobs])
     for (const [id, { spec }] of workloads) {
-      const name = spec.labels[COMPOSE_PROJECT_LABEL];
+      const name = labelledProjectOf(spec.labels);
       if (name === undefined || name !== (only ?? name) || name !== projectNameOf(id) || view.projects.has(name))
         continue;
       const service = deployedServiceOf(view, jobs, id);
       if (service !== undefined) groups.set(name, [...(groups.get(name) ?? []), service]);
     }
   return [...groups].map(([name, services]) => [adoptionOf(view, jobs, name, services)]);
+}
+
+function labelledProjectOf({ [COMPOSE_PROJECT_LABEL]: name }: ServiceSpec['spec']['labels']): string | undefined {
+  return name && toIdSegment(name);
 }
 
 function adoptionOf(view: ServicesView, jobs: JobsView, name: string, labelled: readonly DeployedService[]): Release {
