@@ -1,6 +1,7 @@
 /** Implements `project promote`, `abort`, `restart`, `stop`, `start`, `rollback` and `delete`. */
 import { getErrorMessage } from '../../base/error.js';
 import type { ActionRequest } from '../../services/api/changes.js';
+import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import { callSecretsApi } from '../../views/operations/secrets.js';
 import { printWarnings } from '../app/apply-documents.js';
 import type { AppDeleteFlags, RolloutControlFlags } from '../app/change-apps.js';
@@ -34,8 +35,16 @@ export function deleteProject(name: string, flags: AppDeleteFlags & { readonly v
   return withChangeSession(flags, async (change) => {
     const { session } = change;
     const { cluster, console } = session;
-    const { definition, services } = await fetchProject(name, session);
-    const volumes = Object.keys(definition.volumes ?? {}).map((key) => `${name}:${key}`);
+    const { definition, role, services } = await fetchProject(name, session);
+    // The definition lacks the volumes that earlier releases have dropped.
+    const stored = (await send(session, (signal) => session.services.volumes(signal))).volumes.filter(
+      (one) =>
+        one.role === role &&
+        one.state !== 'orphaned' &&
+        one.appId.split(/[/:]/, 2)[1] === name &&
+        one.appId !== `/${name}`,
+    );
+    const volumes = [...new Set(stored.map((one) => sharedVolumeIn(one) ?? `${one.appId.slice(1)}:${one.name}`))];
     const secrets = Object.keys(definition.secrets ?? {}).map((key) => `${name}/${key}`);
     const data = [...volumes.map((one) => `volume ${one}`), ...secrets.map((one) => `secret ${one}`)];
     const items = [...services.map(({ id, kind }) => `${kind} ${id}`), ...(flags.volumes ? data : [])];
@@ -59,7 +68,10 @@ export function deleteProject(name: string, flags: AppDeleteFlags & { readonly v
     const status = await waitForDeletions(change, apps, () => undefined);
     if (status !== 0) return status;
     console.printMessage(`${name} is ${flags.detach ? 'being ' : ''}deleted.`);
-    if (!flags.volumes && data.length > 0) console.printMessage(`Kept for its next deployment: ${data.join(', ')}.`);
+    if (!flags.volumes && data.length > 0)
+      console.printMessage(
+        `Kept for its next deployment: ${data.join(', ')}. To remove one, use "mesoctl volume delete" or "mesoctl secret delete".`,
+      );
     if (flags.json) await console.print(`${JSON.stringify({ name })}\n`);
     return 0;
   });

@@ -90,7 +90,7 @@ async function release(project: LocalProject, session: ServicesSession, flags: P
   const printPlanOf = async (sent: Promise<Pick<PlanResponse, 'project' | 'warnings'>>) => {
     const response = await withServiceLines(project, sent);
     const plan = response.project as ProjectChangeResponse;
-    printNotes(project, plan, session.console);
+    printNotes(project, flags['dry-run'] ? undefined : plan, session.console);
     printWarnings(response, session);
     printSecretPlan(secrets, session);
     printPlan(plan, session, flags['dry-run']);

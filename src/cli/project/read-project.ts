@@ -70,7 +70,10 @@ function readVariable(name: string) {
   return value === undefined ? reject('invalid', 'it is not set: export it') : new TextEncoder().encode(value);
 }
 
-/** Prints the warnings, and the harmless differences from Docker of the services that the plan creates or changes. */
+/** The keys that change from one deployment of a file to the next. */
+const ROUTINE_KEYS = ['args', 'env', 'files', 'image', 'instances', 'labels'];
+
+/** Prints the warnings, and the harmless differences from Docker of the services that the plan creates or reconfigures. Without a plan, it prints all. */
 export function printNotes(
   { notes, warnings }: LocalProject,
   plan: Pick<ProjectChangeResponse, 'services'> | undefined,
@@ -79,7 +82,9 @@ export function printNotes(
   for (const warning of warnings) console.printMessage(`warning: ${warning}`);
   const isChanged = (name: string | undefined) =>
     plan?.services.some((one) =>
-      name === undefined ? one.change === 'create' : one.name === name && one.change !== 'none',
+      one.change === 'create'
+        ? one.name === (name ?? one.name)
+        : one.name === name && one.keys.some((key) => !ROUTINE_KEYS.includes(key)),
     ) ?? true;
   for (const { message, service } of notes) if (isChanged(service)) console.printMessage(`note: ${message}`);
 }

@@ -4,6 +4,7 @@ import { pause } from '../../base/system/pause.js';
 import { formatElapsedMs } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../base/timer-delay.js';
+import { shortDigest } from '../../services/api/messages/image-messages.js';
 import type { ProjectResource, ReleaseResource } from '../../services/api/projects.js';
 import { appIdFromInstanceId, parseTaskId } from '../../services/api/records/instance-id.js';
 import { isReleaseActive } from '../../services/api/records/projects.js';
@@ -32,6 +33,14 @@ interface WaitOptions {
   /** The command has aborted the release, so a completed rollback is its success. */
   readonly isAborted?: boolean;
 }
+
+/** What the update of an app means in each kind of release. */
+const OUTCOMES: Partial<Record<ReleaseResource['action'], string>> = {
+  stop: 'stopped',
+  start: 'started',
+  restart: 'restarted',
+  rollback: 'restored',
+};
 
 class ReleaseWait {
   /** The release as it was last read. */
@@ -164,7 +173,9 @@ class ReleaseWait {
         { suggestions: [this.#showCommand] },
       );
     const { verdict } = release;
-    for (const step of release.services) this.#print(`${step.id}: ${this.#describeOutcome(step)}`);
+    for (const step of release.services)
+      if (verdict.state !== 'ok' || step.change !== 'none' || step.run !== undefined)
+        this.#print(`${step.id}: ${this.#describeOutcome(release, step)}`);
     // A timeout that is shorter than the stability period does not fail a release whose tasks have had no failure.
     const isServing = verdict.code === 'stabilizing' && verdict.subject.task === undefined;
     const isUndone = this.isAborted && verdict.code === 'cancelled';
@@ -177,10 +188,17 @@ class ReleaseWait {
     return 0;
   }
 
-  #describeOutcome(step: ReleaseStep): string {
+  #describeOutcome({ action, verdict }: ReleaseResource, step: ReleaseStep): string {
     const service = this.#services.find(({ name }) => name === step.name);
-    const images = this.release?.verdict.state === 'failed' ? (service?.images ?? []).map(({ name }) => name) : [];
-    return `${[describeStep(step), ...(service?.kind === 'app' ? [progressOf(service)] : []), ...images].join(', ')}.`;
+    const hasFailed = verdict.state === 'failed';
+    const isUpdated = step.kind === 'app' && step.change === 'update' && step.state === 'applied';
+    // The verdict of a failed release has the messages of its steps.
+    const outcome = (isUpdated && OUTCOMES[action]) || describeStep(hasFailed ? { ...step, message: undefined } : step);
+    const progress = service?.kind === 'app' && !(isUpdated && action === 'stop') ? [progressOf(service)] : [];
+    const images = (hasFailed ? (service?.images ?? []) : []).map(({ digest, name }) =>
+      digest === undefined ? name : `${name} (${shortDigest(digest)})`,
+    );
+    return `${[outcome, ...progress, ...images].join(', ')}.`;
   }
 
   /** The details have the fields of an app's failed deployment, if an app is the cause. */
@@ -222,7 +240,7 @@ class ReleaseWait {
 }
 
 function progressOf({ ready, verdict: { code }, wanted }: ProjectService): string {
-  if (wanted === undefined) return code;
+  if (wanted === undefined || code === 'stopped' || code === 'completed') return code;
   return `${ready} of ${wanted} ready${['ready', 'starting', 'stabilizing'].includes(code) ? '' : `, ${code}`}`;
 }
 

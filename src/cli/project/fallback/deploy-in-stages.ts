@@ -84,7 +84,7 @@ export async function deployInStages(project: LocalProject, session: ServicesSes
     );
   const plan = await planProject(project, session, flags);
   const summary = summarize(project, plan, flags);
-  printNotes(project, summary, session.console);
+  printNotes(project, flags['dry-run'] ? undefined : summary, session.console);
   printProjectPlan(plan, session, flags);
   if (flags['dry-run']) return { status: 0, plan: summary };
   if (flags.prune && !(await confirmPrune(plan.removed, session, flags))) return { status: 1, plan: summary };
