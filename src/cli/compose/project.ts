@@ -93,7 +93,11 @@ export function readProject(
   if (name === '') report.at('name').fail('the project name needs a letter from a-z or a digit: set it with --project');
   variables.set('COMPOSE_PROJECT_NAME', composeName);
   const root = new FileMerger(report).merge(sources, context);
-  if (root === undefined) throw new MesoError('BAD_INPUT', `${sources[0]?.file} is not a Compose file: add "services"`);
+  if (root === undefined)
+    throw new MesoError(
+      'BAD_INPUT',
+      `${sources[0]?.file} is not a Compose or project file: it needs "services", and no "kind" other than project. For apps and jobs, use "mesoctl app deploy"`,
+    );
   const file = readKeys(FILE_KEYS, plainValueOf(root), report);
   const section = <Keys extends z.ZodRawShape>(key: 'services' | 'volumes' | 'configs' | 'secrets', keys: Keys) =>
     new Map(Object.entries(file[key] ?? {}).map(([own, value]) => [own, readKeys(keys, value, report.at(key, own))]));

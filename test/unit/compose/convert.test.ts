@@ -293,6 +293,10 @@ test('takes the names of a certificate as a request for TLS, and ignores a label
   expect(notes).toEqual([expect.stringContaining('a certificate for each')]);
 });
 
+test('names the kind as the cause if a file with services has an unknown one', async () => {
+  await expect(convert('kind: Project\nservices: {a: {image: a}}')).rejects.toThrow('no "kind" other than project');
+});
+
 test('warns of a missing file, but not of a missing data directory', async () => {
   const { warnings } = await web('volumes: ["./ca.pem:/ca.pem", "./db:/db", "./.cache:/c", "./conf.d:/d"]');
   expect(warnings).toEqual([expect.stringContaining('./ca.pem does not exist')]);
