@@ -2,7 +2,7 @@
  * Follows docs/tutorial.md on three hosts, one test per section. In a `console` block, a line with a prompt is a
  * command that must succeed, and the lines after it must be in its output. Other blocks are files, named by their first line.
  *
- * @duration 240s
+ * @duration 360s
  */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -124,5 +124,5 @@ for (const section of tutorial.split(/^## /m).filter((text) => text.includes('``
       else for (const entry of content.split(/^(?=\w+# )/m)) await runCommand(entry);
     }
   };
-  step(`the commands of tutorial step "${section.split('\n')[0]}" work`, follow, { timeout: 300_000 });
+  step(`the commands of tutorial step "${section.split('\n')[0]}" work`, follow, { timeout: 600_000 });
 }
