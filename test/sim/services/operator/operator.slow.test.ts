@@ -24,15 +24,15 @@ function* seeds(): Generator<number> {
 it.for(MODELS)(
   'does what the operator expects for many $name seeds',
   { timeout: SOAK_MS + 300_000 },
-  async (model, { onTestFinished }) => {
+  async (model, { annotate }) => {
     let count = 0;
-    if (isLong) onTestFinished(() => console.log(`The operator model passed ${count} ${model.name} seeds.`));
     for (const seed of seeds()) {
       await checkSeed(model, seed);
       count++;
       // Yield, because a scenario does no I/O and the test worker has to respond to its runner.
       await setImmediate();
     }
+    await annotate(`The operator model passed ${count} ${model.name} seeds.`);
     expect(count).toBeGreaterThan(0);
   },
 );

@@ -27,14 +27,14 @@ const BUGS = [
 describe.each(BUGS)('planted bug: %s', (_name, bug, model) => {
   it(
     `is found by the ${model.name} scenarios`,
-    async ({ onTestFinished }) => {
+    async ({ annotate, onTestFinished }) => {
       const { product, remove } = await plantProduct(bug);
       onTestFinished(remove);
       expect(await model.play(bug.scenario)).toBeUndefined();
       expect(await model.play(bug.scenario, product)).toMatchObject({ invariant: bug.invariant });
       if (!isLong) return;
       const seed = await firstFailingSeed(model, product);
-      console.log(`${bug.name}: found by seed ${seed}`);
+      await annotate(`found by seed ${seed}`);
       expect(seed).toBeDefined();
       expect(await model.play(model.scenarioOf(seed ?? 0))).toBeUndefined();
     },
