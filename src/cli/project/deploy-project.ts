@@ -15,7 +15,7 @@ import {
 import type { AppDeleteFlags } from '../app/change-apps.js';
 import type { DefinitionSource } from '../app/definition-files.js';
 import { waitForChanges } from '../app/rollout/wait-for-changes.js';
-import { printTaskWarnings } from '../app/rollout/wait-reports.js';
+import { printBridgeWarning, printTaskWarnings } from '../app/rollout/wait-reports.js';
 import { confirm } from '../input/confirm.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { formatAppUrls } from '../route/route-messages.js';
@@ -131,11 +131,14 @@ async function release(project: LocalProject, session: ServicesSession, flags: P
     const apps = changesOf(plan).filter(({ kind }) => kind === 'app');
     const unchanged = apps.filter((app) => app.change === 'none');
     const last = await waitForChanges(change, unchanged, { onSettled: () => undefined });
-    for (const app of last === 0 ? apps.filter((one) => !unchanged.includes(one)) : []) {
-      const report = await send(session, (signal) => services.app(`/${app.name}`, signal));
-      if (report !== undefined) await printTaskWarnings(report, undefined, change);
-      for (const line of report === undefined ? [] : formatAppUrls(report)) session.console.printMessage(line);
+    const changed = last === 0 ? apps.filter((one) => !unchanged.includes(one)) : [];
+    const reads = changed.map((app) => send(session, (signal) => services.app(`/${app.name}`, signal)));
+    const reports = (await Promise.all(reads)).filter((report) => report !== undefined);
+    for (const report of reports) {
+      printTaskWarnings(report, undefined, change);
+      for (const line of formatAppUrls(report)) session.console.printMessage(line);
     }
+    await printBridgeWarning(name, reports, change);
     return { status: last, plan, release };
   } finally {
     interrupts.close();

@@ -1,4 +1,4 @@
-/** Asks an app's agents whether a firewall blocks their bridge. The tasks there start normally, and report nothing. */
+/** Asks the agents of apps whether a firewall blocks their bridge. The tasks there start normally, and report nothing. */
 import { sh } from '../../base/text/shell-word.js';
 import { createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
@@ -16,15 +16,19 @@ const AGENT_TIMEOUT_MS = 1_500;
 /** Explains the first blocked bridge, or returns undefined. Ignores agents that do not respond or that deny access. */
 export async function explainBlockedBridge(
   client: Client,
-  { instances = [], lastFailure, ready, spec, wanted }: AppReport,
+  apps: readonly AppReport[],
   signal: AbortSignal,
 ): Promise<WhyExplanation | undefined> {
-  if (!spec.networks.some(isBridge) || dockerEngineOnlyFields(spec).length > 0) return undefined;
-  // A task that cannot reach its database may have exited already.
-  const places = [...instances.map(({ place }) => place), ready < wanted ? lastFailure : undefined];
-  const agentIds = [...new Set(places.flatMap((place) => place?.agentId ?? []))].slice(0, MAX_AGENTS);
+  const agentIds = [...new Set(apps.flatMap(bridgeAgentsOf))].slice(0, MAX_AGENTS);
   const results = await Promise.all(agentIds.map((id) => askAgent(client, id, signal).catch(() => undefined)));
   return results.find((result) => result !== undefined);
+}
+
+function bridgeAgentsOf({ instances = [], lastFailure, ready, spec, wanted }: AppReport): readonly string[] {
+  if (!spec.networks.some(isBridge) || dockerEngineOnlyFields(spec).length > 0) return [];
+  // A task that cannot reach its database may have exited already.
+  const places = [...instances.map(({ place }) => place), ready < wanted ? lastFailure : undefined];
+  return places.flatMap((place) => place?.agentId ?? []);
 }
 
 async function askAgent(client: Client, agentId: string, signal: AbortSignal): Promise<WhyExplanation | undefined> {

@@ -27,7 +27,7 @@ export async function explainApp(
     explainSilentAgents(client, report, signal).then(
       (silent) => silent ?? explainImpairedTasks(client, { ...spec, name: verdict.subject.name, taskIds }, signal),
     ),
-    explainBlockedBridge(client, report, signal),
+    explainBlockedBridge(client, [report], signal),
   ]);
   return withEvidence(explainAppState(report), ofMaster, ofAgents.find(Boolean));
 }

@@ -15,7 +15,7 @@ import type { AppResource } from '../../../services/api/resources.js';
 import type { Verdict, VerdictCode } from '../../../services/api/verdict.js';
 import { Progress } from '../../output/progress.js';
 import type { ChangeSession } from '../change-session.js';
-import { combineErrors, explainWait, printTaskWarnings, toVerdictError } from './wait-reports.js';
+import { combineErrors, explainWait, printBridgeWarning, printTaskWarnings, toVerdictError } from './wait-reports.js';
 
 export interface AwaitedChange {
   /** The app's name, without a leading slash. */
@@ -200,7 +200,8 @@ class ChangeWait {
       throw new MesoError('REFUSED', `${name} was deleted during the deployment`, {
         suggestions: ['mesoctl app list'],
       });
-    await printTaskWarnings(report, version, this.change);
+    printTaskWarnings(report, version, this.change);
+    await printBridgeWarning(report.verdict.subject.name, [report], this.change);
     // A timeout that is shorter than the stability period does not fail a change whose tasks have had no failure.
     const isServing = verdict?.code === 'stabilizing' && verdict.subject.task === undefined;
     if (verdict === undefined || verdict.state === 'failed' || (verdict.state === 'pending' && !isServing))

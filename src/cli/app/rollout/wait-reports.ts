@@ -27,19 +27,23 @@ export async function explainWait(
 }
 
 /** Warns about the tasks that have stopped or started since the change that created `version`. */
-export async function printTaskWarnings(
-  report: AppReport,
-  version: string | undefined,
-  { interrupts, session }: ChangeSession,
-): Promise<void> {
+export function printTaskWarnings(report: AppReport, version: string | undefined, { session }: ChangeSession): void {
   const warn = (text: string) => session.console.printMessage(`${report.verdict.subject.name}: warning: ${text}`);
   // Versions never decrease, so they stay ahead of a clock that was set back. The event has the real time.
   const acceptedAt = report.events?.find(({ type }) => type === 'changed')?.at ?? Number.POSITIVE_INFINITY;
   const changedAt = Math.min(Date.parse(version ?? report.version), acceptedAt);
   for (const warning of collectTaskWarnings(report, changedAt)) warn(formatTaskWarning(warning));
+}
+
+/** Warns once if a firewall blocks the bridge of one of the apps. `name` is that of the app or their project. */
+export async function printBridgeWarning(
+  name: string,
+  apps: readonly AppReport[],
+  { interrupts, session }: ChangeSession,
+): Promise<void> {
   const signal = AbortSignal.any([interrupts.stage(0), AbortSignal.timeout(DIAGNOSIS_TIMEOUT_MS)]);
-  const blocked = await explainBlockedBridge(session.cluster.client, report, signal);
-  if (blocked !== undefined) warn(`${blocked.summary} ${blocked.first_step}`);
+  const blocked = await explainBlockedBridge(session.cluster.client, apps, signal);
+  if (blocked !== undefined) session.console.printMessage(`${name}: warning: ${blocked.summary} ${blocked.first_step}`);
 }
 
 /** Builds the error for a failed verdict or, with `timeoutMs`, for a wait that has reached `--timeout`. Never rejects. */
