@@ -56,7 +56,7 @@ const TMPFS_OPTION = /^(r[ow]|(no)?exec|nosuid|nodev|size=\d{1,15}[kmgKMG]?|mode
 const TMPFS_PATH = /^(?!\/(proc(\/|$)|dev$|mnt(\/mesos(\/sandbox)?)?$))(\/(?!\.\.?(\/|$))[^/:\p{Cc}]+)+$/u;
 
 export const TMPFS_PATH_MESSAGE =
-  'the path must be absolute, have no ":", ".." or final "/", and not cover /, /proc, /dev or the sandbox';
+  'the path must be absolute, have no ":", ".." or final "/", and not cover /, /proc, /dev or the sandbox at /mnt/mesos/sandbox';
 
 export function isTmpfsPath(path: string): boolean {
   return TMPFS_PATH.test(path);
