@@ -13,6 +13,7 @@ import {
   readlinkSync,
   rmdirSync,
   rmSync,
+  writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -190,7 +191,14 @@ export async function sweep(dir) {
   rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
   const mount = cgroupMount();
   if (mount === undefined) return;
-  for (const name of readdirSync(mount)) if (name.startsWith(`${basename(dir)}-`)) removeCgroup(join(mount, name));
+  for (const name of readdirSync(mount).filter((one) => one.startsWith(`${basename(dir)}-`))) {
+    const path = join(mount, name);
+    const isEmpty = () => readFileSync(join(path, 'cgroup.events'), 'utf8').includes('populated 0');
+    // Redis and nginx overwrite their environment with a process title, so the search above misses them.
+    if (!isEmpty()) writeFileSync(join(path, 'cgroup.kill'), '1');
+    await until(`${path} is empty`, isEmpty);
+    removeCgroup(path);
+  }
 }
 
 /** Removes the in-memory runtime directories of the agents in `dir`. <work dir>/runtime is a symlink to each. */
