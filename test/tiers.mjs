@@ -169,8 +169,9 @@ export const SYSTEM_TIERS = [
       'pebble',
       'python3-marathon',
       ...SERVERS,
+      ...['docker.io', 'iptables', 'amqp-tools', 'python3-rq', 'rabbitmq-server', 'sqlite3'],
     ],
-    conda: { traefik: 3 },
+    conda: { traefik: 3, 'docker-compose': 5 },
     sources: [
       'examples/mpi/',
       'src/cli/ingress/',

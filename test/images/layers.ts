@@ -48,7 +48,11 @@ export interface InstalledFiles {
 /** Symbolic links are replaced by their targets, which often lie outside the listed paths. */
 export function installedLayer({ binaries, data = [], exclude = [] }: InstalledFiles): Buffer {
   const linked = execFileSync('ldd', binaries, { encoding: 'utf8' }).match(/\/\S+(?= \(0x)/g) ?? [];
-  const paths = new Set([...binaries, ...linked.map(normalize), ...data].map((path) => path.slice(1)));
+  // Docker refuses a layer that has a path twice.
+  const others = [...binaries, ...linked.map(normalize)].filter(
+    (path) => !data.some((one) => path.startsWith(`${one}/`)),
+  );
+  const paths = new Set([...others, ...data].map((path) => path.slice(1)));
   const options = ['--dereference', '--hard-dereference', ...exclude.map((pattern) => `--exclude=${pattern}`)];
   return execFileSync('tar', ['-c', '-C', '/', ...options, ...paths], { maxBuffer: MAX_LAYER_BYTES });
 }

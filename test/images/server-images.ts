@@ -30,7 +30,7 @@ const PATH = '/usr/local/bin:/usr/sbin:/usr/bin:/bin';
 const PACKAGES = ['postgresql-[0-9]*', 'redis-tools', 'nginx', 'openjdk-*-jre-headless', 'python3-gunicorn'];
 const CACHE_RETENTION_MS = 24 * 3600 * 1000;
 
-interface ServerImage {
+export interface ServerImage {
   readonly user: string;
   readonly installed: InstalledFiles;
   /** The name of a script in test/images/files. */
@@ -39,7 +39,16 @@ interface ServerImage {
   readonly config: object;
 }
 
-const IMAGES = { postgres, redis, nginx, jvm, gunicorn };
+/** Images that are built and cached together. */
+interface ImageSet {
+  readonly images: Readonly<Record<string, () => ServerImage>>;
+  /** The Debian packages that they need, besides those of the five servers. */
+  readonly packages: readonly string[];
+  /** The path of the module that defines them. */
+  readonly source: string;
+}
+
+export const IMAGES = { postgres, redis, nginx, jvm, gunicorn };
 
 /** Returns the directory of the newest PostgreSQL that is installed. */
 export function postgresHome(): string {
@@ -172,16 +181,22 @@ function assemble({ config, entrypoint, files, installed, user }: ServerImage, b
 
 /** Builds one image, in the format of `docker save`. */
 export function serverImageArchive(name: keyof typeof IMAGES): Buffer {
+  return archiveOf(name, IMAGES[name]());
+}
+
+function archiveOf(name: string, image: ServerImage): Buffer {
   const base = [busyboxLayer(), installedLayer({ binaries: ['/usr/bin/setpriv'] })];
-  return tar(savedFiles({ [`${name}:latest`]: assemble(IMAGES[name](), base) }));
+  return tar(savedFiles({ [`${name}:latest`]: assemble(image, base) }));
 }
 
 /** Builds the images unless they are cached, and returns a directory for an agent's `--docker-registry`. */
-export function buildServerImages(): string {
+export function buildServerImages(
+  set: ImageSet = { images: IMAGES, packages: [], source: import.meta.filename },
+): string {
   const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'mesoctl-test/images');
-  const target = join(cache, cacheKey());
+  const target = join(cache, cacheKey(set));
   mkdirSync(cache, { recursive: true });
-  if (!existsSync(target)) buildInto(target);
+  if (!existsSync(target)) buildInto(target, set);
   utimesSync(target, new Date(), new Date());
   // Recently used builds stay, because a run in another checkout may be reading them.
   for (const path of readdirSync(cache).map((name) => join(cache, name))) {
@@ -192,11 +207,11 @@ export function buildServerImages(): string {
 }
 
 /** The result is published by a rename, so concurrent and interrupted runs never see half a build. */
-function buildInto(target: string): void {
+function buildInto(target: string, { images }: ImageSet): void {
   const staging = mkdtempSync(`${target}.`);
   try {
-    for (const name of Object.keys(IMAGES) as (keyof typeof IMAGES)[])
-      writeFileSync(join(staging, `${name}.tar`), serverImageArchive(name));
+    for (const [name, define] of Object.entries(images))
+      writeFileSync(join(staging, `${name}.tar`), archiveOf(name, define()));
     renameSync(staging, target);
   } catch (error) {
     if (!existsSync(target)) throw error;
@@ -206,9 +221,10 @@ function buildInto(target: string): void {
 }
 
 /** Covers the versions of the servers and the sources of the images. */
-function cacheKey(): string {
-  const hash = createHash('sha256').update(execFileSync('dpkg-query', ['--show', ...PACKAGES]));
+function cacheKey({ packages, source }: ImageSet): string {
+  const hash = createHash('sha256').update(execFileSync('dpkg-query', ['--show', ...PACKAGES, ...packages]));
   const builders = ['layers.ts', 'server-images.ts'].map((name) => join(import.meta.dirname, name));
-  for (const path of [...builders, ...readdirSync(sourcePath('.')).map(sourcePath)]) hash.update(readFileSync(path));
+  for (const path of [source, ...builders, ...readdirSync(sourcePath('.')).map(sourcePath)])
+    hash.update(readFileSync(path));
   return hash.digest('hex').slice(0, 16);
 }

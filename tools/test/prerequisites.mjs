@@ -7,6 +7,7 @@ const GO_SOURCES = '/usr/share/gocode/src/github.com';
 
 /** Debian packages, each with a program or a path that shows it is installed, from Debian or from elsewhere. */
 const PACKAGES = {
+  'amqp-tools': '/usr/bin/amqp-get',
   'bind9-dnsutils': 'dig',
   'busybox-static': '/bin/busybox',
   bzip2: 'bzip2',
@@ -50,11 +51,14 @@ const PACKAGES = {
   prometheus: 'promtool',
   'python3-gunicorn': '/usr/lib/python3/dist-packages/gunicorn',
   'python3-marathon': '/usr/lib/python3/dist-packages/marathon',
+  'python3-rq': '/usr/lib/python3/dist-packages/rq',
   'python3-venv': '/usr/share/doc/python3-venv',
   'qemu-system-x86': 'qemu-system-x86_64',
   'qemu-user-static': 'qemu-aarch64-static',
+  'rabbitmq-server': '/usr/lib/rabbitmq/bin/rabbitmq-server',
   rsyslog: '/usr/sbin/rsyslogd',
   'redis-server': '/usr/bin/redis-server',
+  sqlite3: '/usr/bin/sqlite3',
   tmux: 'tmux',
   ufw: '/usr/sbin/ufw',
   wget: 'wget',

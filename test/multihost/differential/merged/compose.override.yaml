@@ -1,0 +1,5 @@
+services:
+  web:
+    environment: {X_REPLACED: override}
+    working_dir: !reset null
+    tmpfs: !override [/srv/override]
