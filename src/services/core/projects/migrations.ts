@@ -1,5 +1,6 @@
 /** Decides which migrations are due, and follows their runs, which can outlast the release that started them. */
 
+import { sh } from '../../../base/text/shell-word.js';
 import { isRunFinished } from '../../api/records/jobs.js';
 import type { Project, Release, ReleaseFailure, ReleasePlan, ReleaseStep } from '../../api/records/projects.js';
 import { isDeepEqual } from '../../spec/configuration.js';
@@ -56,7 +57,7 @@ export function awaitMigrations(context: ServicesContext, release: Release): Rel
     if (isRunFinished(run)) continue;
     if (run.state === 'waiting' && run.ending === undefined)
       changeRun(context, release, { type: 'stop-run', jobId: id, runId: run.id });
-    const reason = `It waits for a run of ${id}. To stop that: mesoctl job stop ${id}`;
+    const reason = `It waits for a run of ${id}. To stop that: ${sh`mesoctl job stop ${id}`}`;
     obstacle = { code: 'running', serviceId: id, reason, taskId: run.taskId };
   }
   return obstacle;

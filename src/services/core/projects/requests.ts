@@ -1,5 +1,6 @@
 /** Handles the requests that change a project. A release is validated as a whole before it is stored. */
 
+import { sh } from '../../../base/text/shell-word.js';
 import type { ChangeAuthorAndMessage } from '../../api/records/apps.js';
 import { isReleaseActive, type Project, type Release } from '../../api/records/projects.js';
 import { nameOf } from '../../plan/planner.js';
@@ -109,13 +110,18 @@ function prepareRollback(
   project: Project,
   change: Extract<Change, { readonly action: 'rollback' }>,
 ): Wanted | string {
+  const [latest] = project;
+  const isUndone = latest.state === 'rolling-back' || latest.state === 'rolled-back';
+  // A caller who reacts to the failure may not know about the automatic rollback, and must not undo a good release.
+  if (change.release === undefined && isUndone && currentReleaseOf(project).state === 'succeeded')
+    return `release ${latest.number} is already ${latest.state === 'rolled-back' ? 'rolled' : 'rolling'} back. To go back further, name a release from: ${sh`mesoctl project history ${change.name}`}`;
   const target = rollbackTargetOf(project, change.release);
   if (target?.state !== 'succeeded') {
     const cause =
       change.release === undefined
         ? 'no earlier release has succeeded'
         : `release ${change.release} ${target ? 'has not succeeded' : 'is not in its history'}`;
-    return `cannot roll back ${change.name}: ${cause}. See: mesoctl project history ${change.name}`;
+    return `cannot roll back ${change.name}: ${cause}. See: ${sh`mesoctl project history ${change.name}`}`;
   }
   const current = currentSpecOf(context.state, context.jobs, project);
   const isAdded = (id: string) => (target.steps[id]?.change ?? 'remove') === 'remove';

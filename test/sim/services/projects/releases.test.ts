@@ -388,6 +388,18 @@ describe('data that a new version may have changed', () => {
 });
 
 describe('the actions of a project', () => {
+  test('rollback goes beyond an automatic rollback only to a named release', () => {
+    const world = deployed();
+    world.release(shop([web('serve web2'), worker(), migrate(), db()]));
+    world.release(shop([web('crash 1'), worker(), migrate(), db()]));
+    expect(world.request({ action: 'rollback', acceptsDataRisk: false })).toMatchObject({
+      type: 'refused',
+      message: expect.stringContaining('release 3 is already rolled back'),
+    });
+    world.request({ action: 'rollback', release: 1, acceptsDataRisk: false });
+    expect([world.finish(), world.summary.release.restores]).toEqual(['succeeded', 1]);
+  });
+
   test('rollback restores the previous definition without running its migration', () => {
     const world = deployed();
     world.release(shop([web('serve web2'), worker(), migrate('exit 1 second'), db(), app('cache', 'serve cache')]));
