@@ -50,6 +50,7 @@ const UNREADABLE_CONTENTS: Readonly<Partial<Record<number, string>>> = {
   4: 'secrets, or apps or jobs with new keys such as files',
 };
 const SAME_FORMAT = 'the storage format is unchanged';
+const UNTIL_NEW_FEATURES = 'until you deploy a Compose file, a project or a new key';
 const TOO_NEW = 'this client is older than the cluster';
 
 /**
@@ -100,7 +101,10 @@ function checkMasterDowngrade(
   const reasons = typeof definitions === 'object' ? [...describeUnsupportedUses(definitions, to, level)] : [];
   if (reasons.length > 0) return { to, isPossible: false, isPermanent: false, reason: reasons.join('; ') };
   const writes = storageFormatsForVersion(target, own)?.registry;
-  if (writes !== undefined && writes <= reads) return { to, isPossible: true, isPermanent: true, reason: SAME_FORMAT };
+  if (writes !== undefined && writes <= reads) {
+    const isPermanent = featureLevelOfVersion(target, own) <= level;
+    return { to, isPossible: true, isPermanent, reason: isPermanent ? SAME_FORMAT : UNTIL_NEW_FEATURES };
+  }
   const what = (writes === undefined ? undefined : UNREADABLE_CONTENTS[reads]) ?? 'data in a newer format';
   return { to, isPossible: true, isPermanent: false, reason: `until the registry contains ${what}` };
 }
