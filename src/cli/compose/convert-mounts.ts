@@ -237,9 +237,14 @@ function isWithin(path: string, parent: string): boolean {
 }
 
 function hostVolume(path: string, { read_only, report }: Mount, { project, service }: ServiceContext): Json {
+  const { directory, isPiped } = project.options;
   const isPlaced = (service.keys.deploy?.placement?.constraints ?? service.keys[EXTENSION_KEY]?.where) !== undefined;
   if (path.endsWith('/docker.sock')) report.warn("a Docker Engine does not see the project's containers");
-  else if (!isPlaced && (!read_only || project.options.isPiped))
+  else if (!isPlaced && directory !== '/' && isWithin(path, directory))
+    report.warn(
+      `${path} is absolute, so it is a path on whichever agent runs the service. To use your local files, mount ./${relative(directory, path)}`,
+    );
+  else if (!isPlaced && (!read_only || isPiped))
     report.warn(
       `${path} is a path on whichever agent runs the service. For data, use a named volume or deploy.placement`,
     );

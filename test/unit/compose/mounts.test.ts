@@ -1,4 +1,5 @@
 /** Which mounts of a Compose file become volumes of the project, and which of them share data. */
+import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
 import { convertFile, errorsOf, writeProject } from './compose-directory.js';
 
@@ -22,6 +23,12 @@ test.each([
   expect(Object.entries(document.volumes as object)).toEqual([[name, { size: '1G', fill: false }]]);
   expect(services.a).toMatchObject({ volumes: { '/d': { name } } });
   expect(services.a).not.toHaveProperty('files');
+});
+
+test('an absolute path gets a warning if it is inside the directory of the project', async () => {
+  const file = writeProject('services: {a: {image: a, volumes: ["$PWD/conf:/c:ro", "/etc/conf:/e:ro"]}}', FILES);
+  const { warnings } = await convertFile(file, { env: { PWD: dirname(file) } });
+  expect(warnings).toEqual([expect.stringContaining('To use your local files, mount ./conf')]);
 });
 
 test('a directory that one service writes is a volume for its readers too, with the local files inside', async () => {
