@@ -207,7 +207,7 @@ function judgeProgress(app: AppFacts, now: number): Finding {
     return { ...details, code, text: ` ${verb} ${count}${old}${because(obstacle?.cause)}` };
   }
   if (spec.instances === 0) return { code: 'stopped', text: ' is scaled to 0 instances.', commands: ['app scale 1'] };
-  if (ready > 0 && instances.every(isCompleted))
+  if (instances.length > 0 && instances.every(isCompleted))
     return { code: 'completed', text: ' has completed.', task: instances[0]?.finished?.taskId, commands: ['app logs'] };
   // A single crash of a version that has proved itself needs no new proof.
   const streak = findLongestStreak(app, now);
