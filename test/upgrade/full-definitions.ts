@@ -295,7 +295,8 @@ const SCOPED_JOB = {
 
 const READ_ONLY_APP = {
   ...idle,
-  id: '/full/read-only',
+  // The overview has only the first twelve apps, so this id must sort after those that the releases recorded.
+  id: '/full/with-read-only-root',
   imageSemantics: 'docker',
   container: {
     type: 'MESOS',

@@ -27,6 +27,7 @@ import {
   SECCOMP,
   SECRET,
   SECRETS,
+  SHARED_VOLUMES,
   secretSourceKeys,
   supported,
   UNREACHABLE,
@@ -227,7 +228,8 @@ export const APP_KEYS: readonly KeyRow[] = [
   ...rolloutKeys(SCALED),
   ...keys(APP, '', { priority: extension(80) }, 'labels'),
   ...routeKeys(PORTS),
-  ...keys(APP, '', { scope: extension('shop') }),
+  ...keys(APP, '', { restart: extension('never') }, 'failures'),
+  ...keys(APP, '', { sharedVolumes: SHARED_VOLUMES, scope: extension('shop') }),
   ...keys({ ...APP, scope: 'shop' }, '', { aliases: extension(['www']) }, 'scope'),
   ...keys(APP, '', {
     version: readOnly(VERSION, 'A PUT that has only an earlier version restores that version.'),

@@ -30,6 +30,10 @@ export const SECRET = supported('s', undefined, SECRETS);
 export const PLAIN_HTTP = 'Mesos runs such a check over HTTP only.';
 export const extension = (value: unknown) => supported(value, 'An [extension](docs/marathon-files.md) of mesoctl.');
 
+export const SHARED_VOLUMES = refused(
+  [{ volume: 'other:data', containerPath: 'data', mode: 'RW' }],
+  'Only the services of a [project](docs/projects.md) can mount its volumes. A request without this key keeps their mounts.',
+);
 export const ALL_AGENTS = supported(
   true,
   'An extension of mesoctl, the same as `"instances": "all"`: [one instance on each agent](docs/apps.md#one-instance-on-each-agent).',

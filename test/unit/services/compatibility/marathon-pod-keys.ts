@@ -156,6 +156,7 @@ export const POD_KEYS: readonly KeyRow[] = [
   ...keys(SCALED, '', { instances: extension(3), dependencies: extension(['/data/db']) }, 'instances'),
   ...rolloutKeys(SCALED),
   ...keys(POD, '', { priority: extension(80) }, 'labels'),
+  ...keys(POD, '', { restart: extension('never') }, 'failures'),
   ...routeKeys(SCALED),
   ...keys(POD, '', { scope: refused('shop', NO_SCOPE), aliases: refused(['www'], NO_SCOPE) }),
 ];

@@ -1,6 +1,6 @@
 /** Metronome's keys and routes, for docs/marathon-compatibility.md. */
 
-import { fileKeys, keys } from './marathon-keys.js';
+import { fileKeys, keys, SHARED_VOLUMES } from './marathon-keys.js';
 import type { Json, KeyRow, Row, Section, Status } from './rows.js';
 
 /** The simulated agent offers only CPUs. */
@@ -216,6 +216,7 @@ export const ownJobKeys: readonly KeyRow[] = [
   }),
   key('run.resourceLimits.cpus', PLAIN, 2),
   key('run.resourceLimits.mem', PLAIN, 'unlimited'),
+  ...keys(PLAIN, 'run.', { sharedVolumes: SHARED_VOLUMES }),
   key('run.scope', PLAIN, 'shop'),
   key('run.grace', PLAIN, '7s'),
   key('run.misspelled', PLAIN, 1, 'ignored'),
