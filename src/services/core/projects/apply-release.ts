@@ -1,5 +1,6 @@
 /** Starts each service of a release once its needs are met, and follows it. */
 
+import { canUpdateWithoutRestart } from '../../api/messages/describe-change.js';
 import { isRunFinished } from '../../api/records/jobs.js';
 import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
 import { nameOf } from '../../plan/planner.js';
@@ -58,7 +59,10 @@ function begin(context: ServicesContext, release: Release, step: ReleaseStep, ta
   if (!isDue(context, release, id) || awaitPredecessors(context, release, target, removedBy(release))) return {};
   const app = context.state.apps.get(id);
   const isSame =
-    app !== undefined && target.kind === 'app' && target.spec.instances > 0 && !needsNewTasks(app.spec, target.spec);
+    app !== undefined &&
+    target.kind === 'app' &&
+    target.spec.instances > 0 &&
+    canUpdateWithoutRestart(app.spec, target.spec);
   // New tasks give a repeated definition a fresh count of failures.
   const restarts = isSame && (action === 'restart' || appStatusOf(context, id)?.verdict.state === 'failed');
   const options = { isRollback: action !== 'deploy', restarts, restores: step.configId };
