@@ -48,6 +48,8 @@ export interface ComposeConversion {
   readonly ports: ReadonlyMap<string, { readonly published: readonly number[]; readonly hasExpose: boolean }>;
   /** Each begins with its file and line, and is printed at every deployment. */
   readonly warnings: readonly string[];
+  /** Returns the document for definitions that are deployed without a release (`hasEarlierRules`). */
+  readonly earlierDocument?: () => SourceDocument['value'];
   readonly notes: readonly ComposeNote[];
 }
 
@@ -93,7 +95,8 @@ export function convertCompose(
   const report = new Diagnostics();
   const project = readProject(sources, options, report);
   const { allServices, composeName, name, services } = project;
-  const { document, secrets, sourceOf } = convertProject(project, flags.role, report);
+  const { document, readValues, sourceOf } = convertProject(project, flags.role, report);
+  const secrets = readValues();
   if (services.length > 0) {
     const { errors, warnings } = parseDefinitionDocument(document, () => undefined);
     for (const { at, why } of errors) report.at(...sourceOf(at)).fail(why);
@@ -125,6 +128,9 @@ export function convertCompose(
   return {
     ...{ name, composeName, secrets, notes, warnings: [...format(warnings, project).keys()] },
     source: { value: document, locate: (at, why) => locate({ at: sourceOf(at), why }, project) },
+    earlierDocument: () =>
+      convertProject({ ...project, options: { ...options, hasEarlierRules: true } }, flags.role, new Diagnostics())
+        .document,
     ports: new Map(
       services.map(({ key, keys: { expose, ports = [] } }) => [
         key,

@@ -303,7 +303,7 @@ function secretEntries(
     return report.fail(`the secret ${source} is not defined: add it to the top-level "secrets"`);
   const { external, name = typeof external === 'object' ? external.name : source } = secret;
   const file = pathOf('secrets', source, project);
-  const mode = (file && modeOf(file)) || '0444';
+  const mode = (file && !project.options.hasEarlierRules && modeOf(file)) || '0444';
   return [[posix.resolve('/run/secrets', target), { secret: external ? name : `${project.name}/${source}`, mode }]];
 }
 

@@ -27,7 +27,7 @@ const PROJECT_OVERRIDES = ['labels', 'pull_secret', 'release', 'volumes'];
 /** Leaves room for the id of an instance in a label of 63 characters. */
 const MAX_HOSTNAME_PREFIX = 54;
 
-/** `sourceOf` maps a path in the document to the one in the merged Compose file. */
+/** `sourceOf` maps a path in the document to the one in the merged Compose file. `readValues` reads the secrets. */
 export function convertProject(project: Project, role: string | undefined, root: Diagnostics) {
   const mounts = new MountConverter(project, root);
   const routes = new Map<string, string>();
@@ -50,7 +50,7 @@ export function convertProject(project: Project, role: string | undefined, root:
     if (valueAt(project.overrides, at.slice(0, 2)) !== undefined) return [EXTENSION_KEY, ...at];
     return (section === 'volumes' && mounts.volumes.get(String(name))?.report.path) || at;
   };
-  return { document, sourceOf, secrets: readSecrets(own.pull_secret, Object.values(services), project, root) };
+  return { document, sourceOf, readValues: () => readSecrets(own.pull_secret, Object.values(services), project, root) };
 }
 
 /** Returns the values of the project's own secrets that are in use, including those that `x-mesoctl` names. */
@@ -202,7 +202,7 @@ function appKeys(context: ServiceContext, hasVolume: boolean): Json {
 }
 
 /** The settings become options of `docker run`, because those inherit omitted ones from the image's HEALTHCHECK, as in Compose. */
-function convertHealth({ report, service: { keys } }: ServiceContext): Json {
+function convertHealth({ project, report, service: { keys } }: ServiceContext): Json {
   const { disable, retries, test = [], ...durations } = keys.healthcheck ?? {};
   const [form, ...words] = test;
   const { container, health, healthChecks } = keys[EXTENSION_KEY] ?? {};
@@ -211,7 +211,8 @@ function convertHealth({ report, service: { keys } }: ServiceContext): Json {
   if (isDisabled && !isOwn) return { health: false };
   if (!isDisabled && form !== undefined && (!['CMD', 'CMD-SHELL'].includes(form) || words.length === 0))
     report.at('healthcheck', 'test').fail('invalid test: write a string, or a list of CMD and a command');
-  const times = Object.entries(durations).filter(([key]) => isOwn || key !== 'start_period');
+  const hasStartPeriod = isOwn || project.options.hasEarlierRules;
+  const times = Object.entries(durations).filter(([key]) => hasStartPeriod || key !== 'start_period');
   const options = {
     'health-cmd': form === 'CMD' ? JSON.stringify(test) : words[0],
     'health-retries': retries,
@@ -221,7 +222,7 @@ function convertHealth({ report, service: { keys } }: ServiceContext): Json {
     .filter(([, value]) => value)
     .map(([key, value]) => ({ key, value: String(value) }));
   return {
-    health: isOwn ? undefined : { grace: 'unlimited' },
+    health: hasStartPeriod ? undefined : { grace: 'unlimited' },
     ...(parameters.length > 0 && { marathon: { container: { docker: { parameters } } } }),
   };
 }

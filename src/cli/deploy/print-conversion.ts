@@ -27,7 +27,7 @@ import type { ComposeFlags } from '../compose/convert-compose.js';
 import { openConsole } from '../output/console.js';
 import { formatJsonOrYaml } from '../output/output-format.js';
 import { inspectCluster, splitServices } from '../project/fallback/inspect-cluster.js';
-import { printNotes, readProject } from '../project/read-project.js';
+import { printNotes, readProject, withEarlierRules } from '../project/read-project.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 
 interface ConvertFlags extends ComposeFlags, ServicesSessionFlags {
@@ -81,7 +81,7 @@ async function convertCompose(
   flags: ConvertFlags,
   print: PrintMessage,
 ): Promise<readonly object[]> {
-  const project = readProject(sources, flags);
+  const project = withEarlierRules(readProject(sources, flags));
   const { name, source } = project;
   const found = flags.offline
     ? undefined

@@ -64,6 +64,12 @@ export function readProject(sources: readonly DefinitionSource[], flags: Compose
   return { name, source, secrets, inactiveServices: [], warnings: [], notes: [], ports: new Map() };
 }
 
+/** Without a release, nothing defers the new Compose rules, so they would restart an unchanged service and repeat its migration. */
+export function withEarlierRules(project: LocalProject): LocalProject {
+  const { earlierDocument, source } = project;
+  return { ...project, source: { ...source, value: earlierDocument?.() ?? source.value } };
+}
+
 /** The error omits the name, because `env: $NAME` in a template puts the value in its place. */
 function readVariable(name: string) {
   const value = process.env[name];

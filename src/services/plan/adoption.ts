@@ -48,21 +48,11 @@ export function forEarlierScheduler(project: ProjectDocument): ProjectDocument {
 }
 
 function withoutNewRules(name: string, service: ServiceDocument): ServiceDocument {
-  const {
-    files,
-    health,
-    hostname,
-    read_only: _readOnly,
-    restart: _restart,
-    volumes,
-    ...others
-  } = service as AppDocument;
+  const { files, hostname, read_only: _readOnly, restart: _restart, volumes, ...others } = service as AppDocument;
   return compact({
     ...others,
     ...(service.kind === 'job' && { groups: undefined, init: undefined }),
     hostname: hostname === name || hostname?.includes(INSTANCE_PLACEHOLDER) ? undefined : hostname,
-    // It has replaced the `start_period` of the file's check, without which a slow start would fail.
-    health: isDeepEqual(health, UNLIMITED_GRACE) && others.marathon?.container === undefined ? undefined : health,
     files: filterEntries(files, ({ directory }) => directory !== true),
     volumes: filterEntries(volumes, (volume) =>
       typeof volume === 'string' ? !isImpliedVolume(volume) : !volume.tmpfs && !isImpliedVolume(volume.name ?? ''),

@@ -34,7 +34,7 @@ import { confirm } from '../../input/confirm.js';
 import { followNewRun } from '../../job/run-job.js';
 import { type ServicesSession, send } from '../../services/services-session.js';
 import { pendingSecretsOf, printSecretPlan, type SecretPlan, setSecrets } from '../project-secrets.js';
-import { type LocalProject, printNotes, withServiceLines } from '../read-project.js';
+import { type LocalProject, printNotes, withEarlierRules, withServiceLines } from '../read-project.js';
 import { inspectCluster, type SplitService } from './inspect-cluster.js';
 
 interface ComposeDeployFlags extends AppDeployFlags, AppDeleteFlags {
@@ -82,7 +82,7 @@ export async function deployInStages(project: LocalProject, session: ServicesSes
       `${feature} needs releases, which the cluster does not have yet: upgrade all masters and an agent first`,
       { suggestions: ['mesoctl upgrade check'] },
     );
-  const plan = await planProject(project, session, flags);
+  const plan = await planProject(withEarlierRules(project), session, flags);
   const summary = summarize(project, plan, flags);
   printNotes(project, flags['dry-run'] ? undefined : summary, session.console);
   printProjectPlan(plan, session, flags);
