@@ -192,8 +192,12 @@ class ReleaseWait {
     const service = this.#services.find(({ name }) => name === step.name);
     const hasFailed = verdict.state === 'failed';
     const isUpdated = step.kind === 'app' && step.change === 'update' && step.state === 'applied';
-    // The verdict of a failed release has the messages of its steps.
-    const outcome = (isUpdated && OUTCOMES[action]) || describeStep(hasFailed ? { ...step, message: undefined } : step);
+    const isCause = hasFailed && step.state === 'applying' && step.id === verdict.subject.name;
+    // The verdict of a failed or paused release has the messages of its steps.
+    const outcome =
+      (isCause && 'failed') ||
+      (isUpdated && OUTCOMES[action]) ||
+      describeStep(verdict.state === 'pending' ? step : { ...step, message: undefined });
     const progress = service?.kind === 'app' && !(isUpdated && action === 'stop') ? [progressOf(service)] : [];
     const images = (hasFailed ? (service?.images ?? []) : []).map(({ digest, name }) =>
       digest === undefined ? name : `${name} (${shortDigest(digest)})`,

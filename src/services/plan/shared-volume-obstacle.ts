@@ -32,7 +32,7 @@ export function findCreationObstacle({ current, otherCopy, shortage, volume }: S
 
 /** `own` has the reservations with the app's per-instance volumes. */
 export function findMountObstacle(volumes: readonly SharedVolumeStatus[], own: readonly ReservationStatus[] = []) {
-  const obstacle = volumes.map((one) => findCreationObstacle(one) ?? findAccessObstacle(one)).find(Boolean);
+  const obstacle = volumes.map((one) => findCreationObstacle(one) ?? findAccessObstacle(one, volumes)).find(Boolean);
   const [first, ...others] = [...volumes.flatMap(({ current }) => current ?? []), ...own];
   const other = others.find(({ place }) => place.agentId !== first?.place.agentId);
   if (obstacle !== undefined || first === undefined || other === undefined) return obstacle;
@@ -43,7 +43,7 @@ export function findMountObstacle(volumes: readonly SharedVolumeStatus[], own: r
   return { code, cause, advice: { text: 'Move all of its volumes to one agent.', commands } } as const;
 }
 
-function findAccessObstacle({ current, volume }: SharedVolumeStatus) {
+function findAccessObstacle({ current, volume }: SharedVolumeStatus, all: readonly SharedVolumeStatus[]) {
   if (current === undefined) return undefined;
   const { full, isMissing, obstacle = current.state === 'lost' ? 'absent' : undefined, place, restoreHold } = current;
   const where = obstacle && `is on ${place.host}, which ${describeAgentObstacle(obstacle, full)}`;
@@ -54,6 +54,9 @@ function findAccessObstacle({ current, volume }: SharedVolumeStatus) {
   if (isMissing !== true && obstacle !== 'absent' && obstacle !== 'away') return { code, cause, advice } as const;
   const { project } = splitSharedVolume(volume);
   const text = `${advice.text} Nothing starts on an empty volume. If the disk is lost, stop the project, import a backup on another agent, and start it.`;
-  const commands = [sh`mesoctl project stop ${project}`, sh`mesoctl volume import ${volume} FILE --agent AGENT`];
+  // A single volume can be missing from an agent that still has the others.
+  const lost = all.filter((one) => one.current?.place.agentId === place.agentId && one.current.isMissing === isMissing);
+  const imports = lost.map((one) => sh`mesoctl volume import ${one.volume} FILE --agent AGENT`);
+  const commands = [sh`mesoctl project stop ${project}`, ...imports, sh`mesoctl project start ${project}`];
   return { code, cause, advice: { text, commands: [...advice.commands, ...commands] } } as const;
 }

@@ -27,7 +27,7 @@ export function listProjects(view: ServicesView, jobs: JobsView): readonly Proje
 export function findOwningProject(view: ServicesView, { id, labels }: ServiceSpec['spec']): string | undefined {
   const name = projectNameOf(id);
   const [latest] = view.projects.get(name ?? '') ?? [];
-  return (latest === undefined ? labels[COMPOSE_PROJECT_LABEL] === name : id in latest.steps) ? name : undefined;
+  return (latest === undefined ? labelledProjectOf(labels) === name : id in latest.steps) ? name : undefined;
 }
 
 /** Returns the app or job as it is defined now. It has no `needs`. */

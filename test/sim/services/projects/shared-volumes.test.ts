@@ -210,7 +210,13 @@ describe('after its agent is gone, a set', () => {
     const scenario = lost();
     expect(scenario.obstacleOf('db')).toMatchObject({
       code: 'volume-unavailable',
-      advice: { commands: ['mesoctl project stop shop', 'mesoctl volume import shop:data FILE --agent AGENT'] },
+      advice: {
+        commands: [
+          'mesoctl project stop shop',
+          'mesoctl volume import shop:data FILE --agent AGENT',
+          'mesoctl project start shop',
+        ],
+      },
     });
     scenario.world.submitJobChange({ type: 'run-job', jobId: 'shop.seed' });
     scenario.world.settle();
