@@ -28,7 +28,7 @@ let loaded: { readonly description: Description; readonly ajv: Ajv2020 } | undef
 
 function load() {
   const description: Description = JSON.parse(readFileSync(OPENAPI_FILE, 'utf8'));
-  const ajv = new Ajv2020({ allErrors: true, formats: { ...FORMATS, int64: true }, strict: false });
+  const ajv = new Ajv2020({ allErrors: true, formats: FORMATS, strict: false });
   ajv.addSchema({ components: closed(description.components) }, 'api');
   return { description, ajv };
 }

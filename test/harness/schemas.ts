@@ -9,7 +9,7 @@ import { projectRoot } from './process.mjs';
 
 const DIRECTORY = join(projectRoot, 'docs/schemas');
 const DATE_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
-export const FORMATS = { 'date-time': DATE_TIME };
+export const FORMATS = { 'date-time': DATE_TIME, int64: true } as const;
 const ajv = new Ajv2020({ allErrors: true, formats: FORMATS });
 const validators = new Map<string, ValidateFunction>();
 

@@ -7,15 +7,16 @@
  * - Every name below `.test` resolves to the test process, where an ingress can run.
  * - The users `ann` (role a), `bob` (role b) and `admin` have logged in at `joinedAt`.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { assertPresent } from '../../src/base/assert.js';
 import { savedFiles } from '../contract/images/saved-image.js';
 import { type CliResult, CommandHost } from '../e2e/cli-process.js';
 import { CLIENTS, Network } from '../failover/network.js';
-import type { Daemon } from '../harness/cluster.mjs';
-import { StartedProcess, until } from '../harness/process.mjs';
+import { cleanEnvironment, type Daemon } from '../harness/cluster.mjs';
+import { mesoctlPath, StartedProcess, until } from '../harness/process.mjs';
 import { adminSocketOf, MASTERS, NamespacedCluster } from '../secured/namespaced-cluster.js';
 import { tar } from '../unit/fetcher/archives.js';
 import { type HttpOptions, type HttpResult, sendHttps } from './https.js';
@@ -61,7 +62,7 @@ export class MultihostCluster {
     await this.#commands.stop();
     await Promise.all([...this.site.agents.values()].map((agent) => agent.kill()));
     // An agent that has used its bridge has mounted the network namespaces of its containers here.
-    for (const name of AGENTS) spawnSync('umount', ['--lazy', this.path(name, 'runtime/networks')]);
+    for (const name of this.site.agents.keys()) spawnSync('umount', ['--lazy', this.path(name, 'runtime/networks')]);
     await this.site.end();
   }
 
@@ -75,6 +76,14 @@ export class MultihostCluster {
   /** Like `run`, but returns stdout and rejects unless the command succeeds. */
   async output(user: User, ...args: readonly string[]): Promise<string> {
     return this.#succeeded(args, await this.run(user, args)).stdout;
+  }
+
+  /** Runs a shell command line in which `mesoctl` has the user's login. Returns stdout and stderr, and rejects unless it succeeds. */
+  async shell(user: User, line: string, binPath = mesoctlPath): Promise<string> {
+    const script = `mesoctl() { "${process.execPath}" "${binPath}" "$@"; }; ${line}`;
+    const env = cleanEnvironment({ XDG_CONFIG_HOME: this.path(user) });
+    const { stderr, stdout } = await promisify(execFile)('bash', ['-o', 'pipefail', '-c', script], { env });
+    return stdout + stderr;
   }
 
   /** Deploys an app or job definition and waits until it is ready. */
@@ -139,7 +148,7 @@ export class MultihostCluster {
       }
     };
     const explain = () => `last error: ${lastError}\n${this.site.logs()}`;
-    return until(what, attempt, { deadlineMs: 90_000, pollMs: 250, explain });
+    return until(what, attempt, { deadlineMs: 180_000, pollMs: 500, explain });
   }
 
   /** Returns a path in the cluster's scratch directory. */
@@ -148,10 +157,10 @@ export class MultihostCluster {
   }
 
   /** Starts one more agent. It has the attribute `node:NAME`, but no image and no resolver. */
-  async addAgent(name: string): Promise<void> {
+  async addAgent(name: string, args: readonly string[] = []): Promise<void> {
     this.network.add(name);
     const token = (await this.#asRoot('token', 'create', '--join', 'agent')).stdout.trim();
-    await this.site.startAgent(name, ['--token', token, '--attributes', `node:${name}`]);
+    await this.site.startAgent(name, ['--token', token, '--attributes', `node:${name}`, ...args]);
   }
 
   /* ---------------------------------------------------------------- setup */
@@ -191,7 +200,8 @@ export class MultihostCluster {
     );
     const [, master = '', token = ''] = /^mesoctl agent join (\S+) --token (\S+)$/m.exec(stderr) ?? [];
     this.joinedAt = this.#hostAt(master);
-    const args = ['--token', token, '--docker-registry', this.#writeImage(), ...agentArgs];
+    const images = agentArgs.includes('--docker-registry') ? [] : ['--docker-registry', this.#writeImage()];
+    const args = ['--token', token, ...images, ...agentArgs];
     await Promise.all(
       AGENTS.map((name) =>
         this.site.startAgent(

@@ -1,19 +1,23 @@
 /**
  * Ann, whose account is bound to a role, deploys and edits a Compose project: PostgreSQL, a migration and a web app on three agents.
+ * The exit statuses, flags and JSON of `app deploy` are those of 142d5a1c5. The cluster starts on that release, with a project to adopt.
  *
- * @duration 120s
+ * @duration 180s
  */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
-import type { AppHistory, AppReport, JobReport } from '../../src/services/api/reports.js';
+import type { ProjectResource } from '../../src/services/api/projects.js';
+import type { AppHistory, AppReport, JobReport, VolumesReport } from '../../src/services/api/reports.js';
+import { mesoctlPath } from '../harness/process.mjs';
 import { createSteps } from '../harness/steps.js';
 import { buildServerImages } from '../images/server-images.js';
-import { IMAGE, MultihostCluster, type User } from './cluster.js';
+import { BUILD_TIMEOUT_MS, checkOutRelease, RELEASE_0_2_SECRETS } from '../upgrade/released.js';
+import { AGENTS, IMAGE, MASTERS, MultihostCluster, type User } from './cluster.js';
 
 const PASSWORD = 'correct $horse battery';
 const PSQL = 'PGPASSWORD=$(cat /run/secrets/password) psql -XAtq -v ON_ERROR_STOP=1 -h db -U postgres';
-const SLOW = { timeout: 400_000 };
+const SLOW = { timeout: 600_000 };
 
 const on = (agent: string) => ({ placement: { constraints: [`node.labels.node == ${agent}`] } });
 const shell = (script: string) => ['sh', '-ec', script.split('$').join('$$')];
@@ -98,6 +102,7 @@ async function page(messages: string): Promise<string> {
 beforeAll(async () => {
   const images = buildServerImages();
   cluster = new MultihostCluster();
+  cluster.site.binPath = (await checkOutRelease(RELEASE_0_2_SECRETS)).binPath;
   await cluster.start();
   symlinkSync(join(images, 'postgres.tar'), cluster.path('images', 'postgres.tar'));
   mkdirSync(cluster.path('shop'));
@@ -105,16 +110,89 @@ beforeAll(async () => {
   write('token', 't1 ');
   write('motd', 'm1 ');
   write('schema.sql', 'create table runs (n int); insert into runs values (1) returning n;');
-}, 600_000);
+}, BUILD_TIMEOUT_MS);
 
 afterAll(() => cluster?.stop());
 
 const step = createSteps();
 
+/** The name under Compose differs from that of the project. */
+const OLD = ['--project', 'old_shop'];
+
+async function oldTasks() {
+  const apps = await Promise.all(['db', 'web'].map((name) => get<AppReport>(`/apps/old-shop/${name}`)));
+  return apps.flatMap(({ instances = [] }) => instances.map(({ taskId }) => taskId));
+}
+
+async function showOld(): Promise<ProjectResource> {
+  return JSON.parse(await cluster.output('ann', 'project', 'show', 'old-shop', '--json'));
+}
+
+step(
+  "today's command leaves a project of 142d5a1c5 as it is, and updates it on that release",
+  async () => {
+    write('motd', 'm0 ');
+    const command = `mesoctl app deploy ${writeCompose()} --timeout 5m ${OLD.join(' ')}`;
+    // That release stops with 125 if a busy agent takes three seconds to send the output of the migration.
+    await cluster.shell('ann', `${command} || { test $? = 125 && ${command}; }`, cluster.site.binPath);
+    await changing([], () => deploy(0, {}, OLD));
+    write('motd', 'm1 ');
+    expect(await page(await changing(['/old-shop/web'], () => deploy(0, {}, [...OLD, '--json'])))).toBe('m1 t1 1\n');
+    const converted = write('converted.yaml', await cluster.output('ann', 'app', 'convert', writeCompose(), ...OLD));
+    const { stderr } = await cluster.run('ann', ['app', 'deploy', converted, '--dry-run']);
+    expect(stderr.match(/no changes/g), stderr).toHaveLength(3);
+  },
+  SLOW,
+);
+
+step(
+  'after an upgrade, the project is adopted with the same tasks, and a restart applies the deferred settings',
+  async () => {
+    const before = await oldTasks();
+    for (const hosts of [MASTERS, AGENTS])
+      await Promise.all(hosts.map((host) => Object.assign(cluster.daemon(host), { binPath: mesoctlPath }).restart()));
+    await cluster.until('the cluster has releases', async () => {
+      const { json } = await cluster.request('ann', cluster.urlOf('m1', 'services', '/mesoctl/v2/info'));
+      return json<{ features: string[] }>().features.includes('releases') && (await cluster.activeAgents()) === 3;
+    });
+    expect(await showOld()).toMatchObject({ role: 'a', release: { number: 0 } });
+    expect(await changing([], () => deploy(0, {}, OLD))).toContain('At its next change or restart');
+    expect(await changing([], () => deploy(0, {}, OLD))).toContain('It stays at release 1');
+    expect(await oldTasks()).toEqual([before[0], before[1]]);
+    await cluster.output('ann', 'project', 'restart', 'old-shop', '--timeout', '3m');
+    expect((await showOld()).services.flatMap(({ deferred }) => deferred)).toEqual([]);
+    expect(await page(await changing([], () => deploy(0, {}, OLD)))).toBe('m1 t1 1\n');
+  },
+  SLOW,
+);
+
+step(
+  'the commands of a refusal turn an adopted volume into a shared one',
+  async () => {
+    const backup = { image: IMAGE, volumes: ['data:/backup:ro'], command: ['ls', '/backup/data/PG_VERSION'] };
+    const [commands = 'false'] = /mesoctl app scale .* --agent \S+/.exec(await deploy(2, { backup }, OLD)) ?? [];
+    await cluster.shell('ann', commands);
+    write('motd', 'moved ');
+    expect(await page(await deploy(0, { backup }, OLD))).toBe('moved t1 1\n');
+  },
+  SLOW,
+);
+
+step(
+  'project delete --volumes leaves no service, secret or copy of a volume',
+  async () => {
+    write('motd', 'm1 ');
+    await cluster.output('ann', 'project', 'delete', 'old-shop', '--volumes', '--confirm', 'old-shop');
+    await cluster.until('no volume is left', async () => (await get<VolumesReport>('/volumes')).volumes.length === 0);
+    expect(await counts()).toEqual({});
+  },
+  SLOW,
+);
+
 step(
   'a file with three errors, and a dry run, create nothing',
   async () => {
-    const messages = await deploy(2, { bad: { build: '.', privileged: true, volumes: ['data:/data'] } });
+    const messages = await deploy(2, { bad: { build: '.', privileged: true, volumes: ['typo:/data'] } });
     expect(messages.match(/compose.yaml line \d+/g)).toHaveLength(3);
     expect(await deploy(0, {}, ['--dry-run'])).toContain('shop.migrate: would run');
     expect(await counts()).toEqual({});
@@ -134,16 +212,17 @@ step(
 );
 
 step(
-  'a second deployment changes nothing, also by an administrator or from the output of app convert',
+  'a second deployment changes nothing, also by an administrator, and the output of app convert cannot hide the data',
   () =>
     changing([], async () => {
-      expect(await deploy(0)).not.toContain('Pulling');
+      expect(await deploy(0)).toContain('It stays at release 1');
       await deploy(0, {}, [], 'admin');
       const converted = await cluster.output('ann', 'app', 'convert', writeCompose());
       expect(converted).toContain('containerPort: 5432');
       expect(converted).not.toContain('horse');
+      // Marathon's format has no shared volumes.
       const { stderr } = await cluster.run('ann', ['app', 'deploy', write('converted.yaml', converted)]);
-      expect(stderr.match(/no changes/g), stderr).toHaveLength(3);
+      expect(stderr).toContain('would hide the data of the shared volume shop:data');
     }),
   SLOW,
 );
@@ -155,9 +234,8 @@ step(
       expect(await deploy(2, {}, ['--project', 'copy'])).toMatch(/line \d+.*\/shop\/web already has the route/);
       expect(await deploy(6, {}, ['--project', 'copy'], 'bob')).toContain('8080');
       await deploy(4, {}, ['--prune', '--yes'], 'bob');
-      expect(await deploy(2, { db: { ...db, image: 'absent' } })).toMatch(/line \d+.*cannot read the ports of absent/);
-      const forced = await deploy(0, { db: { ...db, image: 'absent', expose: [] } }, ['--dry-run']);
-      expect(forced).toContain('5432/tcp as before');
+      for (const expose of [undefined, []])
+        expect(await deploy(2, { db: { ...db, image: 'absent', expose } })).toMatch(/line \d+.*absent/);
     }),
   SLOW,
 );
@@ -183,7 +261,7 @@ step(
     write('schema.sql', 'insert into typo values (2);');
     for (let attempt = 0; attempt < 2; attempt++)
       expect(await changing(['shop.migrate'], () => deploy(1))).toMatch(
-        /relation "typo" does not exist.*Not deployed until you repeat the command: shop\/web\./s,
+        /relation "typo" does not exist.*shop\/web: not started/s,
       );
   },
   SLOW,
@@ -202,6 +280,7 @@ step(
 step(
   'a deployment waits for an active run of the migration, and starts another even if that run fails',
   async () => {
+    write('schema.sql', 'insert into runs values (3);');
     await cluster.output('ann', 'job', 'run', 'shop.migrate', '--detach', '--', 'sh', '-c', 'sleep 6; exit 3');
     await changing(['shop.migrate'], () => deploy(0));
     const [own, earlier] = (await get<JobReport>('/jobs/shop.migrate')).runs;
@@ -211,27 +290,25 @@ step(
 );
 
 step(
-  'the migration is due again if an earlier deployment created an indirect dependency after the last run',
+  'the migration is due again if the release creates an indirect dependency',
   async () => {
     const cache = { image: IMAGE, scale: 0, expose: [6379] };
-    await deploy(0, { cache });
     expect(await deploy(0, { cache, db: { ...db, depends_on: ['cache'] } }, ['--dry-run'])).toContain(
       'shop.migrate: no changes.\nshop.migrate: would run.',
     );
-    await cluster.output('ann', 'app', 'delete', 'shop/cache');
   },
   SLOW,
 );
 
 step(
-  "removed services stay, and --prune asks before it deletes the project's own",
+  "removed services stay, and --prune deletes the project's own and keeps their data",
   async () => {
     await cluster.deploy('ann', { id: '/shop/manual', image: IMAGE, instances: 0 });
     const removed = { db: undefined, migrate: undefined, web: { ...web, depends_on: [] } };
     await changing([], async () => {
       expect(await deploy(2, { manual: { image: IMAGE } })).toContain('is not part of this project');
       expect(await deploy(0, removed)).toMatch(/kept without --prune: .*db/);
-      expect(await deploy(2, removed, ['--prune'])).toContain('Delete 2 services with all data?');
+      expect(await deploy(2, { ...removed, web: undefined, www: removed.web })).toContain('deploy with --prune');
     });
     // The renamed service takes over the route of its predecessor.
     expect(await page(await deploy(0, { ...removed, web: undefined, www: removed.web }, ['--prune', '--yes']))).toBe(
@@ -242,6 +319,7 @@ step(
       async () => (await get<{ apps: AppReport[] }>('/apps')).apps.length === 2,
     );
     expect(Object.keys(await counts()).sort()).toEqual(['/shop/manual', '/shop/www', 'shop/password', 'shop/token']);
+    expect((await get<VolumesReport>('/volumes')).volumes).toMatchObject([{ appId: '/shop:data' }]);
   },
   SLOW,
 );

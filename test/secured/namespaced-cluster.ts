@@ -22,6 +22,7 @@ export const CLOCK_ARGS: readonly string[] = ['--require', fileURLToPath(new URL
 const PORT = 5050;
 const RAFT_PORT = 5060;
 const COMMAND_MS = 90_000;
+const START_MS = 300_000;
 /**
  * A leader that gets no CPU for an election timeout loses its leadership, which closes every stream. The tests assert
  * that streams stay open, so masters take precedence over the other tests that run at the same time.
@@ -37,6 +38,8 @@ export class NamespacedCluster {
   readonly network: Network;
   readonly masters = new Map<string, Daemon>();
   readonly agents = new Map<string, Daemon>();
+  /** The build that new daemons run. The default is this checkout. */
+  binPath: string | undefined;
   readonly #clockFile: string | undefined;
   readonly #nodeArgs: readonly string[];
 
@@ -99,6 +102,8 @@ export class NamespacedCluster {
       workDir: join(this.scratchDir, `disk-${name}`, 'master'),
       scratchDir: this.scratchDir,
       port: PORT,
+      binPath: this.binPath,
+      deadlineMs: START_MS,
       launcher: [...HIGH_PRIORITY, ...this.network.launcherOf(name)],
       nodeArgs: this.#nodeArgs,
       args: ['--ip', this.network.ipOf(name), '--name', name, ...args],
@@ -112,6 +117,8 @@ export class NamespacedCluster {
       master,
       scratchDir: this.scratchDir,
       port: 5051,
+      binPath: this.binPath,
+      deadlineMs: START_MS,
       launcher: this.network.launcherOf(name),
       nodeArgs: this.#nodeArgs,
       ...(!args.includes('--resources') && { resources: 'cpus:2;mem:1024;disk:1024' }),

@@ -15,7 +15,7 @@ export class DockerRegistry {
 
   private constructor(
     child: ChildProcess,
-    /** `127.0.0.1:PORT` */
+    /** `IP:PORT` */
     readonly name: string,
     authorization: string | undefined,
   ) {
@@ -24,9 +24,12 @@ export class DockerRegistry {
   }
 
   /** Starts the registry. `auth` is that section of its configuration; `authorization` is the header for uploads. */
-  static async start(dir: string, { auth, authorization }: { auth?: object; authorization?: string } = {}) {
+  static async start(
+    dir: string,
+    { address, auth, authorization }: { address?: string; auth?: object; authorization?: string } = {},
+  ) {
     mkdirSync(dir, { recursive: true });
-    const name = `127.0.0.1:${await findPort()}`;
+    const name = address ?? `127.0.0.1:${await findPort()}`;
     const config = { version: '0.1', storage: { filesystem: { rootdirectory: dir } }, http: { addr: name }, auth };
     // JSON is valid YAML.
     writeFileSync(join(dir, 'config.yml'), JSON.stringify(config));
