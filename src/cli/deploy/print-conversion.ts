@@ -26,6 +26,7 @@ import {
 import type { ComposeFlags } from '../compose/convert-compose.js';
 import { openConsole } from '../output/console.js';
 import { formatJsonOrYaml } from '../output/output-format.js';
+import { withDigests } from '../project/fallback/deploy-in-stages.js';
 import { inspectCluster, splitServices } from '../project/fallback/inspect-cluster.js';
 import { printNotes, readProject, withEarlierRules } from '../project/read-project.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
@@ -85,7 +86,10 @@ async function convertCompose(
   const { name, source } = project;
   const found = flags.offline
     ? undefined
-    : await withServicesSession(flags, (session) => inspectCluster(project, session));
+    : await withServicesSession(flags, async (session) => {
+        const { all, role, secrets, services } = await inspectCluster(project, session);
+        return { role, secrets, services: await withDigests(services, secrets, all, session) };
+      });
   const services =
     found?.services ??
     (await splitServices(source)).map((one) => ({ ...one, source: { ...source, value: one.document } }));

@@ -173,7 +173,7 @@ async function planProject(
 }
 
 /** Labels each job with a digest of its definition. An unchanged job keeps its digest, because 0.2.0 computed it from another format. */
-async function withDigests(
+export async function withDigests(
   steps: readonly Step[],
   secrets: SecretPlan,
   { jobs }: Workloads,
