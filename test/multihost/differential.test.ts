@@ -26,7 +26,7 @@ interface Case {
   readonly expected: object;
 }
 
-const SLOW = { timeout: 900_000, tags: ['no-rerun'] };
+const SLOW = { timeout: 900_000 };
 const psql = (query: string) => `psql -XAt -h 127.0.0.1 -U postgres -c '${query}'`;
 const lines = (...all: readonly string[]) => all.join('\n');
 

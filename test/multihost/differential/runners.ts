@@ -147,7 +147,7 @@ export class ClusterProject extends Project {
     const url = this.cluster.urlOf('m1', 'services', `/mesoctl/v2/projects/${this.name}`);
     const { services } = (await this.cluster.request('ann', url)).json<ProjectResource>();
     const entries = services.map(({ name, ready, verdict: { code }, wanted }) => {
-      if (code === 'completed' || code === 'succeeded') return [name, 'completed'];
+      if (code === 'completed') return [name, 'completed'];
       return [name, ready && ready === wanted ? 'ready' : code];
     });
     return Object.fromEntries(entries);
