@@ -140,7 +140,7 @@ export class ClusterProject extends Project {
   }
 
   async exec(service: string, script: string): Promise<string> {
-    return (await this.#run('app', 'exec', `${this.name}/${service}`, '--', 'sh', '-ec', script)).trim();
+    return (await this.#run('app', 'exec', `${this.name}/${service}`, ...TIMEOUT, '--', 'sh', '-ec', script)).trim();
   }
 
   async states(): Promise<Record<string, string>> {
