@@ -144,7 +144,7 @@ const containerKeys = {
   ),
   args: key(
     z.array(text),
-    "The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments.",
+    "The program and its arguments, without a shell. If the image has an entrypoint, they are that program's arguments. In a pod, an image also needs `entrypoint`.",
   ),
   entrypoint: key(text, "Replaces the image's entrypoint with this program."),
   user: key(nonEmptyText, "The user of the image. In a pod, or without an image, it is a user of the agent's host."),

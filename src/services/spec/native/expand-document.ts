@@ -132,6 +132,12 @@ function expandPodContainer(own: ContainerKeys, at: FieldPath, draft: RequestDra
   const image = imageOf(own);
   if (entrypoint !== undefined && (image === undefined || cmd !== undefined || entrypoint === ''))
     draft.fail([...at, 'entrypoint'], 'in a pod, this key needs an image and a program, and excludes "cmd"');
+  // Mesos semantics would pass the arguments to the first word of the image's CMD.
+  if (entrypoint === undefined && image !== undefined && args.length > 0)
+    draft.fail(
+      [...at, 'args'],
+      'in a pod, the arguments of an image need a program: name it in "entrypoint", or use "cmd"',
+    );
   const argv = entrypoint === undefined ? args : [entrypoint, ...args];
   const command = cmd === undefined ? argv.length > 0 && { argv } : { shell: cmd };
   return {

@@ -52,6 +52,7 @@ function podSection() {
   const own = shapeOf(pod.containers.element);
   const container = select(own, ['name', 'endpoints', 'healthCheck', 'check', 'volumeMounts', 'labels', 'linuxInfo'], {
     image: select(shapeOf(own.image), ['labels']),
+    exec: select(shapeOf(own.exec), ['command']),
   });
   return select(
     pod,

@@ -167,9 +167,10 @@ function printPodContainer(
   const { check, endpoints, exec, files, healthCheck, image, labels, lifecycle, linuxInfo, name, user } = own;
   const asApp = containerAsApp({ ...spec, files: undefined }, own);
   const hasEntrypoint = exec?.overrideEntrypoint === true && image !== undefined;
+  const hasMesosArgs = image !== undefined && !hasEntrypoint && asApp.args !== undefined;
   const { process, resources } = printContainer({
     ...asApp,
-    args: asApp.args?.slice(hasEntrypoint ? 1 : 0),
+    args: hasMesosArgs ? undefined : asApp.args?.slice(hasEntrypoint ? 1 : 0),
     user,
     files,
     taskKillGracePeriodSeconds: lifecycle?.killGracePeriodSeconds,
@@ -178,6 +179,7 @@ function printPodContainer(
   const health = healthCheck && printPodHealth(healthCheck, endpoints);
   const entrypoint = hasEntrypoint ? asApp.args?.[0] : undefined;
   const others = compact({
+    exec: hasMesosArgs ? { command: { argv: asApp.args } } : undefined,
     image: compact({ labels: image?.labels }),
     endpoints: ports === undefined ? endpoints.map((endpoint) => compact(endpoint)) : [],
     healthCheck: health === undefined && healthCheck ? withoutForeignDefaults(healthCheck) : undefined,
