@@ -165,7 +165,7 @@ const deploy = fields({
 const dependency = fields({
   condition: z.enum(['service_started', 'service_healthy', 'service_completed_successfully']).optional(),
   required: flag.optional(),
-  restart: ignored,
+  restart: flag.optional(),
 });
 
 const envFile = fields({ path: text, required: flag.default(true), format: z.enum(['raw']).optional() });

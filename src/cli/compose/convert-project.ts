@@ -183,9 +183,15 @@ function convertEnvironment({ project, report, service }: ServiceContext): Json 
   return Object.fromEntries([...all].filter(([, value]) => value !== undefined));
 }
 
-function convertDependencies({ service: { dependencies, keys } }: ServiceContext): Json {
+function convertDependencies({ report, service: { dependencies, keys } }: ServiceContext): Json {
   const entries = dependencies.map(({ key, kind, name }) => {
-    const { condition = 'service_started' } = keys.depends_on?.[name] ?? {};
+    const { condition = 'service_started', required, restart } = keys.depends_on?.[name] ?? {};
+    const own = report.at('depends_on', name);
+    if (restart === true)
+      own
+        .at('restart')
+        .note(`ignored: the service keeps running when ${name} changes, and reaches it at the same address`);
+    if (required === false) own.at('required').note(`a failure of ${name} still fails the release`);
     if (condition === 'service_started') return [key, 'started'];
     return [key, kind === 'job' ? 'succeeded' : 'ready'];
   });

@@ -428,3 +428,12 @@ test.each([
   const errors = await errorsOf(convert(text, { env: LARGE }, { vars: repeated((i) => `V${i}=$BIG`) }));
   expect(errors.filter((line) => line.includes('exceed 32 MiB in total'))).toHaveLength(1);
 });
+
+test.each([
+  ['restart: true', ['keeps running when db changes']],
+  ['required: false', ['still fails the release']],
+  ['restart: false, required: true', []],
+])('notes how a dependency with %s differs from Docker', async (keys, texts) => {
+  const file = writeProject(`services: {db: {image: db}, web: {image: web, depends_on: {db: {${keys}}}}}`);
+  expect((await convertFile(file)).notes).toEqual(texts.map((text) => expect.stringContaining(text)));
+});
