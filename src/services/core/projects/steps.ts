@@ -2,10 +2,12 @@
 
 import { simplifyFailureMessage } from '../../api/messages/plain-cause.js';
 import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
+import type { Reservation } from '../../api/records/reservations.js';
 import { LOOP_FAILURES } from '../../plan/failure-streak.js';
 import { nameOf } from '../../plan/planner.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { ServiceSpec } from '../../spec/project-spec.js';
+import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import type { ServicesContext } from '../step/context.js';
 import { appStatusOf, deployService, isReplacedBy } from './services.js';
 
@@ -45,10 +47,13 @@ export function awaitPredecessors(
 function mayMeetRemovedApp({ state }: ServicesContext, { project }: Release, service: ServiceSpec): boolean {
   if (service.kind !== 'app') return false;
   const agentIds = service.spec.sharedVolumes?.map(({ volume }) => state.sharedVolumeOf(volume).current?.place.agentId);
-  return [...state.reservations.ofProject(project)].some(
-    (one) =>
-      agentIds?.includes(one.place.agentId) && (state.apps.get(one.appId)?.isDeleting ?? one.state === 'released'),
-  );
+  // The record of a reservation that was never created also lasts for a while.
+  const mayExist = (one: Reservation) =>
+    state.inventory.of(one) !== undefined || !isInventoryConfirmed(state.agents.get(one.place.agentId));
+  return state.reservations
+    .ofProject(project)
+    .filter(({ place }) => agentIds?.includes(place.agentId))
+    .some((one) => state.apps.get(one.appId)?.isDeleting ?? (one.state === 'released' && mayExist(one)));
 }
 
 /** Follows the deployment of an app. Its failures count only while its dependencies are ready. */

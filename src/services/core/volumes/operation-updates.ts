@@ -12,7 +12,7 @@ import type { AppEntry } from '../state/app-entry.js';
 import { needsUnreserve } from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
 import { abandonReservation, deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
-import { IMPORT_RESERVATION_TIMEOUT_MS } from './volume-requests.js';
+import { ACCEPT_TIMEOUT_MS, IMPORT_RESERVATION_TIMEOUT_MS } from './volume-requests.js';
 
 /** How long a failed reservation is tracked, so that leftovers of its RESERVE can be unreserved. */
 const FAILED_MS = 600_000;
@@ -90,7 +90,8 @@ function handleUnknown(context: ServicesContext, reservation: Reservation): void
 /** Gives up on a reservation that was created without a task, once its ACCEPT cannot be in flight any more. */
 function expireTasklessReservation(context: ServicesContext, reservation: Reservation): void {
   const { unixMs } = context.now;
-  if (unixMs < reservation.createdAt + IMPORT_RESERVATION_TIMEOUT_MS) return;
+  const { createdAt, isImporting } = reservation;
+  if (unixMs < createdAt + (isImporting ? IMPORT_RESERVATION_TIMEOUT_MS : ACCEPT_TIMEOUT_MS)) return;
   // The record may come from a snapshot that was taken just before the agent's confirmation.
   if (reservation.size !== undefined && context.state.inventory.of(reservation)?.contents.volumes.size === 1) {
     putReservation(context, { ...reservation, state: 'created' });
@@ -103,7 +104,8 @@ function expireTasklessReservation(context: ServicesContext, reservation: Reserv
   abandonReservation(context, {
     ...reservation,
     state: 'failed',
-    reason: reservation.reason ?? fallback,
+    // A reason would make a project's volume avoid the agent, although a takeover may have lost the request.
+    reason: isImporting ? (reservation.reason ?? fallback) : undefined,
     until: unixMs + FAILED_MS,
   });
 }

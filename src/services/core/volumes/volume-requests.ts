@@ -37,8 +37,10 @@ type Request<Type> = Extract<ServicesChange, { readonly type: Type }>;
 
 /** How long a reservation for an import waits for a sufficient offer. */
 const OFFER_TIMEOUT_MS = 20_000;
-/** How long it may stay unconfirmed. The margin lets an ACCEPT for the last offer arrive. */
-export const IMPORT_RESERVATION_TIMEOUT_MS = OFFER_TIMEOUT_MS + 10_000;
+/** How long an ACCEPT may be in flight. */
+export const ACCEPT_TIMEOUT_MS = 10_000;
+/** How long a reservation for an import may stay unconfirmed. */
+export const IMPORT_RESERVATION_TIMEOUT_MS = OFFER_TIMEOUT_MS + ACCEPT_TIMEOUT_MS;
 /** Values of `usedUntil` that rank a spare behind all others. */
 const SUPERSEDED = -1;
 const NEVER_USED = -2;

@@ -1,7 +1,7 @@
 /** Short scenarios in which releases have had a fault. */
 import { expect, it } from 'vitest';
 import { RELEASE_MODEL } from '../find-violation.js';
-import type { Scenario } from './scenario.js';
+import { PLAIN_POLICY, type Scenario } from './scenario.js';
 import { after, deploy, edit, SETTLE, upgrade } from './steps.js';
 
 const SCENARIOS: Readonly<Record<string, Scenario>> = {
@@ -90,6 +90,27 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     [upgrade('db'), deploy(16), edit('db'), edit('cache', 'unstartable'), deploy(20)],
     { onFailure: 'pause', stopSeconds: 10 },
   ),
+  'a renamed service does not wait for a reservation that a takeover has lost': {
+    policy: PLAIN_POLICY,
+    steps: [
+      { do: 'takeover', afterEffects: 43 },
+      edit('cache'),
+      { do: 'deploy-stopped', force: true, thenSeconds: 8 },
+      { do: 'abort', thenSeconds: 21 },
+      deploy(8),
+      { do: 'rename' },
+    ],
+  },
+  'a volume whose creation a takeover has lost is created again promptly': {
+    policy: PLAIN_POLICY,
+    steps: [
+      { do: 'lose', agent: 'a2', thenSeconds: 13 },
+      { do: 'lose', agent: 'a1', thenSeconds: 5 },
+      deploy(5),
+      { do: 'takeover', afterEffects: 5 },
+      SETTLE,
+    ],
+  },
 };
 
 it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {
