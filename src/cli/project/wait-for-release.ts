@@ -189,6 +189,14 @@ class ReleaseWait {
   }
 
   #describeOutcome({ action, verdict }: ReleaseResource, step: ReleaseStep): string {
+    const isRestored = action === 'rollback' ? step.state === 'applied' : step.state === 'restored';
+    if (
+      step.kind === 'job' &&
+      step.change === 'update' &&
+      isRestored &&
+      (action === 'rollback' || step.run !== undefined)
+    )
+      return `rolled back, but what its runs wrote stays. To run this version: ${sh`mesoctl job run ${step.id}`}`;
     const service = this.#services.find(({ name }) => name === step.name);
     const hasFailed = verdict.state === 'failed';
     const isUpdated = step.kind === 'app' && step.change === 'update' && step.state === 'applied';

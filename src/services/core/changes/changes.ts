@@ -10,7 +10,6 @@ import { isDeepEqual } from '../../spec/configuration.js';
 import { archiveGroup, trimArchive } from '../apps/archive.js';
 import { publishEvent } from '../events/publish.js';
 import type { Deployment, Group, GroupBeforeDeployment } from '../model/records.js';
-import { findOtherOwner } from '../model/releases.js';
 import type { AppChange, AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { type AppChangeOutcome, changeApp, changesPins, predictOutcome } from '../rollouts/change-app.js';
 import { beginDeployment, cancelDeployment, planDeploymentSteps } from '../rollouts/deployments.js';
@@ -176,7 +175,7 @@ function predictOutcomes(context: ServicesContext, { apps }: AppsChange): readon
  */
 function clashOf({ state }: ServicesContext, { id, spec }: AppChange): string | undefined {
   const before = state.apps.get(id);
-  const taken = spec === null || before?.spec.role === spec.role ? undefined : findOtherOwner(state, id, spec.role);
+  const taken = spec === null || before?.spec.role === spec.role ? undefined : state.findOtherOwner(id, spec.role);
   if (taken !== undefined) return taken;
   if (before === undefined || spec === null || (before.spec.pod === undefined) === (spec.pod === undefined))
     return undefined;

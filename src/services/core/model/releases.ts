@@ -16,12 +16,6 @@ import type { ServicesView } from './view.js';
 
 type Projects = Pick<ServicesView, 'projects'>;
 
-export function findOtherOwner({ projects }: Projects, id: string, role: string): string | undefined {
-  const [latest] = projects.get(projectNameOf(id) ?? '') ?? [];
-  if (latest === undefined || latest.plan.spec.role === role) return undefined;
-  return `${id} would be part of the project ${latest.project}, which has another role. Choose another name`;
-}
-
 /** Returns the latest release if the app runs its configuration. The app then never rolls back alone. */
 export function findReleaseOf({ projects }: Projects, { lastConfigChangeAt, spec }: App): Release | undefined {
   const [latest] = projects.get(projectNameOf(spec.id) ?? '') ?? [];
@@ -40,6 +34,10 @@ export function imagesOfService({
   spec,
 }: ServiceSpec): readonly { name: string; digest: string | undefined }[] {
   return imagesOf(kind === 'app' ? spec : spec.run).map(({ name }) => ({ name, digest: digestOf(imageDigests, name) }));
+}
+
+export function runsMigrations({ action, isStopped }: Pick<ReleasePlan, 'action' | 'isStopped'>): boolean {
+  return (action === 'deploy' || action === 'start') && isStopped !== true;
 }
 
 export function findService({ services }: ProjectSpec, id: string): ServiceSpec | undefined {

@@ -11,25 +11,22 @@ import { changeRun } from './services.js';
 import { withStep } from './steps.js';
 import { storeRelease } from './store-release.js';
 
-export function runsMigrations({ action, isStopped }: Pick<ReleasePlan, 'action' | 'isStopped'>): boolean {
-  return (action === 'deploy' || action === 'start') && isStopped !== true;
-}
-
 /**
- * A migration is due until it has succeeded with its definition. It is due again for a new app that it needs, and if a
- * file returns to it after another one has run.
+ * A migration is due until it has succeeded with its definition. It is due again if its results were lost since, and if a
+ * file returns to it after another one has run. `resetAt` is when its data last started empty, in Unix ms.
  */
 export function migrationOf(
   project: Project | undefined,
   { action, spec }: Pick<ReleasePlan, 'action' | 'spec'>,
   job: ServiceSpec,
-  { deployed, hasNewDependency }: { readonly deployed: ServiceSpec | undefined; readonly hasNewDependency: boolean },
+  { deployed, resetAt }: { readonly deployed: ServiceSpec | undefined; readonly resetAt: number },
 ): ReleaseStep['migration'] {
   const { id } = job.spec;
   const record = project?.find((release) => release.steps[id]?.migration !== undefined && hasJob(release, job));
   const lastRun = project?.find(({ steps }) => steps[id]?.hasStarted);
   const returns = action === 'deploy' && !isSameJob(deployed, job) && lastRun !== undefined && !hasJob(lastRun, job);
-  if (record?.steps[id]?.migration === 'succeeded' && !hasNewDependency && !returns) return 'succeeded';
+  const isReset = resetAt > (record?.endedAt ?? Number.MAX_VALUE);
+  if (record?.steps[id]?.migration === 'succeeded' && !isReset && !returns) return 'succeeded';
   return Object.values(spec.services).some(({ needs }) => Object.hasOwn(needs, serviceNameOf(id))) ? 'due' : undefined;
 }
 

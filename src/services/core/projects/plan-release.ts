@@ -3,11 +3,13 @@
 import type { DeployedService, Project, Release, ReleasePlan, ReleaseStep } from '../../api/records/projects.js';
 import { parentsFirst } from '../../spec/jobs/dependency-graph.js';
 import type { ProjectSpec } from '../../spec/project-spec.js';
-import { findService, isDeployedAs, needsOf, targetOf } from '../model/releases.js';
+import { sharedVolumesOf } from '../../spec/shared-volumes.js';
+import { findService, isDeployedAs, needsOf, runsMigrations, targetOf } from '../model/releases.js';
+import { workloadOf } from '../read/project-definitions.js';
 import { currentServicesOf, deployedServiceOf } from '../read/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices, observeWriters } from './data-risk.js';
-import { migrationOf, runsMigrations } from './migrations.js';
+import { migrationOf } from './migrations.js';
 import { appStatusOf } from './services.js';
 
 export interface ReleaseRequest extends Omit<ReleasePlan, 'before' | 'createdAt'> {
@@ -48,7 +50,7 @@ export function planRelease(
     const service = findService(spec, id);
     const migration =
       service?.kind === 'job'
-        ? migrationOf(project, request, service, { deployed, hasNewDependency: needsNewApp(spec, steps, id) })
+        ? migrationOf(project, request, service, { deployed, resetAt: lastResetOf(context, spec, steps, id) })
         : undefined;
     const isDue = migration === 'due' && runsMigrations(request);
     steps[id] = {
@@ -97,9 +99,24 @@ function inheritBaseline(context: ServicesContext, previous: Release): NonNullab
   );
 }
 
-function needsNewApp(spec: ProjectSpec, steps: Release['steps'], id: string): boolean {
+/**
+ * Returns when the data of a job, or of a service that it needs, last started empty. Infinity means that this release
+ * creates such an app or shared volume.
+ */
+function lastResetOf({ state }: ServicesContext, spec: ProjectSpec, steps: Release['steps'], id: string): number {
   const needed = parentsFirst([id], (one) => prerequisitesOf(spec, one)).order;
-  return needed.some((one) => one.startsWith('/') && steps[one]?.change === 'create');
+  if (needed.some((one) => one.startsWith('/') && steps[one]?.change === 'create')) return Number.POSITIVE_INFINITY;
+  const volumes = needed.flatMap((one) => {
+    const service = findService(spec, one);
+    return service === undefined || service.deferred !== undefined ? [] : sharedVolumesOf(workloadOf(service));
+  });
+  const times = volumes.flatMap((volume) => {
+    const { current, otherCopy } = state.sharedVolumeOf(volume);
+    // An import sets `usedUntil`.
+    if (otherCopy !== undefined || current?.usedUntil !== undefined) return [];
+    return current?.createdAt ?? Number.POSITIVE_INFINITY;
+  });
+  return Math.max(0, ...times);
 }
 
 function changeOfService(

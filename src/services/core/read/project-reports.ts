@@ -8,7 +8,7 @@ import type { ReleaseFacts } from '../../plan/release-verdict.js';
 import { verdictOf } from '../../plan/verdict.js';
 import { formatRoute } from '../../spec/network/routes.js';
 import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
-import { findService, imagesOfService, needsOf, rollbackTargetOf } from '../model/releases.js';
+import { findService, imagesOfService, needsOf, rollbackTargetOf, runsMigrations } from '../model/releases.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 import { appFactsOf } from './app-facts.js';
@@ -83,7 +83,7 @@ function toReleaseResource(facts: ReleaseFacts): ReleaseResource {
         ...describeService(id, kept ?? (earlier === undefined ? findService(plan.spec, id) : earlier)),
         change: step.change,
         state: step.state,
-        migrates: step.migration === 'due' || step.runId !== undefined,
+        migrates: (step.migration === 'due' && runsMigrations(plan)) || step.runId !== undefined,
         run: step.runId,
         message: step.keptBecause ?? describeProgress(facts, id, step),
       };

@@ -50,6 +50,7 @@ export class ReservationIndex {
   /** Reservations by instance UUID, because operation ids are too short for the whole instance id. */
   readonly #all = new Map<string, Reservation>();
   readonly #byApp = new Map<string, Map<string, Reservation>>();
+  readonly #byProject = new Map<string, Map<string, Reservation>>();
 
   get size(): number {
     return this.#all.size;
@@ -78,9 +79,7 @@ export class ReservationIndex {
 
   /** Returns the copies of the project's shared volumes, and the reservations of its present and former apps. */
   ofProject(name: string): readonly Reservation[] {
-    return [...this.#all.values()].filter(
-      ({ appId }) => appId.startsWith(`/${name}/`) || appId.startsWith(`/${name}:`),
-    );
+    return [...(this.#byProject.get(name) ?? NONE).values()];
   }
 
   /** Returns the copy of a shared volume that has its current data, even if that is lost. */
@@ -91,13 +90,23 @@ export class ReservationIndex {
   set(reservation: Reservation): void {
     const { appId, instanceId } = reservation;
     this.#all.set(uuidOf(instanceId), reservation);
-    this.#byApp.set(appId, (this.#byApp.get(appId) ?? new Map<string, Reservation>()).set(instanceId, reservation));
+    for (const [index, key] of this.#groupsOf(appId))
+      index.set(key, (index.get(key) ?? new Map<string, Reservation>()).set(instanceId, reservation));
   }
 
   delete({ appId, instanceId }: Reservation): void {
     this.#all.delete(uuidOf(instanceId));
-    const ofApp = this.#byApp.get(appId);
-    ofApp?.delete(instanceId);
-    if (ofApp?.size === 0) this.#byApp.delete(appId);
+    for (const [index, key] of this.#groupsOf(appId)) {
+      const group = index.get(key);
+      group?.delete(instanceId);
+      if (group?.size === 0) index.delete(key);
+    }
+  }
+
+  /** Yields each index that lists the app's reservations, with their key in it. */
+  *#groupsOf(appId: string) {
+    yield [this.#byApp, appId] as const;
+    const project = /^\/([^/:]+)[/:]/.exec(appId)?.[1];
+    if (project !== undefined) yield [this.#byProject, project] as const;
   }
 }

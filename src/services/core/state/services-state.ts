@@ -6,18 +6,20 @@ import { appIdFromInstanceId, uuidOf } from '../../api/records/instance-id.js';
 import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
 import type { Project } from '../../api/records/projects.js';
 import type { FullAgents, LaunchQueueStatus } from '../../api/records/queues.js';
-import type {
-  Reservation,
-  ReservationStatus,
-  ResizeStatus,
-  RestoreHold,
-  SharedVolumeStatus,
+import {
+  type Reservation,
+  type ReservationStatus,
+  type ResizeStatus,
+  type RestoreHold,
+  type SharedVolumeStatus,
+  sharedVolumeIn,
 } from '../../api/records/reservations.js';
 import type { UnusedOffer } from '../../placement/placement.js';
 import { listReservedVolumes } from '../../placement/reservation-sizing.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { RouteOwners } from '../../spec/network/route-owners.js';
+import { projectNameOf } from '../../spec/project-spec.js';
 import type { ArchiveEntry, Deployment, Group } from '../model/records.js';
 import { ScopeIndex } from '../model/scope-index.js';
 import { SecretCatalog } from '../model/secret-catalog.js';
@@ -235,6 +237,17 @@ export class ServicesState implements ServicesView {
 
   allReservations(): readonly ReservationStatus[] {
     return Array.from(this.reservations.all(), (one) => this.#statusOf(one));
+  }
+
+  /** Returns a refusal if the id is within another role's project. A deleted project owns its name while it has data. */
+  findOtherOwner(id: string, role: string): string | undefined {
+    const name = projectNameOf(id);
+    if (name === undefined) return undefined;
+    const owner =
+      this.projects.get(name)?.[0].plan.spec ??
+      this.reservations.ofProject(name).find((one) => (one.isKept ?? sharedVolumeIn(one)) && !needsUnreserve(one));
+    if (owner === undefined || owner.role === role) return undefined;
+    return `${id} would be part of the project ${name}, which has another role. Choose another name`;
   }
 
   sharedVolumeOf(volume: string): SharedVolumeStatus {

@@ -18,7 +18,6 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import type { TakenPorts } from '../../spec/network/service-ports.js';
 import { projectNameOf } from '../../spec/project-spec.js';
-import { findOtherOwner } from '../model/releases.js';
 import type { ClaimCandidate, ClaimsView, JobSchedulerContext, JobSchedulerHooks } from '../protocol/job-hooks.js';
 import type { JobRecord, JobsView } from '../protocol/job-protocol.js';
 import type { ProjectRecord } from '../protocol/project-protocol.js';
@@ -295,7 +294,7 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
     secrets: context.state.secrets,
     findVolumeObstacle: (run) => context.volumes.findRunObstacle(context, run),
     watchSecrets: () => context.watchSecrets(),
-    findOtherOwner: (id, role) => findOtherOwner(context.state, id, role),
+    findOtherOwner: (id, role) => context.state.findOtherOwner(id, role),
     put(record) {
       context.outbox.put(record);
       if (record.kind === 'runs') context.projectChanged(projectNameOf(record.jobId));

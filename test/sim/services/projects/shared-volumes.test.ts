@@ -127,11 +127,35 @@ describe('a set of shared volumes', () => {
     scenario.rest();
     expect([scenario.volumeIds, scenario.reserved('cpus')]).toEqual([volumes, 0]);
     expect(refusalOf(scenario, { ...project([], SIZES), role: 'other' })).toContain('belongs to another role');
+    const spec = app('squatter', 'serve', {}, { role: 'other' }).spec as AppSpec;
+    expect(scenario.ask({ type: 'apps', apps: [{ id: spec.id, spec, basedOn: null }], force: true })).toMatchObject({
+      message: expect.stringContaining('which has another role'),
+    });
     scenario.deploy(project(PAIR, SIZES));
     expect([scenario.volumeIds, scenario.tasks]).toEqual([volumes, on('a1')]);
     scenario.request({ action: 'delete', deletesVolumes: true });
     scenario.world.run(5);
     expect([scenario.world.cluster.reserved().isEmpty, scenario.world.core.view.allReservations()]).toEqual([true, []]);
+  });
+
+  test.each([
+    [
+      'is prepared again by its migration after a deletion',
+      2,
+      (it: VolumeScenario) => it.wipe(it.copyOf('data')?.instanceId),
+    ],
+    ['is not prepared again after a move', 1, (it: VolumeScenario) => it.moveVolume('data', 'a2')],
+  ])('%s', (_, runs, replace) => {
+    const spec = project([seeding('data'), { ...sharing('db', ['data']), needs: { seed: 'succeeded' } }], {
+      data: 100,
+    });
+    const scenario = deployed(spec);
+    scenario.release({ action: 'stop' });
+    replace(scenario);
+    scenario.rest();
+    scenario.release({ action: 'start' });
+    scenario.deploy(spec);
+    expect(scenario.world.core.jobs.runsOf('shop.seed')).toHaveLength(runs);
   });
 
   test('cannot be deleted or replaced while a task uses it', () => {
