@@ -126,7 +126,9 @@ export class Session {
   #isFailing(): boolean {
     const { lost, tasks } = this.#cluster;
     const [release] = this.#project ?? [];
-    const failsCheck = [...tasks].some(
+    // A retry replaces the failing tasks of the same version, so only the newest task of each service counts.
+    const newest = new Map([...tasks].map((task) => [task.service, task]));
+    const failsCheck = [...newest.values()].some(
       (task) =>
         task.age >= 3 &&
         task.program === 'sick' &&
