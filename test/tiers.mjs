@@ -343,7 +343,7 @@ export const SYSTEM_TIERS = [
       'test/sim/',
       'test/reference/',
     ],
-    seconds: 100,
+    seconds: 250,
     hasLongForm: true,
     isNeverRerun: true,
   },

@@ -83,7 +83,11 @@ export function judgeRelease(facts: ReleaseFacts): Verdict {
       release,
       obstacle?.code ?? 'starting',
       `${name} is preparing. ${obstacle?.reason ?? ''}`.trimEnd(),
-      subjectOf(obstacle),
+      {
+        ...subjectOf(obstacle),
+        advice: obstacle?.advice?.text ?? 'Wait.',
+        try: [...(obstacle?.advice?.commands ?? [])],
+      },
     );
   const worst = findAwaitedVerdict(facts);
   if (worst === undefined || worst.code === 'stabilizing')

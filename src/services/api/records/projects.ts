@@ -1,7 +1,7 @@
 /** Projects and their releases, as the scheduler stores them. Times named `...At` are Unix milliseconds. */
 
 import type { ProjectSpec, ServiceSpec } from '../../spec/project-spec.js';
-import type { VerdictCode } from '../verdict.js';
+import type { Advice, VerdictCode } from '../verdict.js';
 import type { ChangeAuthorAndMessage, ConfigId } from './apps.js';
 
 export const RELEASE_ACTIONS = ['adopt', 'deploy', 'rollback', 'restart', 'stop', 'start'] as const;
@@ -80,6 +80,8 @@ export interface ReleaseFailure {
   /** Full sentences that name the service and the cause. */
   readonly reason: string;
   readonly taskId?: string | undefined;
+  /** How to remove an obstacle that waiting does not. */
+  readonly advice?: Advice | undefined;
 }
 
 export function isReleaseActive({ state }: Pick<Release, 'state'>): boolean {

@@ -136,7 +136,7 @@ export class ReleaseRunner {
     const obstacle =
       awaitMigrations(context, active) ??
       pulls[0] ??
-      (volume === undefined ? undefined : { code: 'volume-unavailable' as const, reason: `${volume.cause}.` });
+      (volume && { code: volume.code, reason: `${volume.cause}.`, advice: volume.advice });
     return [obstacle === undefined ? { ...active, state: 'applying', obstacle } : withObstacle(active, obstacle)];
   }
 

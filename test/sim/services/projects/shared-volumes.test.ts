@@ -206,6 +206,8 @@ describe('a set of shared volumes', () => {
     scenario.rules.forget(scenario.copyOf('data')?.instanceId ?? '');
     scenario.rest();
     expect(scenario.volumeIds).toEqual(volumes);
+    scenario.request({ action: 'restart' });
+    expect(scenario.world.summary.verdict.try).toContain('mesoctl volume import shop:data FILE --agent AGENT');
   });
 
   test('keeps its tasks through an update while its agent is drained', () => {
