@@ -343,7 +343,7 @@ export const SYSTEM_TIERS = [
       'test/sim/',
       'test/reference/',
     ],
-    seconds: 250,
+    seconds: 100,
     hasLongForm: true,
     isNeverRerun: true,
   },
