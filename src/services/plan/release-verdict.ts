@@ -42,6 +42,11 @@ export function judgeProject(facts: ReleaseFacts): Verdict {
     release.state !== 'rolled-back' && steps.some(([id, { change }]) => change === 'create' && !services.has(id));
   if (isReleaseActive(release) || (isIncomplete && release.plan.before === undefined && release.state !== 'succeeded'))
     return judgeRelease(facts);
+  // The app's own verdict would advise a rollback, without the reason why the release has refused that.
+  const culprit = release.failure?.serviceId ?? '';
+  const own = services.get(culprit);
+  if (release.steps[culprit]?.state === 'kept' && own?.subject.kind === 'app' && own.state !== 'ok')
+    return judgeRelease(facts);
   // A job counts only when it has failed. A migration's failed run may belong to a definition that is gone, so it must also be due.
   const counts = (id: string, { state, subject }: Verdict) => {
     const { migration, state: progress } = release.steps[id] ?? {};

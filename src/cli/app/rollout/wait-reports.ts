@@ -13,7 +13,7 @@ import type { ChangeSession } from '../change-session.js';
 
 const LINES_PER_STREAM = 10;
 const MAX_LINE_LENGTH = 500;
-const LOG_TIMEOUT_MS = 5_000;
+const LOG_TIMEOUT_MS = 15_000;
 const DIAGNOSIS_TIMEOUT_MS = 5_000;
 
 /** Returns the summary that `why app` would print. */

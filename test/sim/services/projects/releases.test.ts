@@ -332,6 +332,7 @@ describe('data that a new version may have changed', () => {
     expect(world.summary.release.verdict.message).toContain(
       'db was not rolled back: it has started a different image on the volume /srv/data',
     );
+    expect(world.summary.verdict).toEqual(world.summary.release.verdict);
     world.release(withDb(withImage('postgres:17', 'crash 2')));
     expect(world.request({ action: 'rollback', acceptsDataRisk: false })).toMatchObject({
       message: expect.stringContaining('--accept-data-risk'),
