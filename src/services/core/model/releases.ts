@@ -37,7 +37,7 @@ export function imagesOfService({
 }
 
 export function runsMigrations({ action, isStopped }: Pick<ReleasePlan, 'action' | 'isStopped'>): boolean {
-  return (action === 'deploy' || action === 'start') && isStopped !== true;
+  return (action === 'deploy' || action === 'start' || action === 'restart') && isStopped !== true;
 }
 
 export function findService({ services }: ProjectSpec, id: string): ServiceSpec | undefined {

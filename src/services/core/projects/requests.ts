@@ -49,6 +49,11 @@ export function handleProjectRequest(
     case 'restart':
     case 'stop':
     case 'start': {
+      const missing = change.action === 'stop' ? undefined : findUncreatedService(context, project);
+      if (missing !== undefined)
+        return refuse(
+          `cannot ${change.action} ${change.name}: its first deployment has not created ${nameOf(missing)}. Deploy its file again`,
+        );
       const spec = currentSpecOf(context.state, context.jobs, project);
       const applied = change.action === 'start' ? spec : withServices(spec, (one) => ({ ...one, deferred: undefined }));
       return begin(change.action, { spec: applied, removed: [], isStopped: change.action === 'stop' || undefined });
@@ -64,6 +69,14 @@ export function handleProjectRequest(
 
 function refuse(message: string): AppChangeResult {
   return { type: 'refused', status: 409, message };
+}
+
+/** A first deployment that fails or is superseded stays as it is, so the project may lack services of its file. */
+function findUncreatedService({ jobs, state }: ServicesContext, project: Project): string | undefined {
+  const last = project.find(({ plan }) => plan.action === 'deploy');
+  if (last === undefined || last.plan.before !== undefined || last.state === 'succeeded') return undefined;
+  const ids = Object.values(last.plan.spec.services).map(({ spec }) => spec.id);
+  return ids.find((id) => deployedServiceOf(state, jobs, id) === undefined);
 }
 
 function withServices(spec: ProjectSpec, convert: (service: ServiceSpec) => ServiceSpec): ProjectSpec {

@@ -389,6 +389,21 @@ describe('data that a new version may have changed', () => {
 });
 
 describe('the actions of a project', () => {
+  test('restart starts no app before its migration has succeeded', () => {
+    const world = new ProjectSimulation();
+    world.request({ action: 'deploy', spec: shop([web(), migrate('crash 1'), db()]), prune: [], isStopped: true });
+    expect(world.finish()).toBe('succeeded');
+    world.request({ action: 'restart' });
+    world.finish();
+    expect([count(world, 'crash 1'), count(world, 'serve web')]).toEqual([1, 0]);
+  });
+
+  test.each(['start', 'restart'] as const)('%s is refused if the first deployment has left out a service', (action) => {
+    const world = new ProjectSimulation();
+    world.release(shop([web(), migrate('crash 1'), db()]));
+    expect(world.request({ action })).toMatchObject({ message: expect.stringContaining('has not created shop/web') });
+  });
+
   test('rollback goes beyond an automatic rollback only to a named release', () => {
     const world = deployed();
     world.release(shop([web('serve web2'), worker(), migrate(), db()]));

@@ -37,6 +37,7 @@ interface Attempt {
 }
 
 const isDeployment = (request: Request) => request.do === 'deploy' || request.do === 'deploy-stopped';
+const startsServices = (request: Request) => ['deploy', 'start', 'restart'].includes(request.do);
 const acceptsRisk = (request: Request) => request.do === 'rollback' && request.acceptsDataRisk === true;
 const volumeOf = ({ service }: Version) => (service === 'migrate' ? undefined : VOLUMES[service]);
 
@@ -68,6 +69,11 @@ export class Invariants implements Observer {
 
   get successes(): readonly Attempt[] {
     return this.attempts.filter(({ state }) => state === 'succeeded');
+  }
+
+  /** Whether a deployment has succeeded, so that the project has had all its services. */
+  get wasComplete(): boolean {
+    return this.successes.some(({ request }) => isDeployment(request));
   }
 
   get isMigrated(): boolean {
@@ -114,7 +120,7 @@ export class Invariants implements Observer {
     check(this.#findMigration() === undefined, 'migration', `${name} is launched while another one runs`);
     check(attempt.hasMigrated !== true, 'migration', `release ${attempt.number} runs ${name} twice`);
     const { request } = attempt;
-    check(request.do === 'deploy' || request.do === 'start', 'migration', `${request.do} runs ${name}`);
+    check(startsServices(request), 'migration', `${request.do} runs ${name}`);
     check(
       !this.#passed.has(name) || this.#dueAgain.has(name),
       'migration',
@@ -182,7 +188,7 @@ export class Invariants implements Observer {
   /** Returns the last release in which the operator chose such a version, whatever that does to the data. */
   #lastChosen(isMatch: (version: Version) => boolean): number {
     const chooses = ({ request, state, wanted }: Attempt) =>
-      (state === 'succeeded' || request.do === 'start' || isDeployment(request) || acceptsRisk(request)) &&
+      (state === 'succeeded' || startsServices(request) || isDeployment(request) || acceptsRisk(request)) &&
       [...wanted.values()].some(isMatch);
     return this.attempts.find(chooses)?.number ?? 0;
   }
@@ -227,7 +233,7 @@ export class Invariants implements Observer {
       const outcome = `release ${number} succeeded with ${actual}`;
       check(actual === nameOf(version), 'definitions', `${outcome} instead of ${nameOf(version)}`);
       if (version === undefined) continue;
-      const starts = request.do === 'deploy' || request.do === 'start';
+      const starts = startsServices(request);
       if (service === 'migrate') {
         check(
           !starts || !wanted.has('web') || this.#passed.has(actual),
@@ -237,7 +243,7 @@ export class Invariants implements Observer {
         continue;
       }
       const count = world.core.view.apps.get(idOf(service))?.spec.instances;
-      const expected = starts || request.do === 'restart' ? instancesOf(service) : 0;
+      const expected = starts ? instancesOf(service) : 0;
       check(request.do === 'rollback' || count === expected, 'instance count', `${outcome}, at ${count} instances`);
       if (count === 0) continue;
       check(works(version, this.policy), 'broken release fails', outcome);

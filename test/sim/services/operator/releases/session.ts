@@ -118,7 +118,7 @@ export class Session {
     const mayRefuse =
       change.action === 'rollback'
         ? !change.acceptsDataRisk || change.release === undefined
-        : mayConflict || (!exists && change.action !== 'deploy');
+        : mayConflict || (change.action === 'stop' ? !exists : change.action !== 'deploy' && !this.#model.wasComplete);
     check(mayRefuse, 'conflicts', `${request.do} was answered with ${JSON.stringify(answer)}`);
   }
 
