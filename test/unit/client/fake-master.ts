@@ -1,6 +1,7 @@
 /** Scripted HTTP server that acts as a master or an agent for the clients under test. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
+import { DEFAULT_HTTP_LIMITS } from '../../../src/http/http-limits.js';
 import { decodeProtobuf } from '../../../src/wire/codec.js';
 import * as extension from '../../../src/wire/gen/mesoctl-api.js';
 import * as scheduler from '../../../src/wire/gen/scheduler.js';
@@ -25,6 +26,8 @@ export class FakeMaster {
   readonly #server = createServer((request, response) => void this.#onRequest(request, response));
 
   private constructor(public handler: Handler) {
+    // Node's default of 5 s can pass while a test keeps the event loop busy, which resets the next request.
+    this.#server.keepAliveTimeout = DEFAULT_HTTP_LIMITS.keepAliveTimeoutMs;
     this.#server.on('connection', (socket) => {
       this.sockets.add(socket);
       socket.once('close', () => this.sockets.delete(socket));
