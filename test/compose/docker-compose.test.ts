@@ -123,7 +123,7 @@ secrets: {password: {file: ./password}, outer: {external: true}}`;
   expect(secrets).toEqual(original.secrets);
 });
 
-/** Expects that the files which Compose finds by itself convert to the same document as the one file that it merges them to. */
+/** Expects that the files which Compose finds by default convert to the same document as the one file that it merges them to. */
 async function expectSameMerge(compose: string, files: Record<string, string>): Promise<Record<string, unknown>> {
   const texts = Object.entries(files).map(([name, text]) => [name, dollars(text)]);
   const cwd = dirname(writeProject(dollars(compose), Object.fromEntries(texts)));

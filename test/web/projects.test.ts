@@ -62,7 +62,7 @@ test('a failing release shows its cause and the rollback button without scrollin
   });
   await projects.deploy('shop', shop(1, serve('worker')), '1 succeeded');
   const { errors, page } = await visit(web.browser, `${cluster.master.url}/ui/`);
-  // Unlike crashes, a check that never passes leaves ten minutes before the scheduler rolls back by itself.
+  // Unlike crashes, a check that never passes leaves ten minutes before the scheduler rolls back automatically.
   const broken = serve('QUEUE_URL is not set', { health: { cmd: 'exit 3', interval: '2s', grace: 'unlimited' } });
   await projects.deploy('shop', shop(2, broken), '2 applying');
   await region(page, 'Projects')

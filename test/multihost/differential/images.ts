@@ -52,7 +52,7 @@ function rabbitmq(): ServerImage {
         ...clients,
       ],
       data: ['/usr/bin/erl', '/usr/lib/erlang', dirname(dirname(server))],
-      // Of the plugins named rabbitmq_*, the server needs only rabbitmq_prelaunch.
+      // The server needs no plugin named rabbitmq_* except rabbitmq_prelaunch.
       exclude: ['escript', 'include', 'snmp-*', 'plugins/rabbitmq_[!p]*', 'rabbitmq_peer*', 'rabbitmq_prometheus*'],
     },
     entrypoint: 'entrypoint.sh',

@@ -62,7 +62,7 @@ test('refuses two directories whose volumes would have one name', async () => {
   ]);
 });
 
-test('a global service gets no volumes, and is told so', async () => {
+test('a global service gets no volumes, with a message that says so', async () => {
   const { document, warnings } = await convert('deploy: {mode: global}, volumes: ["./conf:/c", /cache]');
   expect(document).not.toHaveProperty('volumes');
   expect(warnings).toEqual([

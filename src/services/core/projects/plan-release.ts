@@ -133,8 +133,8 @@ function changeOfService(
   if (!isDeployedAs(deployed, wanted)) return 'update';
   if (wanted.kind === 'job' || wanted.spec.instances === 0) return 'none';
   // An app that has not shown that it works is tried again, and the release depends on it.
-  const isInDoubt = context.state.apps.get(id)?.isUnproven === true || context.state.lockOf(id) !== undefined;
-  return request.action === 'restart' || isInDoubt || appStatusOf(context, id)?.verdict.state === 'failed'
+  const isUnproven = context.state.apps.get(id)?.isUnproven === true || context.state.lockOf(id) !== undefined;
+  return request.action === 'restart' || isUnproven || appStatusOf(context, id)?.verdict.state === 'failed'
     ? 'update'
     : 'none';
 }
