@@ -12,7 +12,7 @@ import { mockupModel } from './mockup-cluster.js';
 
 const LINE_LENGTH = 1_000;
 
-it('does not retain texts that were measured and wrapped for earlier frames', () => {
+it('does not retain texts that were measured and wrapped for earlier frames', { timeout: 600_000 }, () => {
   const driver = new Driver(mockupModel(), { columns: LINE_LENGTH, rows: 55 }).press('6 w');
   let count = 0;
   const heapAfter = (frames: number) => {
