@@ -407,6 +407,7 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['POST /mesoctl/v1/jobs/JOB/resume'],
   ['GET /mesoctl/v1/volumes', 'ORPHAN'],
   ['POST /mesoctl/v1/volumes/reservations/APP', () => ({ agentId: 'none' })],
+  ['DELETE /mesoctl/v1/volumes/reservations/PROJECT_VOLUME'],
   ['POST /mesoctl/v1/volumes/imports/APP', () => ({ instanceId: 'none' })],
   ['DELETE /mesoctl/v1/volumes/orphans/AGENT/ORPHAN'],
   ['PUT /mesoctl/v1/dry-run/apps', apps],

@@ -29,7 +29,7 @@ const ACCOUNTS = [
 const CALLERS = ['anonymous', ...ACCOUNTS.map(({ name }) => name)];
 /** These responses refuse a caller with another status than 401 or 403. */
 const REFUSALS =
-  /(App|Pod|Group|Job) '.*' does not exist|"message":"(project|app|job|run|volume) \S+ not found|has no orphaned reservation|Job not found|Group \S+ has no version|DeploymentPlan|not found in tasks queue|Not authorized to register|does not match principal/;
+  /(App|Pod|Group|Job) '.*' does not exist|"message":"(project|app|job|run|volume) \S+ not found|has no orphaned reservation|No project has the reservation|Job not found|Group \S+ has no version|DeploymentPlan|not found in tasks queue|Not authorized to register|does not match principal/;
 /** Matches the response to a malformed probe. An existing quota is no fault of the probe, although its error has the same prefix. */
 const BROKEN_PROBE =
   /Failed to (validate(?!.*already has a quota)|parse|convert)|Invalid JSON|Object is not valid|No endpoint at|The input stream ended/;
@@ -118,9 +118,14 @@ const RESTORE: Readonly<Record<NonNullable<Probe['damages']>, (role: string) => 
       name: `project-${role}`,
       role,
       services: { app: { cmd: 'true', instances: 0 } },
+      volumes: { data: '1M' },
     };
     await prepare('services', 'POST', '/mesoctl/v2/apply', { documents: [project] });
-    return { ids: { PROJECT: project.name } };
+    const isCreated = ({ appId, state }: { appId: string; state: string }) =>
+      appId === `/${project.name}:data` && state === 'spare';
+    const find = async () => (await prepare('services', 'GET', '/mesoctl/v1/volumes')).volumes.find(isCreated);
+    const { instanceId } = await until(`the volume of ${project.name}`, find, API_POLL);
+    return { ids: { PROJECT: project.name, PROJECT_VOLUME: instanceId } };
   },
   async orphan(role) {
     const { agentId, frameworkId } = targetOf(role);
@@ -309,7 +314,12 @@ test("a bound account runs an app and reads its logs, but not another team's aft
 
   const { frameworkId, taskId } = targetOf('b');
   expect(await commands.run(['framework', 'teardown', frameworkId, '--dry-run'], env)).toMatchObject({ status: 4 });
-  for (const path of ['/v2/apps/running-b', '/v2/groups/b?force=true', '/v1/jobs/job-b?stopCurrentJobRuns=true'])
+  for (const path of [
+    '/v2/apps/running-b',
+    '/v2/groups/b?force=true',
+    '/v1/jobs/job-b?stopCurrentJobRuns=true',
+    '/mesoctl/v2/projects/project-b?volumes=true',
+  ])
     await prepare('services', 'DELETE', path);
   await until(
     'the framework has dropped role b',
