@@ -316,6 +316,22 @@ describe('RECONCILE', () => {
 });
 
 describe('a master that has just been elected', () => {
+  it.each([
+    ['repeats', 'mesoctl.image-health-check'],
+    ['omits', 'other'],
+  ])('%s the status label %s in a reconciliation', (outcome, key) => {
+    const before = runningPair(['t']);
+    const labels = { labels: [{ key, value: 'true' }] };
+    before.agent.update('t', 'TASK_RUNNING', { labels });
+    const harness = new Harness({ store: before.harness.store, masterId: 'm2' });
+    const scheduler = harness.scheduler(before.scheduler.info);
+    scheduler.subscribe();
+    before.agent.moveTo(harness).reregister();
+    scheduler.reconcile({ taskId: 't' });
+    expect(scheduler.lastUpdate.reason).toBe('REASON_RECONCILIATION');
+    expect(scheduler.lastUpdate.labels).toEqual(outcome === 'repeats' ? labels : undefined);
+  });
+
   it('does not reconcile tasks that a recovered agent may still report', () => {
     const before = runningPair(['t'], { capabilities: PARTITION_AWARE });
     const harness = new Harness({ store: before.harness.store, masterId: 'm2' });

@@ -1,6 +1,6 @@
 /**
- * Records the image details that a task's agent reports. They are persisted because reconciliation does not repeat
- * status labels. Pure.
+ * Records the image details that a task's agent reports. They are persisted because reconciliation does not always
+ * repeat status labels. Pure.
  */
 import type { TaskStatus } from '../../../wire/gen/mesos.js';
 import { parseNoticeLabels } from '../../../wire/task-notices.js';

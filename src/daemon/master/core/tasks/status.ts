@@ -3,6 +3,7 @@
  * docs/protocol.md#task-states-and-reasons.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { parseNoticeLabels } from '../../../../wire/task-notices.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
@@ -48,6 +49,8 @@ export function currentTaskStatus(
     executor_id: task.executorId,
     timestamp: context.now.unixMs / 1000,
     healthy: last?.healthy,
+    // Without this label, a scheduler would take a task whose first check is pending for one without a check.
+    labels: last?.labels && parseNoticeLabels(last.labels).usesImageHealthCheck ? last.labels : undefined,
     check_status: last?.check_status,
     container_status: last?.container_status,
   };
