@@ -5,7 +5,7 @@ import { isRunFinished } from '../../api/records/jobs.js';
 import type { Project, Release, ReleaseFailure, ReleasePlan, ReleaseStep } from '../../api/records/projects.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
-import { findService } from '../model/releases.js';
+import { findService, runsMigrations } from '../model/releases.js';
 import type { ServicesContext } from '../step/context.js';
 import { changeRun } from './services.js';
 import { withStep } from './steps.js';
@@ -47,17 +47,23 @@ export function recordMigrations(context: ServicesContext, name: string): void {
   }
 }
 
-/** Returns an obstacle while a migration of any release runs. A run without a task is stopped instead. */
+/**
+ * Returns an obstacle while a migration of any release runs. A run without a task is stopped instead. A release that is
+ * about to run a migration also waits for the runs of that job which a user has started.
+ */
 export function awaitMigrations(context: ServicesContext, release: Release): ReleaseFailure | undefined {
-  let obstacle: ReleaseFailure | undefined;
-  for (const { id, run } of runsOf(context, release.project)) {
-    if (isRunFinished(run)) continue;
+  const { plan, project, state, steps } = release;
+  const own = [...runsOf(context, project)];
+  for (const { id, run } of own)
     if (run.state === 'waiting' && run.ending === undefined)
       changeRun(context, release, { type: 'stop-run', jobId: id, runId: run.id });
-    const reason = `It waits for a run of ${id}. To stop that: ${sh`mesoctl job stop ${id}`}`;
-    obstacle = { code: 'running', serviceId: id, reason, taskId: run.taskId };
-  }
-  return obstacle;
+  const others = Object.keys(state === 'preparing' && runsMigrations(plan) ? steps : {})
+    .filter((id) => steps[id]?.migration === 'due')
+    .flatMap((id) => context.jobs.runsOf(id).map((run) => ({ id, run })));
+  const active = [...own, ...others].find(({ run }) => !isRunFinished(run));
+  if (active === undefined) return undefined;
+  const reason = `It waits for a run of ${active.id}. To stop that: ${sh`mesoctl job stop ${active.id}`}`;
+  return { code: 'running', serviceId: active.id, reason, taskId: active.run.taskId };
 }
 
 function* runsOf({ jobs, state }: ServicesContext, name: string) {

@@ -389,6 +389,16 @@ describe('data that a new version may have changed', () => {
 });
 
 describe('the actions of a project', () => {
+  test('deploy waits for a run of its migration that a user has started', () => {
+    const world = deployed();
+    world.submitJobChange({ type: 'run-job', jobId: 'shop.migrate' });
+    world.settle();
+    world.release(shop([web(), worker(), migrate('exit 1 second'), db()]));
+    const [own, manual] = world.core.jobs.runsOf('shop.migrate');
+    expect([own?.spec.run.cmd, manual?.state]).toEqual(['exit 1 second', 'succeeded']);
+    expect(own?.dueAt).toBeGreaterThanOrEqual(manual?.endedAt ?? Number.NaN);
+  });
+
   test('restart starts no app before its migration has succeeded', () => {
     const world = new ProjectSimulation();
     world.request({ action: 'deploy', spec: shop([web(), migrate('crash 1'), db()]), prune: [], isStopped: true });
