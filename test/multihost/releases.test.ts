@@ -180,12 +180,12 @@ describe.concurrent('on a healthy cluster', SLOW, () => {
       expect(output).toContain(`worker/${name}: rolled back, 1 of 1 ready, nginx:1`);
     expect(await shop.pages()).toEqual(['1']);
 
-    await shop.deploy(0, services('nginx:2'), watched, '--detach');
-    const { release } = await shop.until('it stabilizes', ({ release }) => release.state === 'stabilizing');
-    await cluster.until('the worker fails again', async () => {
-      const { lastFailure } = await get<AppReport>('v1/apps/worker/worker');
-      return lastFailure !== undefined && lastFailure.version >= release.created_at;
-    });
+    // Unlike three crashes, a failing check leaves the release active for as long as the correction takes.
+    const sick = { ...script('sleep 9999', 'nginx:2'), healthcheck: { ...check('false'), interval: '2s' } };
+    await shop.deploy(0, { ...services('nginx:2'), worker: sick }, {}, '--detach');
+    await cluster.until('the check of the worker fails', async () =>
+      (await get<AppReport>('v1/apps/worker/worker')).instances?.some(({ isHealthy }) => isHealthy === false),
+    );
     await shop.deploy(0, { ...services('nginx:2'), worker: script('sleep 9999', 'nginx:2') });
     expect(await shop.pages()).toEqual(['2']);
     const history = await json<ReleaseResource[]>('history', 'history', shop.name);

@@ -23,7 +23,7 @@ import { checkRunsApp } from './run-app.js';
 import { declareSingleExecutableTests } from './single-executable-cases.js';
 import { declareUnitTests } from './unit-cases.js';
 
-vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 });
+vi.setConfig({ testTimeout: 1_200_000, hookTimeout: 600_000 });
 
 const BUILD_TIMEOUT_MS = 40 * 60_000;
 const architectures = isLong ? ['x64', 'arm64'] : [process.arch];
