@@ -38,6 +38,10 @@ export function failRelease(
   }
   if (action !== 'rollback' || !rollsBackOnFailure(release))
     return endRelease(context, { ...release, failure }, 'failed');
+  // `on_failure: pause` may have paused an app that was already returning to its baseline, which no step restores.
+  for (const [id, { change }] of Object.entries(release.steps))
+    if (change !== 'none' && context.state.rolloutOf(id)?.state === 'paused' && !needsRestoring(context, release, id))
+      controlRollout(context, release, id, 'resume');
   return { ...release, state: 'rolling-back', failure, obstacle: undefined, endedAt: undefined };
 }
 

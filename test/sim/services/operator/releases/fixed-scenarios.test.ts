@@ -111,6 +111,20 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       SETTLE,
     ],
   },
+  'an abort resumes a paused app that needs no restoring': after(
+    [
+      edit('db', 'sick'),
+      edit('worker'),
+      deploy(8),
+      { do: 'lose', agent: 'a1', thenSeconds: 5 },
+      { do: 'abort' },
+      { do: 'lose', agent: 'a2', thenSeconds: 13 },
+      deploy(),
+      SETTLE,
+      { do: 'abort', thenSeconds: 3 },
+    ],
+    { onFailure: 'pause' },
+  ),
 };
 
 it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {
