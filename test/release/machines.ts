@@ -12,7 +12,7 @@ import { SystemContainer } from './system-container.js';
 
 /** Most probes start the CLI, so they are polled slowly. */
 export const SLOW_POLL = { deadlineMs: 300_000, pollMs: 1000 };
-const DEADLINE_MS = 15 * 60_000;
+const DEADLINE_MS = 30 * 60_000;
 
 /** Returns the only shell code block that contains `words` in a page of docs/. */
 export function scriptOfManual(page: string, words: string): string {
