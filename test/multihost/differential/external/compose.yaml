@@ -5,4 +5,4 @@ services:
     command: sleep 10000
     volumes: ["orders:/data"]
 volumes:
-  orders: {external: true, x-mesoctl: {driver: disks}}
+  orders: { external: true, x-mesoctl: { driver: disks } }

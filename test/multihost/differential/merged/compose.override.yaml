@@ -1,5 +1,5 @@
 services:
   web:
-    environment: {X_REPLACED: override}
+    environment: { X_REPLACED: override }
     working_dir: !reset null
     tmpfs: !override [/srv/override]

@@ -12,8 +12,8 @@ services:
     init: true
     command: httpd -f -p 3000 -h /www
     expose: [3000]
-    configs: [{source: page, target: /www/api}]
+    configs: [{ source: page, target: /www/api }]
     depends_on:
-      migrate: {condition: service_completed_successfully}
+      migrate: { condition: service_completed_successfully }
 configs:
-  page: {content: upstream}
+  page: { content: upstream }

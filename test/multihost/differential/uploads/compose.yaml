@@ -1,15 +1,15 @@
 # On a cluster, the users of the volume run in user namespaces.
 x-app: &app
-  x-mesoctl: {host_user: nobody}
+  x-mesoctl: { host_user: nobody }
   image: python
   restart: unless-stopped
   volumes: ["files:/data", "./uploads.py:/app/uploads.py:ro"]
   depends_on:
-    migrate: {condition: service_completed_successfully}
-    redis: {condition: service_healthy}
+    migrate: { condition: service_completed_successfully }
+    redis: { condition: service_healthy }
 services:
   migrate:
-    x-mesoctl: {host_user: nobody}
+    x-mesoctl: { host_user: nobody }
     image: python
     command: mkdir -p -m 750 /data/in /data/out
     volumes: ["files:/data"]
@@ -22,6 +22,6 @@ services:
     command: python3 -m rq.cli worker --url redis://redis
   redis:
     image: redis
-    healthcheck: {test: redis-cli ping, interval: 2s, retries: 100}
+    healthcheck: { test: redis-cli ping, interval: 2s, retries: 100 }
 volumes:
   files:

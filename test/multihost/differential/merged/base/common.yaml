@@ -3,5 +3,5 @@ services:
     image: sqlite
     init: true
     command: sleep 10000
-    environment: {X_BASE: base, X_MAIN: base}
+    environment: { X_BASE: base, X_MAIN: base }
     volumes: ["./origin:/srv/origin:ro"]
