@@ -26,6 +26,7 @@ const TOOL_NOUNS: ReadonlySet<string> = new Set([
   'image',
   'route',
   'ingress',
+  'maintenance',
   'volume',
   'services',
   'store',
