@@ -141,8 +141,8 @@ describe('plan and apply', () => {
     expect(store.entries).toEqual(before);
     for (let i = 0; i < 2; i++) {
       expect((await send('apply', { documents: [shop()] })).json.project).toMatchObject({ release: 1, new: true });
-      const restart = { kind: 'project', name: 'shop', action: 'restart', force: true };
-      expect((await send('actions', restart)).json).toMatchObject({ release: 2, new: true });
+      const stop = { kind: 'project', name: 'shop', action: 'stop', force: true };
+      expect((await send('actions', stop)).json).toMatchObject({ release: 2, new: true });
     }
   });
 });
