@@ -70,6 +70,7 @@ export class EmulatedAgent {
   /** Tasks keyed by `keyOf`. */
   readonly #tasks = new Map<string, EmulatedTask>();
   #launched = 0;
+  #isLost = false;
   #id: mesos.AgentID | undefined;
   /** The active drain. Cleared on re-registration, after which the master resends it if it still applies. */
   #drain: mesos.DrainConfig | undefined;
@@ -89,6 +90,7 @@ export class EmulatedAgent {
   }
 
   register(): void {
+    if (this.#isLost) return;
     const number = this.#number;
     const register = {
       agent_info: {
@@ -123,7 +125,15 @@ export class EmulatedAgent {
     if (this.isRegistered) this.#send({ unregister: {} });
   }
 
+  /** Drops all tasks and never responds again, like a machine that has lost power. */
+  lose(): void {
+    this.#isLost = true;
+    this.masterId = undefined;
+    for (const task of this.#tasks.values()) this.#drop(task);
+  }
+
   receive(frame: link.MasterFrame): void {
+    if (this.#isLost) return;
     if (frame.acknowledge_update !== undefined) this.#onAcknowledged(frame.acknowledge_update);
     else if (frame.run_tasks !== undefined) this.#run(frame.run_tasks);
     else if (frame.ping !== undefined) this.#onPing(frame.ping);
@@ -258,14 +268,14 @@ export class EmulatedAgent {
   }
 
   #shutdownFramework(frameworkId: string): void {
-    const { ends, frameworks, unacknowledged } = this.#context;
-    frameworks.delete(frameworkId);
-    for (const [key, task] of this.#tasks) {
-      if (task.framework.id?.value !== frameworkId) continue;
-      ends.cancel(task.end);
-      unacknowledged.delete(task);
-      this.#tasks.delete(key);
-    }
+    this.#context.frameworks.delete(frameworkId);
+    for (const task of this.#tasks.values()) if (task.framework.id?.value === frameworkId) this.#drop(task);
+  }
+
+  #drop(task: EmulatedTask): void {
+    this.#context.ends.cancel(task.end);
+    this.#context.unacknowledged.delete(task);
+    this.#tasks.delete(keyOf(idOf(task.framework).value, task.id));
   }
 
   #refuse({ framework_id, info, uuid }: link.ApplyOperation): void {

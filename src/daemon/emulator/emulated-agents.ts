@@ -84,6 +84,8 @@ const MAX_CONCURRENT_DIALS = 500;
 const MAX_CONCURRENT_JOINS = 50;
 
 export class EmulatedAgents {
+  /** Number of tasks that masters have sent to these agents. */
+  launched = 0;
   readonly #options: EmulatedAgentsOptions;
   readonly #context: EmulatedAgentContext;
   readonly #clients: LinkClient[] = [];
@@ -143,6 +145,12 @@ export class EmulatedAgents {
   /** Number of status updates in flight. */
   get unacknowledged(): number {
     return this.#context.unacknowledged.size;
+  }
+
+  /** Silences an agent for good. The other agents on its connection continue. */
+  lose(agent: EmulatedAgent): void {
+    this.#count(agent.masterId, -1);
+    agent.lose();
   }
 
   /** Closes all connections. With `unregisters`, the agents unregister first. */
@@ -226,14 +234,20 @@ export class EmulatedAgents {
   #deliver(agent: EmulatedAgent | undefined, frame: link.MasterFrame): void {
     if (agent === undefined || this.#isClosed) return;
     const rejection = frame.shutdown ?? frame.turned_away;
-    if (rejection !== undefined) this.#onRefused(rejection.message);
+    if (frame.shutdown !== undefined && agent.id !== undefined) {
+      const fields = { agentId: agent.id.value, reason: frame.shutdown.message };
+      this.#options.logger.warn(fields, 'a master shut down an emulated agent');
+      this.lose(agent);
+    } else if (rejection !== undefined) this.#onRefused(rejection.message);
     const formerId = agent.masterId;
     agent.receive(frame);
     if (agent.masterId !== formerId) {
       this.#count(formerId, -1);
       this.#count(agent.masterId, 1);
     }
-    if (frame.run_tasks !== undefined) this.#followDeadlines();
+    if (frame.run_tasks === undefined) return;
+    this.launched += frame.run_tasks.tasks?.length ?? 0;
+    this.#followDeadlines();
   }
 
   #onRefused(message: string): void {

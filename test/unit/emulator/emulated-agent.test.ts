@@ -56,6 +56,18 @@ function start({ reportsStarting = true } = {}) {
 }
 
 describe('an emulated agent', () => {
+  it('has no tasks and sends nothing once it is lost', () => {
+    const { agent, run, sendFrame, sent, world } = start();
+    run('sleep 5');
+    sent.length = 0;
+    agent.lose();
+    sendFrame({ ping: { connected: false } });
+    run('serve');
+    agent.register();
+    expect([sent, [...agent.tasks()], world.unacknowledged.size]).toEqual([[], [], 0]);
+    expect(world.ends.nextDeadlineMs()).toBeUndefined();
+  });
+
   it('sends status updates one at a time, and removes the task after the last acknowledgement', () => {
     const { acknowledge, agent, comeBack, run, states, world } = start();
     run('sleep 1.5');
