@@ -134,13 +134,12 @@ export class BenchCluster {
   /** Runs a command of the master's build. */
   async runCommand(args: readonly string[]): Promise<void> {
     const env = { ...DEFAULT_ENVIRONMENT, HOME: this.#dir };
-    const target = [`--master=127.0.0.1:${this.port}`, `--services=127.0.0.1:${this.servicesPort}`];
     const logPath = join(this.#dir, 'command.log');
     const run = new StartedProcess({
       name: 'mesoctl',
       logPath,
       command: this.options.binPath,
-      args: [...args, ...target],
+      args: [...args, `--master=127.0.0.1:${this.port}`],
       env,
     });
     const { code } = await run.exited;
