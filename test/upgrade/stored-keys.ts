@@ -7,7 +7,8 @@ import type { Surface } from './written-surface.js';
 const TYPES_FILE = join(projectRoot, 'test/upgrade/stored-types.ts');
 /** Stored types that their modules do not export, by the name in the recorded lists. Update the file and the type after a rename. */
 const PRIVATE_TYPES: Readonly<Record<string, readonly [file: string, type: string]>> = {
-  'services/instance-pages': ['src/services/store/record-codec.ts', 'StoredInstancePage'],
+  'services/instance-pages': ['src/services/store/instance-pages.ts', 'StoredInstancePage'],
+  'services/journal': ['src/services/store/instance-journal.ts', 'StoredPageChanges'],
   'services/originals': ['src/services/store/record-codec.ts', 'StoredOriginals'],
   'containers/network-owner': ['src/runtime/network/container-networks.ts', 'Owner'],
   'containers/network-guest': ['src/runtime/network/container-networks.ts', 'NestedMember'],

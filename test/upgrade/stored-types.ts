@@ -14,7 +14,7 @@ import type { StoredDriverVolume } from '../../src/runtime/volumes/drivers/volum
 import type { Route } from '../../src/services/api/records/routes.js';
 import type { StoredRecord } from '../../src/services/core/protocol/protocol.js';
 import type { ValuePartsRef } from '../../src/services/store/codec.js';
-import type { StoredInstance } from '../../src/services/store/instance-pages.js';
+import type { StoredInstance } from '../../src/services/store/stored-instance.js';
 import type { StoredRuns } from '../../src/services/store/stored-runs.js';
 import type { Scope } from '../../src/wire/gen/mesoctl-scopes.js';
 

@@ -32,6 +32,7 @@ export interface FeatureGateOptions {
 type PendingCheck = Promise<string | undefined>;
 
 const TIMEOUT_MS = 10_000;
+const JOURNAL_FEATURE_LEVEL = 6;
 
 export class FeatureGate {
   readonly #options: FeatureGateOptions;
@@ -61,6 +62,15 @@ export class FeatureGate {
     if (known.length === 0 || known.some(({ lacksContainerSettings }) => lacksContainerSettings !== true))
       return undefined;
     return `${subject} uses ${PROJECTS_FEATURE}, but every agent runs a release before 0.3.0: upgrade one first`;
+  }
+
+  /**
+   * Resolves to undefined if the masters do not respond. A master that is down does not count, because a failover needs the journal most.
+   * If it returns with an earlier release, its scheduler refuses the journal and leaves the lease to one that empties it.
+   */
+  async allowsJournal(): Promise<boolean | undefined> {
+    const masters = await this.#options.listMasters(AbortSignal.timeout(TIMEOUT_MS)).catch(() => undefined);
+    return masters?.every(({ features }) => features === undefined || features >= JOURNAL_FEATURE_LEVEL);
   }
 
   /** Returns undefined at once if no app starts to use a feature. An app that already uses one can therefore always be scaled or restarted. */

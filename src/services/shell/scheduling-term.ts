@@ -24,6 +24,7 @@ import { EventLoop, type ShellEffect } from './event-loop.js';
 import { FeatureGate } from './feature-gate.js';
 import { FrameworkConnection } from './framework.js';
 import { ImageCalls, type PullEffect } from './image-calls.js';
+import { maintainJournal } from './journal-maintenance.js';
 import { Prober } from './prober.js';
 import { RequestDispatcher } from './request-dispatcher.js';
 import { ScopePublisher } from './scope-publisher.js';
@@ -120,14 +121,15 @@ export async function runSchedulingTerm(
     ipOf: (id) => agents.ipOf(id),
     post: (results) => post({ kind: 'probed', results }),
   });
+  const gate = new FeatureGate({
+    machine,
+    listMasters: async (deadline) => (await operator.members({ signal: deadline })).members.members ?? [],
+    agentLacksSecretSupport: (id) => agents.lacksSecretSupport(id),
+  });
   const dispatcher = new RequestDispatcher({
     machine,
     store: termStore,
-    gate: new FeatureGate({
-      machine,
-      listMasters: async (deadline) => (await operator.members({ signal: deadline })).members.members ?? [],
-      agentLacksSecretSupport: (id) => agents.lacksSecretSupport(id),
-    }),
+    gate,
     driverVolumes,
     records,
     listedRoles: () => framework.listedRoles,
@@ -149,7 +151,7 @@ export async function runSchedulingTerm(
   try {
     const { cluster_id: clusterId } = await operator.getInfo({ signal });
     // Yield between batches, so that lease renewal is not blocked.
-    for (const part of loadBatchesOf(stored, clusterId)) {
+    for (const part of loadBatchesOf(stored, records.readInstances(), clusterId)) {
       post(part);
       await nextTurn();
     }
@@ -163,6 +165,7 @@ export async function runSchedulingTerm(
       agents.run(),
       scopes.run(),
       termStore.maintain(),
+      maintainJournal(records, termStore, gate, signal),
     ]);
   } catch (error) {
     if (!options.signal.aborted) throw lease.lost.aborted ? lostLease(error) : error;
@@ -231,15 +234,19 @@ async function runIncrementally<T>(work: Iterator<undefined, T, undefined>): Pro
   }
 }
 
-/** Splits records into `loaded` events in dependency order: apps, histories, then the rest. */
-function* loadBatchesOf(records: readonly StoredRecord[], clusterId: string): Generator<ServicesEvent, void> {
+/** Splits records into `loaded` events in dependency order: apps, histories, instances, then the rest. */
+function* loadBatchesOf(
+  records: readonly StoredRecord[],
+  instances: Iterable<StoredRecord>,
+  clusterId: string,
+): Generator<ServicesEvent, void> {
   const of = (kind: StoredRecord['kind']) => records.filter((record) => record.kind === kind);
   const others = records.filter(({ kind }) => kind !== 'app' && kind !== 'versions');
-  const sorted = [...of('app'), ...of('versions'), ...others];
-  let from = 0;
-  for (; from + RECORDS_PER_BATCH < sorted.length; from += RECORDS_PER_BATCH)
-    yield { kind: 'loaded', records: sorted.slice(from, from + RECORDS_PER_BATCH), hasMore: true };
-  yield { kind: 'loaded', records: sorted.slice(from), clusterId };
+  const batch: StoredRecord[] = [];
+  for (const group of [of('app'), of('versions'), instances, others])
+    for (const record of group)
+      if (batch.push(record) === RECORDS_PER_BATCH) yield { kind: 'loaded', records: batch.splice(0), hasMore: true };
+  yield { kind: 'loaded', records: batch, clusterId };
 }
 
 function frameworkIdIn(records: readonly StoredRecord[]): string | undefined {

@@ -10,6 +10,8 @@ const DEFLATED = 2;
 const IN_PARTS = 3;
 /** Like DEFLATED. Its own number stops a scheduler of an earlier release, which would start tasks without their files. */
 const FILE_CONTENT = 4;
+/** Precedes another format. It stops a scheduler of an earlier release, which would load outdated pages. */
+const JOURNAL_ENTRY = 5;
 /** Maximum size of one value in the store. */
 export const MAX_VALUE_BYTES = 256 * 1024;
 /** Compression threshold. Below it, creating a compressor costs more than writing the bytes. */
@@ -20,7 +22,15 @@ const LEVEL = 1;
 const MAX_TEXT_BYTES = 256 * 1024 * 1024;
 
 export function encodeValue(value: unknown): Uint8Array {
-  const text = Buffer.from(JSON.stringify(value));
+  return encodeText(JSON.stringify(value));
+}
+
+export function encodeJournalEntry(entry: unknown): Uint8Array {
+  return Buffer.concat([Buffer.of(JOURNAL_ENTRY), encodeValue(entry)]);
+}
+
+export function encodeText(json: string): Uint8Array {
+  const text = Buffer.from(json);
   if (text.length < WORTH_DEFLATING_BYTES) return Buffer.concat([Buffer.of(PLAIN), text]);
   return Buffer.concat([Buffer.of(DEFLATED), deflateRawSync(text, { level: LEVEL })]);
 }
@@ -31,11 +41,16 @@ export function encodeFileContent(content: string): Uint8Array {
 
 /** Decodes a stored value. Throws WORK_DIR_NEWER if a newer release wrote it. */
 export function decodeValue(key: string, bytes: Uint8Array): unknown {
+  return JSON.parse(decodeText(key, bytes));
+}
+
+export function decodeText(key: string, bytes: Uint8Array): string {
   const [form] = bytes;
   const rest = bytes.subarray(1);
-  if (form === PLAIN) return JSON.parse(Buffer.from(rest).toString('utf8'));
+  if (form === PLAIN) return Buffer.from(rest).toString('utf8');
+  if (form === JOURNAL_ENTRY) return decodeText(key, rest);
   if (form === DEFLATED || form === FILE_CONTENT)
-    return JSON.parse(inflateRawSync(rest, { maxOutputLength: MAX_TEXT_BYTES }).toString('utf8'));
+    return inflateRawSync(rest, { maxOutputLength: MAX_TEXT_BYTES }).toString('utf8');
   throw new MesoError(
     'WORK_DIR_NEWER',
     `cannot read ${key} from the services store: it was written by a newer version of mesoctl`,

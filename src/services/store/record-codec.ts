@@ -6,19 +6,19 @@
  */
 
 import { findLastHealthyVersion } from '../api/records/app-versions.js';
-import type { Instance } from '../api/records/instances.js';
 import { outlivesApp } from '../api/records/reservations.js';
 import type { Deployment } from '../core/model/records.js';
 import type { ServicesEffect, StoredRecord, StoredRecordId } from '../core/protocol/protocol.js';
 import { storedRecordIdOf } from '../core/protocol/record-name.js';
 import { decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';
 import { FileContents } from './file-contents.js';
-import { type InstancePage, InstancePages, type StoredInstance } from './instance-pages.js';
+import { InstanceJournal } from './instance-journal.js';
+import { InstancePages } from './instance-pages.js';
 import {
   deploymentOriginalsPageKey,
   FILE_CONTENT_PREFIX,
   FRAMEWORK_KEY,
-  instancePageKey,
+  JOURNAL_PREFIX,
   recordStoreKey,
   USAGE_KEY,
 } from './record-keys.js';
@@ -36,12 +36,6 @@ type StoredReservation = Extract<StoredRecord, { readonly kind: 'reservation' }>
 /** Releases before 0.3.0 destroy the volumes of a record without an app. They ignore this kind, and see an orphan. */
 const APPLESS_RESERVATION = 'project-reservation';
 
-/** The value of an `instances/` key. */
-interface StoredInstancePage {
-  readonly appId: string;
-  readonly number: number;
-  readonly instances: readonly StoredInstance[];
-}
 interface StoredOriginals {
   readonly deploymentId: string;
   readonly original: Originals;
@@ -64,6 +58,7 @@ const METADATA_BYTES = 4 * 1024;
 const VALUES_PER_SLICE = 50;
 
 export interface DecodedRecords {
+  /** All records except instances, which `readInstances` returns. */
   readonly records: readonly StoredRecord[];
   /** Orphaned keys, which the caller should delete. */
   readonly leftovers: readonly string[];
@@ -71,6 +66,7 @@ export interface DecodedRecords {
 
 export class RecordCodec {
   readonly #pages = new InstancePages();
+  readonly journal = new InstanceJournal(this.#pages);
   readonly #parts = new LargeValueSplitter();
   readonly #files = new FileContents();
   /** The stored original apps, by deployment id. */
@@ -84,18 +80,28 @@ export class RecordCodec {
   /** Converts record changes to key changes, in the order in which keys are first touched. */
   encode(changes: readonly RecordChange[]): KeyChanges {
     const out = new Map<string, Uint8Array | undefined>();
-    const pages = new Set<InstancePage>();
     for (const change of changes) {
-      if (change.kind === 'remove') this.#remove(change.name, out, pages);
-      else this.#put(change.record, out, pages);
+      if (change.kind === 'remove') this.#remove(change.name, out);
+      else this.#put(change.record, out);
     }
-    for (const page of pages) {
-      const { appId, instances, number } = page;
-      const value: StoredInstancePage = { appId, number, instances: [...instances.values()] };
-      out.set(instancePageKey(appId, number), instances.size === 0 ? undefined : encodeValue(value));
-      this.#pages.forget(page);
-    }
+    this.journal.endStep(out);
     return this.#parts.split(this.#files.withContentChanges(out));
+  }
+
+  /** Returns key changes that shorten the journal, if it needs that. */
+  checkpoint(maxPages: number): KeyChanges {
+    const out = new Map<string, Uint8Array | undefined>();
+    this.journal.checkpoint(out, maxPages);
+    return this.#parts.split(out);
+  }
+
+  get instanceCount(): number {
+    return this.#pages.instanceCount;
+  }
+
+  /** Decodes the instances page by page, so that they need not all be in memory twice. Exhaust it after `decode`. */
+  *readInstances(): Generator<StoredRecord, void> {
+    for (const page of this.#pages.read()) for (const instance of page) yield { kind: 'instance', instance };
   }
 
   hasFileContent(digest: string): boolean {
@@ -111,18 +117,21 @@ export class RecordCodec {
     const records: StoredRecord[] = [];
     const heads: DeploymentHead[] = [];
     const originals = new Map<string, { readonly keys: string[]; readonly apps: Record<string, Originals[string]> }>();
+    const journal: KeyValueEntry[] = [];
+    const others: KeyValueEntry[] = [];
     let count = 0;
     for (const { key, value } of entries) {
-      if (!key.startsWith(FILE_CONTENT_PREFIX)) continue;
-      if (++count % VALUES_PER_SLICE === 0) yield;
-      this.#files.load(key, decodeValue(key, value) as string);
+      if (key.startsWith('instances/')) this.#pages.load(key, value);
+      else if (key.startsWith(FILE_CONTENT_PREFIX)) {
+        if (++count % VALUES_PER_SLICE === 0) yield;
+        this.#files.load(key, decodeValue(key, value) as string);
+      } else (key.startsWith(JOURNAL_PREFIX) ? journal : others).push({ key, value });
     }
-    for (const { key, value } of entries) {
-      if (key.startsWith(FILE_CONTENT_PREFIX)) continue;
+    for (const _ of this.journal.replay(journal)) if (++count % VALUES_PER_SLICE === 0) yield;
+    for (const { key, value } of others) {
       if (++count % VALUES_PER_SLICE === 0) yield;
       const read = decodeValue(key, value);
-      if (key.startsWith('instances/')) records.push(...this.#readInstances(read as StoredInstancePage));
-      else if (key.startsWith('deployment/')) heads.push(read as DeploymentHead);
+      if (key.startsWith('deployment/')) heads.push(read as DeploymentHead);
       else if (key.startsWith('reservation/')) records.push({ ...(read as StoredReservation), kind: 'reservation' });
       else if (key.startsWith('original/')) {
         const { deploymentId, original } = read as StoredOriginals;
@@ -144,7 +153,7 @@ export class RecordCodec {
     return { records, leftovers: [...leftovers, ...[...originals.values()].flatMap(({ keys }) => keys)] };
   }
 
-  #put(record: StoredRecord, out: Map<string, Uint8Array | undefined>, pages: Set<InstancePage>): void {
+  #put(record: StoredRecord, out: Map<string, Uint8Array | undefined>): void {
     switch (record.kind) {
       case 'framework':
         out.set(FRAMEWORK_KEY, encodeValue(record));
@@ -180,7 +189,7 @@ export class RecordCodec {
         );
         return;
       case 'instance':
-        pages.add(this.#pages.put(record.instance));
+        this.journal.record(this.#pages.put(record.instance), record.instance.id);
         return;
       case 'deployment':
         this.#putDeployment(record.deployment, out);
@@ -225,20 +234,15 @@ export class RecordCodec {
     this.#originals.delete(id);
   }
 
-  #remove(name: StoredRecordId, out: Map<string, Uint8Array | undefined>, pages: Set<InstancePage>): void {
+  #remove(name: StoredRecordId, out: Map<string, Uint8Array | undefined>): void {
     if (name.kind === 'instance') {
-      const page = this.#pages.remove(name.id);
-      if (page !== undefined) pages.add(page);
+      const page = this.#pages.remove(name.appId, name.id);
+      if (page !== undefined) this.journal.record(page, name.id);
       return;
     }
     out.set(recordStoreKey(name), undefined);
     this.#files.release(recordStoreKey(name));
     if (name.kind === 'deployment') this.#dropOriginals(name.id, out);
-  }
-
-  #readInstances({ appId, instances, number }: StoredInstancePage): readonly StoredRecord[] {
-    this.#pages.add(appId, number, instances);
-    return instances.map((instance) => ({ kind: 'instance', instance: instanceOf(instance) }));
   }
 }
 
@@ -248,10 +252,6 @@ export class RecordCodec {
  */
 export function fitsInOneStoreValue(definition: unknown): boolean {
   return encodeValue(definition).length <= MAX_VALUE_BYTES - METADATA_BYTES;
-}
-
-function instanceOf({ version, ...instance }: StoredInstance): Instance {
-  return { ...instance, configId: version, health: [], isReady: instance.isReady === true };
 }
 
 /**

@@ -14,6 +14,8 @@ export const RECEIPT_PREFIX = 'part/-3/';
 export const USAGE_KEY = 'part/-4/usage';
 /** Prefix of file contents, followed by their SHA-256. It is not under `part/`, so that no earlier release deletes them. */
 export const FILE_CONTENT_PREFIX = 'file/';
+/** Prefix of journal entries, followed by consecutive numbers. It is not under `part/` either. */
+export const JOURNAL_PREFIX = 'journal/';
 /** Maximum size of an id within a key. Keys are limited to 512 bytes, including prefix and suffix. */
 const MAX_ID_BYTES = 400;
 const ID_PREFIX_CHARS = 200;

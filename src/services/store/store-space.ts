@@ -25,6 +25,7 @@ export interface StoreOwner {
 
 const ADMITTED_SHARE = 0.8;
 const RECEIPTS_SHARE = 1 / 16;
+const JOURNAL_SHARE = 1 / 16;
 const MIN_RECEIPTS_BYTES = 64 * 1024;
 /** Limits of one namespace, assumed if the leading master's release does not report its capacity. */
 const DEFAULT_CAPACITY: StoreCapacity = { bytes: 128 * 1024 * 1024, keys: 100_000 };
@@ -41,6 +42,10 @@ export class StoreUsageTracker {
 
   get receiptBudgetBytes(): number {
     return Math.max(MIN_RECEIPTS_BYTES, this.capacity.bytes * RECEIPTS_SHARE);
+  }
+
+  get journalBudgetBytes(): number {
+    return this.capacity.bytes * JOURNAL_SHARE;
   }
 
   get isOverCapacity(): boolean {
@@ -114,9 +119,7 @@ export class StoreUsageTracker {
     const maxBytes = Math.floor(this.capacity.bytes * ADMITTED_SHARE);
     const freeBytes = Math.max(0, maxBytes - this.#bytes - this.#reserved.bytes);
     if (bytes > freeBytes) {
-      const canGrow = this.capacity.bytes < DEFAULT_CAPACITY.bytes;
-      const fix = `Delete apps or jobs${canGrow ? ', or raise --store-limit on all masters' : ''}`;
-      return `The store is full, so nothing was changed: the change needs about ${formatBytes(bytes)}, and ${formatBytes(freeBytes)} of ${formatBytes(maxBytes)} is free. ${fix}`;
+      return `The store is full, so nothing was changed: the change needs about ${formatBytes(bytes)}, and ${formatBytes(freeBytes)} of ${formatBytes(maxBytes)} is free. Delete apps or jobs, or raise --store-limit on all masters`;
     }
     const maxKeys = Math.floor(this.capacity.keys * ADMITTED_SHARE);
     if (keys > Math.max(0, maxKeys - this.#sizes.size - this.#reserved.keys))

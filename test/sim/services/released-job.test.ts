@@ -21,10 +21,11 @@ function readReleasedRecords(): readonly StoredRecord[] {
   try {
     const query = database.prepare('SELECT key, value FROM store_entries WHERE namespace = ? ORDER BY key');
     const entries = query.all(SERVICES_NAMESPACE) as { key: string; value: Uint8Array }[];
-    const decoding = new RecordCodec().decode(entries.filter(({ key }) => key !== WRITE_SEQUENCE_KEY));
+    const codec = new RecordCodec();
+    const decoding = codec.decode(entries.filter(({ key }) => key !== WRITE_SEQUENCE_KEY));
     for (;;) {
       const next = decoding.next();
-      if (next.done === true) return next.value.records;
+      if (next.done === true) return [...next.value.records, ...codec.readInstances()];
     }
   } finally {
     database.close();

@@ -55,7 +55,9 @@ function takeOver(store: Store) {
   const work = kept.decode([...store].map(([key, value]) => ({ key, value })));
   for (;;) {
     const { done, value } = work.next();
-    if (done === true) return { kept, ...value, text: JSON.stringify(value.records) };
+    if (done !== true) continue;
+    const records = [...value.records, ...kept.readInstances()];
+    return { kept, ...value, records, text: JSON.stringify(records) };
   }
 }
 

@@ -158,7 +158,7 @@ function decodeAll(records: RecordCodec, entries: Parameters<RecordCodec['decode
   const work = records.decode(entries);
   for (;;) {
     const { done, value } = work.next();
-    if (done === true) return value;
+    if (done === true) return { ...value, records: [...value.records, ...records.readInstances()] };
   }
 }
 

@@ -3,6 +3,7 @@
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
+import { SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 
 /** Returns the store's limits. `totalBytes` is `--store-limit`, which covers all namespaces. */
 export function storeLimits(totalBytes: number): registry.StoreLimits {
@@ -21,12 +22,12 @@ export function storeLimits(totalBytes: number): registry.StoreLimits {
  * more copies of its definition.
  */
 export function limitsForBuiltInScheduler(limits: registry.StoreLimits): registry.StoreLimits {
-  const overdraftBytes = 3 * Number(limits.namespace_bytes);
+  const bytes = 4 * Number(limits.total_bytes);
   return {
     ...limits,
-    namespace_bytes: Number(limits.namespace_bytes) + overdraftBytes,
+    namespace_bytes: bytes,
     namespace_keys: 2 * limits.namespace_keys,
-    total_bytes: Number(limits.total_bytes) + overdraftBytes,
+    total_bytes: bytes,
   };
 }
 
@@ -36,7 +37,8 @@ export function computeNamespaceCapacity(
   limits: registry.StoreLimits,
 ): store.Capacity {
   const othersBytes = all.reduce((sum, { bytes, name }) => sum + (name === namespace ? 0 : Number(bytes)), 0);
-  const bytes = Math.min(Number(limits.namespace_bytes), Number(limits.total_bytes) - othersBytes);
+  const maxBytes = namespace === SERVICES_NAMESPACE ? limits.total_bytes : limits.namespace_bytes;
+  const bytes = Math.min(Number(maxBytes), Number(limits.total_bytes) - othersBytes);
   return { bytes: Math.max(0, bytes), keys: limits.namespace_keys };
 }
 
