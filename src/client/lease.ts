@@ -2,13 +2,15 @@
  * Acquires and renews a lease, which the masters grant to one of several competing processes.
  *
  * Invariants:
- * - `lost` aborts before another process can acquire the lease.
+ * - `lost` aborts before another process can acquire the lease, unless the holder has set `graceMs`.
  * - The TTL is measured from when the call was sent, and only 80% of it is used, to allow for clock drift.
  * - Reading `lost` checks the clock, so a process that was paused notices the expiry. A machine suspend shows only in
  *   the wall clock, so the larger of the wall and monotonic elapsed times applies.
  */
+import { setMaxListeners } from 'node:events';
 import type { Clock, Instant } from '../base/clock.js';
 import { getErrorMessage, MesoError, type MesoErrorCode } from '../base/error.js';
+import { deferred } from '../base/system/deferred.js';
 import { pause } from '../base/system/pause.js';
 import type * as extension from '../wire/gen/mesoctl-api.js';
 import type * as wire from '../wire/gen/mesoctl-store.js';
@@ -25,6 +27,12 @@ export interface LeaseOptions {
   readonly signal?: AbortSignal | undefined;
   /** Called after each failed attempt with the reason: another process holds the lease, or no master can grant it. */
   readonly onWaiting?: ((reason: MesoError) => void) | undefined;
+  /**
+   * Lets the lease outlast pauses. Returns how long beyond the TTL the leader should keep it, and this process should
+   * wait for a renewal: 0 to 30,000 ms. `lost` may then abort after another process has acquired the lease, so fence
+   * every write with `id`, and await `confirm` before every read.
+   */
+  readonly graceMs?: (() => number) | undefined;
 }
 
 export interface Lease {
@@ -32,6 +40,8 @@ export interface Lease {
   readonly id: string;
   /** Aborts when this process can no longer be sure that it holds the lease. */
   readonly lost: AbortSignal;
+  /** Resolves to true once it is certain that the lease was held at the time of this call, or to false if it is lost. */
+  confirm(): Promise<boolean>;
   /** Releases the lease, so that another process can acquire it immediately. */
   release(): Promise<void>;
 }
@@ -79,7 +89,7 @@ export async function acquireLease(source: LeaseSource, name: string, options: L
     try {
       const { lease } = await client.callExtension(call, { signal, timeoutMs: ttlMs * SAFE_TTL_FRACTION });
       if (lease === undefined) throw new MesoError('PROTOCOL', "the master's response to LEASE_TAKE has no lease");
-      const held = new HeldLease(source, { name, lease }, sentAt);
+      const held = new HeldLease(source, { name, lease, graceMs: options.graceMs }, sentAt);
       if (!held.lost.aborted) return held;
     } catch (error) {
       signal.throwIfAborted();
@@ -100,10 +110,15 @@ class HeldLease implements Lease {
   /** When the last successful acquire or renew call was sent. */
   #since: Instant;
   #timer: NodeJS.Timeout | undefined;
+  readonly #graceMs: LeaseOptions['graceMs'];
+  /** Renewals since the last response. Unlike the elapsed time, this does not count a pause of this process. */
+  #unanswered = 0;
+  /** Resolves at the next renewal, or when the lease is lost. */
+  #changed = deferred<void>();
 
   constructor(
     source: LeaseSource,
-    { lease, name }: { readonly lease: wire.Lease; readonly name: string },
+    { graceMs, lease, name }: Pick<LeaseOptions, 'graceMs'> & { readonly lease: wire.Lease; readonly name: string },
     since: Instant,
   ) {
     const { namespace } = source;
@@ -113,13 +128,23 @@ class HeldLease implements Lease {
     this.#ttlMs = lease.ttl_ms;
     this.#safeTtlMs = lease.ttl_ms * SAFE_TTL_FRACTION;
     this.#since = since;
+    this.#graceMs = graceMs;
+    // Every unanswered renewal listens to this signal.
+    setMaxListeners(0, this.#lost.signal);
     this.#scheduleExpiry();
     void this.#renewLoop();
   }
 
   get lost(): AbortSignal {
-    if (this.#leftMs <= 0) this.#lose('renewal timed out');
+    if (this.#graceMs === undefined && this.#leftMs <= 0) this.#lose('renewal timed out');
     return this.#lost.signal;
+  }
+
+  async confirm(): Promise<boolean> {
+    const calledAtMs = this.#source.clock.now().monotonicMs;
+    while (!this.lost.aborted && this.#leftMs <= 0 && this.#since.monotonicMs <= calledAtMs)
+      await this.#changed.promise;
+    return !this.lost.aborted;
   }
 
   async release(): Promise<void> {
@@ -139,21 +164,27 @@ class HeldLease implements Lease {
     const intervalMs = this.#ttlMs * RENEW_TTL_FRACTION;
     await pause(Math.max(0, this.#since.monotonicMs + intervalMs - clock.now().monotonicMs), signal);
     while (!this.lost.aborted) {
-      void this.#renew(clock.now().monotonicMs + intervalMs);
+      const graceMs = this.#graceMs?.();
+      if (graceMs !== undefined && this.#unanswered++ * intervalMs >= this.#safeTtlMs + graceMs)
+        return this.#lose('renewal timed out');
+      void this.#renew(clock.now().monotonicMs + intervalMs, graceMs);
       await pause(intervalMs, signal);
     }
   }
 
   /** Renews the lease, and retries transient errors until the next renewal is due at `untilMs`. Never rejects. */
-  async #renew(untilMs: number): Promise<void> {
+  async #renew(untilMs: number, graceMs: number | undefined): Promise<void> {
     const { client, clock } = this.#source;
     const { signal } = this.#lost;
-    const call: extension.Call = { type: 'LEASE_TAKE', lease_take: this.#key };
+    const call: extension.Call = { type: 'LEASE_TAKE', lease_take: { ...this.#key, grace_ms: graceMs } };
     for (let sentAt = clock.now(); sentAt.monotonicMs < untilMs && !signal.aborted; sentAt = clock.now())
       try {
-        await client.callExtension(call, { signal, timeoutMs: this.#safeTtlMs });
+        await client.callExtension(call, { signal, timeoutMs: this.#safeTtlMs + (graceMs ?? 0) });
         if (this.lost.aborted || sentAt.monotonicMs < this.#since.monotonicMs) return;
         this.#since = sentAt;
+        this.#unanswered = 0;
+        this.#changed.resolve();
+        this.#changed = deferred();
         this.#scheduleExpiry();
         return;
       } catch (error) {
@@ -178,6 +209,7 @@ class HeldLease implements Lease {
     if (this.#lost.signal.aborted) return;
     clearTimeout(this.#timer);
     this.#lost.abort(new MesoError('REFUSED', `lost the lease ${this.id}: ${why}`));
+    this.#changed.resolve();
   }
 }
 

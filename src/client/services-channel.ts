@@ -69,7 +69,8 @@ export type MessageFromServices =
   | { readonly kind: 'ready' }
   | { readonly kind: 'serving'; readonly url: string }
   | { readonly kind: 'ticket'; readonly number: number }
-  | { readonly kind: 'pong' }
+  /** `graceMs` extends the time for which the process may miss pings. */
+  | { readonly kind: 'pong'; readonly graceMs?: number }
   | {
       readonly kind: 'log';
       readonly level: Exclude<LogLevel, 'silent'>;

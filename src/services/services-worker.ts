@@ -15,6 +15,7 @@ import type { CertificateAndKey } from '../net/tls-context.js';
 import { ChannelAccessControl } from './auth/channel-access-control.js';
 import { type ServicesHandle, startServices } from './main.js';
 import { createServicesDeps } from './parts.js';
+import { pauseGraceMs } from './shell/heap-size.js';
 
 const RANK: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3, silent: 4 };
 
@@ -40,7 +41,7 @@ function handleMessage(message: MessageToServices): void {
       starting.then(({ ended }) => ended).then(() => process.exit(0), fail);
       return;
     case 'ping':
-      sendToMaster({ kind: 'pong' });
+      sendToMaster({ kind: 'pong', graceMs: pauseGraceMs() });
       return;
     case 'ticket':
       tickets.get(message.number)?.(message.ticket);

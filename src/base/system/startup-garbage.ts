@@ -18,15 +18,16 @@ export function scheduleStartupCollection(delayMs = DELAY_MS): void {
   setTimeout(() => {
     if (!process.features.inspector || getHeapStatistics().used_heap_size > MAX_USED_HEAP_BYTES) return;
     if (performance.eventLoopUtilization(before).utilization > MAX_UTILIZATION) scheduleStartupCollection(delayMs);
-    else void collect();
+    else void collectGarbage();
   }, delayMs).unref();
 }
 
 /** Unlike `gc()`, this request also shrinks the heap, and needs no V8 flag. The session is in-process and opens no port. */
-async function collect(): Promise<void> {
+export async function collectGarbage(): Promise<void> {
   const { Session } = await import('node:inspector');
   const session = new Session();
   session.connect();
   // V8 holds a lock during the callback, which disconnecting would wait for.
-  session.post('HeapProfiler.collectGarbage', () => setImmediate(() => session.disconnect()));
+  await new Promise((resolve) => session.post('HeapProfiler.collectGarbage', () => setImmediate(resolve)));
+  session.disconnect();
 }

@@ -35,7 +35,7 @@ export interface ServicesSupervisorOptions {
 const FIRST_DELAY_MS = 200;
 const MAX_DELAY_MS = 30_000;
 const STABLE_UPTIME_MS = 60_000;
-/** Health-check interval. A process that misses three pings is considered hung. */
+/** Health-check interval. A process that misses three pings, beyond the grace that it has asked for, is considered hung. */
 const PING_INTERVAL_MS = 5_000;
 const MAX_UNANSWERED = 3;
 /**
@@ -55,7 +55,7 @@ export class ServicesProcessSupervisor {
   #startedAtMs = 0;
   #delayMs = FIRST_DELAY_MS;
   #startDeadlineMs = START_DEADLINE_MS;
-  #unanswered = 0;
+  #pingsLeft = 0;
   #restart: NodeJS.Timeout | undefined;
   #watch: NodeJS.Timeout | undefined;
   #isStopping = false;
@@ -124,7 +124,7 @@ export class ServicesProcessSupervisor {
         this.#startPinging();
         return;
       case 'pong':
-        this.#unanswered = 0;
+        this.#pingsLeft = MAX_UNANSWERED + Math.ceil((message.graceMs ?? 0) / PING_INTERVAL_MS);
         return;
       case 'serving':
         this.#options.onServing?.(message.url);
@@ -164,10 +164,10 @@ export class ServicesProcessSupervisor {
 
   #startPinging(): void {
     clearTimeout(this.#watch);
-    this.#unanswered = 0;
+    this.#pingsLeft = MAX_UNANSWERED;
     this.#watch = setInterval(() => {
-      if (this.#unanswered === MAX_UNANSWERED) return this.#kill('no response to pings');
-      this.#unanswered += 1;
+      if (this.#pingsLeft === 0) return this.#kill('no response to pings');
+      this.#pingsLeft -= 1;
       this.send({ kind: 'ping' });
     }, this.#options.pingIntervalMs ?? PING_INTERVAL_MS);
   }

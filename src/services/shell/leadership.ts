@@ -1,8 +1,8 @@
 /**
  * Leader election among services processes. The lease holder schedules; standbys track its address to forward requests.
  *
- * Invariant: `lead` runs only while this process holds the lease. The store and the masters reject anything that it
- * sends later.
+ * Invariant: `lead` starts only while this process holds the lease. It continues through a pause, and if another process
+ * has acquired the lease meanwhile, the masters reject its writes, launches and renewals.
  */
 
 import { BackOff, nextBackoffMs } from '../../base/backoff.js';
@@ -14,6 +14,7 @@ import { pause } from '../../base/system/pause.js';
 import { systemRandom } from '../../base/system/random.js';
 import type { Lease, StoreClient } from '../../client/store.js';
 import { type Address, formatAddress, parseAddress } from '../../net/address.js';
+import { freeEndedTerm, pauseGraceMs, usedHeapMb } from './heap-size.js';
 
 export interface LeadershipOptions {
   readonly store: Pick<StoreClient, 'holderOf' | 'lease'>;
@@ -62,7 +63,7 @@ export class Leadership {
     return this.#isLeading || isStale ? undefined : this.#holder;
   }
 
-  /** Competes for the lease until the signal aborts. Rejects only on an internal error. */
+  /** Competes for the lease until the signal aborts. Rejects on an internal error, or if the process must restart. */
   async run(): Promise<void> {
     const watching = this.#watchHolder();
     await this.#campaign();
@@ -70,34 +71,47 @@ export class Leadership {
   }
 
   async #campaign(): Promise<void> {
-    const { delayMs, logger, signal } = this.#options;
+    const { delayMs, signal } = this.#options;
     const backOff = new BackOff(BACK_OFF, systemRandom);
     await pause(delayMs, signal);
-    while (!signal.aborted) {
-      let beganMs = Number.POSITIVE_INFINITY;
-      try {
-        const lease = await this.#acquireLease();
-        beganMs = systemClock.now().monotonicMs;
-        await this.#lead(lease);
-      } catch (error) {
-        if (signal.aborted) return;
-        if (!(error instanceof MesoError) || error.code === 'INTERNAL') throw error;
-        // Reset the backoff only after a long term. Acquiring the lease is not enough, because the masters may reject
-        // the framework each time.
-        if (systemClock.now().monotonicMs - beganMs > BACK_OFF.maxMs) backOff.reset();
-        const retryInMs = backOff.nextMs();
-        logger.warn(
-          { reason: getErrorMessage(error), retryInMs },
-          'failed to become or remain the active services scheduler; retrying',
-        );
-        await pause(retryInMs, signal);
-      }
+    while (!signal.aborted) await freeEndedTerm(await this.#attempt(backOff), signal);
+  }
+
+  /** Runs one term, and returns the heap's size before it. Its lease and error refer to its state, so they stay in here. */
+  async #attempt(backOff: BackOff): Promise<number> {
+    const { logger, signal } = this.#options;
+    let heapBeforeMb = Number.POSITIVE_INFINITY;
+    let beganMs = Number.POSITIVE_INFINITY;
+    try {
+      const lease = await this.#acquireLease();
+      beganMs = systemClock.now().monotonicMs;
+      heapBeforeMb = usedHeapMb();
+      await this.#lead(lease);
+    } catch (error) {
+      if (signal.aborted) return heapBeforeMb;
+      if (!(error instanceof MesoError) || error.code === 'INTERNAL') throw error;
+      // Reset the backoff only after a long term. Acquiring the lease is not enough, because the masters may reject
+      // the framework each time.
+      if (systemClock.now().monotonicMs - beganMs > BACK_OFF.maxMs) backOff.reset();
+      const retryInMs = backOff.nextMs();
+      logger.warn(
+        { reason: getErrorMessage(error), retryInMs },
+        'failed to become or remain the active services scheduler; retrying',
+      );
+      await pause(retryInMs, signal);
     }
+    return heapBeforeMb;
   }
 
   #acquireLease(): Promise<Lease> {
     const { address, holder, signal, store } = this.#options;
-    return store.lease(NAME, { ttlMs: this.#ttlMs, value: formatAddress(address), holder, signal });
+    return store.lease(NAME, {
+      ttlMs: this.#ttlMs,
+      graceMs: pauseGraceMs,
+      value: formatAddress(address),
+      holder,
+      signal,
+    });
   }
 
   async #lead(lease: Lease): Promise<void> {

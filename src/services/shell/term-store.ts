@@ -54,11 +54,11 @@ export class TermStore {
   }
 
   /**
-   * Like `StoreWriter.whenDurable`, but also resolves to false once the lease has expired, so that a resumed process
-   * does not serve stale state.
+   * Like `StoreWriter.whenDurable`, but also confirms the lease, so that a resumed process does not serve stale state.
    */
-  whenDurable(): Promise<boolean> {
-    return this.#options.lease.lost.aborted ? Promise.resolve(false) : this.writer.whenDurable();
+  async whenDurable(): Promise<boolean> {
+    const isDurable = this.writer.whenDurable();
+    return (await this.#options.lease.confirm()) && isDurable;
   }
 
   findReceipt(key: string): IdempotencyReceipt | undefined {

@@ -137,6 +137,8 @@ export interface TakeLease {
   /** returned by LEASE_GET */
   value?: string | undefined;
   token?: Int64 | undefined;
+  /** with token: how long this leader delays the expiry; at most 30,000 */
+  grace_ms?: number | undefined;
 }
 export const TakeLease: MessageType<TakeLease> = messageType('mesoctl.store.v1.TakeLease', () => [
   { no: 1, name: "namespace", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -145,6 +147,7 @@ export const TakeLease: MessageType<TakeLease> = messageType('mesoctl.store.v1.T
   { no: 4, name: "ttl_ms", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 5, name: "value", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 6, name: "token", label: 'optional', kind: 'scalar', scalar: 'uint64' },
+  { no: 7, name: "grace_ms", label: 'optional', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 export interface ReleaseLease {

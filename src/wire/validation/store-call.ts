@@ -18,6 +18,7 @@ const MAX_HOLDER_BYTES = 256;
 const MAX_LEASE_VALUE_BYTES = 1_024;
 const MIN_TTL_MS = 2_000;
 export const MAX_LEASE_TTL_MS = 60_000;
+export const MAX_LEASE_GRACE_MS = 30_000;
 /** Matches namespace and lease names, which must be safe in an HTTP header. */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 const LEASE_ID = /^([^/]+)\/([^/]+)\/([1-9]\d{0,15})$/;
@@ -95,6 +96,8 @@ function validateWatch({ namespace, prefix }: store.Watch): Rejection | undefine
 }
 
 function validateTake(take: store.TakeLease): Rejection | undefined {
+  if ((take.grace_ms ?? 0) > MAX_LEASE_GRACE_MS)
+    return reject('invalid', `Expecting 'lease_take.grace_ms' to be at most ${MAX_LEASE_GRACE_MS}`);
   const invalid = validateNames('lease_take', take);
   if (invalid !== undefined || take.token !== undefined) return invalid;
   const { holder = '', ttl_ms = 0, value } = take;

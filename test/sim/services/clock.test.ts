@@ -21,7 +21,7 @@ function runFor(world: JobSimulation, count: number, intervalMs: number): void {
   }
 }
 
-/** Sets the clock. A forward step costs the scheduler its lease, so a new term begins. */
+/** Sets the clock. A new term begins after a forward step, as it does if the machine was suspended. */
 function stepTo(world: JobSimulation, aheadMs: number): void {
   const isForward = aheadMs > world.aheadMs;
   world.aheadMs = aheadMs;

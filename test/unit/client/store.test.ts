@@ -62,13 +62,14 @@ describe('a lease', () => {
   afterEach(() => void vi.useRealTimers());
 
   /** Starts acquiring a lease. `answers` controls the master's responses and their delays. */
-  function take(answers: (call: api.Call, options?: ChangeOptions) => Promise<api.Response>) {
+  function take(answers: (call: api.Call, options?: ChangeOptions) => Promise<api.Response>, graceMs?: () => number) {
     const client = { callExtension: answers };
     const waiting: string[] = [];
     const lease = acquireLease({ client, clock: systemClock, namespace: 'n' }, 'l', {
       holder: 'h',
       ttlMs: 5_000,
       value: 'v',
+      graceMs,
       onWaiting: ({ code }) => waiting.push(code),
     });
     return { lease, waiting };
@@ -143,6 +144,49 @@ describe('a lease', () => {
     expect([waiting, lost.aborted]).toEqual([['REFUSED'], false]);
     await vi.advanceTimersByTimeAsync(1_000);
     expect(lost.aborted).toBe(true);
+  });
+
+  describe('with a grace period', () => {
+    test.each([
+      ['confirmed', () => Promise.resolve(given(1)), true],
+      ['lost', refused, false],
+    ])('is in doubt after a pause, until the next renewal shows it %s', async (_, renew, isHeld) => {
+      const { lease } = take(
+        ({ lease_take }) => (lease_take?.grace_ms === 7 ? renew() : Promise.resolve(given(1))),
+        () => 7,
+      );
+      const held = await lease;
+      vi.setSystemTime(Date.now() + 60_000);
+      const confirmed = vi.fn();
+      void held.confirm().then(confirmed);
+      await vi.advanceTimersByTimeAsync(999);
+      expect([held.lost.aborted, confirmed.mock.calls]).toEqual([false, []]);
+      await vi.advanceTimersByTimeAsync(1);
+      expect([held.lost.aborted, confirmed.mock.calls]).toEqual([!isHeld, [[isHeld]]]);
+    });
+
+    test('is kept and confirmed while renewals take longer than the TTL', async () => {
+      const held = await takeSlowly(8_000);
+      await vi.advanceTimersByTimeAsync(30_000);
+      const confirmed = held.confirm();
+      await vi.advanceTimersByTimeAsync(9_000);
+      expect(await confirmed).toBe(true);
+    });
+
+    test('is lost when no renewal is answered within the TTL and the grace period', async () => {
+      const { lost } = await takeSlowly(60_000);
+      await vi.advanceTimersByTimeAsync(14_900);
+      expect(lost.aborted).toBe(false);
+      await vi.advanceTimersByTimeAsync(200);
+      expect(lost.aborted).toBe(true);
+    });
+
+    async function takeSlowly(renewalMs: number) {
+      const master = slowMaster((call) => (call === 1 ? 0 : renewalMs));
+      const { lease } = take(master, () => 10_000);
+      await vi.advanceTimersByTimeAsync(0);
+      return lease;
+    }
   });
 
   test('fails to be acquired on a non-retryable error', async () => {

@@ -93,6 +93,18 @@ test('an expired lease has no holder and is deleted after a delay', async () => 
   expect(await inTime(desk.write({ namespace: 'n', changes: [put('k')] }, { principal: 'ann' }))).toBe(2);
 });
 
+test('the grace period of a renewal delays other holders, and the old token is fenced afterwards', async () => {
+  const lease = { namespace: 'n', name: 'l', holder: 'a', ttl_ms: 2_000 };
+  const take = (more: object) => inTime(desk.takeLease({ ...lease, ...more }, {}));
+  expect(await take({})).toMatchObject({ token: 1 });
+  await take({ token: 1, grace_ms: 20_000 });
+  await vi.advanceTimersByTimeAsync(18_000);
+  expect(await take({ holder: 'b' })).toMatchObject({ code: 'conflict' });
+  await vi.advanceTimersByTimeAsync(4_000);
+  expect(await take({ holder: 'b' })).toMatchObject({ holder: 'b' });
+  expect(await take({ token: 1, grace_ms: 20_000 })).toMatchObject({ code: 'conflict' });
+});
+
 test('a lease from an earlier term is deleted even if it is never accessed', async () => {
   await inTime(desk.takeLease({ namespace: 'n', name: 'l', holder: 'b', ttl_ms: 2_000 }, { principal: 'bob' }));
   cluster.elect();

@@ -41,6 +41,7 @@ class SlowStore implements Pick<StoreClient, 'read' | 'write'> {
 const LEASE: Lease = {
   id: 'services/scheduler/1',
   lost: new AbortController().signal,
+  confirm: () => Promise.resolve(true),
   release: () => Promise.resolve(),
 };
 

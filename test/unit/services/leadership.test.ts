@@ -4,6 +4,7 @@ import { MesoError } from '../../../src/base/error.js';
 import type { Lease } from '../../../src/client/store.js';
 import { Leadership } from '../../../src/services/shell/leadership.js';
 import { silentLogger } from '../http/fixture.js';
+import { newLease } from './memory-store.js';
 
 it('a term that fails immediately does not reset the backoff', async () => {
   const over = new AbortController();
@@ -60,7 +61,7 @@ it('asks for a longer lease after repeated losses, and for the usual one after a
     store: {
       lease: (_, { ttlMs }) => {
         ttls.push(ttlMs);
-        return Promise.resolve({ id: 'n/l/1', lost: AbortSignal.abort(), release: () => Promise.resolve() });
+        return Promise.resolve({ ...newLease(), lost: AbortSignal.abort() });
       },
       holderOf: () => Promise.resolve(undefined),
     },

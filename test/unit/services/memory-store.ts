@@ -65,6 +65,7 @@ export function newLease(): Lease {
   return {
     id: `services/scheduler/${++lastToken}`,
     lost: lost.signal,
+    confirm: async () => !lost.signal.aborted,
     release: async () => lost.abort(new MesoError('REFUSED', 'the lease is lost')),
   };
 }

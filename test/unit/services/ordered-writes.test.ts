@@ -6,6 +6,7 @@ import { OrderedWrites } from '../../../src/services/shell/ordered-writes.js';
 const LEASE: Lease = {
   id: 'services/scheduler/1',
   lost: new AbortController().signal,
+  confirm: () => Promise.resolve(true),
   release: () => Promise.resolve(),
 };
 

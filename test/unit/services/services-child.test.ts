@@ -101,6 +101,14 @@ describe('the services subprocess', () => {
     expect(lines.map(({ message }) => message)).toContain('killing the services process');
   });
 
+  test('may miss more pings after it has asked for a grace period', async () => {
+    const script = `${SAYS_READY} process.send({ kind: 'pong', graceMs: 30000 }); setInterval(() => undefined, 1000);`;
+    const { child, processes } = start(script, { pingIntervalMs: 200 });
+    const send = vi.spyOn(child, 'send');
+    await until('it is killed', () => processes[0]?.signalCode === 'SIGKILL', 30_000);
+    expect(send.mock.calls.filter(([{ kind }]) => kind === 'ping').length).toBeGreaterThanOrEqual(9);
+  });
+
   test('keeps running while it answers pings', async () => {
     const { child, processes } = start(ANSWERS, { pingIntervalMs: 20 });
     const [first] = processes;

@@ -30,7 +30,7 @@ export interface LeaseManagerOptions {
 }
 
 interface LeaseState {
-  /** Start of the TTL in monotonic ms: the latest time at which the lease may have been acquired or renewed. */
+  /** Start of the TTL in monotonic ms: the latest time at which the lease may have been acquired or renewed, plus its grace. */
   readonly sinceMs: number;
   /** The current token. 0 if the lease is free, and undefined if it must be read from the registry. */
   readonly token?: number | undefined;
@@ -111,17 +111,17 @@ export class LeaseManager {
     }
   }
 
-  async #renew(key: store.GetLease, token: number, writer: registry.StoreWriter): Promise<store.Lease | Rejection> {
+  async #renew(key: store.TakeLease, token: number, writer: registry.StoreWriter): Promise<store.Lease | Rejection> {
     const { held, token: newest } = this.#known.get(idOf(key)) ?? {};
     if (held !== undefined && newest === token && held.principal === writer.principal) {
-      this.#note(key, held);
+      this.#note(key, held, key.grace_ms);
       return held.lease;
     }
     const lease = await this.#read(key, writer);
     if (isRejection(lease)) return lease;
     if (lease === undefined) return reject('conflict', `The lease ${idOf(key)} is not held`);
     if (lease.token !== token) return taken(key, lease);
-    this.#note(key, { lease, principal: writer.principal });
+    this.#note(key, { lease, principal: writer.principal }, key.grace_ms);
     return lease;
   }
 
@@ -174,8 +174,8 @@ export class LeaseManager {
     }
   }
 
-  #note(key: store.GetLease, held: NonNullable<LeaseState['held']>): void {
-    this.#known.set(idOf(key), { sinceMs: this.#nowMs, token: Number(held.lease.token), held });
+  #note(key: store.GetLease, held: NonNullable<LeaseState['held']>, graceMs = 0): void {
+    this.#known.set(idOf(key), { sinceMs: this.#nowMs + graceMs, token: Number(held.lease.token), held });
   }
 
   #isExpired(key: store.GetLease, { ttl_ms }: Pick<store.Lease, 'ttl_ms'>): boolean {
