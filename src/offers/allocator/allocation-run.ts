@@ -48,10 +48,14 @@ const TRAITS_COST = 30;
 /** Approximate cost of an offer, in agent-client pairs. Most of it is the caller building the message. */
 const OFFER_COST = 200;
 
+/** The resolution at which the loads of agents are compared. */
+const LOAD_STEPS = 2 ** 20;
+
 export class AllocationRun {
   readonly #agentSlots: Int32Array;
   #stage: 1 | 2;
   #position = 0;
+  #isSorted = false;
   #cost = 0;
   #offers: OfferDecision[] = [];
   /** Offer decisions not yet returned to the caller: agent slot -> client slot -> tagged resources. */
@@ -86,6 +90,7 @@ export class AllocationRun {
   step(budget: number): { readonly offers: readonly OfferDecision[]; readonly done: boolean } {
     this.#cost = 0;
     this.#offers = [];
+    this.#orderForBudgets();
     while (!this.#isDone && this.#cost < budget) this.#visitNext();
     return { offers: this.#offers, done: this.#isDone };
   }
@@ -124,11 +129,20 @@ export class AllocationRun {
     return this.#stage === 2 && this.#position >= this.#agentSlots.length;
   }
 
+  /** A client with a budget gets only the first agents of a run, so those must be the least allocated. */
+  #orderForBudgets(): void {
+    if (this.#isSorted || !this.context.ledger.hasOpenBudget) return;
+    this.#isSorted = true;
+    sortByLoad(this.#agentSlots.subarray(this.#position), this.context.ledger);
+  }
+
   #visitNext(): void {
     if (this.#position >= this.#agentSlots.length) {
       this.#stage = 2;
       this.#position = 0;
       shuffleSlots(this.#agentSlots, this.context.random);
+      this.#isSorted = false;
+      this.#orderForBudgets();
       return;
     }
     const agent = this.context.ledger.agents[this.#agentSlots[this.#position++] ?? -1];
@@ -141,6 +155,8 @@ export class AllocationRun {
       else this.#serveFairShare(agent);
     }
     if (this.#stage === 2 && this.#held.size > 0) this.#flush(agent);
+    if (this.#isSorted && this.#held.size === 0 && this.context.ledger.openClients.every((word) => word === 0))
+      this.#position = this.#agentSlots.length;
   }
 
   #flush(agent: AgentState): void {
@@ -301,14 +317,14 @@ export class AllocationRun {
     ledger.charge(agent, client, offer);
     const tagged = offer.allocatedTo(client.role.path);
     if (!hold) {
-      ledger.countOffer(client.frameworkId, 1);
+      ledger.countNewOffer(client);
       this.#emit(agent, client, tagged);
       return;
     }
     const ofAgent = this.#held.get(agent.slot) ?? new Map<number, Resources>();
     this.#held.set(agent.slot, ofAgent);
     const before = ofAgent.get(client.slot);
-    if (before === undefined) ledger.countOffer(client.frameworkId, 1);
+    if (before === undefined) ledger.countNewOffer(client);
     ofAgent.set(client.slot, before === undefined ? tagged : before.add(tagged));
   }
 
@@ -325,6 +341,16 @@ function shuffleSlots(slots: Int32Array, random: Random): void {
     slots[i] = slots[j] ?? 0;
     slots[j] = held;
   }
+}
+
+/** Sorts agent slots by ascending load, and keeps the order of equal ones. Numeric keys avoid a comparison function. */
+function sortByLoad(slots: Int32Array, { agents }: Ledger): void {
+  const before = slots.slice();
+  const keys = new Float64Array(slots.length);
+  for (let i = 0; i < keys.length; i++)
+    keys[i] = Math.round((agents[before[i] ?? 0]?.load ?? 1) * LOAD_STEPS) * keys.length + i;
+  keys.sort();
+  for (let i = 0; i < keys.length; i++) slots[i] = before[(keys[i] ?? 0) % keys.length] ?? 0;
 }
 
 /** Returns the slots of agents with free resources, sorted so that the order of `agentIds` has no effect. */

@@ -238,6 +238,8 @@ export class AgentState {
   // client or the agent changes.
   #skipBits = NO_SKIP_BITS;
   #skipBitsFor: Resources | undefined;
+  #loadFor: Resources | undefined;
+  #load = 0;
   #traitsFor: Resources | undefined;
   #traits: FreeResourceTraits | undefined;
 
@@ -246,6 +248,15 @@ export class AgentState {
     readonly id: string,
     public info: mesos.AgentInfo,
   ) {}
+
+  /** The larger of the fractions of CPUs and of memory that are not free. */
+  get load(): number {
+    if (this.#loadFor === this.available) return this.#load;
+    this.#loadFor = this.available;
+    const freeOf = (name: string) => this.available.quantityMilli(name) / (this.total.quantityMilli(name) || 1);
+    this.#load = 1 - Math.min(freeOf('cpus'), freeOf('mem'));
+    return this.#load;
+  }
 
   /** Whether `traits` is cached for the current free resources. */
   get isDescribed(): boolean {

@@ -10,6 +10,7 @@ import type { Rejection } from '../../base/rejection.js';
 import type * as wire from '../../wire/gen/allocator.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
+import type { OfferBudget } from '../../wire/offer-budget.js';
 import type { AllocatorClaims, ClaimRescind } from '../claims/types.js';
 import type { ExplainMasterState, ExplainQuery, ExplainResult, IncrementalExplain } from '../explain/types.js';
 import type { Resources } from '../resources/resources.js';
@@ -166,6 +167,8 @@ export interface Allocator {
   suppressRoles(frameworkId: string, roles: readonly string[]): void;
   /** Resumes offers for `roles` and clears their filters. An empty list means all of the framework's roles. */
   reviveRoles(frameworkId: string, roles: readonly string[]): void;
+  /** Limits the framework's offers in a role until `untilMs`. Meanwhile, runs visit the least allocated agents first. */
+  setOfferBudget(frameworkId: string, budget: OfferBudget, untilMs: number): void;
   /** Sets or clears back-pressure, which pauses new offers to the framework (docs/architecture.md#back-pressure). */
   setBackPressure(frameworkId: string, on: boolean): void;
 

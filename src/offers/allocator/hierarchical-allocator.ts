@@ -12,6 +12,7 @@ import { type Random, seededRandom } from '../../base/random.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as wire from '../../wire/gen/allocator.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { OfferBudget } from '../../wire/offer-budget.js';
 import { ClaimTable } from '../claims/claim-table.js';
 import type { ExplainContext } from '../explain/context.js';
 import { explain, explainInSlices } from '../explain/explain.js';
@@ -193,6 +194,11 @@ export class HierarchicalAllocator implements Allocator {
       this.#ledger.clearSkipBits(client);
       this.#ledger.updateActivity(client);
     }
+  }
+
+  setOfferBudget(frameworkId: string, { offers, role }: OfferBudget, untilMs: number): void {
+    const client = this.#ledger.findClient(frameworkId, role);
+    if (client !== undefined) this.#ledger.setBudget(client, offers > 0 ? { offers, untilMs } : undefined);
   }
 
   setBackPressure(frameworkId: string, on: boolean): void {
@@ -432,6 +438,7 @@ export class HierarchicalAllocator implements Allocator {
   }
 
   #runSlice(nowMs: number, limit: number): AllocationResult {
+    this.#ledger.expireBudgets(nowMs);
     this.#run ??= this.#startRun();
     if (this.#run === undefined) return this.#finishRun([], nowMs);
     if (this.#isQuotaOfRunStale) this.#run.takeQuota(this.#quotaRun());

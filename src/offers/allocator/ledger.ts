@@ -36,6 +36,11 @@ export interface LedgerOptions {
   readonly maxOffersPerFramework?: number | undefined;
 }
 
+interface Budget {
+  offers: number;
+  readonly untilMs: number;
+}
+
 export class Ledger {
   readonly names: ScalarNameIndex;
   readonly totals = new ClusterTotals();
@@ -49,13 +54,15 @@ export class Ledger {
   readonly clients: (FrameworkRoleClient | undefined)[] = [];
   /** Slots of the active, whitelisted agents that have free resources. */
   readonly freeAgents = new SlotSet();
-  /** Bit set of the active clients whose framework is below its offer limit. */
+  /** Bit set of the clients for which `isOpen` holds. */
   openClients = new Uint32Array(2);
   /** Active clients whose framework has no outstanding offer under any role. */
   readonly waitingClients = new Set<FrameworkRoleClient>();
   /** Maximum number of outstanding offers per framework. */
   readonly maxOffers: number;
 
+  /** How many more offers each client with a budget gets, and until when that applies. */
+  readonly #budgets = new Map<FrameworkRoleClient, Budget>();
   readonly #shares: ShareTable;
   readonly #measure: CategorizedQuantitiesBuffer;
   readonly #change: CategorizedQuantitiesBuffer;
@@ -133,6 +140,7 @@ export class Ledger {
   updateClient(client: FrameworkRoleClient, framework: FrameworkState): void {
     const hadOwnMinimum = client.minAllocatable !== undefined;
     client.describe(framework);
+    this.setBudget(client, undefined);
     this.#countOwnMinimum(client, hadOwnMinimum, client.minAllocatable !== undefined);
     if (client.isConstrained) this.#constrained.add(client);
     else this.#constrained.delete(client);
@@ -175,7 +183,29 @@ export class Ledger {
     return isCrossed;
   }
 
-  /** Whether the client is active and its framework is below the offer limit. */
+  setBudget(client: FrameworkRoleClient, budget: Budget | undefined): void {
+    if (budget === undefined) this.#budgets.delete(client);
+    else this.#budgets.set(client, budget);
+    this.#updateOpenState(client, this.frameworks.get(client.frameworkId)?.offers ?? 0);
+  }
+
+  /** Counts a new offer against the client's budget and its framework's limit. */
+  countNewOffer(client: FrameworkRoleClient): void {
+    this.countOffer(client.frameworkId, 1);
+    const budget = this.#budgets.get(client);
+    if (budget !== undefined && --budget.offers <= 0) this.setBudget(client, budget);
+  }
+
+  expireBudgets(nowMs: number): void {
+    for (const [client, { untilMs }] of this.#budgets) if (untilMs <= nowMs) this.setBudget(client, undefined);
+  }
+
+  /** Whether a client waits for the rest of its budget. */
+  get hasOpenBudget(): boolean {
+    return this.#budgets.size > 0 && [...this.#budgets.keys()].some(({ slot }) => this.isOpen(slot));
+  }
+
+  /** Whether the client is active and within its budget, and its framework is below the offer limit. */
   isOpen(clientSlot: number): boolean {
     return ((this.openClients[clientSlot >>> 5] ?? 0) & (1 << (clientSlot & 31))) !== 0;
   }
@@ -188,6 +218,7 @@ export class Ledger {
     this.filters.removeClient(client.slot);
     this.clearSkipBits(client);
     this.clients[client.slot] = undefined;
+    this.#budgets.delete(client);
     this.#constrained.delete(client);
     this.#countOwnMinimum(client, client.minAllocatable !== undefined, false);
     this.#shares.remove(client.slot);
@@ -499,8 +530,9 @@ export class Ledger {
 
   /** Updates `openClients` and `waitingClients`, given the framework's number of outstanding `offers`. */
   #updateOpenState(client: FrameworkRoleClient, offers: number): void {
-    this.#setOpenBit(client.slot, client.active && offers < this.maxOffers);
-    if (client.active && offers === 0) this.waitingClients.add(client);
+    const wantsOffers = client.active && (this.#budgets.get(client)?.offers ?? 1) > 0;
+    this.#setOpenBit(client.slot, wantsOffers && offers < this.maxOffers);
+    if (wantsOffers && offers === 0) this.waitingClients.add(client);
     else this.waitingClients.delete(client);
   }
 

@@ -353,15 +353,18 @@ export class ExplainScan {
     return this.#competitors(pair, 1).length > 0 ? ['DRF_ORDER'] : ['AVAILABLE'];
   }
 
-  /** Whether the client is active and below its offer limit. */
-  isOpen({ slot, active }: FrameworkRoleClient): boolean {
-    return slot < 0 ? active : this.#context.ledger.isOpen(slot);
+  /** Whether the client is active and below its offer limit. A spent budget is ignored, because the framework can renew it. */
+  isOpen({ active, frameworkId, slot }: FrameworkRoleClient): boolean {
+    const { ledger } = this.#context;
+    if (slot < 0 || !active) return active;
+    return ledger.isOpen(slot) || (ledger.frameworks.get(frameworkId)?.offers ?? 0) < ledger.maxOffers;
   }
 
   /** Returns the reason that blocks all offers to the client, if any. */
-  clientBlocker({ frameworkId, role, active, slot }: FrameworkRoleClient): ExplainReasonCode | undefined {
+  clientBlocker(client: FrameworkRoleClient): ExplainReasonCode | undefined {
+    const { frameworkId, role, active, slot } = client;
     if (slot < 0) return this.byFramework ? 'NOT_SUBSCRIBED' : undefined;
-    if (active) return this.#context.ledger.isOpen(slot) ? undefined : 'OFFER_LIMIT';
+    if (active) return this.isOpen(client) ? undefined : 'OFFER_LIMIT';
     const framework = this.#context.ledger.frameworks.get(frameworkId);
     if (framework?.active !== true) return 'NOT_SUBSCRIBED';
     if (framework.backPressure) return 'BACKPRESSURE';

@@ -14,7 +14,13 @@ import type { Context } from '../step/context.js';
 import { validateFrameworkPrincipal } from '../validation/authorization.js';
 import { handleAccept } from './accept.js';
 import { summarizeCall } from './call-summary.js';
-import { handleDecline, handleInverseOfferResponse, handleRevive, handleSuppress } from './offer-calls.js';
+import {
+  handleDecline,
+  handleInverseOfferResponse,
+  handleRequest,
+  handleRevive,
+  handleSuppress,
+} from './offer-calls.js';
 import { handleAcknowledgeOperation } from './operation-feedback.js';
 import { handleReconcile, handleReconcileOperations, isBelowReconciliationLimit } from './reconcile.js';
 import { refuseCall, type SchedulerRequest } from './refuse-call.js';
@@ -127,11 +133,7 @@ function handlerOf(context: Context, framework: FrameworkRecord, caller: Caller,
     case 'MESSAGE':
       return given(call.message, (message) => handleMessageToExecutor(context, framework, message));
     case 'REQUEST':
-      // Accepted and ignored, as in the hierarchical allocator of Mesos.
-      return given(call.request, () => {
-        context.counters.add('messages_resource_request');
-        framework.calls.drop('REQUEST calls are ignored: resources are offered as they become available');
-      });
+      return given(call.request, (request) => handleRequest(context, framework, request));
     case 'ACCEPT_INVERSE_OFFERS':
       return given(call.accept_inverse_offers, (answer) =>
         handleInverseOfferResponse(context, framework, answer, 'ACCEPT'),

@@ -1,7 +1,8 @@
-/** Handles DECLINE, SUPPRESS, REVIVE and responses to inverse offers. See docs/protocol.md#offers-and-filters. */
+/** Handles DECLINE, SUPPRESS, REVIVE, REQUEST and responses to inverse offers. See docs/protocol.md#offers-and-filters. */
 import type * as allocator from '../../../../wire/gen/allocator.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
+import { OFFER_BUDGET_MS, offerBudgetsIn } from '../../../../wire/offer-budget.js';
 import { publishChange } from '../events/publish.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { computeFilterExpiryMs, secondsUntilFilterExpiry } from '../offers/filters.js';
@@ -71,6 +72,22 @@ export function handleRevive(context: Context, framework: FrameworkRecord, roles
   publishChange(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
   const { agents, frameworks } = context.state;
   context.allocation.requestAfterRevive(context.now.monotonicMs, agents.size * frameworks.size);
+}
+
+/** Sets offer budgets. Other requests are ignored, as in the hierarchical allocator of Mesos. */
+export function handleRequest(context: Context, framework: FrameworkRecord, request: scheduler.Call_Request): void {
+  context.counters.add('messages_resource_request');
+  const budgets = offerBudgetsIn(request.requests ?? []);
+  if (budgets.length === 0) {
+    framework.calls.drop('REQUEST calls are ignored: resources are offered as they become available');
+    return;
+  }
+  const roles = budgets.map(({ role }) => role);
+  if (resolveRoles(context, framework, roles) === undefined) return;
+  const { monotonicMs } = context.now;
+  for (const budget of budgets) context.allocator.setOfferBudget(framework.id, budget, monotonicMs + OFFER_BUDGET_MS);
+  context.allocation.requestAtInterval(monotonicMs);
+  context.allocation.requestAtInterval(monotonicMs, monotonicMs + OFFER_BUDGET_MS);
 }
 
 /** Accepts or declines inverse offers. Unknown ids, which were already answered or rescinded, are skipped. */
