@@ -30,8 +30,10 @@ export interface PlacementDemand {
   readonly pinned?: ReadonlyMap<string, WaitingTask> | undefined;
   /** Ids of agents on which `waiting` tasks must not be placed. */
   readonly avoidedAgents?: ReadonlySet<string> | undefined;
-  /** Placements of this configuration's instances, excluding `departing`. Used to evaluate constraints. */
+  /** Placements of this configuration's instances, excluding `departing`. They may be omitted if no constraint counts them. */
   readonly placed: readonly InstancePlacement[];
+  /** The number of those instances. Defaults to the length of `placed`. */
+  readonly placedCount?: number | undefined;
   /** Placements of this configuration's instances that are stopping or whose agent is entering maintenance. */
   readonly departing?: readonly InstancePlacement[] | undefined;
   /**
@@ -102,6 +104,8 @@ export interface PlacementInput {
   readonly launching?: number | undefined;
   /** Maximum number of launches in flight. One app may use only half while other apps wait. */
   readonly maxLaunching: number;
+  /** By role, how many tasks an offer may take. It is set if the offers are only a sample of the agents with room. */
+  readonly tasksPerOffer?: ReadonlyMap<string, number | undefined> | undefined;
   /** The identity for new reservations. Required if any demand needs new persistent volumes. */
   readonly reserver?: ReservingFramework | undefined;
   /** The shared volumes that tasks may mount, by the persistence id of their current copy. */

@@ -17,6 +17,7 @@ import { SchedulerClient, type SchedulerClientOptions } from '../../client/sched
 import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import { sameList } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { toOfferBudgetRequest } from '../../wire/offer-budget.js';
 import { SERVICES_FRAMEWORK_NAME } from '../api/connection/find-services.js';
 import type { ServicesEvent } from '../core/protocol/protocol.js';
 import { FRAMEWORK_ID_PREFIX } from '../placement/reserved-resources.js';
@@ -385,7 +386,7 @@ function call(
     case 'accept-inverse':
       return client.acceptInverseOffers(idsOf(effect.offerIds));
     case 'revive':
-      return client.revive(effect.roles);
+      return revive(client, effect);
     case 'suppress':
       return client.suppress(effect.roles);
     case 'reconcile':
@@ -396,6 +397,15 @@ function call(
         })),
       );
   }
+}
+
+async function revive(
+  client: SchedulerClient,
+  { budgets, roles }: Extract<FrameworkEffect, { readonly kind: 'revive' }>,
+): Promise<void> {
+  const requests = budgets.filter(({ role }) => roles.includes(role)).map(toOfferBudgetRequest);
+  // Both calls are queued at once, so no later SUPPRESS overtakes the REVIVE.
+  await Promise.all([requests.length > 0 ? client.request(requests) : Promise.resolve(), client.revive(roles)]);
 }
 
 function idsOf(ids: readonly string[]): mesos.OfferID[] {

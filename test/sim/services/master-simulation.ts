@@ -17,6 +17,7 @@ import type { ExplainClient } from '../../../src/views/explain/explanation.js';
 import type { WhyExplanation } from '../../../src/views/fields/health/problems.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { toOfferBudgetRequest } from '../../../src/wire/offer-budget.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import { ClaimCluster } from '../../unit/master/support/claim-cluster.js';
 import { cpusMem } from '../../unit/master/support/harness.js';
@@ -45,6 +46,7 @@ export class MasterSimulation {
   });
   /** The ids of the tasks that have started on any agent, oldest first. */
   readonly started: string[] = [];
+  offerCount = 0;
   readonly #scheduler = this.master.harness.scheduler({ roles: [ROLE], capabilities: [{ type: 'MULTI_ROLE' }] });
 
   /** Creates the agents n0, n1 and so on with these numbers of CPUs. */
@@ -79,6 +81,7 @@ export class MasterSimulation {
       this.master.harness.advance(STEP_MS);
       this.#runAgents();
       for (const { offers, rescind, update } of this.#scheduler.events.splice(0)) {
+        this.offerCount += offers?.offers?.length ?? 0;
         if (offers?.offers !== undefined) this.world.post({ kind: 'offers', offers: offers.offers });
         if (rescind !== undefined) this.world.post({ kind: 'rescinded', offerId: rescind.offer_id.value });
         if (update !== undefined) this.world.post({ kind: 'status', status: update.status });
@@ -158,6 +161,8 @@ export class MasterSimulation {
       const offer_ids = effect.offerIds.map((value) => ({ value }));
       scheduler.call({ type: 'DECLINE', decline: { offer_ids, filters: { refuse_seconds: effect.refuseSeconds } } });
     } else if (effect.kind === 'revive' || effect.kind === 'suppress') {
+      if (effect.kind === 'revive' && effect.budgets.length > 0)
+        scheduler.call({ type: 'REQUEST', request: { requests: effect.budgets.map(toOfferBudgetRequest) } });
       if (effect.roles.length === 0 || effect.roles.includes(ROLE))
         scheduler.call({ type: effect.kind === 'revive' ? 'REVIVE' : 'SUPPRESS' });
     } else if (effect.kind === 'kill') scheduler.kill(effect.taskId, effect.agentId);

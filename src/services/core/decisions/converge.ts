@@ -17,8 +17,8 @@ export interface ConvergeLimits {
   readonly minReady: number;
   /** No launch takes the number of tasks, including stopping ones, above this. */
   readonly maxRunning: number;
-  /** The maximum number of launches, and of stops, in one decision. */
-  readonly maxActions: number;
+  /** The maximum number of stops in one decision. */
+  readonly maxStops: number;
   /** Returns up to `count` instances, least useful first. */
   chooseVictims(instances: InstancesByStatus, count: number, why: KillReason): readonly Instance[];
 }
@@ -34,13 +34,13 @@ export function converge(
   const end: ReconcileDecision['end'][number][] = [];
   for (const [id, target] of targets)
     for (const instance of surplusOf(index.of(id), target, limits))
-      if (end.length < limits.maxActions && (instanceStatusOf(instance) !== 'ready' || spareReady-- > 0))
+      if (end.length < limits.maxStops && (instanceStatusOf(instance) !== 'ready' || spareReady-- > 0))
         end.push({ instance, why: target.why });
 
   // An instance without a reachable task is removed at once, which frees its place.
   const removed = end.filter(({ instance }) => instance.phase === 'waiting' || instance.phase === 'unreachable').length;
   const tasks = sum(all.map((instances) => countLive(instances) + instances.stopping.size)) - removed;
-  let headroom = Math.min(limits.maxActions, limits.maxRunning - tasks);
+  let headroom = limits.maxRunning - tasks;
   const launch: ReconcileDecision['launch'][number][] = [];
   for (const [configId, { launchUpTo }] of targets) {
     const instances = index.of(configId);
@@ -58,7 +58,7 @@ function surplusOf(instances: InstancesByStatus, target: Target, limits: Converg
   const queued = Math.min(instances.waiting.size, surplus + countRestarting(instances));
   return queued > Math.max(0, surplus)
     ? firstInstancesBy([instances.waiting], queued, createAgeComparator('YOUNGEST_FIRST'))
-    : limits.chooseVictims(instances, Math.min(limits.maxActions, surplus), target.why);
+    : limits.chooseVictims(instances, Math.min(limits.maxStops, surplus), target.why);
 }
 
 /** Counts the stopping instances that launch again when their task has ended. */

@@ -27,7 +27,7 @@ export interface ReconcileInput {
   readonly reservations?: { get(instanceId: string): Reservation | undefined } | undefined;
 }
 
-/** Returns at most `limit` launches and `limit` stops. The next call returns the remainder. */
+/** Returns all launches, and at most `limit` stops. The next call returns the remainder. */
 export function reconcileApp(input: ReconcileInput, limit = Number.POSITIVE_INFINITY): ReconcileDecision {
   const { app, heldIds, instanceIndex, phase } = input;
   const all = Array.from(instanceIndex.configIds(), (id) => instanceIndex.of(id));
@@ -40,7 +40,7 @@ export function reconcileApp(input: ReconcileInput, limit = Number.POSITIVE_INFI
   const limits = {
     minReady: phase.minReady,
     maxRunning: isReplacing ? phase.maxRunning : Number.POSITIVE_INFINITY,
-    maxActions: limit,
+    maxStops: limit,
     chooseVictims: (instances: InstancesByStatus, count: number, why: KillReason) =>
       why === 'rollout' ? chooseReplaced(instances, count, heldIds) : chooseVictims(app.spec, [instances], count),
   };

@@ -40,6 +40,7 @@ export function buildAppPlacementDemands(
 ): readonly PlacementDemand[] {
   const demands = wantedOf(state, appEntry, monotonicMs).map(({ configId, spec, ...pins }): PlacementDemand => {
     const byStatus = appEntry.instanceIndex.of(configId);
+    const isCounted = hasCountedConstraints(spec.constraints);
     return {
       id: spec.id,
       spec,
@@ -49,8 +50,9 @@ export function buildAppPlacementDemands(
       ...(appEntry.slots === undefined
         ? {
             waiting: waitingOf(byStatus.waiting, limit),
-            placed: placementsOf(byStatus, PLACED),
-            departing: placementsOf(byStatus, DEPARTING),
+            placed: isCounted ? placementsOf(byStatus, PLACED) : [],
+            placedCount: countOf(byStatus, PLACED),
+            departing: isCounted ? placementsOf(byStatus, DEPARTING) : [],
           }
         : { waiting: [], placed: [], pinned: pinnedTasksOf(appEntry, configId, agentIds, monotonicMs) }),
       spreadOver,
@@ -107,7 +109,7 @@ function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, conf
   const [first] = claiming ?? waitingOf(byStatus.waiting, 1);
   if (first === undefined) return undefined;
   const { isReplacement, since } = first;
-  const live = PLACED.reduce((sum, status) => sum + byStatus[status].size, 0);
+  const live = countOf(byStatus, PLACED);
   const priority = priorityOf(appEntry.app.spec);
   return {
     id: spec.id,
@@ -119,7 +121,7 @@ function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, conf
     isApp: true,
     isReplacement,
     live,
-    countWaiting: () => claiming?.length ?? byStatus.waiting.size,
+    countWaiting: () => claiming?.length ?? appEntry.countWaiting(configId),
     buildDemand,
   };
 }
@@ -171,6 +173,7 @@ function residentDemandOf(
         : [];
     }),
     placed: reservationPlacementsOf(state, appEntry),
+    placedCount: undefined,
     departing: [],
     avoidedAgents: appEntry.avoidedAgents,
   };
@@ -179,7 +182,10 @@ function residentDemandOf(
 export function buildAppOfferDemand(state: ServicesState, appEntry: AppEntry, monotonicMs: number): OfferDemand {
   const wanted = wantedOf(state, appEntry, monotonicMs);
   const roles = [...new Set(wanted.map(({ spec }) => spec.role))];
-  return { roles, key: [appEntry.waits, ...wanted.map((one) => keyOf(appEntry, one, monotonicMs))].join(' ') };
+  const key = [appEntry.waits, ...wanted.map((one) => keyOf(appEntry, one, monotonicMs))].join(' ');
+  const isBound = appEntry.slots !== undefined || wanted.some(({ spec }) => isResidentApp(spec));
+  const tasks = isBound ? undefined : wanted.reduce((sum, { configId }) => sum + appEntry.countWaiting(configId), 0);
+  return { roles, key, tasks };
 }
 
 /**
@@ -195,8 +201,7 @@ function keyOf(
   if (slots !== undefined) return `${configId}/${launchBackoff.leftMs(configId, monotonicMs) > 0}`;
   if (!hasCountedConstraints(spec.constraints)) return configId;
   const byStatus = instanceIndex.of(configId);
-  const count = (group: readonly InstanceStatus[]) => group.reduce((sum, status) => sum + byStatus[status].size, 0);
-  return [configId, spec.instances, count(PLACED), count(DEPARTING)].join('/');
+  return [configId, spec.instances, countOf(byStatus, PLACED), countOf(byStatus, DEPARTING)].join('/');
 }
 
 interface Wanted {
@@ -245,6 +250,10 @@ function waitingOf(instances: ReadonlyMap<string, Instance>, limit: number): rea
     waiting.push(waitingTaskOf(instance));
   }
   return waiting;
+}
+
+function countOf(byStatus: InstancesByStatus, group: readonly InstanceStatus[]): number {
+  return group.reduce((sum, status) => sum + byStatus[status].size, 0);
 }
 
 function placementsOf(byStatus: InstancesByStatus, group: readonly InstanceStatus[]): readonly InstancePlacement[] {

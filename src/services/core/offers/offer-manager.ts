@@ -9,6 +9,7 @@ import { groupBy } from '../../../base/group-by.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { appIdFromInstanceId, parseTaskId } from '../../api/records/instance-id.js';
 import { taskIdOf } from '../../api/records/instances.js';
+import type { OfferRejectionCount } from '../../api/records/queues.js';
 import { measureOffers } from '../../placement/capacity.js';
 import type { PlacedTask, PlacementDemand, PlacementResult } from '../../placement/placement.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
@@ -24,14 +25,9 @@ import { SpreadWaits } from './spread-waits.js';
 /** Maximum number of placement slices, and of accepted tasks, per core step. */
 const SLICES_PER_STEP = 50;
 const TASKS_PER_STEP = 100;
-/** Maximum number of concurrent launches (between ACCEPT and TASK_RUNNING). */
-const MAX_CONCURRENT_LAUNCHES = 1_000;
 /** Throttled matching resumes when the launches in flight have dropped to this fraction. */
 const RESUME_FRACTION = 0.75;
-/**
- * Lower limit of the per-app cap on waiting instances in one pass. The cap exists because the launch limit would hold
- * back the rest anyway.
- */
+/** Lower limit of `instancesPerPass`. */
 const MIN_INSTANCES_PER_APP = 10;
 const REFUSE_SECONDS = 120;
 /** How long an offer that was neither accepted nor declined is held for new demand. */
@@ -68,7 +64,7 @@ interface Pass {
 }
 
 export class OfferManager implements OfferHandler {
-  readonly claims = new ClaimManager(() => this.#demand.waiting);
+  readonly claims = new ClaimManager(() => this.#demand.unsampled);
   /** Outstanding offers by id, in order of arrival. */
   readonly #held = new Map<string, HeldOffer>();
   /** Ids of held offers that have not been matched against the current demand. */
@@ -79,6 +75,8 @@ export class OfferManager implements OfferHandler {
   #pass: Pass | undefined;
   /** Number of launches in flight when matching was throttled; 0 if it is not throttled. */
   #throttledAt = 0;
+  /** True while the launch limit stops all matching. */
+  #isFull = false;
   #demandSequence = 0;
   /** True if all held offers must be matched again. */
   #hasNewDemand = false;
@@ -150,28 +148,37 @@ export class OfferManager implements OfferHandler {
   run(context: ServicesContext): boolean {
     this.claims.run(context);
     if (!context.state.framework.isConnected) return false;
-    this.#updateThrottle(countLaunching(context));
+    this.#updateThrottle(context);
     if (this.#hasNewDemand) this.#fresh = new Set(this.#held.keys());
     this.#hasNewDemand = false;
+    const changedApps = context.changed.size;
     if (this.#pass === undefined && this.#demand.isEmpty) this.#spareOrDecline(context, [...this.#held.keys()]);
     else if (this.#pass !== undefined || (this.#fresh.size > 0 && !this.#isFull)) this.#compare(context);
     if (this.#pass !== undefined || this.#hasNewDemand || (this.#fresh.size > 0 && !this.#isFull)) return true;
     this.#declineOld(context);
-    if (this.#isFull) return false;
-    this.#demand.reviveAndSuppress(context, context.state.roles);
+    // The demand of the apps that have just launched is known only after their reconciliation in the next step.
+    if (!this.#isFull && context.changed.size === changedApps)
+      this.#demand.reviveAndSuppress(context, context.state.roles);
     return false;
   }
 
   /** Resumes throttled matching once many launches have completed, rather than after each one. */
-  #updateThrottle(launching: number): void {
-    if (launching >= MAX_CONCURRENT_LAUNCHES) this.#throttledAt = launching;
+  #updateThrottle(context: ServicesContext): void {
+    const launching = countLaunching(context);
+    if (launching >= context.maxLaunching) this.#throttle(context, launching);
     if (this.#throttledAt === 0 || launching > this.#throttledAt * RESUME_FRACTION) return;
-    this.#throttledAt = 0;
+    this.#throttle(context, 0);
     this.reconsiderOffers();
   }
 
-  get #isFull(): boolean {
-    return this.#throttledAt >= MAX_CONCURRENT_LAUNCHES;
+  #throttle({ maxLaunching }: ServicesContext, launching: number): void {
+    this.#throttledAt = launching;
+    this.#isFull = launching >= maxLaunching;
+  }
+
+  /** Returns how many waiting instances of a configuration enter a pass. The launch limit would hold back the rest anyway. */
+  instancesPerPass({ maxLaunching }: ServicesContext): number {
+    return Math.max(MIN_INSTANCES_PER_APP, Math.ceil((2 * maxLaunching) / Math.max(1, this.#demand.count)));
   }
 
   #compare(context: ServicesContext): void {
@@ -189,6 +196,10 @@ export class OfferManager implements OfferHandler {
     const offers = Array.from(this.#fresh).flatMap((id) => this.#held.get(id)?.offer ?? []);
     this.#fresh = new Set();
     const claims = this.claims.forPlacement(context);
+    const offeredRoles = new Set(offers.map(({ allocation_info }) => allocation_info?.role ?? '*'));
+    const tasksPerOffer = new Map(
+      Array.from(offeredRoles, (role) => [role, this.#demand.tasksPerOffer(context, role)]),
+    );
     const input = {
       offers,
       claims,
@@ -198,7 +209,8 @@ export class OfferManager implements OfferHandler {
       at: now.unixMs,
       isPortCoolingDown: (agentId: string, port: number) => portCooldown.has(agentId, port),
       launching: countLaunching(context),
-      maxLaunching: MAX_CONCURRENT_LAUNCHES,
+      maxLaunching: context.maxLaunching,
+      tasksPerOffer,
       region: state.region,
       mountableVolumes: state.mountableVolumes,
       isUnfilled: (volume: string) => isVolumeUnfilled(state.projects, volume),
@@ -210,7 +222,6 @@ export class OfferManager implements OfferHandler {
       if (resourceProfileOf(spec).needsSecretSupport || spec.scope !== undefined)
         this.#rolesNeedingCapabilities.add(spec.role);
     const work = options.match({ ...input, demands });
-    const offeredRoles = new Set(offers.map(({ allocation_info }) => allocation_info?.role ?? '*'));
     return { work, demands, compared: offers.length, offeredRoles };
   }
 
@@ -230,6 +241,10 @@ export class OfferManager implements OfferHandler {
     }
     countOffers(context, pass, result);
     for (const { id, spec } of pass.demands) {
+      const hasRoom = hasSuitableOffer(result.rejects.get(id));
+      if (hasRoom && placedIds.has(id)) this.#demand.noteServed(id, spec.role);
+      else if (!hasRoom && !placedIds.has(id) && pass.offeredRoles.has(spec.role))
+        this.#demand.noteRejected(id, spec.role, pass.compared);
       const agents = result.skippedForSpread?.get(id);
       if (agents === undefined) continue;
       const waits = context.state.appEntry(id) === undefined ? this.#runSpreads : this.#appSpreads;
@@ -277,20 +292,20 @@ export class OfferManager implements OfferHandler {
     pass.accepting = accepting.slice(offers);
     if (pass.accepting.length > 0) return;
     this.#pass = undefined;
-    if (pass.isHeldBack === true) this.#throttledAt = countLaunching(context);
+    if (pass.isHeldBack === true) this.#throttle(context, countLaunching(context));
   }
 
   #demands(
-    { state, now }: ServicesContext,
+    context: ServicesContext,
     offers: readonly mesos.Offer[],
     runs: readonly PlacementDemand[],
   ): readonly PlacementDemand[] {
     const demands: PlacementDemand[] = [];
-    const limit = Math.max(MIN_INSTANCES_PER_APP, Math.ceil((2 * MAX_CONCURRENT_LAUNCHES) / this.#demand.count));
+    const { now, state } = context;
     const wanted = {
       state,
       monotonicMs: now.monotonicMs,
-      limit,
+      limit: this.instancesPerPass(context),
       agentIds: offers.map(({ agent_id }) => agent_id.value),
     };
     for (const requester of this.#demand.waiting) {
@@ -334,7 +349,10 @@ export class OfferManager implements OfferHandler {
     for (const id of offerIds) {
       const held = this.#held.get(id);
       if (held === undefined) continue;
-      const until = Math.min(held.until, this.#demand.nextReviveMs(context, held.offer.allocation_info?.role ?? '*'));
+      const until = Math.min(
+        held.until,
+        this.#demand.holdsOffersUntilMs(context, held.offer.allocation_info?.role ?? '*'),
+      );
       if (until <= context.now.monotonicMs || spare++ >= MAX_SPARE_OFFERS) others.push(id);
       else {
         this.#held.set(id, { ...held, until });
@@ -377,6 +395,12 @@ function launchesOf(tasks: readonly PlacedTask[]): mesos.Offer_Operation[] {
     ...(task_infos.length === 0 ? [] : [{ type: 'LAUNCH', launch: { task_infos } } as const]),
     ...groups.map((launch_group) => ({ type: 'LAUNCH_GROUP', launch_group }) as const),
   ];
+}
+
+/** Whether an offer passes all filters after the pass. A demand that is fully placed has no rejections. */
+function hasSuitableOffer(rejects: readonly OfferRejectionCount[] | undefined): boolean {
+  const last = rejects?.at(-1);
+  return last === undefined || last.declined < last.processed;
 }
 
 function countLaunching({ state, options }: ServicesContext): number {

@@ -2,37 +2,66 @@
  * Tracks which roles need offers. A role without demand is suppressed immediately. A role with new demand is revived,
  * which also clears its decline filters.
  *
- * A REVIVE causes an offer from every agent, so it is rate-limited: after a short burst, the interval is proportional
- * to the number of agents.
+ * A plain REVIVE causes an offer from every agent, so it is rate-limited: after a short burst, the interval is
+ * proportional to the number of agents. In a large cluster, a role therefore asks for a sample of the least allocated
+ * agents instead, for as long as all of its work fits the samples.
  */
+import type { OfferBudget } from '../../../wire/offer-budget.js';
 import type { ServicesContext } from '../step/context.js';
 
 const REVIVE_BURST = 5;
 const MS_FOR_EACH_OFFER = 1;
 const MAX_REVIVE_INTERVAL_MS = 1_000;
+/** The size of a sample before any offer has been rejected. */
+const SAMPLE = { min: 32, max: 256 };
+/** A cluster is sampled only if it is this many times larger than the sample. */
+const AGENTS_PER_SAMPLED_OFFER = 8;
+/** A role that has found no resources to spare within this time stops sampling. A full agent sends no offer to reject. */
+const SAMPLE_TIMEOUT_MS = 3_000;
+const MAX_TASKS_PER_OFFER = 32;
 
 export interface OfferDemand {
   readonly roles: readonly string[];
   /** Changes whenever new demand appears, which triggers a REVIVE. */
   readonly key: string;
+  /** The number of waiting tasks, if a sample of the agents may serve them. */
+  readonly tasks?: number | undefined;
+}
+
+interface RoleState {
+  /** By requester, the number of offers that it has rejected since it last found enough. */
+  readonly rejected: Map<string, number>;
+  requesters: number;
+  /** The number of requesters that need offers from every agent. */
+  exhaustive: number;
+  tasks: number;
+  /** When the role stops sampling unless a requester is served, in monotonic ms. */
+  sampleDeadlineMs?: number | undefined;
 }
 
 export class RoleDemandTracker {
   /** The roles that need offers, by requester (an app id, jobs or volumes). */
   readonly #waiting = new Map<string, OfferDemand>();
-  readonly #counts = new Map<string, number>();
+  readonly #roles = new Map<string, RoleState>();
   /** Roles that have gained demand since their last REVIVE. */
   readonly #needsRevive = new Set<string>();
   /** Rate limiter state by role: when the full REVIVE burst is available again, in monotonic ms. */
   readonly #refilledAt = new Map<string, number>();
+  /** The time of each role's last REVIVE if that asked for a sample, in monotonic ms. */
+  readonly #sampledAt = new Map<string, number>();
   readonly #suppressed = new Set<string>();
 
   get waiting(): Iterable<string> {
     return this.#waiting.keys();
   }
 
+  /** The requesters that may lack resources. The others only wait for their turn. */
+  get unsampled(): Iterable<string> {
+    return [...this.#waiting].flatMap(([id, { roles }]) => (roles.some((role) => this.#sampledAt.has(role)) ? [] : id));
+  }
+
   get roles(): Iterable<string> {
-    return this.#counts.keys();
+    return this.#roles.keys();
   }
 
   get count(): number {
@@ -46,13 +75,37 @@ export class RoleDemandTracker {
   /** Sets a requester's demand. Returns whether it includes new demand. */
   setDemand(requester: string, demand: OfferDemand): boolean {
     const before = this.#waiting.get(requester);
-    for (const role of before?.roles ?? []) this.#count(role, -1);
-    for (const role of demand.roles) this.#count(role, 1);
+    this.#count(demand, 1);
+    if (before !== undefined) this.#count(before, -1);
+    for (const role of before?.roles ?? [])
+      if (!demand.roles.includes(role)) this.#roles.get(role)?.rejected.delete(requester);
     if (demand.roles.length === 0) this.#waiting.delete(requester);
     else this.#waiting.set(requester, demand);
     const isNew = demand.roles.length > 0 && before?.key !== demand.key;
     if (isNew) this.requestRevive(demand.roles);
     return isNew;
+  }
+
+  /** Records that none of a pass's `offers` suited the requester, which enlarges the role's next sample. */
+  noteRejected(requester: string, role: string, offers: number): void {
+    if (this.#waiting.get(requester)?.roles.includes(role) !== true) return;
+    const rejected = this.#roles.get(role)?.rejected;
+    rejected?.set(requester, (rejected.get(requester) ?? 0) + offers);
+    if (this.#sampledAt.has(role)) this.#needsRevive.add(role);
+  }
+
+  /** Records that the requester has launched tasks, and that resources were not what stopped it. */
+  noteServed(requester: string, role: string): void {
+    const state = this.#roles.get(role);
+    if (state === undefined) return;
+    state.rejected.delete(requester);
+    state.sampleDeadlineMs = undefined;
+  }
+
+  /** Returns how many tasks an offer may take, or undefined if the role is not sampling. */
+  tasksPerOffer(context: ServicesContext, role: string): number | undefined {
+    const state = this.#roles.get(role);
+    return state !== undefined && this.#sampledAt.has(role) ? tasksPerOffer(context, state) : undefined;
   }
 
   /** Marks the roles as needing a REVIVE. */
@@ -61,56 +114,102 @@ export class RoleDemandTracker {
   }
 
   /**
-   * Resets the rate limiter after a reconnection. The master has cleared its filters, but suppressed roles stay
-   * suppressed.
+   * Resets the rate limiter after a reconnection. The master has cleared its filters and budgets, but suppressed roles
+   * stay suppressed.
    */
   restart(): void {
     this.#refilledAt.clear();
+    this.#sampledAt.clear();
   }
 
   /** Sends SUPPRESS and REVIVE for the roles whose demand has changed. */
   reviveAndSuppress(context: ServicesContext, roles: Iterable<string>): void {
     const revived: string[] = [];
     const suppressed: string[] = [];
+    const budgets: OfferBudget[] = [];
     for (const role of roles) {
-      if (!this.#counts.has(role)) {
+      const state = this.#roles.get(role);
+      if (state === undefined) {
         if (!this.#suppressed.has(role)) suppressed.push(role);
         this.#suppressed.add(role);
         this.#needsRevive.delete(role);
-      } else if (this.#suppressed.has(role) || this.#needsRevive.has(role)) {
-        if (this.#mayRevive(context, role)) revived.push(role);
-      }
+      } else if (this.#revive(context, role, state, budgets)) revived.push(role);
     }
     if (suppressed.length > 0) context.outbox.push({ type: 'now', kind: 'suppress', roles: suppressed });
-    if (revived.length > 0) context.outbox.push({ type: 'now', kind: 'revive', roles: revived });
+    if (revived.length > 0) context.outbox.push({ type: 'now', kind: 'revive', roles: revived, budgets });
   }
 
-  /** Returns the earliest time of the role's next REVIVE, in monotonic ms. */
-  nextReviveMs(context: ServicesContext, role: string): number {
-    return (this.#refilledAt.get(role) ?? Number.NEGATIVE_INFINITY) - (REVIVE_BURST - 1) * reviveIntervalMs(context);
-  }
-
-  #mayRevive(context: ServicesContext, role: string): boolean {
-    const now = context.now.monotonicMs;
-    const next = this.nextReviveMs(context, role);
-    if (next > now) {
-      context.stepAt(next);
-      return false;
+  /** Returns whether the role is revived now, and adds any change of its budget to `budgets`. */
+  #revive(context: ServicesContext, role: string, state: RoleState, budgets: OfferBudget[]): boolean {
+    const { monotonicMs } = context.now;
+    if (this.#sampledAt.has(role) && state.sampleDeadlineMs !== undefined) {
+      if (monotonicMs < state.sampleDeadlineMs) context.stepAt(state.sampleDeadlineMs);
+      else this.#needsRevive.add(role);
     }
-    this.#refilledAt.set(role, Math.max(now, this.#refilledAt.get(role) ?? now) + reviveIntervalMs(context));
+    if (!this.#suppressed.has(role) && !this.#needsRevive.has(role)) return false;
+    const offers = sampleSizeOf(context, state);
+    if (offers !== undefined) {
+      budgets.push({ role, offers });
+      this.#sampledAt.set(role, monotonicMs);
+      state.sampleDeadlineMs ??= monotonicMs + SAMPLE_TIMEOUT_MS;
+      context.stepAt(state.sampleDeadlineMs);
+    } else if (!this.#mayReviveAll(context, role)) return false;
+    else if (this.#sampledAt.delete(role)) {
+      budgets.push({ role, offers: 0 });
+      context.offerManager.claims.requestReview();
+    }
     this.#suppressed.delete(role);
     this.#needsRevive.delete(role);
     return true;
   }
 
-  #count(role: string, change: number): void {
-    const count = (this.#counts.get(role) ?? 0) + change;
-    if (count === 0) this.#counts.delete(role);
-    else this.#counts.set(role, count);
+  /** Returns until when the role's unused offers are worth holding for new demand, in monotonic ms. */
+  holdsOffersUntilMs(context: ServicesContext, role: string): number {
+    const sampledAt = this.#sampledAt.get(role);
+    return sampledAt === undefined ? this.#nextReviveMs(context, role) : sampledAt + reviveIntervalMs(context);
+  }
+
+  #nextReviveMs(context: ServicesContext, role: string): number {
+    return (this.#refilledAt.get(role) ?? Number.NEGATIVE_INFINITY) - (REVIVE_BURST - 1) * reviveIntervalMs(context);
+  }
+
+  #mayReviveAll(context: ServicesContext, role: string): boolean {
+    const now = context.now.monotonicMs;
+    const next = this.#nextReviveMs(context, role);
+    if (next > now) context.stepAt(next);
+    else this.#refilledAt.set(role, Math.max(now, this.#refilledAt.get(role) ?? now) + reviveIntervalMs(context));
+    return next <= now;
+  }
+
+  #count({ roles, tasks }: OfferDemand, change: 1 | -1): void {
+    for (const role of roles) {
+      const state = this.#roles.get(role) ?? { rejected: new Map(), requesters: 0, exhaustive: 0, tasks: 0 };
+      state.requesters += change;
+      if (tasks === undefined) state.exhaustive += change;
+      else state.tasks += change * tasks;
+      if (state.requesters === 0) this.#roles.delete(role);
+      else this.#roles.set(role, state);
+    }
   }
 }
 
-/** Returns the sustained interval between REVIVE calls, in ms. */
+/** An offer takes half of its agent's share of the backlog, so the last launches even out the load. */
+function tasksPerOffer({ state }: ServicesContext, { tasks }: RoleState): number {
+  return Math.min(MAX_TASKS_PER_OFFER, Math.floor(tasks / (2 * state.agents.size + 1)) + 1);
+}
+
+/** Returns how many offers the role asks for, or undefined if it needs them from every agent. */
+function sampleSizeOf(context: ServicesContext, role: RoleState): number | undefined {
+  if (context.now.monotonicMs >= (role.sampleDeadlineMs ?? Number.POSITIVE_INFINITY)) return undefined;
+  let rejected = 0;
+  for (const count of role.rejected.values()) rejected = Math.max(rejected, count);
+  const largest = context.state.agents.size / AGENTS_PER_SAMPLED_OFFER;
+  if (role.exhaustive > 0 || SAMPLE.min + 2 * rejected > largest) return undefined;
+  const needed = Math.ceil(Math.min(role.tasks, context.maxLaunching / 2) / tasksPerOffer(context, role));
+  return Math.max(SAMPLE.min, Math.min(SAMPLE.max, needed)) + 2 * rejected;
+}
+
+/** Returns the sustained interval between plain REVIVE calls, in ms. */
 function reviveIntervalMs({ state }: ServicesContext): number {
   return Math.min(MAX_REVIVE_INTERVAL_MS, Math.max(1, state.agents.size) * MS_FOR_EACH_OFFER);
 }

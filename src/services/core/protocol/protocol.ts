@@ -8,6 +8,7 @@ import type { BoundRoles } from '../../../security/rules/shares.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { OfferBudget } from '../../../wire/offer-budget.js';
 import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, Rollout } from '../../api/records/apps.js';
 import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
@@ -337,7 +338,14 @@ export type ServicesEffect =
       readonly refuseSeconds: number;
     }
   | { readonly type: 'now'; readonly kind: 'accept-inverse'; readonly offerIds: readonly string[] }
-  | { readonly type: 'now'; readonly kind: 'revive' | 'suppress'; readonly roles: readonly string[] }
+  | { readonly type: 'now'; readonly kind: 'suppress'; readonly roles: readonly string[] }
+  | {
+      readonly type: 'now';
+      readonly kind: 'revive';
+      readonly roles: readonly string[];
+      /** The budgets to set first. */
+      readonly budgets: readonly OfferBudget[];
+    }
   /** Updates the roles that the framework subscribes to. */
   | { readonly type: 'now'; readonly kind: 'roles'; readonly roles: readonly string[] }
   /** Requests `secrets` events for the rest of the term. Sent once, when the first app or job needs them. */

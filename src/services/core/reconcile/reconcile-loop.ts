@@ -27,6 +27,8 @@ const MAX_ACTIONS_PER_APP = 500;
 /** The share of a step's budget that a secret update uses. It rewrites the app's history, and may concern thousands of apps. */
 const SECRET_UPDATE_COST = 20;
 
+type Launches = ReconcileDecision['launch'];
+
 const STOP_MESSAGES: Readonly<Record<KillReason, string>> = {
   deleted: 'the app is being deleted',
   surplus: 'the app has more instances than it needs',
@@ -79,17 +81,34 @@ function reconcileOne(context: ServicesContext, appId: string): number {
     if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
     else stopInstance(context, appEntry, { ...instance, isRetired: true }, drainMsOf(appEntry));
   }
-  const added = isResident ? queueResidentInstances(context, appEntry, launch) : addAll(context, appEntry, launch);
+  // An instance that is bound to an agent must not wait behind those of other agents.
+  const { backlog, due } = splitBacklog(context, appEntry, launch, isResident || appEntry.slots !== undefined);
+  appEntry.backlog = backlog;
+  const added = isResident ? queueResidentInstances(context, appEntry, due) : addAll(context, appEntry, due);
   if (appEntry.app.isDeleting && appEntry.instances.size === 0) removeApp(context, appId);
   else advanceRollout(context, appEntry);
   if (isResident) context.volumes.resizer.review(context, appEntry);
   const done = end.length + added;
-  if (done === 0) appEntry.losses = 0;
+  if (done === 0 && backlog.length === 0) appEntry.losses = 0;
   context.offerManager.appChanged(context, appId);
   return done;
 }
 
-function addAll(context: ServicesContext, appEntry: AppEntry, launch: ReconcileDecision['launch']): number {
+/** Splits launches into those that are queued now and the backlog. A queue that is too short for a pass is refilled for two. */
+function splitBacklog(context: ServicesContext, appEntry: AppEntry, launches: Launches, isBound: boolean) {
+  const perPass = isBound ? Number.POSITIVE_INFINITY : context.offerManager.instancesPerPass(context);
+  const due: Launches[number][] = [];
+  const backlog: Launches[number][] = [];
+  for (const { agentId, configId, count } of launches) {
+    const queued = appEntry.instanceIndex.of(configId).waiting.size;
+    const added = queued >= perPass ? 0 : Math.min(count, MAX_ACTIONS_PER_APP, 2 * perPass - queued);
+    if (added > 0) due.push({ agentId, configId, count: added });
+    if (added < count) backlog.push({ configId, count: count - added });
+  }
+  return { due, backlog };
+}
+
+function addAll(context: ServicesContext, appEntry: AppEntry, launch: Launches): number {
   for (const { agentId, configId, count } of launch)
     for (let i = 0; i < count; i++) queueInstance(context, appEntry, configId, undefined, agentId);
   return launch.reduce((sum, { count }) => sum + count, 0);

@@ -7,7 +7,7 @@ import type { TimerHandle } from '../../../base/timers.js';
 import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
 import type { EndedTask, FailureStreak, Instance, TaskFailure } from '../../api/records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import type { AgentUpdate } from '../model/records.js';
+import type { AgentUpdate, ReconcileDecision } from '../model/records.js';
 import type { ScopeAddresses } from '../model/scope-index.js';
 import type { StoredRecord } from '../protocol/protocol.js';
 import type { AgentSlots } from './agent-slots.js';
@@ -64,6 +64,8 @@ export class AppEntry {
   events: readonly AppEvent[] = [];
   /** Number of tasks lost to external causes for which no replacement is queued yet. */
   losses = 0;
+  /** The launches of the last reconciliation that have no waiting instance yet, because enough others are ahead of them. */
+  backlog: ReconcileDecision['launch'] = [];
   /** Number of times that an instance has entered the `waiting` phase. */
   waits = 0;
   /** Timer that re-evaluates the rollout even if no event arrives. */
@@ -79,6 +81,12 @@ export class AppEntry {
   appOf(configId: string): App | undefined {
     if (this.app.lastConfigChangeAt === configId) return this.app;
     return this.older.find(({ lastConfigChangeAt }) => lastConfigChangeAt === configId);
+  }
+
+  /** Returns the number of launches of a configuration that wait for an offer, including the backlog. */
+  countWaiting(configId: string): number {
+    const backlog = this.backlog.find((launch) => launch.configId === configId)?.count ?? 0;
+    return this.instanceIndex.of(configId).waiting.size + backlog;
   }
 
   /** Returns the streak of the instance that failed last, if it runs the current configuration. */

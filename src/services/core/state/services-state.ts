@@ -303,6 +303,7 @@ export class ServicesState implements ServicesView {
         delayLeftMs = Math.max(delayLeftMs, appEntry.backoffLeftMsOf(instance, this.monotonicMs));
       }
     if (count === 0) return undefined;
+    for (const launch of appEntry.backlog) count += launch.count;
     const { offers, quotaLimit } = appEntry;
     return { count, since, delayLeftMs, quotaLimit, offers: offers.now, fullAgents: this.#fullAgentsOf(appEntry) };
   }

@@ -35,6 +35,9 @@ import { PortCooldown } from './port-cooldown.js';
  */
 const DEFAULT_LAUNCH_TIMEOUT_MS = 300_000;
 
+/** Bounds for the number of concurrent launches. Between them, there is one for each agent. */
+const CONCURRENT_LAUNCHES = { min: 1_000, max: 4_000 };
+
 const NO_JOBS: JobsView = {
   jobs: new Map(),
   queue: { list: () => [], find: () => undefined, findWithoutPosition: () => undefined },
@@ -81,6 +84,7 @@ export interface OfferHandler {
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): void;
   rescinded(offerId: string): void;
   restart(): void;
+  instancesPerPass(context: ServicesContext): number;
   appChanged(context: ServicesContext, appId: string): void;
   reconsiderOffersForCapabilities(): void;
   reconsiderOffers(roles?: Iterable<string>): void;
@@ -201,6 +205,11 @@ export class ServicesContext {
   invalidateCapacity(): void {
     this.#capacity = undefined;
     this.offerManager.claims.requestReview();
+  }
+
+  /** The maximum number of concurrent launches (between ACCEPT and TASK_RUNNING). */
+  get maxLaunching(): number {
+    return Math.max(CONCURRENT_LAUNCHES.min, Math.min(CONCURRENT_LAUNCHES.max, this.state.agents.size));
   }
 
   get launchTimeoutMs(): number {

@@ -220,10 +220,13 @@ class Pass {
     // Spread a few instances over different agents. With many, put more into each ACCEPT.
     const share = this.#left / Math.max(1, this.#open.length);
     const limit = Math.ceil(this.#left <= FEW ? share : 2 * share);
+    // The launch limit must not end a round early, because an app may fit only the last offers of a large sample.
+    const sampleLimit = Math.min(limit, Math.ceil((this.#input.maxLaunching - this.#launching) / this.#open.length));
     const full = new Set<OpenOffer>();
     for (const offer of this.#open) {
       if (this.#isOver) break;
-      if (!this.#fill(offer, limit)) full.add(offer);
+      const cap = this.#input.tasksPerOffer?.get(offer.role);
+      if (!this.#fill(offer, cap === undefined ? limit : Math.min(sampleLimit, cap - offer.taken))) full.add(offer);
       yield;
     }
     this.#open = this.#open.filter((offer) => !full.has(offer));

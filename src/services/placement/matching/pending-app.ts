@@ -27,7 +27,7 @@ export class PendingApp {
     this.#waiting = waiting.some(({ isReplacement }) => isReplacement)
       ? [...waiting.filter((one) => one.isReplacement), ...waiting.filter((one) => !one.isReplacement)]
       : waiting;
-    this.#placed = placed.length;
+    this.#placed = demand.placedCount ?? placed.length;
     this.#counted = counted;
     this.#priority = demand.traits?.priority ?? PRIORITY.default;
     this.#rank();

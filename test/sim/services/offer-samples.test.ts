@@ -1,0 +1,76 @@
+/** In a large cluster, the scheduler asks the real master core for samples of the least allocated agents. */
+import { expect, it } from 'vitest';
+import { MasterSimulation } from './master-simulation.js';
+
+const AGENTS = 300;
+const SMALL = { cpus: 0.1, mem: 32 };
+const cluster = (...more: readonly number[]) => {
+  const site = new MasterSimulation([...Array<number>(AGENTS).fill(4), ...more]);
+  // The offers that follow the subscription expire.
+  site.deploy('/idle', { instances: 0 });
+  site.offerCount = 0;
+  return site;
+};
+const tasksPerAgent = ({ master }: MasterSimulation) => new Set(master.harness.agents.map(({ tasks }) => tasks.size));
+
+it('small deployments take few offers, each from other agents', () => {
+  const site = cluster();
+  for (let i = 0; i < 6; i++) site.deploy(`/a${i}`, { ...SMALL, instances: 15 });
+  expect(site.started).toHaveLength(90);
+  expect(site.offerCount).toBeLessThan(AGENTS);
+  expect(tasksPerAgent(site)).toEqual(new Set([0, 1]));
+});
+
+it('a large deployment puts several tasks on an offer, and loads the agents evenly', () => {
+  const site = cluster();
+  site.deploy('/web', { ...SMALL, instances: 6 * AGENTS });
+  site.advance(5_000);
+  expect(site.started).toHaveLength(6 * AGENTS);
+  expect(site.offerCount).toBeLessThan(4 * AGENTS);
+  for (const tasks of tasksPerAgent(site)) expect(Math.abs(tasks - 6)).toBeLessThanOrEqual(1);
+});
+
+it('an app that fits only the most allocated agent starts there, and sampling then resumes', () => {
+  const site = cluster(64);
+  for (const id of ['/first', '/second']) site.deploy(id, { cpus: 20 });
+  expect(site.started).toHaveLength(2);
+  site.offerCount = 0;
+  site.deploy('/web', SMALL);
+  expect([site.started.length, site.offerCount]).toEqual([3, 32]);
+});
+
+it('an app that fits nowhere is compared with every agent, and causes no further offers', () => {
+  const site = cluster();
+  site.deploy('/huge', { cpus: 5 });
+  expect(site.world.core.view.waitOf('/huge')?.offers.processed).toBeGreaterThanOrEqual(AGENTS);
+  site.offerCount = 0;
+  site.advance(30_000);
+  expect(site.offerCount).toBe(0);
+});
+
+it('a job run does not wait for the budget of an earlier sample to expire', () => {
+  const site = cluster();
+  site.deploy('/web', SMALL);
+  site.submit('report');
+  expect(site.started).toHaveLength(2);
+});
+
+it('an app claims resources when a full cluster sends no sample', () => {
+  const site = cluster();
+  site.deploy('/filler', { cpus: 4, mem: 4096, instances: AGENTS - 1 });
+  site.submit('batch', { cpus: 4, mem: 4096, preemptible: true, priority: 10 });
+  expect(site.started).toHaveLength(AGENTS);
+  site.deploy('/web', SMALL);
+  site.advance(30_000);
+  expect(site.tasksOf('web')).toHaveLength(1);
+});
+
+it('most waiting instances are only a count', () => {
+  const site = new MasterSimulation([1]);
+  const { view } = site.world.core;
+  site.deploy('/web', { ...SMALL, instances: 50_000 });
+  expect(view.waitOf('/web')?.count).toBe(49_990);
+  expect(view.instancesOf('/web').size).toBeLessThan(5_000);
+  site.deploy('/web', { ...SMALL, instances: 12 });
+  expect([view.waitOf('/web')?.count, view.instancesOf('/web').size]).toEqual([2, 12]);
+});
