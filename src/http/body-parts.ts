@@ -33,6 +33,20 @@ export class BodyPart {
   }
 }
 
+/** A part that is generated while it is sent, because it may not fit into memory. It cannot be joined or sent twice. */
+export class LazyBodyPart extends BodyPart {
+  constructor(
+    readonly latin1Texts: Iterable<string>,
+    estimatedLength: number,
+  ) {
+    super([], estimatedLength);
+  }
+}
+
+export function hasLazyPart(parts: readonly BodyPart[]): boolean {
+  return parts.some((part) => part instanceof LazyBodyPart);
+}
+
 /** Converts bytes, or the UTF-8 encoding of a string, to a Latin-1 string. */
 export function toLatin1Bytes(content: string | Uint8Array): string {
   if (typeof content !== 'string')
@@ -100,8 +114,8 @@ async function writeGzipped(response: ServerResponse, parts: readonly BodyPart[]
 async function feed(sink: ServerResponse | Gzip, parts: readonly BodyPart[]): Promise<void> {
   const buffer = Buffer.allocUnsafeSlow(Math.min(BATCH_BYTES, byteLengthOfParts(parts)));
   let filled = 0;
-  for (const { texts } of parts)
-    for (const text of texts) {
+  for (const part of parts)
+    for (const text of part instanceof LazyBodyPart ? part.latin1Texts : part.texts) {
       for (let from = 0; from < text.length; ) {
         const written = buffer.write(from === 0 ? text : text.slice(from), filled, 'latin1');
         filled += written;

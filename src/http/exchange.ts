@@ -16,7 +16,7 @@ import type { ActionObject, Approver } from '../security/rules/approver.js';
 import type { AuditLine, Auditor } from './audit/auditor.js';
 import type { RequiredPermission } from './auth/access.js';
 import { authorizeRoute } from './auth/route-authorization.js';
-import { BodyPart, byteLengthOfParts, joinParts } from './body-parts.js';
+import { BodyPart, byteLengthOfParts, hasLazyPart, joinParts } from './body-parts.js';
 import type { HttpLimits } from './http-limits.js';
 import type { IdleConnections } from './idle-connections.js';
 import type { CallDecoder } from './large/call-decoder.js';
@@ -325,7 +325,7 @@ export class Exchange {
     const isGzipped = this.#acceptsGzip();
     const headers = this.#headersOf(
       response,
-      isGzipped ? undefined : byteLengthOfParts(parts),
+      isGzipped || hasLazyPart(parts) ? undefined : byteLengthOfParts(parts),
       isGzipped ? GZIPPED : UNCOMPRESSED,
     );
     this.#streams.sendParts(response.status, headers, { parts, isGzipped });
@@ -348,7 +348,7 @@ export class Exchange {
 /** Converts a string or a small list of parts to one Buffer. */
 function wholeOf(body: ExchangeResponse['body']): Buffer | readonly BodyPart[] | undefined {
   if (typeof body === 'string') return Buffer.from(body, 'utf8');
-  return isInParts(body) && byteLengthOfParts(body) <= MAX_JOINED_BYTES ? joinParts(body) : body;
+  return isInParts(body) && byteLengthOfParts(body) <= MAX_JOINED_BYTES && !hasLazyPart(body) ? joinParts(body) : body;
 }
 
 function isInParts(body: ExchangeResponse['body']): body is readonly BodyPart[] {

@@ -3,6 +3,7 @@
  *
  * Invariant: a task is removed only by an update or a complete snapshot, never because the scheduler is unavailable.
  */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getErrorMessage } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
@@ -28,6 +29,7 @@ export interface FollowTasksDeps {
 }
 
 const RETRY_MS = 500;
+const KEYS_PER_TURN = 10_000;
 /** Idle timeout of the feed, which sends a heartbeat every second. */
 const SILENCE_MS = 5_000;
 /** Consecutive failures before a warning is logged: half a minute, much longer than a takeover. */
@@ -63,7 +65,8 @@ export async function followTasks(zone: Zone, source: FollowTasksDeps): Promise<
 }
 
 async function applyFeed(zone: Zone, feed: AsyncIterable<DnsFeedBatch>, onSnapshotEnd: () => void): Promise<void> {
-  const missing = new Set(zone.tasks.keys());
+  const missing = new Set<string>();
+  for (const key of zone.tasks.keys()) if (missing.add(key).size % KEYS_PER_TURN === 0) await nextTurn();
   for await (const { changes, isWhole } of feed) {
     for (const change of changes) {
       missing.delete(change.key);

@@ -4,10 +4,12 @@ import type { DnsTask, DnsTaskChange } from './dns-task.js';
 import { uniqueTaskLabelSuffix } from './labels.js';
 import { RandomSet } from './random-set.js';
 
-export interface IndexedTask extends DnsTask {
+export interface IndexedTask extends Omit<DnsTask, 'id'> {
   /** The task's unique name suffix, such as "4dfjd-s9". */
   readonly mark: string;
 }
+
+const NONE = [] as const;
 
 export class TaskIndex {
   readonly #byKey = new Map<string, IndexedTask>();
@@ -26,7 +28,17 @@ export class TaskIndex {
     const before = this.#byKey.get(key);
     if (before !== undefined && isGuess === true) return;
     if (before !== undefined) this.#remove(key, before);
-    if (task !== undefined) this.#add(key, { ...task, mark: uniqueTaskLabelSuffix(task.id, task.agentId) });
+    if (task === undefined) return;
+    const { addresses, agentId, id, name, ports } = task;
+    // Millions of tasks may be indexed, so an entry omits the id and shares empty lists.
+    const mark = uniqueTaskLabelSuffix(id, agentId);
+    this.#add(key, {
+      name,
+      agentId,
+      mark,
+      addresses: addresses?.length === 0 ? NONE : addresses,
+      ports: ports.length === 0 ? NONE : ports.slice(),
+    });
   }
 
   named(name: string): RandomSet<IndexedTask> | undefined {
@@ -92,6 +104,6 @@ export function formatTaskDnsLabel({ mark, name }: IndexedTask): string {
   return `${toDnsLabel(name, MAX_DNS_LABEL_LENGTH - mark.length - 1)}-${mark}`;
 }
 
-function namesOf({ name }: DnsTask): ReadonlySet<string> {
+function namesOf({ name }: IndexedTask): ReadonlySet<string> {
   return new Set([name, toDnsLabel(name)]);
 }

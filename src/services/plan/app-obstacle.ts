@@ -53,7 +53,7 @@ export interface AppFacts
   readonly isUnproven: boolean;
   /** True if the app has no earlier version. */
   readonly isFirstVersion: boolean;
-  /** The instances for which `isLiveInstance` is true. */
+  /** The instances for which `isLiveInstance` is true. Of those that are simply ready, a sample of each configuration is enough. */
   readonly instances: readonly InstanceFacts[];
 }
 

@@ -29,7 +29,7 @@ it('probes an unconfirmed task, and neither counts nor publishes it while its ch
     const { view } = world.core;
     for (const instance of instances()) dns.change(dnsChangeOfInstance(view, instance));
     const { problem, ready } = appStatusOf(view, assertPresent(view.apps.get('/w'), 'the app exists'), world.unixMs);
-    return { ready: ready.length, published: [...dns.keys()].length, problem: problem?.code };
+    return { ready, published: [...dns.keys()].length, problem: problem?.code };
   };
   for (const name of ['a1', 'a2', 'a3']) world.cluster.addAgent(name, 100);
   const spec = {

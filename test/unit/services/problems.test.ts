@@ -208,7 +208,7 @@ test('a run that waits for its turn or for another run is not a problem', () => 
   expect(problemOf(false, runs, { type: 'parent', runIds: [] })).toBeUndefined();
 });
 
-test('the metrics name the apps and jobs with problems, but only those that the caller may see', () => {
+test('the metrics name the apps and jobs with problems, but only those that the caller may see', async () => {
   const jobs = {
     jobs: new Map([['report', jobOf(true)]]),
     runsOf: () => runsOf(['missed'], 0),
@@ -218,9 +218,9 @@ test('the metrics name the apps and jobs with problems, but only those that the 
     activeMembersOf: () => new Map(),
   };
   const view = Object.assign(viewOf(DRAINED).view, { orphans: () => [{ role: 'db' }] });
-  const samplesFor = (maySee: (spec: { readonly role: string }) => boolean) =>
-    formatProblemMetrics(view, { jobs, maySee }, NOW).match(/^mesoctl.*/gm);
-  expect(samplesFor(() => true)).toEqual([
+  const samplesFor = async (maySee: (spec: { readonly role: string }) => boolean) =>
+    (await formatProblemMetrics(view, { jobs, maySee }, NOW)).match(/^mesoctl.*/gm);
+  expect(await samplesFor(() => true)).toEqual([
     'mesoctl_services_problems{kind="app"} 1',
     'mesoctl_services_problems{kind="job"} 1',
     'mesoctl_services_problems{kind="volume"} 1',
@@ -229,6 +229,6 @@ test('the metrics name the apps and jobs with problems, but only those that the 
     'mesoctl_services_app_instances_wanted{app="/web",role="*"} 1',
     'mesoctl_services_app_instances_ready{app="/web",role="*"} 0',
   ]);
-  expect(samplesFor(({ role }) => role === 'b')?.join()).not.toContain('/web');
-  expect(samplesFor(({ role }) => role === 'b')).toContain('mesoctl_services_problems{kind="volume"} 0');
+  expect((await samplesFor(({ role }) => role === 'b'))?.join()).not.toContain('/web');
+  expect(await samplesFor(({ role }) => role === 'b')).toContain('mesoctl_services_problems{kind="volume"} 0');
 });

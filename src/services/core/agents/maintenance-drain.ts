@@ -69,6 +69,7 @@ function setAgent(context: ServicesContext, before: KnownAgent | undefined, agen
   const isSuspect = isAway === true && (isRecovered !== true || wasSuspect);
   const known = { ...agent, awaySince, isSuspect };
   agents.set(id, known);
+  if (awaySince !== before?.awaySince) context.state.awayRevision++;
   if (isSuspect !== wasSuspect || ip !== before?.ip) backendChanges.agentChanged(id);
   if (isAway !== true || isSuspect) return;
   context.after(RECONNECT_GRACE_MS, () => {

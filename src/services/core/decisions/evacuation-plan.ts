@@ -18,9 +18,13 @@ interface AppOnAgent {
 }
 
 /** Returns the instances on the agent, by app. It scans all instances, because drains are too rare to justify an index. */
-export function appsOnAgent(view: ServicesView, agentId: string): readonly AppOnAgent[] {
+export function appsOnAgent(
+  view: ServicesView,
+  agentId: string,
+  apps: Iterable<App> = view.apps.values(),
+): readonly AppOnAgent[] {
   const found: AppOnAgent[] = [];
-  for (const app of view.apps.values()) {
+  for (const app of apps) {
     const instances: Instance[] = [];
     for (const instance of view.instancesOf(app.spec.id).values())
       if (instance.place?.agentId === agentId) instances.push(instance);

@@ -35,10 +35,15 @@ export function findRestartBlocker(
 }
 
 /** Returns the blocker of the first instance that an update or a failed health check would otherwise replace. */
-export function findHeldInstance(view: ServicesView, app: App, now: number): RestartBlocker | undefined {
+export function findHeldInstance(
+  view: ServicesView,
+  app: App,
+  now: number,
+  candidates: Iterable<Instance> = view.instancesOf(app.spec.id).values(),
+): RestartBlocker | undefined {
   const state = view.rolloutOf(app.spec.id)?.state;
   const isUpdating = (state === 'rolling' || state === 'returning') && app.spec.allAgents !== true;
-  for (const instance of view.instancesOf(app.spec.id).values()) {
+  for (const instance of candidates) {
     const isDue = instance.isHealthy === false || (isUpdating && instance.configId !== app.lastConfigChangeAt);
     const blocker = isDue ? findRestartBlocker(view, app, instance, now) : undefined;
     if (blocker !== undefined) return blocker;

@@ -52,6 +52,8 @@ export interface ServicesView {
   hasReadyInstance(appId: string): boolean;
   /** When this scheduler learned that the agent is not connected to the leading master, in Unix ms. Undefined if it is connected or unknown. */
   awaySinceOf(agentId: string): number | undefined;
+  /** A counter that increases whenever an agent disconnects or reconnects. */
+  readonly awayRevision: number;
   /** Whether traffic should avoid the agent: it has disconnected, or is late to re-register after an election. */
   isAgentSuspect(agentId: string): boolean;
   /** Starts to track changes of backends for one reader, for the lifetime of the core. */
@@ -90,7 +92,7 @@ export interface BackendWatch {
    * Returns the ids of the apps whose definition or backends may have changed since the last call, or at first all.
    * `watchedApps` limits the search for the instances of a changed agent.
    */
-  take(watchedApps?: Iterable<string>): ReadonlySet<string>;
+  take(watchedApps: Iterable<string>): ReadonlySet<string>;
 }
 
 /** Returns how many instances the app should have now. */

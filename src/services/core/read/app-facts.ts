@@ -8,11 +8,15 @@ import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../decisions/absent-agents.js';
 import { findHeldInstance } from '../decisions/restart-blockers.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';
+import { summarizeInstances } from './instance-summary.js';
 import { findSecretAwaitedByApp } from './secret-reports.js';
 
 export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts {
   const { isDeleting, lastConfigChangeAt, spec } = app;
-  const instances = [...view.instancesOf(spec.id).values()]
+  const { listed, omitted } = summarizeInstances(view, spec.id, now);
+  const omittedReady = [...omitted.values()].reduce((sum, count) => sum + count, 0);
+  const omittedOutdated = omittedReady - (omitted.get(lastConfigChangeAt) ?? 0);
+  const instances = listed
     .filter((instance) => isLiveInstance(spec, instance))
     .map((instance) => asReported(view, instance, now));
   const rollout = view.rolloutOf(spec.id);
@@ -28,17 +32,29 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     deployments: deploymentsOf(view, spec.id),
     instances,
     wanted: desiredInstancesOf(view, spec),
-    ready: instances.filter(isReadyInstance).length,
-    outdated: isRolloutActive(rollout) || isCatchingUp ? 0 : instances.filter(isOutdated).length,
+    ready: instances.filter(isReadyInstance).length + omittedReady,
+    outdated: isRolloutActive(rollout) || isCatchingUp ? 0 : instances.filter(isOutdated).length + omittedOutdated,
     rollout,
     wait: view.waitOf(spec.id),
     lastFailure,
     awaitedSecret: findSecretAwaitedByApp(view, app),
-    heldInstance: findHeldInstance(view, app, now),
+    heldInstance: findHeldInstance(
+      view,
+      app,
+      now,
+      omittedOutdated > 0 && isRolloutActive(rollout) ? undefined : listed,
+    ),
     updateBlocker: spec.allAgents && view.updateBlockerOf(spec.id),
     reservations: view.reservationsOf(spec.id),
     sharedVolumes: sharedVolumesOf(spec).map((volume) => view.sharedVolumeOf(volume)),
   };
+}
+
+/** Returns the number of instances of one configuration that reports show as ready. */
+export function countReadyInstances(view: ServicesView, appId: string, configId: string, now: number): number {
+  const { listed, omitted } = summarizeInstances(view, appId, now);
+  const ready = listed.filter((one) => one.configId === configId && isReadyInstance(asReported(view, one, now)));
+  return ready.length + (omitted.get(configId) ?? 0);
 }
 
 /** Returns the deployment that lists the app, even if the app's own step has finished. Reports show it as a list. */

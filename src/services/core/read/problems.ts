@@ -27,7 +27,9 @@ import { appSecretStatuses, findSecretAwaitedByRuns } from './secret-reports.js'
 export interface AppStatus {
   readonly verdict: Verdict;
   readonly state: AppState;
-  readonly ready: readonly Instance[];
+  readonly ready: number;
+  /** The first ready instances. */
+  readonly readySample: readonly Instance[];
   /** The number of instances that run an earlier definition and that no deployment is going to replace. */
   readonly outdated: number;
   /** The most urgent problem. Undefined if the app needs no attention. */
@@ -56,14 +58,21 @@ interface AppSnapshot extends AppFacts {
 
 export function appStatusOf(view: ServicesView, app: App, now: number): AppStatus {
   const facts = appFactsOf(view, app, now);
-  const { deployments, instances, outdated = 0, rollout } = facts;
+  const { deployments, instances, outdated = 0, ready, rollout } = facts;
   const verdict = verdictOf({ kind: 'app', app: facts, now });
-  const ready = instances.filter(isReadyInstance);
-  if (app.isDeleting) return { verdict, state: 'deleting', ready, outdated: 0, problem: undefined };
+  const readySample = instances.filter(isReadyInstance);
+  if (app.isDeleting) return { verdict, state: 'deleting', ready, readySample, outdated: 0, problem: undefined };
   const snapshot = { ...facts, view, app, now, verdict };
   const diagnosis = diagnoseCapacity(snapshot) ?? diagnoseDeployment(snapshot) ?? diagnoseWarnings(snapshot);
   const state = deployments.length > 0 || isRolloutActive(rollout) ? 'deploying' : steadyStateOf(snapshot);
-  return { verdict, state, ready, outdated, problem: diagnosis && toProblem('app', app.spec.id, diagnosis) };
+  return {
+    verdict,
+    state,
+    ready,
+    readySample,
+    outdated,
+    problem: diagnosis && toProblem('app', app.spec.id, diagnosis),
+  };
 }
 
 /** Explains why some instances of the app are not ready, even if enough others are. Undefined if no cause is known. */

@@ -37,7 +37,7 @@ export class RouteTable {
 
   /** Brings the table up to date, and returns the keys of the routes that may have changed. */
   refresh(): ReadonlySet<string> {
-    const appIds = [...this.#watch.take()];
+    const appIds = [...this.#watch.take(this.#byApp.keys())];
     const before = new Map(appIds.flatMap((id) => this.entriesOf(id)).map(({ route }) => [route.key, route]));
     const keys = new Set(before.keys());
     for (const key of keys) this.#entries.delete(key);

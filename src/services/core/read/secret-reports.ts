@@ -1,4 +1,5 @@
 /** Derives the state of the secrets of an app or job from the view. Pure. */
+
 import type { SecretReference } from '../../../security/secrets/secret-rules.js';
 import { findLastHealthyVersion } from '../../api/records/app-versions.js';
 import type { App } from '../../api/records/apps.js';
@@ -12,6 +13,7 @@ import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from '.
 import { type SecretCatalogView, secretsNamedBy } from '../model/secret-catalog.js';
 import type { ServicesView } from '../model/view.js';
 import { isRolloutHalted } from '../rollouts/rollouts.js';
+import { cacheByRevision } from './instance-summary.js';
 
 /** Returns undefined if the job names no secret. */
 export function jobSecretStatuses(catalog: SecretCatalogView, spec: RunSpec): readonly SecretStatus[] | undefined {
@@ -38,7 +40,10 @@ function unpinnedStatusOf(catalog: SecretCatalogView, reference: SecretReference
 function appSecretStatusOf(view: ServicesView, app: App, reference: SecretReference): SecretStatus {
   const { name } = reference;
   const { role } = app.spec;
-  const unpinned = { ...unpinnedStatusOf(view.secrets, reference, role), running: countRunning(view, app, reference) };
+  const unpinned = {
+    ...unpinnedStatusOf(view.secrets, reference, role),
+    running: runningVersionsOf(view, app, reference),
+  };
   if (reference.version !== undefined || !restartsOnSecretChange(app.spec)) return unpinned;
   const version = secretVersionIn(app.secretVersions, name);
   const status = { ...unpinned, onChange: 'restart', version } as const;
@@ -48,6 +53,16 @@ function appSecretStatusOf(view: ServicesView, app: App, reference: SecretRefere
     isPinExpired: view.secrets.unavailabilityOf({ name, version }, role) !== undefined || undefined,
     update: version === status.newest ? startedUpdateOf(view, app, status) : pendingUpdateOf(view, app),
   };
+}
+
+const runningByReference = cacheByRevision(() => new Map<string, SecretStatus['running']>());
+
+function runningVersionsOf(view: ServicesView, app: App, reference: SecretReference): SecretStatus['running'] {
+  const known = runningByReference(view, app.spec.id);
+  const key = `${reference.name} ${reference.version}`;
+  const running = known.get(key) ?? countRunning(view, app, reference);
+  known.set(key, running);
+  return running;
 }
 
 function countRunning(view: ServicesView, { spec }: App, reference: SecretReference): SecretStatus['running'] {
@@ -90,6 +105,7 @@ function startedUpdateOf(view: ServicesView, { spec }: App, status: SecretStatus
 export function findSecretAwaitedByApp(view: ServicesView, app: App): UnavailableSecret | undefined {
   const { id, instances } = app.spec;
   if (app.isDeleting || instances === 0) return undefined;
+  if (view.versionsOf(id).every(({ spec }) => view.secrets.findUnavailable(spec) === undefined)) return undefined;
   const state = view.rolloutOf(id)?.state;
   const needed = new Set(state === 'rolling' || state === 'returning' ? [app.lastConfigChangeAt] : []);
   for (const instance of view.instancesOf(id).values()) if (isQueued(instance)) needed.add(instance.configId);

@@ -15,7 +15,7 @@ export class BackendChanges {
   watch(view: ServicesView): BackendWatch {
     const pending: Pending = { appIds: new Set(), agentIds: new Set() };
     this.#readers.push(pending);
-    return { take: (watchedApps = view.apps.keys()) => take(view, pending, watchedApps) };
+    return { take: (watchedApps) => take(view, pending, watchedApps) };
   }
 
   appChanged(appId: string): void {

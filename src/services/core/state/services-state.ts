@@ -85,6 +85,7 @@ export class ServicesState implements ServicesView {
   readonly agents = new Map<string, KnownAgent>();
   /** False until the first snapshot of the agents has arrived. */
   hasAgentList = false;
+  awayRevision = 0;
   /** The slots of each `instances: all` app. */
   readonly slotsByApp = new Map<string, AgentSlots>();
   /** Fault-domain region of the leading master. */

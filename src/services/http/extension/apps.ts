@@ -10,6 +10,7 @@ import { reportTargets } from '../../core/decisions/report-targets.js';
 import { findHeldInstance } from '../../core/decisions/restart-blockers.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import { asReported, deploymentsOf } from '../../core/read/app-facts.js';
+import { SAMPLE_SIZE } from '../../core/read/instance-summary.js';
 import { appStatusOf } from '../../core/read/problems.js';
 import { findOwningProject } from '../../core/read/projects.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../../core/read/secret-reports.js';
@@ -20,8 +21,6 @@ import type { ApiRequest } from '../api-request.js';
 import { forEachInTimeSlices, toJsonArrayInTimeSlices } from '../in-slices.js';
 import { appNotFoundReply, ErrorReply, jsonReply, type Reply } from '../reply.js';
 import { routeFeedOf } from './route-feed.js';
-
-const MAX_ADDRESSES = 20;
 
 export async function listApps({ query, permissions, services }: ApiRequest): Promise<Reply> {
   const { view } = services;
@@ -48,7 +47,7 @@ async function firstApps(
     const { id } = app.spec;
     const { problem, ready, state } = appStatusOf(view, app, now);
     const listed = { id, app, state, problem };
-    if (app.isDeleting || ready.length >= desiredInstancesOf(view, app.spec)) complete += 1;
+    if (app.isDeleting || ready >= desiredInstancesOf(view, app.spec)) complete += 1;
     if (fits(listed)) found.push(listed);
   });
   const page = found.sort(compareApps).slice(0, first);
@@ -107,7 +106,7 @@ export function showHistory({ permissions, services: { view } }: ApiRequest, id:
 /** Builds an app's report, without file contents. Apps that are being deleted have one too, so users can follow the deletion. */
 export function buildAppReport(view: ServicesView, app: App, now = Date.now()): AppReport {
   const { id } = app.spec;
-  const { outdated, problem, ready, state, verdict } = appStatusOf(view, app, now);
+  const { outdated, problem, ready, readySample, state, verdict } = appStatusOf(view, app, now);
   const claim = view.scopes.claimsOf(id).find(({ scope }) => scope.name === app.spec.scope);
   return {
     id,
@@ -119,11 +118,11 @@ export function buildAppReport(view: ServicesView, app: App, now = Date.now()): 
     version: app.version,
     versions: withVersionNumbers(view.versionsOf(id).map(toVersionReport)),
     wanted: app.isDeleting ? 0 : desiredInstancesOf(view, app.spec),
-    ready: ready.length,
+    ready,
     outdated,
     problem,
     by: app.by,
-    addresses: ready.flatMap((instance) => addressOf(view, app, instance) ?? []).slice(0, MAX_ADDRESSES),
+    addresses: readySample.flatMap((instance) => addressOf(view, app, instance) ?? []).slice(0, SAMPLE_SIZE),
     deployments: deploymentsOf(view, id),
     scope: claim && { name: claim.scope.name, names: claim.names, address: claim.address },
     rollout: view.rolloutOf(id),

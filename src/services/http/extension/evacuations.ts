@@ -13,15 +13,17 @@ import { describeMissingInstances } from '../../core/read/problems.js';
 import { unitsOf } from '../../jobs/run.js';
 import type { ApiRequest } from '../api-request.js';
 import { change } from '../change.js';
+import { forEachInTimeSlices } from '../in-slices.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
 
-export function showEvacuation({ permissions, services }: ApiRequest, agentId: string): Reply {
+export async function showEvacuation({ permissions, services }: ApiRequest, agentId: string): Promise<Reply> {
   const denial = permissions.whyNotDrainAgents();
   if (denial !== undefined) return new ErrorReply(403, denial);
-  const tasks = [
-    ...appTasksOn(services.view, permissions, agentId),
-    ...jobTasksOn(services.jobs, permissions, agentId),
-  ];
+  const tasks: EvacuatedTask[] = [];
+  await forEachInTimeSlices(services.view.apps.values(), (app) =>
+    tasks.push(...appTasksOn(services.view, permissions, agentId, app)),
+  );
+  tasks.push(...jobTasksOn(services.jobs, permissions, agentId));
   return jsonReply({ tasks } satisfies EvacuationReport);
 }
 
@@ -33,9 +35,9 @@ export async function controlEvacuation(request: ApiRequest, agentId: string): P
   return change(request, () => ({ type: 'evacuate', agentId, action }));
 }
 
-function* appTasksOn(view: ServicesView, permissions: Permissions, agentId: string): Iterable<EvacuatedTask> {
+function* appTasksOn(view: ServicesView, permissions: Permissions, agentId: string, app: App): Iterable<EvacuatedTask> {
   const now = Date.now();
-  for (const { app, instances } of appsOnAgent(view, agentId)) {
+  for (const { instances } of appsOnAgent(view, agentId, [app])) {
     const id = permissions.maySee(app.spec) ? app.spec.id : undefined;
     const reason = findStayReason(view, { app, instances }, agentId, now);
     const cause = id === undefined || reason !== undefined ? undefined : describeMissingInstances(view, app, now);

@@ -8,6 +8,7 @@ import { isReleaseActive, type Project } from '../../api/records/projects.js';
 import type { ListHead, OverviewReport, ProblemsReport } from '../../api/reports.js';
 import { ownerOfRelease } from '../../auth/permissions.js';
 import { desiredInstancesOf } from '../../core/model/view.js';
+import { countReadyInstances } from '../../core/read/app-facts.js';
 import {
   type AppStatus,
   appStatusOf,
@@ -78,23 +79,23 @@ function buildOverview(
 ): OverviewReport {
   const { view } = request.services;
   const wantedBy = (app: App) => (app.isDeleting ? 0 : desiredInstancesOf(view, app.spec));
-  const rolling = apps.flatMap(({ app, id, ready, state }) => {
+  const rolling = apps.flatMap(({ app, id, state }) => {
     const rollout = state === 'deploying' ? view.rolloutOf(id) : undefined;
-    return rollout === undefined || hasRolloutEnded(rollout) ? [] : [{ app, ready, rollout }];
+    return rollout === undefined || hasRolloutEnded(rollout) ? [] : [{ app, rollout }];
   });
   const routed = apps.filter(({ app }) => app.spec.routes !== undefined && !app.isDeleting);
   const routes = routed
     .slice(0, MAX_OVERVIEW_ROWS)
-    .flatMap(({ app, id, ready }) => routesOf(app.spec).map(({ key }) => ({ key, app: id, ready: ready.length })));
+    .flatMap(({ app, id, ready }) => routesOf(app.spec).map(({ key }) => ({ key, app: id, ready })));
   return {
     projects: headOf(projects, (project) => projectSummaryOf(view, request.services.jobs, project, Date.now())),
     apps: {
       ...headOf(apps, ({ app }) => buildAppReport(view, app)),
-      complete: apps.filter(({ app, ready }) => ready.length >= wantedBy(app)).length,
+      complete: apps.filter(({ app, ready }) => ready >= wantedBy(app)).length,
     },
-    deployments: headOf(rolling, ({ app, ready, rollout }) => ({
+    deployments: headOf(rolling, ({ app, rollout }) => ({
       rollout,
-      done: ready.filter(({ configId }) => configId === rollout.to).length,
+      done: countReadyInstances(view, app.spec.id, rollout.to, Date.now()),
       wanted: wantedBy(app),
     })),
     jobs: headOf(jobs, ({ job }) => buildJobListEntry(request, job)),

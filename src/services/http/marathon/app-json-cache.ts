@@ -11,7 +11,8 @@ import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js'
 import { serializeApp } from '../../spec/apps/write-app.js';
 import type { AppEmbedOptions } from './embed.js';
 import { listCurrentAndReservedTasks } from './listed-tasks.js';
-import { countTasks, writeFailure, writeReadinessResults, writeTask } from './task-json.js';
+import { streamTasks } from './streamed-tasks.js';
+import { type TaskCounts, taskCountsOf, writeFailure, writeReadinessResults, writeTask } from './task-json.js';
 import { writeTaskStats } from './task-stats.js';
 
 interface Fragments {
@@ -20,7 +21,7 @@ interface Fragments {
   /** The app's JSON object without its closing brace. */
   readonly head: BodyPart;
   /** Optional JSON members, each with its leading comma and key. */
-  readonly tasks: BodyPart;
+  tasks?: BodyPart;
   readonly failure: BodyPart;
   readonly readiness: BodyPart;
   readonly readinessInDeployment: BodyPart;
@@ -40,8 +41,14 @@ export class AppJsonCache {
     this.#view = view;
   }
 
-  /** Returns the app's JSON. `deployments` are the ids of its running deployments. */
-  textOf(app: App, embed: AppEmbedOptions, deployments: readonly string[], nowMs: number): readonly BodyPart[] {
+  /** Returns the app's JSON. `deployments` are the ids of its running deployments. With `isStreamed`, its tasks bypass the cache. */
+  textOf(
+    app: App,
+    embed: AppEmbedOptions,
+    deployments: readonly string[],
+    nowMs: number,
+    isStreamed = false,
+  ): readonly BodyPart[] {
     const { id } = app.spec;
     const revision = this.#view.revisionOf(id);
     let fragments = this.#cache.get(id);
@@ -56,7 +63,12 @@ export class AppJsonCache {
         deployments.map((deployment) => ({ id: deployment })),
       ),
     ];
-    if (embed.tasks) parts.push(fragments.tasks);
+    if (embed.tasks && isStreamed)
+      parts.push(BodyPart.of(',"tasks":['), streamTasks(this.#view, [app]), BodyPart.of(']'));
+    else if (embed.tasks) {
+      fragments.tasks ??= member('tasks', listCurrentAndReservedTasks(this.#view, app).map(writeTask));
+      parts.push(fragments.tasks);
+    }
     if (embed.lastTaskFailure) parts.push(fragments.failure);
     if (embed.readiness) parts.push(deployments.length > 0 ? fragments.readinessInDeployment : fragments.readiness);
     if (embed.taskStats) {
@@ -75,16 +87,14 @@ export class AppJsonCache {
 
   #write(app: App, revision: number): Fragments {
     const { id } = app.spec;
-    const instances = this.#view.instancesOf(id);
     const failure = this.#view.lastFailureOf(id);
     return {
       revision,
       app,
-      head: BodyPart.of(JSON.stringify(writeWithCounts(this.#view, app, countTasks(instances.values()))).slice(0, -1)),
-      tasks: member('tasks', listCurrentAndReservedTasks(this.#view, app).map(writeTask)),
+      head: BodyPart.of(JSON.stringify(writeWithCounts(this.#view, app, taskCountsOf(this.#view, id))).slice(0, -1)),
       failure: failure === undefined ? BodyPart.of('') : member('lastTaskFailure', writeFailure(failure)),
-      readiness: member('readinessCheckResults', writeReadinessResults(instances.values(), false)),
-      readinessInDeployment: member('readinessCheckResults', writeReadinessResults(instances.values(), true)),
+      readiness: member('readinessCheckResults', writeReadinessResults(this.#view, id, false)),
+      readinessInDeployment: member('readinessCheckResults', writeReadinessResults(this.#view, id, true)),
     };
   }
 }
@@ -96,7 +106,7 @@ export function writeAppVersion(view: ServicesView, app: App): object {
   return { ...serializeApp(app.spec), instances, version, versionInfo: { lastScalingAt, lastConfigChangeAt } };
 }
 
-function writeWithCounts(view: ServicesView, app: App, counts: ReturnType<typeof countTasks>): object {
+function writeWithCounts(view: ServicesView, app: App, counts: TaskCounts): object {
   return {
     ...writeAppVersion(view, app),
     tasksStaged: counts.staged,

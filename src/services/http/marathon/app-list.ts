@@ -1,4 +1,5 @@
 /** Serializes app lists incrementally, because there may be ten thousand apps with none cached. */
+
 import { systemClock } from '../../../base/system/clock.js';
 import type { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../api/records/apps.js';
@@ -7,6 +8,7 @@ import { deploymentsOf } from '../../core/read/app-facts.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { type AppJsonCache, textBodyPart } from './app-json-cache.js';
 import type { AppEmbedOptions } from './embed.js';
+import { mustStreamTasks } from './streamed-tasks.js';
 
 interface Wanted {
   readonly apps: readonly App[];
@@ -48,9 +50,10 @@ export async function serializeAppsById(
 ): Promise<ReadonlyMap<string, readonly BodyPart[]>> {
   const written = new Map<string, readonly BodyPart[]>();
   const { unixMs } = systemClock.now();
+  const isStreamed = embed.tasks && mustStreamTasks(view);
   await forEachInTimeSlices(apps, (app) => {
     const { id } = app.spec;
-    written.set(id, jsonCache.textOf(app, embed, deploymentsOf(view, id), unixMs));
+    written.set(id, jsonCache.textOf(app, embed, deploymentsOf(view, id), unixMs, isStreamed));
   });
   return written;
 }

@@ -5,14 +5,14 @@ import type { Deployment } from '../../core/model/records.js';
 import type { ServicesView } from '../../core/model/view.js';
 import type { ApiRequest } from '../api-request.js';
 import { change, replyToChangeResult } from '../change.js';
-import { ErrorReply, jsonReply, type Reply } from '../reply.js';
+import { toJsonArrayInTimeSlices } from '../in-slices.js';
+import { ErrorReply, type Reply } from '../reply.js';
 import { writeReadinessResults } from './task-json.js';
 
-export function listDeployments(request: ApiRequest): Reply {
+export async function listDeployments(request: ApiRequest): Promise<Reply> {
   const { view } = request.services;
-  return jsonReply(
-    [...view.deployments.values()].filter((one) => isVisible(request, one)).map((one) => write(one, view)),
-  );
+  const visible = [...view.deployments.values()].filter((one) => isVisible(request, one));
+  return { status: 200, body: await toJsonArrayInTimeSlices(visible, (one) => [write(one, view)]) };
 }
 
 /** Rolls a deployment back with a new one. With `force`, only stops it. */
@@ -48,7 +48,7 @@ function write(deployment: Deployment, view: ServicesView): object {
     steps: steps.map((one) => deploymentStepToJson(one, isPod)),
     currentActions: (steps[step] ?? []).map((action) => ({
       ...deploymentActionToJson(action, isPod),
-      readinessCheckResults: writeReadinessResults(view.instancesOf(action.app).values(), true),
+      readinessCheckResults: writeReadinessResults(view, action.app, true),
     })),
     currentStep: Math.min(step + 1, steps.length),
     totalSteps: steps.length,

@@ -13,11 +13,25 @@ export interface ListedTask {
 
 /** Returns the current tasks, then the last task of each reservation that has no current one. Clients need its id to wipe the volumes. */
 export function listCurrentAndReservedTasks(view: ServicesView, app: App): readonly ListedTask[] {
+  return [...snapshotTasks(view, app)];
+}
+
+/** Like `listCurrentAndReservedTasks`, but it holds only a pointer to each instance until it is iterated. */
+export function snapshotTasks(view: ServicesView, app: App): Iterable<ListedTask> {
+  const instances = [...view.instancesOf(app.spec.id).values()];
+  const reserved = listReservedTasks(view, app);
+  return {
+    *[Symbol.iterator]() {
+      for (const instance of instances) if (hasTask(instance)) yield { app, instance, place: instance.place };
+      yield* reserved;
+    },
+  };
+}
+
+function listReservedTasks(view: ServicesView, app: App): readonly ListedTask[] {
   const appId = app.spec.id;
   const instances = view.instancesOf(appId);
   const tasks: ListedTask[] = [];
-  for (const instance of instances.values())
-    if (hasTask(instance)) tasks.push({ app, instance, place: instance.place });
   for (const { incarnation, instanceId: id, place, state } of view.reservationsOf(appId)) {
     if (state === 'released' || hasTask(instances.get(id))) continue;
     const stopped = { phase: 'stopping', phaseSince: place.launchedAt, health: [], isReady: false } as const;

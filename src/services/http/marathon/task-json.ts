@@ -7,6 +7,8 @@ import {
   type TaskFailure,
   taskIdOf,
 } from '../../api/records/instances.js';
+import type { ServicesView } from '../../core/model/view.js';
+import { cacheByRevision } from '../../core/read/instance-summary.js';
 import { servicePortsOf } from '../../spec/network/service-ports.js';
 import { formatIsoTimestamp, formatOptionalIsoTimestamp } from '../times.js';
 import type { ListedTask } from './listed-tasks.js';
@@ -41,6 +43,8 @@ export function countTasks(instances: Iterable<Instance>): TaskCounts {
   }
   return counts;
 }
+
+export const taskCountsOf = cacheByRevision((view, appId) => countTasks(view.instancesOf(appId).values()));
 
 export function writeTask({ app: { spec }, instance, place, terminalState }: ListedTask): object {
   const { health, id, incarnation, task, configId } = instance;
@@ -82,8 +86,9 @@ export function writeLocalVolumes(runSpecId: string, place: InstancePlacement | 
  * Serializes readiness check results. Passed checks are listed only during a deployment. Failing checks are always
  * listed, because their tasks are still not ready.
  */
-export function writeReadinessResults(instances: Iterable<Instance>, isDeploying: boolean): readonly object[] {
-  return [...instances].flatMap((instance) => {
+export function writeReadinessResults(view: ServicesView, appId: string, isDeploying: boolean): readonly object[] {
+  if (view.versionsOf(appId).every(({ spec }) => spec.readinessChecks.length === 0)) return [];
+  return [...view.instancesOf(appId).values()].flatMap((instance) => {
     if (instance.readiness === undefined || (instance.readiness.isReady && !isDeploying)) return [];
     const { body = '', contentType = '', isReady, name, status } = instance.readiness;
     const lastResponse = status === undefined ? undefined : { status, contentType, body };

@@ -1,17 +1,19 @@
 /** Routes that list and kill the tasks of apps, optionally scaling down. */
 
+import { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../api/records/apps.js';
 import { type Instance, taskIdOf } from '../../api/records/instances.js';
 import { instanceIdPrefix, isWithinGroup } from '../../spec/app-id.js';
 import { servicePortsOf } from '../../spec/network/service-ports.js';
 import type { ApiRequest } from '../api-request.js';
 import { change, replyToChangeResult } from '../change.js';
-import { toJsonArrayInTimeSlices } from '../in-slices.js';
+import { forEachInTimeSlices, toJsonArrayInTimeSlices } from '../in-slices.js';
 import { appNotFoundReply, ErrorReply, invalidFieldReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
 import { appsOf } from './app-list.js';
 import { findApp } from './apps.js';
 import { groupNotFoundReply, hasEverExisted } from './groups.js';
 import { type ListedTask, listCurrentAndReservedTasks } from './listed-tasks.js';
+import { mustStreamTasks, streamTasks } from './streamed-tasks.js';
 import { marathonTaskState, writeTask } from './task-json.js';
 
 const AROUND = { before: '{"tasks":[', after: ']}' };
@@ -24,17 +26,31 @@ export async function listTasks(request: ApiRequest): Promise<Reply> {
   const { exchange, query, permissions, services } = request;
   const apps = appsOf(services.view).filter(({ spec }) => permissions.maySee(spec));
   // Legacy plain-text format for load balancers.
-  if (/^text\/plain\b/.test(exchange.header('accept') ?? ''))
-    return {
-      status: 200,
-      contentType: 'text/plain',
-      body: apps.map((app) => writeLines(app, services.view.instancesOf(app.spec.id))).join(''),
-    };
+  if (/^text\/plain\b/.test(exchange.header('accept') ?? '')) {
+    const body: BodyPart[] = [];
+    await forEachInTimeSlices(apps, (app) =>
+      body.push(BodyPart.of(writeLines(app, services.view.instancesOf(app.spec.id)))),
+    );
+    return { status: 200, contentType: 'text/plain', body };
+  }
   const wanted = [...query.getAll('status'), ...query.getAll('status[]')].flatMap(
     (status) => STATES.get(status.toLowerCase()) ?? [],
   );
   const isWanted = ({ instance }: ListedTask) => wanted.length === 0 || wanted.includes(marathonTaskState(instance));
-  const tasksOf = (app: App) => listCurrentAndReservedTasks(services.view, app).filter(isWanted).map(writeTask);
+  return tasksReply(request, apps, isWanted);
+}
+
+async function tasksReply(
+  { services: { view } }: ApiRequest,
+  apps: readonly App[],
+  isWanted = (_task: ListedTask) => true,
+): Promise<Reply> {
+  if (mustStreamTasks(view))
+    return {
+      status: 200,
+      body: [BodyPart.of(AROUND.before), streamTasks(view, apps, isWanted), BodyPart.of(AROUND.after)],
+    };
+  const tasksOf = (app: App) => listCurrentAndReservedTasks(view, app).filter(isWanted).map(writeTask);
   return { status: 200, body: await toJsonArrayInTimeSlices(apps, tasksOf, AROUND) };
 }
 
@@ -49,8 +65,7 @@ export async function listAppTasks(request: ApiRequest, id: string): Promise<Rep
     app === undefined
       ? appsOf(services.view).filter(({ spec }) => isWithinGroup(spec.id, group || '/') && permissions.maySee(spec))
       : [app];
-  const tasksOf = (one: App) => listCurrentAndReservedTasks(services.view, one).map(writeTask);
-  return { status: 200, body: await toJsonArrayInTimeSlices(apps, tasksOf, AROUND) };
+  return tasksReply(request, apps);
 }
 
 export function killAppTasks(request: ApiRequest, id: string): Promise<Reply> {
@@ -94,12 +109,16 @@ export async function killTasks(request: ApiRequest): Promise<Reply> {
   const bad = ids.find((id) => !/^[\w.-]+\.[\w-]+/.test(id));
   if (bad !== undefined) return new ErrorReply(400, `Task id '${bad}' is invalid`);
   const wanted = new Set<string>(ids);
+  const prefixes = new Set(ids.map((id) => id.split('.instance-')[0]));
   return kill(
     request,
     (tasks) => jsonReply({ tasks }),
     () =>
       appsOf(request.services.view)
-        .filter(({ spec }) => request.permissions.maySee(spec))
+        .filter(
+          ({ spec }) =>
+            prefixes.has(instanceIdPrefix(spec.id).split('.instance-')[0]) && request.permissions.maySee(spec),
+        )
         .flatMap((app) => listCurrentAndReservedTasks(request.services.view, app))
         .filter(({ instance }) => wanted.has(taskIdOf(instance)) || wanted.has(instance.id)),
   );

@@ -1,7 +1,9 @@
 /** Metrics with Marathon's names, as Dropwizard JSON and as Prometheus text. */
+
 import type { ServicesView } from '../../core/model/view.js';
+import { forEachInTimeSlices } from '../in-slices.js';
 import { listAppsAndPods } from '../marathon/app-list.js';
-import { countTasks } from '../marathon/task-json.js';
+import { taskCountsOf } from '../marathon/task-json.js';
 import type { Reply } from '../reply.js';
 import { formatProblemMetrics, formatRouteMetrics, type MetricsVisibilityScope } from './problem-metrics.js';
 
@@ -14,8 +16,8 @@ interface Gauge {
 /** Dropwizard format version, which consumers check. */
 const VERSION = '4.0.0';
 
-export function jsonMetricsReply(view: ServicesView | undefined): Reply {
-  return dropwizardReply(Object.fromEntries(gaugesOf(view).map(({ name, value }) => [name, { value }])));
+export async function jsonMetricsReply(view: ServicesView | undefined): Promise<Reply> {
+  return dropwizardReply(Object.fromEntries((await gaugesOf(view)).map(({ name, value }) => [name, { value }])));
 }
 
 export function dropwizardReply(
@@ -30,18 +32,21 @@ export function dropwizardReply(
  * Returns the metrics in Prometheus format. If `visible` is given, includes series for the apps and jobs that the
  * caller may see.
  */
-export function prometheusMetricsReply(view: ServicesView | undefined, visible?: MetricsVisibilityScope): Reply {
-  const lines = gaugesOf(view).map(({ help, name, value }) => {
+export async function prometheusMetricsReply(
+  view: ServicesView | undefined,
+  visible?: MetricsVisibilityScope,
+): Promise<Reply> {
+  const lines = (await gaugesOf(view)).map(({ help, name, value }) => {
     const written = name.replaceAll(/[.-]/g, '_');
     return `# HELP ${written} ${help}\n# TYPE ${written} gauge\n${written} ${value}\n`;
   });
-  if (view !== undefined && visible !== undefined) lines.push(formatProblemMetrics(view, visible, Date.now()));
+  if (view !== undefined && visible !== undefined) lines.push(await formatProblemMetrics(view, visible, Date.now()));
   if (visible?.routes !== undefined) lines.push(formatRouteMetrics(visible.routes()));
   return { status: 200, contentType: 'text/plain; version=0.0.4', body: lines.join('') };
 }
 
 /** Returns the gauges. A standby has no `view` and reports only process metrics, so apps are not counted twice. */
-function gaugesOf(view: ServicesView | undefined): Gauge[] {
+async function gaugesOf(view: ServicesView | undefined): Promise<Gauge[]> {
   const ofProcess = [
     gauge('marathon.uptime.gauge.seconds', 'Uptime of the scheduler process.', process.uptime()),
     gauge(
@@ -59,12 +64,12 @@ function gaugesOf(view: ServicesView | undefined): Gauge[] {
   const apps = listAppsAndPods(view);
   const pods = apps.filter(({ spec }) => spec.pod !== undefined).length;
   let [running, staged, waiting] = [0, 0, 0];
-  for (const { spec } of apps) {
-    const counts = countTasks(view.instancesOf(spec.id).values());
+  await forEachInTimeSlices(apps, ({ spec }) => {
+    const counts = taskCountsOf(view, spec.id);
     running += counts.running;
     staged += counts.staged;
     waiting += view.waitOf(spec.id)?.count ?? 0;
-  }
+  });
   return [
     ...ofProcess,
     gauge('marathon.apps.active.gauge', 'Number of defined apps.', apps.length - pods),

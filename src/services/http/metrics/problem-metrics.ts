@@ -5,6 +5,7 @@ import { ROUTE_STATES, type RoutesReport, routeStateOf } from '../../api/records
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import type { JobsView } from '../../core/protocol/job-protocol.js';
 import { appStatusOf, compareProblems, findJobProblem } from '../../core/read/problems.js';
+import { forEachInTimeSlices } from '../in-slices.js';
 
 export interface MetricsVisibilityScope {
   readonly jobs: JobsView;
@@ -23,20 +24,20 @@ type Sample = readonly [labels: string, value: number];
 /** Maximum number of apps, and separately of jobs, that get their own series. Those with a problem have priority. */
 const MAX_SUBJECTS = 1_000;
 
-/** Formats the per-app and per-job metrics. Pure; `now` is in Unix ms. */
-export function formatProblemMetrics(
+/** Formats the per-app and per-job metrics. `now` is in Unix ms. */
+export async function formatProblemMetrics(
   view: ServicesView,
   { jobs, maySee }: MetricsVisibilityScope,
   now: number,
-): string {
-  const apps = [...view.apps.values()]
-    .filter(({ isDeleting, spec }) => !isDeleting && maySee(spec))
-    .map((app) => {
-      const { id, role } = app.spec;
-      const { problem, ready } = appStatusOf(view, app, now);
-      const wanted = desiredInstancesOf(view, app.spec);
-      return { labels: `app=${quoted(id)},role=${quoted(role)}`, problem, wanted, ready: ready.length };
-    });
+): Promise<string> {
+  const apps: (Subject & { readonly wanted: number; readonly ready: number })[] = [];
+  await forEachInTimeSlices(view.apps.values(), (app) => {
+    if (app.isDeleting || !maySee(app.spec)) return;
+    const { id, role } = app.spec;
+    const { problem, ready } = appStatusOf(view, app, now);
+    const wanted = desiredInstancesOf(view, app.spec);
+    apps.push({ labels: `app=${quoted(id)},role=${quoted(role)}`, problem, wanted, ready });
+  });
   // Prometheus uses the label `job` for its scrape job.
   const visibleJobs = [...jobs.jobs.values()]
     .filter(({ spec }) => maySee(spec.run))

@@ -4,6 +4,7 @@
  * A step of the core only marks its objects. They are judged later, in passes that leave most of the time to other work.
  * Verdicts also change with time alone, so a sweep with a fixed budget judges the other objects in rotation.
  */
+
 import { once } from 'node:events';
 import { pause } from '../../../base/system/pause.js';
 import { randomUuid } from '../../../base/system/random.js';
@@ -11,6 +12,7 @@ import { isRunFinished, type RunState } from '../../api/records/jobs.js';
 import type { EventPage } from '../../api/resources.js';
 import type { Permissions } from '../../auth/permissions.js';
 import type { PublishedEvent } from '../../core/protocol/protocol.js';
+import { SAMPLE_SIZE } from '../../core/read/instance-summary.js';
 import type { ActiveScheduler } from '../../shell/services.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 import { EventLog } from './event-log.js';
@@ -25,6 +27,9 @@ const SWEEP_MS = 200;
 const IDLE_SWEEP_MS = 1_000;
 /** The time of one sweep for the awaited objects, and again for all objects. */
 const SWEEP_BUDGET_MS = 2;
+/** Judging a changed app scans its instances. Unless a request awaits it, a large app is subject to this rate. */
+const SCANNED_INSTANCES_PER_MS = 50;
+const SCAN_BURST_MS = 1_000;
 
 /** What is remembered of an object, to recognize a change and to report its deletion. */
 interface Known extends Pick<Observation, 'owner' | 'version'> {
@@ -67,16 +72,18 @@ class VerdictFeed {
   /** Resolves once every object has been judged, which records no events. */
   readonly #baseline: Promise<void>;
   #hasNewEvents = false;
+  #nextScanAtMs = Number.NEGATIVE_INFINITY;
   #idle = new AbortController();
 
   constructor(services: ActiveScheduler) {
     this.#services = services;
     const apps = services.view.watchBackends();
-    apps.take();
+    apps.take([]);
     services.onPublished((event) => this.#markSubjectsOf(event));
     services.termEnded.addEventListener('abort', () => this.#idle.abort());
     this.#baseline = forEachInTimeSlices(listSubjects(services), (subject) => this.#judge(subject, true));
-    void this.#baseline.then(() => this.#run(() => apps.take()));
+    // The sweep finds the apps of a changed agent, so they need no search.
+    void this.#baseline.then(() => this.#run(() => apps.take([])));
   }
 
   /** Resolves when the verdict is no longer pending, the object is gone, or `signal` aborts. */
@@ -149,8 +156,7 @@ class VerdictFeed {
       for (const [id, [{ number }]] of this.#services.view.projects)
         if (this.#known.get(keyOf({ kind: 'project', id }))?.version !== String(number))
           this.#mark({ kind: 'project', id });
-      const marked = [...this.#marked.values()];
-      this.#marked.clear();
+      const marked = this.#takeMarked(startedMs);
       await forEachInTimeSlices(marked, (subject) => {
         this.#judge(subject);
         if (subject.isLast === true) this.#known.delete(keyOf(subject));
@@ -165,6 +171,21 @@ class VerdictFeed {
       await pause(Math.min(Math.max(pauseMs, MIN_PAUSE_MS), MAX_PAUSE_MS), termEnded);
       await pause(this.#awaited.size + this.#eventReaders.size > 0 ? SWEEP_MS : IDLE_SWEEP_MS, this.#idle.signal);
     }
+  }
+
+  /** Removes the marked objects that may be judged now. The others keep their order. */
+  #takeMarked(nowMs: number): readonly Marked[] {
+    const taken: Marked[] = [];
+    for (const [key, subject] of this.#marked) {
+      const size = subject.kind === 'app' ? this.#services.view.instancesOf(subject.id).size : 0;
+      if (size > SAMPLE_SIZE && !this.#awaited.has(key)) {
+        if (this.#nextScanAtMs > nowMs) continue;
+        this.#nextScanAtMs = Math.max(this.#nextScanAtMs, nowMs - SCAN_BURST_MS) + size / SCANNED_INSTANCES_PER_MS;
+      }
+      this.#marked.delete(key);
+      taken.push(subject);
+    }
+    return taken;
   }
 
   #judge(subject: Subject, isBaseline = false): void {

@@ -192,7 +192,7 @@ class ServicesHttpServer {
         methods: ['GET'],
         access: KNOWN,
         // Metrics are per process and are not forwarded, so monitoring scrapes every process.
-        handle: (exchange) => {
+        handle: async (exchange) => {
           const services = exchange.caller === UNCHECKED_CALLER ? undefined : this.#scheduling;
           const permissions = this.#permissionsOf(exchange);
           const whyNot = services && permissions.whyNotReadMetrics();
@@ -201,7 +201,7 @@ class ServicesHttpServer {
             maySee: (spec: Workload) => permissions.maySee(spec),
             routes: () => routeFeedOf(services).report(permissions),
           };
-          send(exchange, whyNot === undefined ? write(services?.view, visible) : new ErrorReply(403, whyNot));
+          send(exchange, whyNot === undefined ? await write(services?.view, visible) : new ErrorReply(403, whyNot));
         },
       });
     router.add(

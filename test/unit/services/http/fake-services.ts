@@ -91,6 +91,7 @@ export class FakeServices implements ActiveScheduler {
       isAgentSuspect: () => false,
       scopes: new ScopeIndex(),
       watchBackends: () => ({ take: () => new Set(this.apps.keys()) }),
+      awayRevision: 0,
       awaySinceOf: () => undefined,
       versionsOf: (id) => this.versions.get(id) ?? [],
       rolloutOf: (id) => this.rollouts.get(id),

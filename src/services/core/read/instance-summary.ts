@@ -1,0 +1,56 @@
+/** Summaries of an app's instances that are cached until the app changes, so that reading an idle app scans nothing. */
+
+import type { Instance } from '../../api/records/instances.js';
+import { currentStreakOf } from '../../plan/failure-streak.js';
+import { isAgentDisconnected } from '../decisions/absent-agents.js';
+import type { ServicesView } from '../model/view.js';
+
+/** The number of settled instances that a summary lists for each configuration. An app with no more is not cached. */
+export const SAMPLE_SIZE = 20;
+
+/** Caches a function of an app's state and of which agents are disconnected. Further arguments are not part of the key. */
+export function cacheByRevision<Value, Rest extends unknown[]>(
+  compute: (view: ServicesView, appId: string, ...rest: Rest) => Value,
+): typeof compute {
+  const cache = new WeakMap<object, { readonly revision: number; readonly value: Value }>();
+  return (view, appId, ...rest) => {
+    const instances = view.instancesOf(appId);
+    // Both counters only increase.
+    const revision = instances.size > SAMPLE_SIZE ? view.revisionOf(appId) + view.awayRevision : undefined;
+    const known = cache.get(instances);
+    if (known !== undefined && known.revision === revision) return known.value;
+    const value = compute(view, appId, ...rest);
+    if (revision === undefined) cache.delete(instances);
+    else cache.set(instances, { revision, value });
+    return value;
+  };
+}
+
+interface InstanceSummary {
+  /** A sample of the settled instances, and all others, in creation order. */
+  readonly listed: readonly Instance[];
+  /** The number of settled instances that are not listed, by configuration. */
+  readonly omitted: ReadonlyMap<string, number>;
+}
+
+export const summarizeInstances = cacheByRevision((view, appId, now: number): InstanceSummary => {
+  const listed: Instance[] = [];
+  const omitted = new Map<string, number>();
+  for (const instance of view.instancesOf(appId).values()) {
+    if (isSettled(view, instance, now)) {
+      const count = (omitted.get(instance.configId) ?? -SAMPLE_SIZE) + 1;
+      omitted.set(instance.configId, count);
+      if (count > 0) continue;
+    }
+    listed.push(instance);
+  }
+  for (const [configId, count] of omitted) if (count <= 0) omitted.delete(configId);
+  return { listed, omitted };
+});
+
+/** A settled instance is ready, and no verdict has anything else to say about it. Time alone never unsettles it. */
+function isSettled(view: ServicesView, instance: Instance, now: number): boolean {
+  const { isHealthy, isReady, phase } = instance;
+  if (phase !== 'running' || !isReady || isHealthy === false) return false;
+  return currentStreakOf(instance, now) === undefined && !isAgentDisconnected(view, instance);
+}
