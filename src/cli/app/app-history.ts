@@ -17,7 +17,7 @@ export function showHistory(name: string, flags: AppShowFlags & { readonly diff:
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async ({ cluster, console, nowMs, services }) => {
     const { id, versions } = await withinTimeout(cluster.timeoutMs, 'the history', async (signal) => {
-      const app = findApp(await services.apps(signal), name);
+      const app = findApp(await services.apps(signal, name), name);
       return { id: app.id, ...(await services.history(app.id, signal)) };
     });
     const records = historyRecords(versions);

@@ -132,7 +132,7 @@ export async function changeAppAndWait(name: string, flags: RolloutControlFlags,
   return withChangeSession(flags, async (change) => {
     const { session, timeoutMs } = change;
     const { console } = session;
-    const report = findApp(await appsOf(change), name);
+    const report = findApp(await appsOf(change, name), name);
     const shown = appDisplayName(report.id);
     const { change: edit, sent } = await withinTimeout(timeoutMs, 'the response', (signal) =>
       send(report, session, signal),
@@ -211,6 +211,6 @@ export function describeDeletion({ id, spec, wanted }: AppReport): string {
   return `${appDisplayName(id)}, ${formatCountWithNoun(wanted, 'instance')}${data}`;
 }
 
-async function appsOf({ session, timeoutMs }: ChangeSession): Promise<readonly AppReport[]> {
-  return withinTimeout(timeoutMs, 'the list of apps', (signal) => session.services.apps(signal));
+async function appsOf({ session, timeoutMs }: ChangeSession, name?: string): Promise<readonly AppReport[]> {
+  return withinTimeout(timeoutMs, 'the list of apps', (signal) => session.services.apps(signal, name));
 }

@@ -22,7 +22,7 @@ export function execInApp(
   validateExecArgs(options, 'app');
   return withServicesSession(flags, async ({ cluster, console, services }) => {
     const { intended, report } = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
-      const { app, instance } = findAppAndInstance(await services.apps(signal), options.reference);
+      const { app, instance } = findAppAndInstance(await services.apps(signal, options.reference), options.reference);
       return { report: (await services.app(app.id, signal)) ?? app, intended: instance };
     });
     refuseUnknownContainer(report, flags.container);

@@ -31,7 +31,7 @@ export function showApp(name: string, flags: AppShowFlags & { readonly definitio
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async ({ cluster, console, nowMs, services }) => {
     const report = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
-      const found = findApp(await services.apps(signal), name);
+      const found = findApp(await services.apps(signal, name), name);
       return (await services.app(found.id, signal)) ?? found;
     });
     if (flags.definition) {

@@ -22,7 +22,7 @@ function whyApp(name: string, flags: WhyAppFlags): Promise<void> {
   return withServicesSession(flags, async (session) => {
     const { cluster, console, services } = session;
     const { explanation: cause, report } = await withinTimeout(cluster.timeoutMs, 'the response', async (signal) => {
-      const found = findApp(await services.apps(signal), name);
+      const found = findApp(await services.apps(signal, name), name);
       const one = (await services.app(found.id, signal)) ?? found;
       return { report: one, explanation: await explainApp(one, cluster.client, signal) };
     });

@@ -27,7 +27,7 @@ export function wipeInstance(target: string, flags: WipeFlags): Promise<number> 
     });
   return withServicesSession(flags, async ({ cluster, console, services }) => {
     const report = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
-      const found = findApp(await services.apps(signal), app);
+      const found = findApp(await services.apps(signal, app), app);
       return (await services.app(found.id, signal)) ?? found;
     });
     const { instanceId, place } = findVolumes(report, beginning);

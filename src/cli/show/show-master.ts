@@ -42,7 +42,7 @@ const UNAVAILABLE_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['N
 export function showMaster(flags: ShowMasterFlags): Promise<void> {
   const format = resolveOutputFormat(flags);
   return withSession(flags, async (session) => {
-    const model = await loadModel(session, [], 'the state of the cluster');
+    const model = await loadModel(session, [], 'the state of the cluster', { max_healthy: 0 });
     const subscribers = await countSubscribers(session);
     const { master } = session.client;
     const address = master === undefined ? '' : formatAddress(master);

@@ -12,6 +12,8 @@ import { overviewLines } from '../../views/plain/overview-lines.js';
 import type { TopSettings } from './settings.js';
 
 const SNAPSHOT_DEADLINE_MS = 30_000;
+/** The overview needs healthy agents only for their display names. Beyond this many, it shows their addresses. */
+const MAX_HEALTHY = 500;
 
 /**
  * Prints one snapshot of the cluster and returns the exit status. Throws NO_MASTER, NO_LEADER, CONNECTION_LOST or
@@ -35,7 +37,7 @@ export async function runOnce(settings: TopSettings): Promise<number> {
 async function readSnapshot(client: OperatorClient, knownAs: string | undefined): Promise<ClusterModel> {
   const model = createClusterModel(knownAs, 'display');
   const deadline = AbortSignal.timeout(SNAPSHOT_DEADLINE_MS);
-  for await (const event of client.watch({ snapshot_only: true }, deadline)) {
+  for await (const event of client.watch({ snapshot_only: true, max_healthy: MAX_HEALTHY }, deadline)) {
     if (event.type === 'DISCONNECTED') throw event.error;
     model.apply(event, unixMs());
     if (event.type !== 'SNAPSHOT_END') continue;

@@ -5,6 +5,7 @@
 
 import { MesoError } from '../../base/error.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
+import { absoluteId } from '../spec/app-id.js';
 import type { GroupSettings } from '../spec/apps/read-group.js';
 import {
   SchedulerConnection,
@@ -72,8 +73,10 @@ export class ServicesClient {
     });
   }
 
-  async apps(signal: AbortSignal): Promise<readonly AppReport[]> {
-    const { apps } = (await this.#request({ path: '/mesoctl/v1/apps' }, signal)) as {
+  /** If `name` is the id of an app, the list may have only that app. */
+  async apps(signal: AbortSignal, name?: string): Promise<readonly AppReport[]> {
+    const query = name === undefined ? '' : `?${new URLSearchParams({ prefer: absoluteId(name) })}`;
+    const { apps } = (await this.#request({ path: `/mesoctl/v1/apps${query}` }, signal)) as {
       readonly apps: readonly AppReport[];
     };
     return withAppVerdicts(apps);

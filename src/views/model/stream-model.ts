@@ -253,6 +253,7 @@ class StreamModel implements ClusterModel {
     if (subscribed === undefined) return;
     const { info, tasks } = subscribed;
     this.#state.generation++;
+    this.#state.totals.setOmitted(undefined);
     this.#cluster = {
       name: formatClusterName(this.knownAs, info.cluster_name ?? '') || info.cluster_id.slice(0, 8),
       info,
@@ -264,12 +265,13 @@ class StreamModel implements ClusterModel {
   }
 
   #onSnapshot({ snapshot, time }: api.Event): void {
-    const { agents = [], frameworks = [], tasks = [], offers = [], roles = [], counts } = snapshot ?? {};
+    const { agents = [], frameworks = [], tasks = [], offers = [], roles = [], counts, omitted } = snapshot ?? {};
     for (const framework of frameworks) this.#frameworks.put(framework);
     for (const agent of agents) this.#agents.put(agent);
     this.#putTasks(tasks);
     for (const offer of offers) this.#offers.put(offer);
     for (const role of roles) this.#roles.put(role);
+    if (omitted !== undefined) this.#state.totals.setOmitted(omitted);
     if (counts !== undefined) this.#historyRecorder.onCounts(counts, time);
     if (this.#connection.kind === 'syncing')
       this.#connection = { ...this.#connection, received: this.#connection.received + tasks.length };

@@ -11,7 +11,7 @@ export class Tally<Kind> {
     return this.#counts.has(kind);
   }
 
-  add(kind: Kind, by: 1 | -1): void {
+  add(kind: Kind, by: number): void {
     const count = (this.#counts.get(kind) ?? 0) + by;
     if (count === 0) this.#counts.delete(kind);
     else this.#counts.set(kind, count);

@@ -29,11 +29,28 @@ export class TotalsTracker {
   readonly #tasks = new Tally<string>();
   /** All outstanding offers, ordered by creation time. */
   readonly #offers = new DueQueue();
+  #omitted: api.Event_Omitted | undefined;
 
   addAgent({ agent, usage }: AgentRow, sign: 1 | -1): void {
     this.#agents.add(agent.state, sign);
-    if (!PRESENT.has(agent.state)) return;
-    this.#total.add(agent.total, sign);
+    if (PRESENT.has(agent.state)) this.#addResources(agent.total, usage, sign);
+  }
+
+  /** Replaces the sums of the objects that have no rows. */
+  setOmitted(omitted: api.Event_Omitted | undefined): void {
+    if (this.#omitted !== undefined) this.#addOmitted(this.#omitted, -1);
+    if (omitted !== undefined) this.#addOmitted(omitted, 1);
+    this.#omitted = omitted;
+  }
+
+  #addOmitted(omitted: api.Event_Omitted, sign: 1 | -1): void {
+    this.#agents.add('ACTIVE', sign * omitted.agents);
+    this.#tasks.add('TASK_RUNNING', sign * omitted.tasks);
+    this.#addResources(omitted.total, omitted, sign);
+  }
+
+  #addResources(total: api.Amounts | undefined, usage: Omit<api.AgentUsage, 'agent_id'>, sign: 1 | -1): void {
+    this.#total.add(total, sign);
     this.#allocated.add(usage.allocated, sign);
     this.#offered.add(usage.offered, sign);
     this.#others.add(usage.others, sign);

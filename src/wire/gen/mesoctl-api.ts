@@ -207,10 +207,16 @@ export interface Call_Subscribe {
   kinds?: Kind[] | undefined;
   /** the stream ends after SNAPSHOT_END */
   snapshot_only?: boolean | undefined;
+  /**
+   * With snapshot_only: list at most this many healthy agents and healthy tasks each, and add up the rest in
+   * Snapshot.omitted. Concurrent changes of agents and tasks are not sent. Masters before 0.3.0 list everything.
+   */
+  max_healthy?: number | undefined;
 }
 export const Call_Subscribe: MessageType<Call_Subscribe> = messageType('mesoctl.api.v1.Call.Subscribe', () => [
   { no: 1, name: "kinds", label: 'repeated', kind: 'enum', enum: Kind },
   { no: 2, name: "snapshot_only", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
+  { no: 3, name: "max_healthy", label: 'optional', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 /** Kills a task of any framework. Its scheduler receives the normal status updates. */
@@ -1259,6 +1265,7 @@ export interface Event_Snapshot {
   roles?: Role[] | undefined;
   counts?: Counts | undefined;
   secrets?: mesoctl_secrets.SecretInfo[] | undefined;
+  omitted?: Event_Omitted | undefined;
 }
 export const Event_Snapshot: MessageType<Event_Snapshot> = messageType('mesoctl.api.v1.Event.Snapshot', () => [
   { no: 1, name: "agents", label: 'repeated', kind: 'message', message: Agent },
@@ -1268,6 +1275,30 @@ export const Event_Snapshot: MessageType<Event_Snapshot> = messageType('mesoctl.
   { no: 5, name: "roles", label: 'repeated', kind: 'message', message: Role },
   { no: 6, name: "counts", label: 'optional', kind: 'message', message: Counts },
   { no: 7, name: "secrets", label: 'repeated', kind: 'message', message: mesoctl_secrets.SecretInfo },
+  { no: 8, name: "omitted", label: 'optional', kind: 'message', message: Event_Omitted },
+]);
+
+/** The sums of the healthy objects beyond Subscribe.max_healthy. */
+export interface Event_Omitted {
+  /** in state ACTIVE */
+  agents: number;
+  /** running and not unhealthy, with a connected agent and framework */
+  tasks: number;
+  /** The resources of those agents, as in Agent and AgentUsage. */
+  total?: Amounts | undefined;
+  allocated?: Amounts | undefined;
+  offered?: Amounts | undefined;
+  others?: Amounts | undefined;
+  held?: Amounts | undefined;
+}
+export const Event_Omitted: MessageType<Event_Omitted> = messageType('mesoctl.api.v1.Event.Omitted', () => [
+  { no: 1, name: "agents", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 2, name: "tasks", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 3, name: "total", label: 'optional', kind: 'message', message: Amounts },
+  { no: 4, name: "allocated", label: 'optional', kind: 'message', message: Amounts },
+  { no: 5, name: "offered", label: 'optional', kind: 'message', message: Amounts },
+  { no: 6, name: "others", label: 'optional', kind: 'message', message: Amounts },
+  { no: 7, name: "held", label: 'optional', kind: 'message', message: Amounts },
 ]);
 
 export interface Event_AgentsUpdated {

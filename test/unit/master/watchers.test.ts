@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { createClusterModel } from '../../../src/views/model/stream-model.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { CLI_LAUNCH_LABEL_KEY } from '../../../src/wire/launch-label.js';
 import { checkSettledMirror, expectedMirrorOf } from './support/check-mirror.js';
@@ -44,6 +45,24 @@ describe('the snapshot of a watcher', () => {
     const watcher = harness.watch({ kinds: ['TASKS'], snapshot_only: true });
     expect([watcher.tasks.size, watcher.isSynced, watcher.isClosed]).toEqual([1, true, true]);
     expect(harness.core.view.watchers).toBe(0);
+  });
+
+  it('gives the same totals and problems with max_healthy', () => {
+    const { agent, harness } = runningPair(['a', 'b', 'c']);
+    harness.agent().register();
+    agent.update('c', 'TASK_RUNNING', { healthy: false });
+    const read = (max_healthy?: number) => {
+      const model = createClusterModel();
+      const { events } = harness.watch({ snapshot_only: true, max_healthy });
+      // A client that reconnects gets a second snapshot.
+      for (const event of [...events, ...events]) model.apply(event, 0);
+      const { tables, totals } = model;
+      return { totals, problems: model.problems(10), rows: [tables.agents.size, tables.tasks.size] };
+    };
+    expect(read(0)).toEqual({ ...read(), rows: [0, 1] });
+    expect(read(1)).toEqual({ ...read(), rows: [1, 2] });
+    agent.disconnect();
+    expect(read(0)).toEqual({ ...read(), rows: [1, 3] });
   });
 
   it('comes in parts of at most 500', () => {

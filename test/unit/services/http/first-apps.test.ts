@@ -15,6 +15,9 @@ test('?first returns the first matching apps with the total and matching counts'
   const idle = await port.ask('GET', '/mesoctl/v1/apps?first=10&text=suspended');
   expect(idle.json).toMatchObject({ apps: [{ id: '/idle' }], fitting: 1 });
   expect((await port.ask('GET', '/mesoctl/v1/apps')).json.apps).toHaveLength(4);
+  const [, id] = port.services.apps.keys();
+  expect((await port.ask('GET', `/mesoctl/v1/apps?prefer=${id}`)).json.apps).toMatchObject([{ id }]);
+  expect((await port.ask('GET', '/mesoctl/v1/apps?prefer=/unknown')).json.apps).toHaveLength(4);
 });
 
 test('rejects a non-numeric value of ?first', async () => {

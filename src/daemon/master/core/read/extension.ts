@@ -382,7 +382,7 @@ function someAmounts(resources: Resources): api.Amounts | undefined {
   return resources.isEmpty ? undefined : toApiAmounts(resources);
 }
 
-function tallied({ cpus, gpus, mem, disk }: ResourceTallyView): api.Amounts {
+export function tallied({ cpus, gpus, mem, disk }: ResourceTallyView): api.Amounts {
   return { cpus: natural(cpus), gpus: natural(gpus), mem_mb: natural(mem), disk_mb: natural(disk) };
 }
 

@@ -23,6 +23,7 @@ export interface Watcher {
   readonly group: SubscriberGroup;
   readonly interests: ReadonlySet<WatchInterest>;
   readonly isSnapshotOnly: boolean;
+  readonly maxHealthy: number | undefined;
   /** Sends SUBSCRIBED and starts a fresh snapshot. */
   readonly begin: () => void;
   /** The remaining work of the initial snapshot. Undefined after SNAPSHOT_END. */
@@ -48,6 +49,7 @@ export class SubscriberGroup {
   readonly cluster: MasterView;
   /** The group's view authorizer. Undefined if the group sees everything and needs no filtering. */
   readonly authorizer: ViewAuthorizer | undefined;
+  readonly #members = new Set<Watcher>();
   readonly #byInterest = new Map<WatchInterest, Set<Watcher>>();
   /** The event under construction. */
   pending: PendingEventBatch | undefined;
@@ -79,7 +81,7 @@ export class SubscriberGroup {
   }
 
   get isEmpty(): boolean {
-    return this.#byInterest.size === 0;
+    return this.#members.size === 0;
   }
 
   of(interest: WatchInterest): ReadonlySet<Watcher> {
@@ -91,7 +93,8 @@ export class SubscriberGroup {
   }
 
   add(watcher: Watcher): void {
-    for (const interest of watcher.interests) {
+    this.#members.add(watcher);
+    for (const interest of followedBy(watcher)) {
       const known = this.#byInterest.get(interest);
       if (known === undefined) this.#byInterest.set(interest, new Set([watcher]));
       else known.add(watcher);
@@ -100,7 +103,8 @@ export class SubscriberGroup {
 
   /** Removes a subscriber and drops the state of kinds that have no subscribers left. */
   remove(watcher: Watcher): void {
-    for (const interest of watcher.interests) {
+    this.#members.delete(watcher);
+    for (const interest of followedBy(watcher)) {
       const others = this.#byInterest.get(interest);
       others?.delete(watcher);
       if (others?.size === 0) {
@@ -163,4 +167,9 @@ export class Watchers {
     for (const [key, one] of this.#groups) if (one === group) this.#groups.delete(key);
     this.activeGroups = [...this.#groups.values()];
   }
+}
+
+/** A change could repeat an object that `maxHealthy` has only counted, so such a subscriber gets none for those kinds. */
+function followedBy({ interests, maxHealthy }: Watcher): readonly WatchInterest[] {
+  return [...interests].filter((kind) => maxHealthy === undefined || (kind !== 'AGENTS' && kind !== 'TASKS'));
 }

@@ -4,6 +4,7 @@
  * changes are published as usual, so the parts need not reflect one instant. The snapshot pauses under back-pressure,
  * so the master never buffers all of it for a slow reader.
  */
+
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type { SecretInfo } from '../../../../wire/gen/mesoctl-secrets.js';
 import { addToBatch, type EventBatchTopic, publishEvent } from '../events/broadcast.js';
@@ -15,6 +16,7 @@ import { isNewestCompleted, toApiAgent, toApiFramework, toApiOffer, toApiTask } 
 import { allFrameworks } from '../read/find.js';
 import type { Context } from '../step/context.js';
 import type { Watcher } from '../step/watchers.js';
+import { HealthyFilter } from './healthy-filter.js';
 
 /** Schedules the next slice of the snapshot, unless the subscriber is backlogged. */
 export function continueSnapshot(context: Context, watcher: Watcher): void {
@@ -37,12 +39,15 @@ export function* generateSnapshot(context: Context, watcher: Watcher, onEnd: () 
   const { cluster } = group;
   const topic = partsFor(watcher);
   const add = (part: Part) => addToBatch(context, group, topic, part);
+  const filter = watcher.maxHealthy === undefined ? undefined : new HealthyFilter(cluster, watcher.maxHealthy);
   yield* sums(context, watcher);
-  if (interests.has('AGENTS')) yield* agents(cluster, (agent) => add({ agent }));
+  if (interests.has('AGENTS')) yield* agents(cluster, filter, (agent) => add({ agent }));
   if (interests.has('FRAMEWORKS')) yield* frameworks(cluster, (framework) => add({ framework }));
   if (interests.has('OFFERS')) yield* offers(cluster, (offer) => add({ offer }));
-  if (interests.has('TASKS')) yield* tasks(cluster, (task) => add({ task }));
+  if (interests.has('TASKS')) yield* tasks(cluster, filter, (task) => add({ task }));
   if (interests.has('SECRETS')) yield* secrets(context, watcher, (secret) => add({ secret }));
+  if (filter !== undefined)
+    publishEvent(context, group, watcher, { type: 'SNAPSHOT', snapshot: { omitted: filter.omitted } });
   publishEvent(context, group, watcher, { type: 'SNAPSHOT_END' });
   onEnd();
 }
@@ -64,11 +69,15 @@ function* sums(context: Context, watcher: Watcher): Generator<void, void> {
   yield;
 }
 
-function* agents(cluster: MasterView, add: (agent: api.Agent) => void): Generator<void, void> {
+function* agents(
+  cluster: MasterView,
+  filter: HealthyFilter | undefined,
+  add: (agent: api.Agent) => void,
+): Generator<void, void> {
   const { agents: registered, recoveredAgents, unreachableAgents } = cluster;
   for (const table of [registered, recoveredAgents, unreachableAgents])
     for (const id of table.keys()) {
-      const agent = toApiAgent(cluster, id);
+      const agent = filter?.omitAgent(registered.get(id)) ? undefined : toApiAgent(cluster, id);
       if (agent !== undefined) add(agent);
       yield;
     }
@@ -95,7 +104,11 @@ function* secrets(context: Context, { group }: Watcher, add: (secret: SecretInfo
   }
 }
 
-function* tasks(cluster: MasterView, add: (task: api.Task) => void): Generator<void, void> {
+function* tasks(
+  cluster: MasterView,
+  filter: HealthyFilter | undefined,
+  add: (task: api.Task) => void,
+): Generator<void, void> {
   for (const framework of allFrameworks(cluster)) {
     // Iterate over a copy, because the ring buffer can rotate between units.
     for (const task of [...framework.completedTasks]) {
@@ -104,7 +117,7 @@ function* tasks(cluster: MasterView, add: (task: api.Task) => void): Generator<v
     }
     for (const table of [framework.unreachableTasks, framework.tasks])
       for (const task of table.values()) {
-        add(toApiTask(task));
+        if (!filter?.omitTask(framework, task)) add(toApiTask(task));
         yield;
       }
   }

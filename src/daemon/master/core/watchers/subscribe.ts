@@ -31,6 +31,7 @@ export function handleWatch(context: Context, event: WatchEvent, view: MasterVie
     group,
     interests: interestsOf(subscribe),
     isSnapshotOnly: subscribe.snapshot_only ?? false,
+    maxHealthy: subscribe.snapshot_only === true ? subscribe.max_healthy : undefined,
     begin: () => begin(context, watcher, info),
     snapshot: undefined,
     backlogged: false,
