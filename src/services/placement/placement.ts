@@ -19,6 +19,8 @@ export interface PlacementDemand {
   readonly configId: string;
   /** True if the app's group enforces its role. Exposed in the task's environment. */
   readonly enforcesRole?: boolean | undefined;
+  /** True if the tasks leave a health check to their agents, because the scheduler is busy. */
+  readonly delegatesCheck?: boolean | undefined;
   /** The secret versions that the configuration runs with, by normalized name. Other secrets resolve to their newest version. */
   readonly secretVersions?: Readonly<Record<string, number>> | undefined;
   readonly imageDigests?: ImageDigests | undefined;

@@ -27,7 +27,9 @@ export async function explainSilentAgents(
   const isProbed = spec.healthChecks.some(isSchedulerCheck);
   const suspects = instances.flatMap(({ health, isAgentAway, isReady, phase, place }) => {
     // An instance that is being killed has no check results any more.
-    const isSuspect = isReady ? !isProbed : phase === 'stopping' || health.some((it) => !it.isAlive && it.isSilent);
+    const isSuspect = isReady
+      ? !isProbed || place?.hasDelegatedCheck
+      : phase === 'stopping' || health.some((it) => !it.isAlive && it.isSilent);
     return isAgentAway !== true && isSuspect && place !== undefined ? [[place.agentId, place.host] as const] : [];
   });
   const agents = [...new Map(suspects)].slice(0, MAX_AGENTS);

@@ -108,7 +108,7 @@ export function markInstancePlaced(
   const phaseSince = context.now.unixMs;
   const app = appEntry.appOf(configId);
   const secretVersions = app && launchedSecretVersions(context.state.secrets, app);
-  const hasDelegatedCheck = app !== undefined && findCheckDelegatedToAgent(app.spec, place.ports) !== undefined;
+  const hasDelegatedCheck = app !== undefined && findCheckDelegatedToAgent(app.spec, place) !== undefined;
   const placed = put(context, appEntry, {
     id,
     appId,

@@ -20,7 +20,8 @@ export function beginProbes(context: ServicesContext, appEntry: AppEntry, instan
     endProbes(context, instance);
     return;
   }
-  context.state.probed.begin(instance.id);
+  const rate = checks.reduce((sum, { definition }) => sum + 1 / Math.max(definition.intervalSeconds, 1), 0);
+  context.state.probed.begin(instance.id, rate);
   context.outbox.push({
     type: 'now',
     kind: 'probe',

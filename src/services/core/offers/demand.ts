@@ -8,6 +8,7 @@ import { hasCountedConstraints } from '../../placement/counted-constraints.js';
 import { pinnedProfileOf } from '../../placement/matching/pinned-placement.js';
 import type { PlacementDemand, WaitingTask } from '../../placement/placement.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
+import { findDelegableCheck } from '../../placement/task/check-targets.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isResidentApp } from '../../spec/app-traits.js';
 import { priorityOf } from '../../spec/priority.js';
@@ -57,6 +58,7 @@ export function buildAppPlacementDemands(
         : { waiting: [], placed: [], pinned: pinnedTasksOf(appEntry, configId, agentIds, monotonicMs) }),
       spreadOver,
       launching: byStatus.starting.size,
+      delegatesCheck: state.probed.isBusy && findDelegableCheck(spec) !== undefined,
       enforcesRole: state.groups.get(`/${spec.id.split('/')[1]}`)?.enforceRole === true,
       ...(isResidentApp(spec) ? residentDemandOf(state, appEntry, byStatus.waiting) : {}),
     };

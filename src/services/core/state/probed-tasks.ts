@@ -10,6 +10,8 @@
 import { appIdFromInstanceId } from '../../api/records/instance-id.js';
 import type { Instance } from '../../api/records/instances.js';
 
+/** The prober starts at most 1,000 checks a second. The rest is left for launching tasks and readiness checks. */
+const BUSY_CHECKS_PER_SECOND = 800;
 const LARGE_INSTANCES = 20;
 const LARGE_APPS = 3;
 const FIRST_TRIAL_AFTER_MS = 5 * 60_000;
@@ -21,7 +23,9 @@ const MAX_WAIT_FOR_RESULTS_MS = 60_000;
 export type ProbeOutcome = 'passed' | 'failed' | 'unanswered';
 
 export class ProbedTasks {
-  readonly #probed = new Set<string>();
+  /** The checks per second of each probed instance, and their sum. */
+  readonly #probed = new Map<string, number>();
+  #checksPerSecond = 0;
   /** Probed instances that are or were healthy. The next four sets are subsets of it. */
   readonly #wasGood = new Set<string>();
   /** Maps each failing instance's id to its agent id. */
@@ -47,8 +51,14 @@ export class ProbedTasks {
     count(this.#apps, appIdFromInstanceId(instanceId), 1);
   }
 
-  begin(instanceId: string): void {
-    this.#probed.add(instanceId);
+  begin(instanceId: string, checksPerSecond: number): void {
+    this.#checksPerSecond += checksPerSecond - (this.#probed.get(instanceId) ?? 0);
+    this.#probed.set(instanceId, checksPerSecond);
+  }
+
+  /** Whether new tasks should leave their health checks to their agents. */
+  get isBusy(): boolean {
+    return this.#checksPerSecond >= BUSY_CHECKS_PER_SECOND;
   }
 
   /** Stops tracking an instance. Returns whether it was being probed. */
@@ -57,6 +67,7 @@ export class ProbedTasks {
     for (const set of [this.#unanswered, this.#neverReached, this.#pending]) set.delete(instanceId);
     if (this.#wasGood.delete(instanceId)) count(this.#apps, appIdFromInstanceId(instanceId), -1);
     this.#resetIfRecovered();
+    this.#checksPerSecond -= this.#probed.get(instanceId) ?? 0;
     return this.#probed.delete(instanceId);
   }
 

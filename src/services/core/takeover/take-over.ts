@@ -144,7 +144,8 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
   const keepsPhase = phase === 'waiting' || phase === 'stopping';
   const checks = effectiveHealthChecks(appEntry.appOf(configId)?.spec, place);
   const hasBeenReady = isReady || stored.hasBeenReady;
-  if (!keepsPhase && hasBeenReady === true && checks.some(isSchedulerCheck)) context.state.probed.inherit(id);
+  const isProbed = checks.some(isSchedulerCheck) && (place?.hasDelegatedCheck !== true || checks.length > 1);
+  if (!keepsPhase && hasBeenReady === true && isProbed) context.state.probed.inherit(id);
   if (phase === 'unreachable' || phase === 'replaced') appEntry.storedAsUnreachable.add(id);
   if (stored.isEvacuating === true && place !== undefined) context.evacuatingAgents.add(place.agentId);
   appEntry.replace({

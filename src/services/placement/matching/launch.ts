@@ -56,6 +56,7 @@ export function placeOnOffer(
     ports: needs.map((need) => (need === null ? null : (taken.ports[count++] ?? null))),
     launchedAt: at,
     containers: demand.spec.pod?.containers.map(({ name }) => name),
+    ...(demand.delegatesCheck === true && { hasDelegatedCheck: true }),
   };
   const { instanceId, taskId } = waiting;
   const buildInput = {

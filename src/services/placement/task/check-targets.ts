@@ -3,11 +3,12 @@
  *
  * The scheduler runs HTTP, HTTPS and TCP checks. It cannot reach a port on an agent-local network that has no host port, so it delegates such a
  * check to the agent, which probes from inside the task's network. An agent runs one health check per task.
+ * A busy scheduler also delegates the checks that it could reach. The task's placement records that choice.
  */
 
 import { effectiveHealthChecks, type InstancePlacement } from '../../api/records/instances.js';
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
-import { isOnHostNetwork, isSchedulerCheck } from '../../spec/app-traits.js';
+import { isOnHostNetwork, isResidentApp, isSchedulerCheck } from '../../spec/app-traits.js';
 import { isOnAgentLocalNetwork } from './task-addresses.js';
 
 /** Host ports, in the order of the app's ports. Null for a mapping without a host port. */
@@ -49,8 +50,26 @@ export function resolveCheckTarget(
   return hostPorts.includes(port) && (isBridgeMode || index === -1) ? { on: 'agent', port } : viaHostPort(index, port);
 }
 
-/** Returns the health check that a new task delegates to its agent, if any. */
-export function findCheckDelegatedToAgent(spec: AppSpec, hostPorts: HostPorts): HealthCheck | undefined {
+/** Returns the health check that a task delegates to its agent, if any. */
+export function findCheckDelegatedToAgent(
+  spec: AppSpec,
+  { hasDelegatedCheck, ports }: Pick<InstancePlacement, 'hasDelegatedCheck' | 'ports'>,
+): HealthCheck | undefined {
+  return findUnreachableCheck(spec, ports) ?? (hasDelegatedCheck && findDelegableCheck(spec));
+}
+
+/**
+ * Returns the check that a busy scheduler can delegate. A custom executor may run no checks, and an agent would kill a
+ * task with volumes that cannot restart. Outside the host network, a port number may be that of a host port.
+ */
+export function findDelegableCheck(spec: AppSpec): HealthCheck | undefined {
+  if (spec.executor !== '' || isResidentApp(spec) || !spec.healthChecks.every(isSchedulerCheck)) return undefined;
+  return spec.healthChecks.find(
+    ({ ignoreHttp1xx, port }) => !ignoreHttp1xx && (port === undefined || isOnHostNetwork(spec)),
+  );
+}
+
+function findUnreachableCheck(spec: AppSpec, hostPorts: HostPorts): HealthCheck | undefined {
   if (isOnHostNetwork(spec) || !spec.healthChecks.every(isSchedulerCheck)) return undefined;
   const isAgentLocal = isOnAgentLocalNetwork(spec);
   return spec.healthChecks.find((check) => {
@@ -61,6 +80,6 @@ export function findCheckDelegatedToAgent(spec: AppSpec, hostPorts: HostPorts): 
 
 /** Returns the index of the health check that the task's agent runs, or -1. A task that an earlier release launched has no delegated check. */
 export function agentCheckIndexOf(spec: AppSpec, place: InstancePlacement | undefined): number {
-  const delegated = place?.hasDelegatedCheck === true ? findCheckDelegatedToAgent(spec, place.ports) : undefined;
+  const delegated = place?.hasDelegatedCheck === true ? findCheckDelegatedToAgent(spec, place) : undefined;
   return effectiveHealthChecks(spec, place).findIndex((check) => check === delegated || !isSchedulerCheck(check));
 }

@@ -11,8 +11,13 @@ import type { TaskPort } from './task-ports.js';
 /** The failure threshold for "never kill". An agent would read 0 as "kill at the first failure". */
 const NEVER = 2 ** 32 - 1;
 
-export function buildMesosHealthCheck(spec: AppSpec, ports: readonly TaskPort[]): mesos.HealthCheck | undefined {
-  const check = spec.healthChecks.find((one) => !isSchedulerCheck(one)) ?? delegatedAsAgentCheck(spec, ports);
+export function buildMesosHealthCheck(
+  spec: AppSpec,
+  ports: readonly TaskPort[],
+  hasDelegatedCheck?: true,
+): mesos.HealthCheck | undefined {
+  const check =
+    spec.healthChecks.find((one) => !isSchedulerCheck(one)) ?? delegatedAsAgentCheck(spec, ports, hasDelegatedCheck);
   if (check === undefined) return undefined;
   return {
     delay_seconds: check.delaySeconds,
@@ -28,9 +33,13 @@ export function buildMesosHealthCheck(spec: AppSpec, ports: readonly TaskPort[])
  * Converts the delegated health check, if any, to an agent check. It starts immediately, because `delaySeconds` does
  * not apply to scheduler protocols.
  */
-function delegatedAsAgentCheck(spec: AppSpec, ports: readonly TaskPort[]): HealthCheck | undefined {
+function delegatedAsAgentCheck(
+  spec: AppSpec,
+  ports: readonly TaskPort[],
+  hasDelegatedCheck?: true,
+): HealthCheck | undefined {
   const hostPorts = ports.map(({ hostPort }) => hostPort ?? null);
-  const check = findCheckDelegatedToAgent(spec, hostPorts);
+  const check = findCheckDelegatedToAgent(spec, { hasDelegatedCheck, ports: hostPorts });
   return check && { ...check, protocol: `MESOS_${check.protocol}` as HealthCheck['protocol'], delaySeconds: 0 };
 }
 

@@ -25,7 +25,7 @@ export interface TaskBuildInput extends AgentDockerSupport {
     'spec' | 'configId' | 'enforcesRole' | 'imageDigests' | 'secretVersions' | 'traits'
   >;
   readonly waiting: Pick<WaitingTask, 'taskId' | 'extraEnv' | 'extraLabels'>;
-  readonly place: Pick<InstancePlacement, 'agentId' | 'host' | 'ports'>;
+  readonly place: Pick<InstancePlacement, 'agentId' | 'hasDelegatedCheck' | 'host' | 'ports'>;
   readonly resources: mesos.Resource[];
   readonly random: Random;
 }
@@ -58,7 +58,7 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
     secretVersions,
   );
   const command = commandOf(spec, environment, image.hostUser);
-  const healthCheck = buildMesosHealthCheck(spec, ports);
+  const healthCheck = buildMesosHealthCheck(spec, ports, place.hasDelegatedCheck);
   const check = buildMesosCheckInfo(spec, ports);
   const name = taskNameOf(spec.id);
   const info: mesos.TaskInfo = {
