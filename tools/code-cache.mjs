@@ -25,9 +25,8 @@ const WITH_MASTER = [
   'task launch --timeout 1s true',
 ];
 const SERVICES_WORKER = 'services/services-worker';
-/** V8 accepts a code cache only under the flags that wrote it. These workers are processes with flags; the value is the default. */
+/** V8 accepts a code cache only under the flags that wrote it. These workers are processes with flags other than heap sizes. */
 const WORKER_FLAGS = {
-  [SERVICES_WORKER]: ['--max-old-space-size=1024'],
   'runtime/fetcher/fetch-worker': ['--expose-gc'],
 };
 const CACHE_WORKER = '--cache-worker';

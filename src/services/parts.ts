@@ -64,6 +64,7 @@ export function createServicesDeps(options: ServicesDepsOptions): ServicesDeps {
         match: matchOffersInTimeSlices,
         assignServicePorts,
         archiveBytes: () => storeBytes() * ARCHIVE_SHARE,
+        storeBytes,
         memoryBytes: getHeapStatistics().heap_size_limit,
         launchTimeoutMs: options.launchTimeoutMs,
         stabilityPeriodMs: options.stabilityPeriodMs,

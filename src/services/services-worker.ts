@@ -4,6 +4,7 @@
  */
 import { assert } from '../base/assert.js';
 import { getErrorMessage, MesoError } from '../base/error.js';
+import { tuneGcAsHeapGrows } from '../base/system/gc-tuning.js';
 import type { Logger, LogLevel } from '../base/system/logger.js';
 import { scheduleStartupCollection } from '../base/system/startup-garbage.js';
 import type { Access } from '../client/access.js';
@@ -37,6 +38,7 @@ sendToMaster({ kind: 'ready' });
 function handleMessage(message: MessageToServices): void {
   switch (message.kind) {
     case 'start':
+      tuneGcAsHeapGrows();
       starting = start(message.settings);
       starting.then(({ ended }) => ended).then(() => process.exit(0), fail);
       return;

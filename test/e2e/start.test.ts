@@ -55,14 +55,20 @@ it('the CLI starts with a valid, a corrupt or a missing V8 code cache', () => {
 
 it('V8 accepts the code cache of a worker thread and of the services process', () => {
   const script = `
-    const { compile } = await import(process.argv[1]);
-    console.log(compile(process.argv[2]).cachedDataRejected);`;
+    const { Script } = await import('node:vm');
+    Script.prototype.runInThisContext = function () {
+      console.log(this.cachedDataRejected);
+      return () => undefined;
+    };
+    await import(process.argv[1]);`;
   const isRejected = (name: string, ...flags: readonly string[]) => {
-    const args = [...flags, '--input-type=module', '-e', script, join(projectRoot, 'dist/cli/start.cjs')];
-    return spawnSync(process.execPath, [...args, join(projectRoot, `dist/${name}.cjs`)], { encoding: 'utf8' }).stdout;
+    const args = [...flags, '--input-type=module', '-e', script, join(projectRoot, `dist/${name}.js`)];
+    return spawnSync(process.execPath, args, { encoding: 'utf8' }).stdout;
   };
   expect(isRejected('raft/node/raft-worker')).toBe('false\n');
-  expect(isRejected('services/services-worker', '--max-old-space-size=1024')).toBe('false\n');
+  expect(isRejected('services/services-worker', '--max-old-space-size=6000', '--max-semi-space-size=32')).toBe(
+    'false\n',
+  );
 });
 
 it('app list has a code cache for every file, and contacts a master without loading unused built-in modules', async () => {

@@ -1,4 +1,4 @@
-/** Sizes the heap of a master that starts without a shell launcher, by the rule of bin/heap-flags.sh. */
+/** Sizes the heap of the services process, and that of a master that starts without a shell launcher, by the rule of bin/heap-flags.sh. */
 import { cpus, totalmem } from 'node:os';
 import { isSea } from 'node:sea';
 
@@ -10,12 +10,25 @@ type Process = NodeJS.Process & { execve?(file: string, args: readonly string[],
 
 /** Returns the flags that size the heap and the pool of GC threads for this machine, except those that `nodeOptions` sets. */
 export function masterHeapFlags(nodeOptions = ''): string[] {
-  const mib = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY) / 2 ** 20;
+  const mib = usableMemoryBytes() / 2 ** 20;
   const flags: string[] = [];
   if (!/max.(old.space|heap).size/.test(nodeOptions)) flags.push(`--max-old-space-size=${Math.floor(mib / 2)}`);
   if (!/max.semi.space.size/.test(nodeOptions) && mib >= 4096) flags.push('--max-semi-space-size=32');
   if (!/v8.pool.size/.test(nodeOptions) && cpus().length <= 4) flags.push('--v8-pool-size=0');
   return flags;
+}
+
+/**
+ * Returns the flags of the services process. By default it gets half as much as its master. V8 grows the young generation
+ * only while many objects survive, and shrinks it again when the process is idle.
+ */
+export function servicesHeapFlags(limitBytes: number | undefined, usableBytes = usableMemoryBytes()): string[] {
+  const mib = Math.floor((limitBytes ?? Math.max(2 ** 30, usableBytes / 4)) / 2 ** 20);
+  return [`--max-old-space-size=${mib}`, ...(mib >= 2048 ? ['--max-semi-space-size=32'] : [])];
+}
+
+function usableMemoryBytes(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 }
 
 /**

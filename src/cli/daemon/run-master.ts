@@ -1,10 +1,11 @@
 /** Implements `mesoctl master start`: loads the configuration, starts the master and handles signals. */
+
+import { tuneGcAsHeapGrows } from '../../base/system/gc-tuning.js';
 import { type ConfigSources, loadMasterConfig } from '../../daemon/config/load-config.js';
 import { runDaemon } from '../../daemon/lifecycle/run-daemon.js';
 import { startMaster } from '../../daemon/master/main.js';
 import { requireSqlite } from '../machine-needs.js';
 import { withDaemonExitStatus } from './daemon-failure.js';
-import { tuneGcAsHeapGrows } from './master-heap.js';
 import { createDaemonLogger } from './terminal-logger.js';
 
 export async function runMaster(sources: ConfigSources, debug: boolean): Promise<void> {

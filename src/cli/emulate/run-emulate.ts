@@ -29,7 +29,7 @@ const DEFAULT_OPEN_FILES = 1024;
 
 /** Runs a single emulation or a scale sweep and returns the exit status. */
 export async function runEmulate(options: EmulateOptions): Promise<number> {
-  // Keeps short-lived messages out of the old generation, as in a master (src/cli/daemon/master-heap.ts).
+  // Keeps short-lived messages out of the old generation, as in a master (src/base/system/gc-tuning.ts).
   setFlagsFromString('--no-allocation-site-pretenuring');
   const console = openConsole({ quiet: options.quiet });
   const shutdown = new AbortController();

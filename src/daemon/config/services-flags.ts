@@ -22,15 +22,13 @@ export const SERVICES_FLAGS = {
     kind: kinds.port,
     group,
   }),
-  servicesMemoryBytes: flagWithDefault(
-    {
-      name: 'services-memory',
-      summary: 'maximum memory for the state of the services process',
-      kind: kinds.size({ min: 64 * 1024 ** 2 }),
-      group,
-    },
-    '1GB',
-  ),
+  servicesMemoryBytes: optionalFlag({
+    name: 'services-memory',
+    summary:
+      'maximum memory for the state of the services process (default: a quarter of the memory of the machine or cgroup, and at least 1GB)',
+    kind: kinds.size({ min: 64 * 1024 ** 2 }),
+    group,
+  }),
   servicesUser: optionalFlag({
     name: 'services-user',
     summary: "user for apps and jobs that do not specify one (default: nobody, or the master's user if not root)",

@@ -6,6 +6,7 @@
 import { nextBackoffMs } from '../../base/backoff.js';
 import { getErrorMessage } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
+import { servicesHeapFlags } from '../../base/system/heap-flags.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { ExpiringAuthorization } from '../../client/renewed-access.js';
 import type { AccessMessageFromServices } from '../../client/services-access-channel.js';
@@ -15,8 +16,8 @@ import type { ServicesAccessHandler } from './auth/services-access.js';
 
 export interface ServicesSupervisorOptions {
   readonly logger: Logger;
-  /** The subprocess's heap limit. Beyond it, the process exits and is restarted. */
-  readonly memoryBytes: number;
+  /** The subprocess's heap limit, or undefined for the default. Beyond it, the process exits and is restarted. */
+  readonly memoryBytes: number | undefined;
   /** Returns the settings. Called on every start. */
   settings(): Promise<ServicesSettings>;
   /** Issues a ticket with which the subprocess authenticates to the masters. Undefined in an open cluster. */
@@ -106,7 +107,7 @@ export class ServicesProcessSupervisor {
 
   #startProcess(): ChildProcess {
     const { memoryBytes, startProcess } = this.#options;
-    const flags = [`--max-old-space-size=${Math.floor(memoryBytes / 2 ** 20)}`];
+    const flags = servicesHeapFlags(memoryBytes);
     if (startProcess !== undefined) return startProcess(flags);
     // Refer to the worker by path, because this layer must not import services.
     return startWorkerTiedToParent(import.meta.url, '../../services/services-worker', {

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { servicesHeapFlags } from '../../../src/base/system/heap-flags.js';
 import { projectRoot } from '../../harness/process.mjs';
 
 const GIB = 2 ** 30;
@@ -61,4 +62,10 @@ it.each([
 
 it('prints nothing without /proc', () => {
   expect(flagsFor({})).toEqual([]);
+});
+
+it('the services process gets a quarter of the memory and at least 1 GB, unless it has a limit', () => {
+  expect(servicesHeapFlags(undefined, 2 ** 34)).toEqual(['--max-old-space-size=4096', SEMI_SPACE]);
+  expect(servicesHeapFlags(undefined, 2 ** 31)).toEqual(['--max-old-space-size=1024']);
+  expect(servicesHeapFlags(2 ** 26, 2 ** 34)).toEqual(['--max-old-space-size=64']);
 });

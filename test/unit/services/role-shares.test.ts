@@ -89,6 +89,14 @@ describe('a cluster-wide limit', () => {
     expect(await deploy('ops', ...times(1_000, () => ({ instances: 100_000 })))).toMatch(/^409 .*--services-memory/);
   });
 
+  test('on the store counts instances that still wait, and leaves some to other roles', async () => {
+    const { deploy } = await start(new MemoryStore(2 ** 20));
+    expect(await deploy('ann', { role: 'a/1', instances: 5_000 })).toBe('ok');
+    expect(await deploy('ann', { role: 'a/2', instances: 5_000 })).toContain("cluster's limit is 9,830 instances");
+    expect(await deploy('ops', { instances: 5_000 })).toBe('ok');
+    expect(await deploy('ops', { instances: 5_000 })).toMatch(/^409 .*13,107 instances.*--store-limit/);
+  });
+
   const data = (bytes: number) => randomBytes(bytes).toString('base64');
   test.each([
     ['apps', '/v2/apps', (id: string, role: string) => ({ ...IDLE, id, role, env: { DATA: data(30_000) } })],

@@ -70,6 +70,8 @@ export interface ServicesCoreOptions {
   readonly archiveBytes?: (() => number) | undefined;
   /** The heap limit of the process. Undefined means that definitions and instances may take any memory. */
   readonly memoryBytes?: number | undefined;
+  /** Returns the store's capacity, which limits the number of instances. */
+  readonly storeBytes?: (() => number) | undefined;
   /** How long a task may take to start without any status update. */
   readonly launchTimeoutMs?: number | undefined;
   /** How long the instances of a new configuration must stay ready before it is a rollback target. */

@@ -56,7 +56,7 @@ const LIMITS: readonly DefinitionLimit[] = [
   { ...countLimit(100_000, 'VIP labels'), status: 422, fix: 'Remove some', count: countVipLabels },
 ];
 
-/** The memory of a waiting instance, as measured on Node 20. A running one takes more. */
+/** The memory that an instance is charged. Only half of the memory is handed out, so a running one may take somewhat more. */
 const INSTANCE_BYTES = 800;
 
 /** The store limits only the compressed size. The other half of the memory is left for histories, jobs and requests. */
@@ -71,15 +71,30 @@ function memoryLimit(memoryBytes: number): DefinitionLimit {
   };
 }
 
+/** The share of the store's capacity that an instance needs. It takes 35 to 55 bytes in a page. */
+const INSTANCE_STORE_BYTES = 80;
+
+/** An instance is stored only once it is placed, so the store's own check of each change misses those that still wait. */
+function storeLimit(storeBytes: number): DefinitionLimit {
+  return {
+    ...countLimit(Math.floor(storeBytes / INSTANCE_STORE_BYTES), 'instances'),
+    status: 409,
+    fix: 'Scale down or delete apps, or raise --store-limit on all masters',
+    count: (specs) => specs.reduce((sum, { instances }) => sum + instances, 0),
+  };
+}
+
 export function checkSharedLimits(
-  { options: { memoryBytes }, state: { apps } }: ServicesContext,
+  { options: { memoryBytes, storeBytes }, state: { apps } }: ServicesContext,
   changes: readonly AppChange[],
   boundRoles: BoundRoles,
 ): AppChangeResult | undefined {
   const changed = changes.flatMap(({ spec }) => spec ?? []);
-  const limits = [...LIMITS, ...(memoryBytes === undefined ? [] : [memoryLimit(memoryBytes)])].filter(
-    ({ count }) => count(changed) > 0,
-  );
+  const limits = [
+    ...LIMITS,
+    ...(memoryBytes === undefined ? [] : [memoryLimit(memoryBytes)]),
+    ...(storeBytes === undefined ? [] : [storeLimit(storeBytes())]),
+  ].filter(({ count }) => count(changed) > 0);
   if (limits.length === 0) return undefined;
   const ids = new Set(changes.map(({ id }) => id));
   const before = [...apps.values()].filter(({ isDeleting }) => !isDeleting).map(({ spec }) => spec);

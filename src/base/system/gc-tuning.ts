@@ -1,4 +1,4 @@
-/** The V8 settings of a master's process. bin/heap-flags.sh chooses its heap limit. */
+/** The V8 settings of a master and of its services process. heap-flags.ts chooses their heap limits. */
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
