@@ -30,6 +30,8 @@ interface Options {
 }
 
 const PROGRESS_SECONDS = 15;
+/** Compression would add to the measured cost. */
+const HEADERS = { 'Content-Type': 'application/json', 'Accept-Encoding': 'identity' };
 const { MESOS_SERVICES: _, MESOS_STABILITY_PERIOD: __, ...DEFAULT_ENVIRONMENT } = cleanEnvironment({});
 
 export class BenchCluster {
@@ -78,7 +80,6 @@ export class BenchCluster {
     const { signal } = this.options;
     const request = {
       method,
-      headers: { 'Content-Type': 'application/json' },
       body: body ? JSON.stringify(body) : null,
     };
     for (;;) {
@@ -189,7 +190,7 @@ export class BenchCluster {
     if (!this.#master.running) throw new Error(`the master exited:\n${this.#master.log().slice(-2000)}`);
     // fetch leaves a listener on its signal, so each request gets its own.
     const signal = AbortSignal.any([this.options.signal]);
-    return fetch(`http://127.0.0.1:${port}${path}`, { ...request, signal })
+    return fetch(`http://127.0.0.1:${port}${path}`, { ...request, headers: HEADERS, signal })
       .then(async (response) => ({ status: response.status, text: await response.text() }))
       .catch(() => undefined);
   }
