@@ -2,7 +2,7 @@
 import protobuf from 'protobufjs';
 
 const OF_PACKAGE = {
-  'mesos.v1': `AgentID AgentInfo CommandInfo ContainerID ContainerStatus Environment Environment.Variable ExecutorID
+  'mesos.v1': `AgentID AgentInfo CommandInfo ContainerID ContainerStatus DiscoveryInfo Environment Environment.Variable ExecutorID
     FrameworkID FrameworkInfo FrameworkInfo.Capability Filters Label Labels
     NetworkInfo NetworkInfo.IPAddress Offer Offer.Operation Offer.Operation.Launch OfferID Resource Resource.AllocationInfo Task TaskID TaskInfo TaskStatus Value.Range Value.Ranges Value.Scalar`,
   'mesos.v1.scheduler': 'Call Call.Accept Call.Acknowledge Event Event.Update',

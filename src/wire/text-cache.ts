@@ -3,37 +3,45 @@
  * reregistrations. The cache is direct-mapped, so its size is fixed and a collision costs only a decode. Results depend
  * only on the input bytes.
  */
-const SLOTS = 8192;
-/** Maximum length of a cached string. Longer strings rarely repeat. */
-export const MAX_CACHED_TEXT_LENGTH = 64;
+const SLOT_BITS = 12;
+/** Maximum length of a cached string. It covers the task ids of apps, and longer strings rarely repeat. */
+export const MAX_CACHED_TEXT_LENGTH = 95;
+const WORDS_PER_SLOT = (MAX_CACHED_TEXT_LENGTH + 1) / 4;
+/** 2^32 divided by the golden ratio, which spreads every input bit over the high bits of a product. */
+const HASH_FACTOR = 0x9e37_79b1 | 0;
 
 export class TextCache {
-  readonly #slots: (string | undefined)[] = new Array<string | undefined>(SLOTS).fill(undefined);
+  readonly #texts = new Array<string>(2 ** SLOT_BITS).fill('');
+  /** The bytes of each text. Comparing four at a time is several times faster than `charCodeAt`. */
+  readonly #words = new Int32Array(2 ** SLOT_BITS * WORDS_PER_SLOT);
+  readonly #wanted = new Int32Array(WORDS_PER_SLOT);
 
   /** The text of `bytes[from, to)`; undefined when it is not ASCII. At most MAX_CACHED_TEXT_LENGTH bytes. */
-  find(bytes: Buffer, from: number, to: number): string | undefined {
-    let hash = 0;
-    let seen = 0;
-    for (let at = from; at < to; at += 1) {
-      const byte = bytes[at] as number;
-      seen |= byte;
-      hash = (Math.imul(hash, 31) + byte) | 0;
+  find(bytes: Buffer, view: DataView, from: number, to: number): string | undefined {
+    const wanted = this.#wanted;
+    const words = this.#words;
+    // The first word holds the length, and the bytes that do not fill a word.
+    let first = 0;
+    let at = from;
+    for (; (to - at) % 4 !== 0; at += 1) first = (first << 8) | (bytes[at] as number);
+    first |= (to - from) << 24;
+    wanted[0] = first;
+    let count = 1;
+    let seen = first;
+    let hash = Math.imul(first, HASH_FACTOR);
+    for (; at < to; at += 4) {
+      const word = view.getInt32(at, true);
+      wanted[count++] = word;
+      seen |= word;
+      hash = Math.imul(hash ^ (hash >>> 15) ^ word, HASH_FACTOR);
     }
-    if (seen > 0x7f) return undefined;
-    const slot = (hash ^ (hash >>> 13)) & (SLOTS - 1);
-    const known = this.#slots[slot];
-    if (known !== undefined && sameText(known, bytes, from, to)) return known;
-    const text = bytes.toString('latin1', from, to);
-    this.#slots[slot] = text;
-    return text;
+    if ((seen & 0x8080_8080) !== 0) return undefined;
+    const slot = hash >>> (32 - SLOT_BITS);
+    const start = slot * WORDS_PER_SLOT;
+    let index = 0;
+    while (index < count && words[start + index] === wanted[index]) index += 1;
+    if (index < count) this.#texts[slot] = bytes.toString('latin1', from, to);
+    for (; index < count; index += 1) words[start + index] = wanted[index] as number;
+    return this.#texts[slot];
   }
-}
-
-function sameText(text: string, bytes: Buffer, from: number, to: number): boolean {
-  const length = to - from;
-  if (text.length !== length) return false;
-  for (let index = 0; index < length; index += 1) {
-    if (text.charCodeAt(index) !== bytes[from + index]) return false;
-  }
-  return true;
 }

@@ -2865,7 +2865,33 @@ export const DiscoveryInfo: MessageType<DiscoveryInfo> = messageType('mesos.v1.D
   { no: 5, name: "version", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 6, name: "ports", label: 'optional', kind: 'message', message: Ports },
   { no: 7, name: "labels", label: 'optional', kind: 'message', message: Labels },
-]);
+], {
+  write(w, m, f, unset) {
+    if (m.labels !== undefined) f[7](w, m.labels);
+    if (m.ports !== undefined) f[6](w, m.ports);
+    if (m.version !== undefined) f[5](w, m.version);
+    if (m.location !== undefined) f[4](w, m.location);
+    if (m.environment !== undefined) f[3](w, m.environment);
+    if (m.name !== undefined) f[2](w, m.name);
+    f[1](w, m.visibility ?? unset('visibility'));
+  },
+  read(r, m, f, other) {
+    while (r.position < r.end) {
+      const tag = r.tag();
+      switch (tag) {
+        case 8: { const v = f[1](r); if (v !== undefined) m.visibility = v; } break;
+        case 18: m.name = f[2](r); break;
+        case 26: m.environment = f[3](r); break;
+        case 34: m.location = f[4](r); break;
+        case 42: m.version = f[5](r); break;
+        case 50: m.ports = f[6](r, m.ports); break;
+        case 58: m.labels = f[7](r, m.labels); break;
+        default: other(r, m, tag);
+      }
+    }
+    return m.visibility !== undefined;
+  },
+});
 
 export type DiscoveryInfo_Visibility = 'FRAMEWORK' | 'CLUSTER' | 'EXTERNAL';
 export const DiscoveryInfo_Visibility: EnumType<DiscoveryInfo_Visibility> = enumType('mesos.v1.DiscoveryInfo.Visibility', { FRAMEWORK: 0, CLUSTER: 1, EXTERNAL: 2 });

@@ -21,6 +21,7 @@ const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export class ProtobufReader {
   readonly #buffer: Buffer;
+  readonly #view: DataView;
   readonly #gathered: unknown[] = [];
   #gatheredCount = 0;
   #depth = 0;
@@ -34,6 +35,7 @@ export class ProtobufReader {
 
   constructor(bytes: Uint8Array) {
     this.#buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.end = bytes.length;
   }
 
@@ -108,11 +110,11 @@ export class ProtobufReader {
   }
 
   double(): number {
-    return this.#buffer.readDoubleLE(this.#take(8));
+    return this.#view.getFloat64(this.#take(8), true);
   }
 
   float(): number {
-    return this.#buffer.readFloatLE(this.#take(4));
+    return this.#view.getFloat32(this.#take(4), true);
   }
 
   string(): string {
@@ -121,7 +123,7 @@ export class ProtobufReader {
     if (length === 0) return '';
     const buffer = this.#buffer;
     if (length <= MAX_CACHED_TEXT_LENGTH) {
-      const text = texts.find(buffer, from, from + length);
+      const text = texts.find(buffer, this.#view, from, from + length);
       if (text !== undefined) return text;
     }
     try {

@@ -7,7 +7,13 @@ const INITIAL_BYTES = 16 * 1024;
 /** Maximum scratch buffer size to retain after use, so that one huge message does not pin memory. */
 const KEEP_BYTES = 4 * 1024 * 1024;
 /** Up to this length, copying characters in JavaScript is faster than calling native code. */
-const SHORT_TEXT = 80;
+const SHORT_TEXT = 96;
+/** From this length on, a text is remembered with its bytes, because ids and names recur within and between messages. */
+const MIN_RECENT_TEXT = 12;
+const RECENT_SLOTS = 256;
+
+const recentTexts = new Array<string>(RECENT_SLOTS).fill('');
+const recentBytes = new DataView(new ArrayBuffer(RECENT_SLOTS * SHORT_TEXT));
 const TWO_32 = 0x1_0000_0000;
 const NEWLINE = 0x0a;
 const ZERO = 0x30;
@@ -143,10 +149,19 @@ export class ReverseWriter {
     this.#reserve(length + 1);
     const buffer = this.#buffer;
     const start = this.#position - length;
-    for (let index = 0; index < length; index += 1) {
-      const code = value.charCodeAt(index);
-      if (code > 0x7f) return false;
-      buffer[start + index] = code;
+    // Ids of one length differ near their end.
+    const slot = length < MIN_RECENT_TEXT ? -1 : (length * 31 + value.charCodeAt(length - 4)) % RECENT_SLOTS;
+    if (slot >= 0 && recentTexts[slot] === value) copyWords(recentBytes, slot * SHORT_TEXT, this.#view, start, length);
+    else {
+      for (let index = 0; index < length; index += 1) {
+        const code = value.charCodeAt(index);
+        if (code > 0x7f) return false;
+        buffer[start + index] = code;
+      }
+      if (slot >= 0) {
+        recentTexts[slot] = value;
+        copyWords(this.#view, start, recentBytes, slot * SHORT_TEXT, length);
+      }
     }
     buffer[start - 1] = length;
     this.#position = start - 1;
@@ -178,6 +193,13 @@ export class ReverseWriter {
     this.#buffer.set(value, this.#position);
     this.uint32(value.length);
   }
+}
+
+/** Copies at least four bytes, four at a time. For a short text, this is faster than native code and than `charCodeAt`. */
+function copyWords(source: DataView, from: number, target: DataView, to: number, length: number): void {
+  const last = length - 4;
+  for (let at = 0; at < last; at += 4) target.setInt32(to + at, source.getInt32(from + at, true), true);
+  target.setInt32(to + last, source.getInt32(from + last, true), true);
 }
 
 /** Returns the size in bytes of a varint whose high 32 bits are nonzero. */
