@@ -66,8 +66,10 @@ export class EmulatedAgent {
   masterId: string | undefined;
   readonly #context: EmulatedAgentContext;
   readonly #number: number;
+  readonly #ip: string;
+  readonly #containerIdPrefix: string;
   readonly #send: (frame: AgentFrameBody) => void;
-  /** Tasks keyed by `keyOf`. */
+  /** Tasks by id, which needs no second string for each. If another framework has the id, the key is `keyOf`. */
   readonly #tasks = new Map<string, EmulatedTask>();
   #launched = 0;
   #isLost = false;
@@ -78,6 +80,8 @@ export class EmulatedAgent {
   constructor(context: EmulatedAgentContext, number: number, send: (frame: AgentFrameBody) => void) {
     this.#context = context;
     this.#number = number;
+    this.#ip = ipOf(number);
+    this.#containerIdPrefix = `${number.toString(16).padStart(8, '0')}-0000-4000-8000-`;
     this.#send = send;
   }
 
@@ -101,7 +105,7 @@ export class EmulatedAgent {
       },
       version: MESOS_VERSION,
       mesoctl_version: PRODUCT_VERSION,
-      ip: ipOf(number),
+      ip: this.#ip,
       capabilities: CAPABILITIES,
       preempts_tasks: true,
       resolves_images: true,
@@ -196,8 +200,7 @@ export class EmulatedAgent {
     const framework = frameworks.get(frameworkId) ?? framework_info;
     frameworks.set(frameworkId, framework);
     for (const info of tasks) {
-      const key = keyOf(frameworkId, info.task_id.value);
-      if (this.#tasks.has(key)) continue;
+      if (this.#find(frameworkId, info.task_id.value) !== undefined) continue;
       const task: EmulatedTask = {
         agent: this,
         framework,
@@ -208,7 +211,7 @@ export class EmulatedAgent {
         updates: undefined,
         end: undefined,
       };
-      this.#tasks.set(key, task);
+      this.#tasks.set(this.#tasks.has(task.id) ? keyOf(frameworkId, task.id) : task.id, task);
       if (this.#drain !== undefined) {
         this.report(task, 'TASK_LOST');
         continue;
@@ -221,17 +224,16 @@ export class EmulatedAgent {
   }
 
   #onAcknowledged({ framework_id, task_id, uuid }: link.AcknowledgeUpdate): void {
-    const key = keyOf(framework_id.value, task_id.value);
-    const task = this.#tasks.get(key);
+    const task = this.#find(framework_id.value, task_id.value);
     if (task === undefined || !sameBytes(task.updates?.[0]?.uuid, uuid)) return;
     task.updates?.shift();
     if (task.updates?.length === 0) task.updates = undefined;
     this.repeat(task);
-    if (task.updates === undefined && isTerminal(task.state)) this.#tasks.delete(key);
+    if (task.updates === undefined && isTerminal(task.state)) this.#drop(task);
   }
 
   #kill({ framework_id, preemption, task_id }: link.KillTask): void {
-    const task = this.#tasks.get(keyOf(framework_id.value, task_id.value));
+    const task = this.#find(framework_id.value, task_id.value);
     if (task === undefined) this.#reportUnknownTask(framework_id, task_id, 'TASK_LOST');
     else this.report(task, 'TASK_KILLED', preemption);
   }
@@ -243,7 +245,7 @@ export class EmulatedAgent {
 
   #reconcile({ tasks = [] }: link.ReconcileTasks): void {
     for (const { framework_id, partition_aware, task_id } of tasks)
-      if (!this.#tasks.has(keyOf(framework_id.value, task_id.value)))
+      if (this.#find(framework_id.value, task_id.value) === undefined)
         this.#reportUnknownTask(framework_id, task_id, partition_aware === true ? 'TASK_DROPPED' : 'TASK_LOST');
   }
 
@@ -264,7 +266,8 @@ export class EmulatedAgent {
   /** Resends the pending updates of one framework, or of all frameworks if `frameworkId` is undefined. */
   #resendUpdates(frameworkId: string | undefined): void {
     for (const task of this.#tasks.values())
-      if (frameworkId === undefined || frameworkId === task.framework.id?.value) this.repeat(task);
+      if (task.updates !== undefined && (frameworkId === undefined || frameworkId === task.framework.id?.value))
+        this.repeat(task);
   }
 
   #shutdownFramework(frameworkId: string): void {
@@ -272,10 +275,15 @@ export class EmulatedAgent {
     for (const task of this.#tasks.values()) if (task.framework.id?.value === frameworkId) this.#drop(task);
   }
 
+  #find(frameworkId: string, taskId: string): EmulatedTask | undefined {
+    const task = this.#tasks.get(taskId);
+    return task?.framework.id?.value === frameworkId ? task : this.#tasks.get(keyOf(frameworkId, taskId));
+  }
+
   #drop(task: EmulatedTask): void {
     this.#context.ends.cancel(task.end);
     this.#context.unacknowledged.delete(task);
-    this.#tasks.delete(keyOf(idOf(task.framework).value, task.id));
+    this.#tasks.delete(this.#tasks.get(task.id) === task ? task.id : keyOf(idOf(task.framework).value, task.id));
   }
 
   #refuse({ framework_id, info, uuid }: link.ApplyOperation): void {
@@ -303,8 +311,8 @@ export class EmulatedAgent {
       timestamp: this.#context.unixSeconds(),
       uuid,
       container_status: {
-        container_id: { value: `${hex(this.#number, 8)}-0000-4000-8000-${hex(serial, 12)}` },
-        network_infos: [{ ip_addresses: [{ protocol: 'IPv4', ip_address: ipOf(this.#number) }] }],
+        container_id: { value: `${this.#containerIdPrefix}${String(serial).padStart(12, '0')}` },
+        network_infos: [{ ip_addresses: [{ protocol: 'IPv4', ip_address: this.#ip }] }],
         executor_pid: serial,
       },
     };
@@ -312,7 +320,8 @@ export class EmulatedAgent {
 
   #describe(task: EmulatedTask): mesos.Task {
     const { framework, id, fields, state, updates } = task;
-    const before = this.#context.reportsStarting && state !== 'TASK_STARTING' ? ['TASK_STARTING' as const] : [];
+    const last = this.#statusOf(task, state);
+    const hasStarted = this.#context.reportsStarting && state !== 'TASK_STARTING';
     return {
       name: fields.name,
       task_id: { value: id },
@@ -321,7 +330,7 @@ export class EmulatedAgent {
       state,
       resources: fields.resources,
       labels: fields.labels,
-      statuses: [...before, state].map((each) => this.#statusOf(task, each)),
+      statuses: hasStarted ? [{ ...last, state: 'TASK_STARTING' }, last] : [last],
       status_update_state: updates?.[0]?.state,
       status_update_uuid: updates?.[0]?.uuid,
     };
@@ -331,10 +340,6 @@ export class EmulatedAgent {
 /** Returns a fake IP address for an agent, from a reserved range (RFC 1112). */
 function ipOf(number: number): string {
   return `240.${(number >> 16) & 255}.${(number >> 8) & 255}.${number & 255}`;
-}
-
-function hex(number: number, digits: number): string {
-  return number.toString(16).padStart(digits, '0');
 }
 
 function idOf({ id = { value: '' } }: mesos.FrameworkInfo): mesos.FrameworkID {

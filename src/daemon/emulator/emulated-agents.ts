@@ -78,6 +78,8 @@ export function waitForAgentsToJoin(
 /** Retry interval for status updates, equal to a real agent's initial interval. */
 const UPDATE_RETRY_MS = 10_000;
 const SWEEP_MS = 1_000;
+/** Reporting millions of tasks to a new leader takes a minute, during which pings must be answered. */
+const REGISTRATION_SLICE_MS = 20;
 /** Maximum concurrent connection attempts, since a server accepts only a limited number at once. */
 const MAX_CONCURRENT_DIALS = 500;
 /** Maximum concurrent joins to a secured cluster. Each costs two TLS handshakes and a signature. */
@@ -263,7 +265,10 @@ export class EmulatedAgents {
   #onDue(): void {
     const { ends } = this.#context;
     const nowMs = this.#context.nowMs();
-    for (let agent = this.#registrations.pop(nowMs); agent; agent = this.#registrations.pop(nowMs)) agent.register();
+    for (let agent = this.#registrations.pop(nowMs); agent; agent = this.#registrations.pop(nowMs)) {
+      agent.register();
+      if (this.#context.nowMs() - nowMs > REGISTRATION_SLICE_MS) break;
+    }
     for (let task = ends.pop(nowMs); task; task = ends.pop(nowMs)) task.agent.report(task, 'TASK_FINISHED');
     this.#followDeadlines();
   }
@@ -294,8 +299,9 @@ class TaskFieldCache {
   of({ labels, name, resources }: mesos.TaskInfo): SharedTaskFields {
     const role = resources?.[0]?.allocation_info?.role;
     const last = this.#last.get(role);
-    if (last?.name === name && sameMessage(last.resources, resources) && sameMessage(last.labels, labels)) return last;
-    const fields = { labels, name, resources };
+    const isAlike = last !== undefined && sameMessage(last.resources, resources) && sameMessage(last.labels, labels);
+    if (isAlike && last.name === name) return last;
+    const fields = isAlike ? { labels: last.labels, name, resources: last.resources } : { labels, name, resources };
     this.#last.set(role, fields);
     return fields;
   }

@@ -56,6 +56,19 @@ function start({ reportsStarting = true } = {}) {
 }
 
 describe('an emulated agent', () => {
+  it('keeps the tasks of two frameworks apart that have the same id', () => {
+    const { agent, run, sendFrame } = start();
+    const other = { ...framework_info, id: { value: 'f2' } };
+    const tasks = [{ name: 't', task_id, agent_id }];
+    const held = () => [...agent.tasks()].map(({ framework, state }) => `${framework.id?.value} ${state}`);
+    run('serve');
+    sendFrame({ run_tasks: { framework_info: other, tasks, group: false, launch_executor: true } });
+    sendFrame({ kill_task: { framework_id: other.id, task_id } });
+    expect(held()).toEqual(['f1 TASK_RUNNING', 'f2 TASK_KILLED']);
+    sendFrame({ shutdown_framework: { framework_id: other.id } });
+    expect(held()).toEqual(['f1 TASK_RUNNING']);
+  });
+
   it('has no tasks and sends nothing once it is lost', () => {
     const { agent, run, sendFrame, sent, world } = start();
     run('sleep 5');
