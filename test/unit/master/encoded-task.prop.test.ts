@@ -27,6 +27,11 @@ describe('ByteArena', () => {
         entry.block.rewrite(prefixLength, suffix);
         entry.expected = Buffer.concat([entry.expected.subarray(0, prefixLength), suffix]);
       }
+      while (below(3) === 0) {
+        const suffix = Buffer.alloc(below(500), `${step};`);
+        entry.block.append(suffix);
+        entry.expected = Buffer.concat([entry.expected, suffix]);
+      }
     }
     expect(blocks.findIndex(({ block, expected }) => !expected.equals(block.read()))).toBe(-1);
   });

@@ -14,7 +14,7 @@ import type { TaskRecord } from '../model/task.js';
 import { resumeOffersIfRecovered } from '../offers/recovery-pause.js';
 import { addReportedOperations, totalAfterPendingOperations } from '../operations/lifecycle.js';
 import type { Context } from '../step/context.js';
-import { addExecutor, addReportedTask, removeFromUnreachable } from '../tasks/tasks.js';
+import { addExecutor, addTaskResourceUsage, addTaskWithoutAccounting, removeFromUnreachable } from '../tasks/tasks.js';
 import { updateAddressIndex } from './channels.js';
 import { startAgentPings } from './liveness.js';
 import { parseReportedExecutor, parseReportedTask } from './report.js';
@@ -49,14 +49,18 @@ export function addAgentRecord(
   const executors = executorsOf(context, agentId, report);
   const { tasks, superseded } = tasksOf(context, report);
   const { info, capabilitySet: capabilities, total } = agent;
-  context.allocator.addAgent({ id: agentId, info, capabilities, total, used: usedBy(executors, tasks) });
+  const usedByTasks = sumByFramework(tasks.filter(([, task]) => !task.isTerminal));
+  const used = new Map(Array.from(usedByTasks, ([{ id }, resources]) => [id, resources]));
+  for (const [{ id }, resources] of sumByFramework(executors)) used.set(id, used.get(id)?.add(resources) ?? resources);
+  context.allocator.addAgent({ id: agentId, info, capabilities, total, used });
   // The agent must not be offered before it is connected.
   context.allocator.deactivateAgent(agentId);
   for (const [framework, executor] of executors) addExecutor(context, framework, agent, executor);
   for (const [framework, task] of tasks) {
     removeFromUnreachable(context, framework, task.id);
-    addReportedTask(context, framework, agent, task);
+    addTaskWithoutAccounting(context, framework, agent, task);
   }
+  for (const [framework, resources] of usedByTasks) addTaskResourceUsage(context, framework, agent, resources);
   resumeOffersIfRecovered(context);
   startAgentPings(context, agent);
   publishChange(context, { type: 'agent-added', agent });
@@ -112,17 +116,14 @@ export function findLiveFramework(context: Context, frameworkId: string | undefi
   return framework?.removing === true ? undefined : framework;
 }
 
-function usedBy(
-  executors: readonly [FrameworkRecord, ExecutorRecord][],
-  tasks: readonly [FrameworkRecord, TaskRecord][],
-): ReadonlyMap<string, Resources> {
-  const parts = new Map<string, Resources[]>();
-  const add = (frameworkId: string, resources: Resources) => {
-    const known = parts.get(frameworkId);
-    if (known === undefined) parts.set(frameworkId, [resources]);
+function sumByFramework(
+  users: readonly [FrameworkRecord, ExecutorRecord | TaskRecord][],
+): ReadonlyMap<FrameworkRecord, Resources> {
+  const parts = new Map<FrameworkRecord, Resources[]>();
+  for (const [framework, { resources }] of users) {
+    const known = parts.get(framework);
+    if (known === undefined) parts.set(framework, [resources]);
     else known.push(resources);
-  };
-  for (const [framework, { resources }] of executors) add(framework.id, resources);
-  for (const [framework, task] of tasks) if (!task.isTerminal) add(framework.id, task.resources);
-  return new Map(Array.from(parts, ([frameworkId, list]) => [frameworkId, Resources.sum(list)]));
+  }
+  return new Map(Array.from(parts, ([framework, list]) => [framework, Resources.sum(list)]));
 }

@@ -83,6 +83,20 @@ export class ArenaBlock {
     previouslyOpen.compactIfSparse();
   }
 
+  /** Appends bytes, in place if the block is the last one in the open slab. */
+  append(suffix: Uint8Array): void {
+    const slab = this.#slab;
+    const isLast = slab === slab.arena.openSlab && slab.blocks.at(-1) === this;
+    if (!isLast || slab.writtenBytes + suffix.length > slab.bytes.length) {
+      this.rewrite(this.#length, suffix);
+      return;
+    }
+    slab.bytes.set(suffix, slab.writtenBytes);
+    this.#length += suffix.length;
+    slab.writtenBytes += suffix.length;
+    slab.liveBytes += suffix.length;
+  }
+
   /** Lets the arena reclaim the block's space. Blocks need no release if the whole arena is dropped. */
   release(): void {
     this.#leaveSlab();

@@ -59,8 +59,12 @@ export class EncodedTask extends ArenaBlock {
       check_status: status.check_status,
       limitation: status.limitation,
     };
-    if (!replacesLast) this.#lastStatusOffset = this.length;
-    this.rewrite(this.#lastStatusOffset, encodeProtobufTransient(STATUSES, { statuses: [stored] }));
+    const bytes = encodeProtobufTransient(STATUSES, { statuses: [stored] });
+    if (replacesLast) this.rewrite(this.#lastStatusOffset, bytes);
+    else {
+      this.#lastStatusOffset = this.length;
+      this.append(bytes);
+    }
   }
 
   decode(task: TaskIds): TaskDetails {

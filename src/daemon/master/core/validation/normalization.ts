@@ -10,6 +10,9 @@ import { toPostRefinement, upgradeResource, validateResources } from '../../../.
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { validateLaunchResources } from './resources.js';
 
+/** One ACCEPT may mix the tasks of many apps. */
+const RECENT_SIZES = 16;
+
 export interface NormalizedTask {
   readonly info: mesos.TaskInfo;
   /** The resources of `info`, tagged with allocation_info. */
@@ -26,11 +29,10 @@ interface PreparedResources {
 
 /**
  * Normalizes a framework's tasks in a role. They mostly request the same resources, so a task with the same plain
- * resources as its predecessor shares its list and `Resources`, which are parsed, validated and stored only once.
+ * resources as a recent one shares its list and `Resources`, which are parsed, validated and stored only once.
  */
 export class TaskNormalizer {
-  #given: readonly mesos.Resource[] = [];
-  #prepared: PreparedResources | Rejection | undefined;
+  readonly #recent: { readonly given: readonly mesos.Resource[]; readonly prepared: PreparedResources }[] = [];
 
   constructor(
     private readonly frameworkId: string,
@@ -49,13 +51,12 @@ export class TaskNormalizer {
   }
 
   #prepareResources(given: readonly mesos.Resource[]): PreparedResources | Rejection {
-    if (this.#prepared !== undefined && samePlainResources(given, this.#given)) return this.#prepared;
-    this.#given = given;
+    for (const known of this.#recent) if (samePlainResources(given, known.given)) return known.prepared;
     const wire = preparedResources(given, this.role);
-    this.#prepared = isRejection(wire)
-      ? wire
-      : { wire, resources: Resources.of(wire), error: validateLaunchResources(wire) };
-    return this.#prepared;
+    if (isRejection(wire)) return wire;
+    const prepared = { wire, resources: Resources.of(wire), error: validateLaunchResources(wire) };
+    if (given.every(isPlainScalar) && this.#recent.unshift({ given, prepared }) > RECENT_SIZES) this.#recent.pop();
+    return prepared;
   }
 }
 
