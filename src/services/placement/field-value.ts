@@ -5,6 +5,8 @@
 import { formatScalar } from '../../offers/resources/value-text.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
+const NO_VALUES = {};
+
 /** The properties of an agent that constraints can refer to. */
 export interface AgentProperties {
   readonly host: string;
@@ -40,6 +42,7 @@ export function constraintValuesOf(
   agent: AgentProperties,
   fields: readonly string[],
 ): Readonly<Record<string, string>> {
+  if (fields.length === 0) return NO_VALUES;
   const values: Record<string, string> = {};
   for (const field of fields) {
     const value = agentConstraintValue(agent, field);

@@ -127,6 +127,8 @@ export interface PlacedTask {
   readonly offerId: string;
   readonly place: InstancePlacement;
   readonly task: mesos.TaskInfo;
+  /** The definition, if the task adds only its id, agent and ports to it. */
+  readonly spec?: AppSpec | undefined;
   /** RESERVE and CREATE operations that must precede the launch. */
   readonly operations?: readonly mesos.Offer_Operation[] | undefined;
   /**

@@ -74,3 +74,17 @@ it('most waiting instances are only a count', () => {
   site.deploy('/web', { ...SMALL, instances: 12 });
   expect([view.waitOf('/web')?.count, view.instancesOf('/web').size]).toEqual([2, 12]);
 });
+
+it('launches from a backlog count as progress of the rollout', () => {
+  const site = new MasterSimulation([1]);
+  const startedAt = site.world.unixMs;
+  site.deploy('/web', { ...SMALL, instances: 50_000 });
+  site.advance(5_000);
+  expect(site.world.core.view.rolloutOf('/web')?.progressAt).toBeGreaterThan(startedAt);
+});
+
+it('a backlog is queued as its instances launch', () => {
+  const site = new MasterSimulation([4]);
+  site.deploy('/web', { cpus: 0.001, mem: 0.5, instances: 3_000 });
+  expect(site.started).toHaveLength(3_000);
+});

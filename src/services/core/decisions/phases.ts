@@ -39,6 +39,7 @@ export function phaseOf(input: PhaseInput, secrets: Pick<SecretCatalogView, 'fin
   const previous = from === current ? undefined : from;
   const missing = secrets.findUnavailable(spec);
   const common = {
+    name: 'moving',
     current,
     previous,
     wanted: spec.instances,
@@ -47,7 +48,7 @@ export function phaseOf(input: PhaseInput, secrets: Pick<SecretCatalogView, 'fin
     maxRunning: maxRunningInstances(spec),
     maxRestored: previous === undefined ? 0 : instancesBefore,
     lacksSecret: missing !== undefined,
-  };
+  } as const;
   const hasEnded = state === 'failed' || state === 'cancelled';
   if (isPromoted === false && previous !== undefined) {
     const startsCanaries = state === 'rolling' || state === 'awaiting' || pausedFrom === 'awaiting';
@@ -63,7 +64,7 @@ export function phaseOf(input: PhaseInput, secrets: Pick<SecretCatalogView, 'fin
     missing === undefined
       ? !isResidentApp(spec)
       : missing.reason !== 'unknown' && previousSpec !== undefined && !secrets.findUnavailable(previousSpec);
-  return { ...common, name: 'moving', maxRestored: state === 'rolling' && restores ? common.maxRestored : 0 };
+  return { ...common, maxRestored: state === 'rolling' && restores ? common.maxRestored : 0 };
 }
 
 /** Whether the rollout is in its canary phase, in which a few new instances run in addition to all old ones. */

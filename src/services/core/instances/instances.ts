@@ -8,7 +8,13 @@
 
 import { launchTimeoutMessage } from '../../api/messages/launch-timeout.js';
 import { formatInstanceId } from '../../api/records/instance-id.js';
-import { type Instance, type InstancePlacement, liveTaskIds, taskIdOf } from '../../api/records/instances.js';
+import {
+  type Instance,
+  type InstancePhase,
+  type InstancePlacement,
+  liveTaskIds,
+  taskIdOf,
+} from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import { findCheckDelegatedToAgent } from '../../placement/task/check-targets.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -26,6 +32,9 @@ import { takeInheritedStreak, withKillForFailure } from './failure-streaks.js';
 import { endProbes } from './probes.js';
 import { unusedTaskNumber } from './restore.js';
 
+const LAUNCH_PHASES: ReadonlySet<InstancePhase> = new Set(['placed', 'starting', 'running']);
+const NO_RESULTS: Instance['health'] = [];
+
 /** Replaces an instance record, publishes the resulting events, and marks the app for reconciliation if needed. */
 export function put(context: ServicesContext, appEntry: AppEntry, given: Instance): Instance {
   const isBackend = given.isReady && publishesBackends(appEntry.app.spec);
@@ -35,7 +44,8 @@ export function put(context: ServicesContext, appEntry: AppEntry, given: Instanc
   context.state.launching += launchingCount(instance) - launchingCount(before);
   appEntry.replace(instance);
   context.state.backendChanges.instanceChanged(before, instance);
-  if (
+  if (isRoutineLaunch(context, appEntry, before, instance)) context.reconcileInBatch(instance.appId);
+  else if (
     before === undefined ||
     before.configId !== instance.configId ||
     before.finished !== instance.finished ||
@@ -55,6 +65,22 @@ export function put(context: ServicesContext, appEntry: AppEntry, given: Instanc
     publishEvent(context, 'instance_ready_changed_event', { appId, instanceId, isReady }, true);
   }
   return instance;
+}
+
+/** Whether a launch progresses in an app that has no old instances to stop, and enough queued ones for the next pass. */
+function isRoutineLaunch(
+  context: ServicesContext,
+  { backlog, instanceIndex }: AppEntry,
+  before: Instance | undefined,
+  { configId, phase }: Instance,
+): boolean {
+  if (backlog.length === 0 || before?.hasBeenReady === true || !LAUNCH_PHASES.has(phase)) return false;
+  const { leaving, waiting } = instanceIndex.of(configId);
+  return (
+    instanceIndex.configCount === 1 &&
+    leaving.size === 0 &&
+    waiting.size >= context.offerManager.instancesPerPass(context)
+  );
 }
 
 /** Stores the addresses of the ready instances when an app gets its first route, which restarts none of them. */
@@ -116,10 +142,17 @@ export function markInstancePlaced(
     configId,
     phase: 'placed',
     phaseSince,
-    place: { ...place, ...(hasDelegatedCheck && { hasDelegatedCheck }), ...(secretVersions && { secretVersions }) },
+    place:
+      !hasDelegatedCheck && !secretVersions
+        ? place
+        : { ...place, ...(hasDelegatedCheck && { hasDelegatedCheck }), ...(secretVersions && { secretVersions }) },
     failures,
-    health: [],
+    health: NO_RESULTS,
     isReady: false,
+    // A copy that adds a field is many times slower, and larger.
+    task: undefined,
+    readiness: undefined,
+    hasBeenReady: undefined,
   });
   context.outbox.put({ kind: 'instance', instance: placed });
   startLaunchTimeout(context, appEntry, placed);

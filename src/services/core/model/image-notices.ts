@@ -15,7 +15,7 @@ export function withImageInfoFromStatus(
   place: InstancePlacement | undefined,
   { labels }: TaskStatus,
 ): InstancePlacement | undefined {
-  if (place === undefined || place.unbackedVolumes !== undefined) return place;
+  if (labels === undefined || place === undefined || place.unbackedVolumes !== undefined) return place;
   const { unbackedVolumes, usesImageHealthCheck } = parseNoticeLabels(labels);
   if (!usesImageHealthCheck && unbackedVolumes.length === 0) return place;
   return {

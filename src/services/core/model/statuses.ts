@@ -7,7 +7,7 @@ import type { ContainerStatusDetails, FinalExit, Instance, TaskStatusDetails } f
 import { agentLocalAddressesIn } from '../../placement/task/task-addresses.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 
-export type TaskStatusClass = 'starting' | 'running' | 'unreachable' | 'ended';
+type TaskStatusClass = 'starting' | 'running' | 'unreachable' | 'ended';
 
 /**
  * TASK_LOST reasons after which the task may still be running. Excludes REASON_AGENT_REMOVED: a PARTITION_AWARE
@@ -85,11 +85,7 @@ export function buildTaskStatusDetails(
   const hasEventTime = reason !== 'REASON_RECONCILIATION' && timestamp !== undefined;
   const reportedAt = hasEventTime ? timestamp * 1000 : (place?.launchedAt ?? at);
   const isRunning = state === 'TASK_RUNNING';
-  const addresses = container_status?.network_infos?.flatMap(({ ip_addresses }) =>
-    (ip_addresses ?? []).flatMap(({ ip_address, protocol }) =>
-      ip_address === undefined ? [] : [{ ipAddress: ip_address, protocol: protocol ?? ('IPv4' as const) }],
-    ),
-  );
+  const addresses = container_status?.network_infos && addressesIn(container_status.network_infos);
   return {
     state,
     stagedAt: before?.stagedAt ?? reportedAt,
@@ -99,4 +95,13 @@ export function buildTaskStatusDetails(
     message,
     checkResult: check_status === undefined ? before?.checkResult : { ...check_status },
   };
+}
+
+function addressesIn(networks: readonly mesos.NetworkInfo[]): TaskStatusDetails['addresses'] {
+  const addresses: TaskStatusDetails['addresses'][number][] = [];
+  for (const { ip_addresses = [] } of networks)
+    for (const { ip_address, protocol = 'IPv4' } of ip_addresses)
+      if (ip_address !== undefined) addresses.push({ ipAddress: ip_address, protocol });
+  // The copy drops the spare capacity, which every instance would retain.
+  return addresses.slice();
 }

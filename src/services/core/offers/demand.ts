@@ -39,23 +39,23 @@ export function buildAppPlacementDemands(
   appEntry: AppEntry,
   { state, monotonicMs, limit, agentIds, spreadOver }: DemandOptions,
 ): readonly PlacementDemand[] {
-  const demands = wantedOf(state, appEntry, monotonicMs).map(({ configId, spec, ...pins }): PlacementDemand => {
+  const demands = wantedOf(state, appEntry, monotonicMs).map((wanted): PlacementDemand => {
+    const { configId, imageDigests, secretVersions, spec } = wanted;
     const byStatus = appEntry.instanceIndex.of(configId);
-    const isCounted = hasCountedConstraints(spec.constraints);
+    const isPinned = appEntry.slots !== undefined;
+    const isCounted = !isPinned && hasCountedConstraints(spec.constraints);
     return {
       id: spec.id,
       spec,
       configId,
-      ...pins,
+      imageDigests,
+      secretVersions,
       traits: { priority: priorityOf(appEntry.app.spec), claimKey: claimKeyOf(spec, configId), isLongRunning: true },
-      ...(appEntry.slots === undefined
-        ? {
-            waiting: waitingOf(byStatus.waiting, limit),
-            placed: isCounted ? placementsOf(byStatus, PLACED) : [],
-            placedCount: countOf(byStatus, PLACED),
-            departing: isCounted ? placementsOf(byStatus, DEPARTING) : [],
-          }
-        : { waiting: [], placed: [], pinned: pinnedTasksOf(appEntry, configId, agentIds, monotonicMs) }),
+      waiting: isPinned ? [] : waitingOf(byStatus.waiting, limit),
+      pinned: isPinned ? pinnedTasksOf(appEntry, configId, agentIds, monotonicMs) : undefined,
+      placed: isCounted ? placementsOf(byStatus, PLACED) : [],
+      placedCount: isPinned ? 0 : countOf(byStatus, PLACED),
+      departing: isCounted ? placementsOf(byStatus, DEPARTING) : [],
       spreadOver,
       launching: byStatus.starting.size,
       delegatesCheck: state.probed.isBusy && findDelegableCheck(spec) !== undefined,

@@ -43,6 +43,9 @@ const MAX_ACCEPT_CHARS = 4 * 1024 * 1024;
 const JOBS = 'jobs';
 const VOLUMES = 'volumes';
 
+/** The tasks of one definition have nearly the same size. */
+const charsBySpec = new WeakMap<object, number>();
+
 const NO_DEMAND: OfferDemand = { roles: [], key: '' };
 
 interface HeldOffer {
@@ -240,6 +243,7 @@ export class OfferManager implements OfferHandler {
       this.#demand.requestRevive(pass.demands.map(({ spec }) => spec.role));
     }
     countOffers(context, pass, result);
+    this.#demand.notePass(pass.offeredRoles);
     for (const { id, spec } of pass.demands) {
       const hasRoom = hasSuitableOffer(result.rejects.get(id));
       if (hasRoom && placedIds.has(id)) this.#demand.noteServed(id, spec.role);
@@ -454,7 +458,9 @@ function fitIntoAccept(tasks: readonly PlacedTask[]): readonly PlacedTask[] {
   if (tasks.length <= 1) return tasks;
   let chars = 0;
   const end = tasks.findIndex((task) => {
-    chars += launchChars(task);
+    const own = charsBySpec.get(task.spec ?? task) ?? launchChars(task);
+    if (task.spec !== undefined) charsBySpec.set(task.spec, own);
+    chars += own;
     return chars > MAX_ACCEPT_CHARS;
   });
   return end === -1 ? tasks : tasks.slice(0, Math.max(1, end));

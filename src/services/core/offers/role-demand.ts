@@ -37,6 +37,8 @@ interface RoleState {
   tasks: number;
   /** When the role stops sampling unless a requester is served, in monotonic ms. */
   sampleDeadlineMs?: number | undefined;
+  /** True from the request for a sample until the next pass with offers for the role. */
+  isAwaitingSample?: boolean;
 }
 
 export class RoleDemandTracker {
@@ -57,7 +59,9 @@ export class RoleDemandTracker {
 
   /** The requesters that may lack resources. The others only wait for their turn. */
   get unsampled(): Iterable<string> {
-    return [...this.#waiting].flatMap(([id, { roles }]) => (roles.some((role) => this.#sampledAt.has(role)) ? [] : id));
+    const isSampled = (role: string) => this.#sampledAt.has(role);
+    if ([...this.roles].every(isSampled)) return [];
+    return [...this.waiting].filter((id) => this.#waiting.get(id)?.roles.some(isSampled) === false);
   }
 
   get roles(): Iterable<string> {
@@ -86,11 +90,18 @@ export class RoleDemandTracker {
     return isNew;
   }
 
+  notePass(offeredRoles: Iterable<string>): void {
+    for (const role of offeredRoles) {
+      const state = this.#roles.get(role);
+      if (state !== undefined) state.isAwaitingSample = false;
+    }
+  }
+
   /** Records that none of a pass's `offers` suited the requester, which enlarges the role's next sample. */
   noteRejected(requester: string, role: string, offers: number): void {
-    if (this.#waiting.get(requester)?.roles.includes(role) !== true) return;
     const rejected = this.#roles.get(role)?.rejected;
-    rejected?.set(requester, (rejected.get(requester) ?? 0) + offers);
+    if (rejected === undefined || this.#waiting.get(requester)?.roles.includes(role) !== true) return;
+    rejected.set(requester, (rejected.get(requester) ?? 0) + offers);
     if (this.#sampledAt.has(role)) this.#needsRevive.add(role);
   }
 
@@ -149,6 +160,8 @@ export class RoleDemandTracker {
     if (!this.#suppressed.has(role) && !this.#needsRevive.has(role)) return false;
     const offers = sampleSizeOf(context, state);
     if (offers !== undefined) {
+      if (state.isAwaitingSample === true && this.#sampledAt.has(role)) return false;
+      state.isAwaitingSample = true;
       budgets.push({ role, offers });
       this.#sampledAt.set(role, monotonicMs);
       state.sampleDeadlineMs ??= monotonicMs + SAMPLE_TIMEOUT_MS;

@@ -93,6 +93,10 @@ export class InstanceIndex {
     return this.#byConfigId.keys();
   }
 
+  get configCount(): number {
+    return this.#byConfigId.size;
+  }
+
   #groupsOf(configId: string): Groups {
     const known = this.#byConfigId.get(configId);
     if (known !== undefined) return known;

@@ -36,7 +36,6 @@ import {
   finalOutcomeOf,
   isCausedByTask,
   isFailure,
-  type TaskStatusClass,
 } from '../model/statuses.js';
 import { hasRolloutEnded } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
@@ -82,14 +81,10 @@ function handleTask(context: ServicesContext, { container, instanceId }: ParsedT
   }
   context.unanswered.delete(instanceId);
   const statusClass = classifyTaskStatus(status);
-  if (instance.task?.state !== status.state)
-    publishStatusUpdate(
-      context,
-      { ...instance, task: buildTaskStatusDetails(status, instance, context.now.unixMs) },
-      status,
-    );
+  const task = buildTaskStatusDetails(status, instance, context.now.unixMs);
+  if (instance.task?.state !== status.state) publishStatusUpdate(context, { ...instance, task }, status);
   if (statusClass === 'ended') handleTerminal(context, appEntry, instance, status);
-  else handleNonTerminal(context, appEntry, instance, status, statusClass);
+  else handleNonTerminal(context, appEntry, instance, status, task);
 }
 
 /** Handles the status of a task without an instance, and kills the task if it is alive. */
@@ -118,9 +113,9 @@ function handleNonTerminal(
   appEntry: AppEntry,
   before: Instance,
   status: mesos.TaskStatus,
-  statusClass: TaskStatusClass,
+  task = buildTaskStatusDetails(status, before, context.now.unixMs),
 ): void {
-  const task = buildTaskStatusDetails(status, before, context.now.unixMs);
+  const statusClass = classifyTaskStatus(status);
   const after = { ...before, task, place: withImageInfoFromStatus(before.place, status) };
   if (before.phase === 'stopping') {
     if (statusClass === 'unreachable') loseStopping(context, appEntry, after, status);
@@ -178,8 +173,8 @@ function handleRunning(
 function becomeRunning(context: ServicesContext, appEntry: AppEntry, before: Instance, after: Instance): Instance {
   context.cancelInstanceTimer(after.id);
   appEntry.launchBackoff.ran(after.configId);
-  appEntry.runningSinceMs.set(after.id, context.now.monotonicMs);
   const app = appEntry.appOf(after.configId);
+  if (app?.spec.healthChecks.length !== 0) appEntry.runningSinceMs.set(after.id, context.now.monotonicMs);
   const [readiness] = app?.spec.readinessChecks ?? [];
   const isDeploying =
     app?.isUnproven === true || (appEntry.rollout?.to === after.configId && !hasRolloutEnded(appEntry.rollout));
@@ -227,7 +222,7 @@ function handleContainer(
   if (isPodTerminating(instance) && statusClass !== 'unreachable')
     killRemainingContainers(context, appEntry, instance, status);
   else if (whole === undefined) put(context, appEntry, instance);
-  else handleNonTerminal(context, appEntry, instance, whole, classifyTaskStatus(whole));
+  else handleNonTerminal(context, appEntry, instance, whole);
   updateContainerHealth(context, appEntry, instance.id, name);
   const after = appEntry.instances.get(instance.id);
   if (isOver && after !== undefined) context.outbox.put({ kind: 'instance', instance: after });

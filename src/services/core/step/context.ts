@@ -38,6 +38,8 @@ const DEFAULT_LAUNCH_TIMEOUT_MS = 300_000;
 /** Bounds for the number of concurrent launches. Between them, there is one for each agent. */
 const CONCURRENT_LAUNCHES = { min: 1_000, max: 4_000 };
 
+const BATCH_MS = 5_000;
+
 const NO_JOBS: JobsView = {
   jobs: new Map(),
   queue: { list: () => [], find: () => undefined, findWithoutPosition: () => undefined },
@@ -164,6 +166,7 @@ export class ServicesContext {
   readonly endedRollouts: Rollout[] = [];
   /** Pending timer by instance id. An instance has at most one. */
   readonly #instanceTimers = new Map<string, TimerHandle>();
+  readonly #batchedApps = new Set<string>();
   #capacity: ClusterCapacity | undefined;
   #stepAt: number | undefined;
   #lastVersionMs = 0;
@@ -237,6 +240,16 @@ export class ServicesContext {
   reconcileLater(appEntry: AppEntry, delayMs: number): void {
     this.timers.cancel(appEntry.reconcileTimer);
     appEntry.reconcileTimer = this.after(delayMs, () => this.changed.add(appEntry.app.spec.id));
+  }
+
+  /** Reconciles the app within `BATCH_MS`, for changes that are frequent and need no decision. */
+  reconcileInBatch(appId: string): void {
+    if (this.#batchedApps.size === 0)
+      this.after(BATCH_MS, () => {
+        for (const id of this.#batchedApps) this.changed.add(id);
+        this.#batchedApps.clear();
+      });
+    this.#batchedApps.add(appId);
   }
 
   projectChanged(name: string | undefined): void {

@@ -19,6 +19,8 @@ import type { TaskBuildInput } from '../task/task-info.js';
 import { withProjectVolumes } from '../task/task-volumes.js';
 import type { PendingApp } from './pending-app.js';
 
+const NO_PORTS: InstancePlacement['ports'] = [];
+
 interface TaskToPlace extends Pick<PendingApp, 'demand' | 'next'> {
   /** Returns additional environment variables, which may depend on the assigned ports. */
   readonly envOf?: (place: InstancePlacement) => Readonly<Record<string, string>>;
@@ -53,7 +55,7 @@ export function placeOnOffer(
     region: agentProperties.region,
     zone: agentProperties.zone,
     values,
-    ports: needs.map((need) => (need === null ? null : (taken.ports[count++] ?? null))),
+    ports: needs.length === 0 ? NO_PORTS : needs.map((need) => (need === null ? null : (taken.ports[count++] ?? null))),
     launchedAt: at,
     containers: demand.spec.pod?.containers.map(({ name }) => name),
     ...(demand.delegatesCheck === true && { hasDelegatedCheck: true }),
@@ -68,14 +70,20 @@ export function placeOnOffer(
     resources: [...scalars, ...taken.resources],
     random,
   };
-  const placed = { demandId: demand.id, instanceId, taskId, offerId, place };
+  const demandId = demand.id;
   // A run uses free resources, even with shared volumes.
-  if (volumes.length === 0 && (sharedVolumes.length === 0 || demand.traits?.isLongRunning !== true))
-    return { ...placed, ...buildTaskOrTaskGroup(withProjectVolumes(buildInput, offer, input)) };
+  if (volumes.length === 0 && (sharedVolumes.length === 0 || demand.traits?.isLongRunning !== true)) {
+    const { group, task } = buildTaskOrTaskGroup(withProjectVolumes(buildInput, offer, input));
+    const spec = buildInput.waiting.extraEnv === undefined ? demand.spec : undefined;
+    return { demandId, instanceId, taskId, offerId, place, task, group, spec };
+  }
   const reserver = assertPresent(input.reserver, 'the reserver must be set when placing persistent volumes');
   const { operations, resources } = newVolumes(buildInput, offer, { ...reserver, instanceId });
   return {
-    ...placed,
+    demandId,
+    instanceId,
+    taskId,
+    offerId,
     operations,
     place: { ...place, volumes: placedVolumesOf(resources) },
     ...buildTaskOrTaskGroup(withProjectVolumes({ ...buildInput, resources }, offer, input)),
