@@ -15,6 +15,7 @@ import { isRejection, type Rejection } from '../base/rejection.js';
 import { type Address, formatAddress, parseAddresses } from '../net/address.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import * as scheduler from '../wire/gen/scheduler.js';
+import { TASK_DIGESTS_HEADER } from '../wire/task-digests.js';
 import { CallPipeline, type PipelinedResponse } from './call-pipeline.js';
 import { FailoverDetector } from './failover-detector.js';
 import type { HttpResponse } from './http-request.js';
@@ -41,6 +42,8 @@ export interface SchedulerClientOptions extends Omit<LeaderRouteOptions, 'master
    * holds the lease.
    */
   readonly lease?: (() => string | undefined) | undefined;
+  /** Asks for task digests (docs/extension-api.md#task-digests). `hasTaskDigests` tells whether the master agreed. */
+  readonly taskDigests?: boolean | undefined;
   /** Aborting this signal calls `close()`. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -54,6 +57,7 @@ export interface KillOptions {
 interface Stream {
   readonly headers: Readonly<Record<string, string>>;
   readonly address: Address;
+  readonly hasTaskDigests: boolean;
   readonly pipeline: CallPipeline;
   readonly failoverDetector: FailoverDetector | undefined;
 }
@@ -114,6 +118,10 @@ export class SchedulerClient {
 
   get isSubscribed(): boolean {
     return this.#stream !== undefined;
+  }
+
+  get hasTaskDigests(): boolean {
+    return this.#stream?.hasTaskDigests === true;
   }
 
   /** The last known leader. */
@@ -351,6 +359,7 @@ export class SchedulerClient {
     this.#stream = {
       headers: { ...mediaHeaders(this.#format), 'Mesos-Stream-Id': id },
       address,
+      hasTaskDigests: headers[TASK_DIGESTS_HEADER] === '1',
       pipeline,
       failoverDetector,
     };
@@ -375,7 +384,10 @@ export class SchedulerClient {
     const response = await this.#route.send({
       what: 'SUBSCRIBE',
       path: PATH,
-      headers: this.#withLease(mediaHeaders(this.#format)),
+      headers: this.#withLease({
+        ...mediaHeaders(this.#format),
+        ...(this.#options.taskDigests === true && { [TASK_DIGESTS_HEADER]: '1' }),
+      }),
       body: encodeMessage(scheduler.Call, call, this.#format),
       responseTimeoutMs: RESPONSE_TIMEOUT_MS,
       // Retrying is safe, because an abandoned subscription is dropped with its connection.

@@ -23,6 +23,7 @@ import { reconcileChangedApps } from './reconcile/reconcile-loop.js';
 import { handleProbeResult } from './status/health.js';
 import { handleStatus } from './status/status-updates.js';
 import { ServicesContext, type ServicesCoreOptions } from './step/context.js';
+import { handleDigest } from './takeover/reconcile-tasks.js';
 import { handleConnected, handleDisconnected, load } from './takeover/take-over.js';
 import { handleOperationStatus } from './volumes/operation-updates.js';
 import { ReservationReconciler } from './volumes/reservation-reconciler.js';
@@ -110,7 +111,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         break;
       case 'connected':
         context.connectedAtMs = context.now.monotonicMs;
-        handleConnected(context, event.frameworkId, event.region);
+        handleConnected(context, event);
         state.principal = event.principal;
         state.restoreCount = event.restoreCount || undefined;
         volumes.connected(context);
@@ -137,6 +138,9 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         break;
       case 'status':
         handleStatus(context, event.status);
+        break;
+      case 'digest':
+        handleDigest(context, event.digest);
         break;
       case 'operation':
         handleOperationStatus(context, event.status);

@@ -6,6 +6,7 @@
  * No effect runs after `stop` or a failed write. Request results are delivered in their step, and the HTTP layer delays
  * the response until the step is durable.
  */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
 import { CoreLoop } from '../../base/system/core-loop.js';
@@ -59,6 +60,11 @@ export class EventLoop {
 
   post(event: ServicesEvent): void {
     this.#loop.post(event);
+  }
+
+  /** Resolves once the core has handled the events posted so far. Each turn of Node's event loop runs one step. */
+  async whenHandled(): Promise<void> {
+    for (let left = this.#loop.queueLength; left > 0; left -= MAX_STEP_EVENTS) await nextTurn();
   }
 
   stop(): void {

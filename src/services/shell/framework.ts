@@ -8,6 +8,7 @@
  */
 
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { isRejection } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
 import { randomUuid } from '../../base/system/random.js';
@@ -18,6 +19,7 @@ import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import { sameList } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { toOfferBudgetRequest } from '../../wire/offer-budget.js';
+import { parseTaskDigest } from '../../wire/task-digests.js';
 import { SERVICES_FRAMEWORK_NAME } from '../api/connection/find-services.js';
 import type { ServicesEvent } from '../core/protocol/protocol.js';
 import { FRAMEWORK_ID_PREFIX } from '../placement/reserved-resources.js';
@@ -36,6 +38,8 @@ export interface FrameworkConnectionOptions {
   readonly logger: Logger;
   readonly signal: AbortSignal;
   post(event: ServicesEvent): void;
+  /** Resolves once the core has handled the events posted so far. */
+  whenHandled(): Promise<void>;
   /** Stores the framework id, and resolves once it is durable. */
   storeId(id: string): Promise<void>;
 }
@@ -70,6 +74,8 @@ const RETRY_MS = 1_000;
 const MAX_ATTEMPTS = 60;
 /** Duration of the decline filter for the resources of a failed ACCEPT. */
 const REFUSE_SECONDS = 1;
+/** Number of updates, offers and digested tasks after which reading waits for the core. */
+const READ_AHEAD_ITEMS = 2_000;
 
 export class FrameworkConnection {
   readonly #options: FrameworkConnectionOptions;
@@ -87,6 +93,9 @@ export class FrameworkConnection {
   #sentRoles: readonly string[] = [];
   /** Connection generation. Incremented on every connect and disconnect, each of which invalidates all offers. */
   #connection = 0;
+  #itemsReadAhead = 0;
+  /** Settles after the last queued RECONCILE. */
+  #reconciling = Promise.resolve();
 
   constructor(options: FrameworkConnectionOptions) {
     this.#options = options;
@@ -156,7 +165,19 @@ export class FrameworkConnection {
     effect: Exclude<FrameworkEffect, { readonly kind: 'accept' | 'free-resources' | 'roles' }>,
   ): void {
     const send = () => call(client, effect);
-    this.#send(effect.kind, effect.kind === 'decline' || effect.kind === 'revive' ? this.#retry(send) : send());
+    if (effect.kind === 'reconcile') this.#send(effect.kind, this.#paceReconciliation(send));
+    else this.#send(effect.kind, effect.kind === 'decline' || effect.kind === 'revive' ? this.#retry(send) : send());
+  }
+
+  /** Asks no faster than the core handles the answers. The master disconnects a scheduler that keeps asking without reading. */
+  #paceReconciliation(send: () => Promise<void>): Promise<void> {
+    const connection = this.#connection;
+    const sent = this.#reconciling.then(async () => {
+      if (connection === this.#connection) await this.#options.whenHandled();
+      if (connection === this.#connection) await send();
+    });
+    this.#reconciling = sent.catch(() => undefined);
+    return sent;
   }
 
   async #retry(send: () => Promise<void>): Promise<void> {
@@ -190,6 +211,7 @@ export class FrameworkConnection {
       framework: { ...this.#info(), id: { value: id } },
       suppressedRoles: this.#suppressedRoles(),
       waitForMaster: true,
+      taskDigests: true,
       signal,
     });
     return this.#client;
@@ -215,7 +237,13 @@ export class FrameworkConnection {
 
   async #follow(client: SchedulerClient): Promise<void> {
     try {
-      for await (const event of client.events()) this.#handleEvent(event, client);
+      for await (const events of client.eventsInBatches()) {
+        for (const event of events) this.#handleEvent(event, client);
+        if (this.#itemsReadAhead < READ_AHEAD_ITEMS) continue;
+        // The backlog stays encoded at the master, which pauses offers and reconciliation meanwhile.
+        await this.#options.whenHandled();
+        this.#itemsReadAhead = 0;
+      }
     } finally {
       client.close();
     }
@@ -230,10 +258,16 @@ export class FrameworkConnection {
       );
     const coreEvent = eventOf(event);
     if (coreEvent === undefined) return;
+    this.#itemsReadAhead += countItems(coreEvent);
     if (coreEvent.kind === 'connected' || coreEvent.kind === 'disconnected') this.#connection += 1;
     post(
       coreEvent.kind === 'connected'
-        ? { ...coreEvent, principal: this.#principal, restoreCount: this.#restoreCount }
+        ? {
+            ...coreEvent,
+            principal: this.#principal,
+            restoreCount: this.#restoreCount,
+            hasDigests: client.hasTaskDigests,
+          }
         : coreEvent,
     );
     if (coreEvent.kind !== 'connected') return;
@@ -352,9 +386,20 @@ function eventOf(event: SchedulerEvent): ServicesEvent | undefined {
       return { kind: 'status', status: event.status };
     case 'UPDATE_OPERATION_STATUS':
       return { kind: 'operation', status: event.status };
+    case 'MESSAGE': {
+      const digest = parseTaskDigest(event.message);
+      if (isRejection(digest)) throw new MesoError('PROTOCOL', `cannot decode a task digest: ${digest.message}`);
+      return digest && { kind: 'digest', digest };
+    }
     default:
       return undefined;
   }
+}
+
+function countItems(event: ServicesEvent): number {
+  if (event.kind === 'offers') return event.offers.length;
+  if (event.kind !== 'digest') return 1;
+  return (event.digest.groups ?? []).reduce((sum, { task_ids = [] }) => sum + task_ids.length, 0);
 }
 
 function call(

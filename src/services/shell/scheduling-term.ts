@@ -101,6 +101,7 @@ export async function runSchedulingTerm(
     operator,
     signal,
     post,
+    whenHandled: (): Promise<void> => loop.whenHandled(),
     storeId: (id) => {
       const changes = records.encode([{ type: 'persist', kind: 'put', record: { kind: 'framework', id } }]);
       return Promise.race([failed, new Promise<void>((resolve) => writer.write(changes, resolve))]);

@@ -2,8 +2,10 @@
  * A fake master with agents, from a scheduler's point of view: offers, tasks, retried status updates and
  * reconciliation. The test decides every task transition and agent failure.
  */
-import type { OperationToReconcile } from '../../../src/services/core/protocol/protocol.js';
+import type { OperationToReconcile, TaskToReconcile } from '../../../src/services/core/protocol/protocol.js';
+import type { TaskDigest } from '../../../src/wire/gen/mesoctl-digests.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { buildTaskDigest } from '../../../src/wire/task-digests.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 
 export interface FakeTask {
@@ -27,6 +29,8 @@ export interface FakeAgent {
 
 export interface Scheduler {
   status(status: mesos.TaskStatus): void;
+  /** Undefined if the master runs a release without task digests. */
+  readonly digest?: ((digest: TaskDigest) => void) | undefined;
   offers(offers: mesos.Offer[]): void;
   rescinded(offerId: string): void;
   operation(status: mesos.OperationStatus): void;
@@ -48,6 +52,8 @@ export class FakeCluster {
   readonly #offered = new Map<string, string>();
   /** Decline filters by agent id: the declined CPUs and the expiry time. */
   readonly #filters = new Map<string, { readonly cpus: number; readonly until: number }>();
+  /** The agents whose digest has been sent on the current connection. */
+  readonly #digested = new Set<string>();
   #serial = 0;
 
   addAgent(id: string, cpus: number, attributes: Readonly<Record<string, string>> = {}): void {
@@ -58,6 +64,7 @@ export class FakeCluster {
   /** Handles SUBSCRIBE and resends unacknowledged updates. A new process starts with offers unsuppressed. */
   connect(scheduler: Scheduler, isNewProcess: boolean): void {
     this.scheduler = scheduler;
+    this.#digested.clear();
     this.#offered.clear();
     this.#firstOffer = this.#serial + 1;
     this.#filters.clear();
@@ -158,9 +165,25 @@ export class FakeCluster {
     else this.dying.add(taskId);
   }
 
-  reconcile(tasks: readonly { readonly taskId: string; readonly agentId?: string | undefined }[]): void {
+  reconcile(tasks: readonly TaskToReconcile[]): void {
     const all = Array.from(this.tasks.values(), ({ id, agentId }) => ({ taskId: id, agentId }));
-    for (const { taskId, agentId } of tasks.length === 0 ? all : tasks) {
+    const sendDigest = this.scheduler?.digest;
+    if (tasks.length > 0 || sendDigest === undefined) {
+      for (const status of this.#statusesOf(tasks.length === 0 ? all : tasks)) this.scheduler?.status(status);
+      return;
+    }
+    const awaited_agent_ids: string[] = [];
+    for (const { id, standing } of this.agents.values()) {
+      if (standing === 'silent') awaited_agent_ids.push(id);
+      if (!this.#isHeard(id) || this.#digested.has(id)) continue;
+      this.#digested.add(id);
+      sendDigest(buildTaskDigest(this.#statusesOf(all.filter(({ agentId }) => agentId === id))));
+    }
+    sendDigest({ end: { awaited_agent_ids } });
+  }
+
+  *#statusesOf(tasks: readonly TaskToReconcile[]): Generator<mesos.TaskStatus, void> {
+    for (const { taskId, agentId } of tasks) {
       const agent = this.agents.get(agentId ?? '');
       const task = this.tasks.get(taskId);
       const state = agent === undefined ? 'TASK_UNKNOWN' : stateOf(agent, task);
@@ -168,7 +191,7 @@ export class FakeCluster {
       const reason = 'REASON_RECONCILIATION';
       const unreachable_time =
         agent?.unreachableAt === undefined ? undefined : { nanoseconds: agent.unreachableAt * 1e6 };
-      this.scheduler?.status({
+      yield {
         task_id: { value: taskId },
         agent_id: agentId === undefined ? undefined : { value: agentId },
         state,
@@ -177,7 +200,7 @@ export class FakeCluster {
         timestamp: this.unixMs / 1000,
         unreachable_time,
         healthy: task?.healthy,
-      });
+      };
     }
   }
 
@@ -211,6 +234,7 @@ export class FakeCluster {
     if (agent === undefined || agent.standing === 'gone') return;
     agent.standing = 'registered';
     delete agent.unreachableAt;
+    this.#digested.delete(id);
     for (const task of this.tasks.values()) {
       if (task.agentId !== id) continue;
       const [first] = task.updates;

@@ -40,7 +40,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ),
   bug(
     'stored tasks are not reconciled',
-    'takeover/take-over.ts',
+    'takeover/reconcile-tasks.ts',
     'if (place !== undefined) context.unanswered.add(id);',
     '',
   ),

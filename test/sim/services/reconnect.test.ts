@@ -6,6 +6,7 @@ describe('a reconnection when a reconciliation retry is due', () => {
   it('triggers explicit and then implicit reconciliation', () => {
     const asked: string[] = [];
     const world = new ServicesSimulation({
+      hasDigests: false,
       onEffect: (effect) => {
         if (effect.type === 'now' && effect.kind === 'reconcile') asked.push(String(effect.tasks.length));
       },

@@ -27,6 +27,8 @@ const MAX_STEPS = 10_000;
 export interface ServicesSimulationOptions {
   readonly seed?: number;
   readonly cluster?: FakeCluster;
+  /** Whether the master sends task digests. By default every other connection has them, depending on the seed. */
+  readonly hasDigests?: boolean;
   /** Creates the job scheduler of each process. Undefined disables jobs. */
   readonly jobs?: () => JobSchedulerHooks;
   readonly core?: Partial<ServicesCoreOptions>;
@@ -67,6 +69,7 @@ export class ServicesSimulation {
   /** The id that the next scheduler process gets from the masters. */
   clusterId: string | undefined;
   #events: ServicesEvent[] = [];
+  #connections = 0;
   #requests = 0;
   #uuids = 0;
   readonly #options: ServicesSimulationOptions;
@@ -156,10 +159,12 @@ export class ServicesSimulation {
 
   connect(isNewProcess = false): void {
     this.cluster.unixMs = this.unixMs;
-    this.post({ kind: 'connected', frameworkId: 'services', restoreCount: this.restoreCount });
+    const { seed = 1, hasDigests = (seed + this.#connections++) % 2 === 0 } = this.#options;
+    this.post({ kind: 'connected', frameworkId: 'services', hasDigests, restoreCount: this.restoreCount });
     this.cluster.connect(
       {
         status: (status) => this.post({ kind: 'status', status }),
+        digest: hasDigests ? (digest) => this.post({ kind: 'digest', digest }) : undefined,
         offers: (offers) => this.post({ kind: 'offers', offers }),
         rescinded: (offerId) => this.post({ kind: 'rescinded', offerId }),
         operation: (status) => this.post({ kind: 'operation', status }),

@@ -16,7 +16,7 @@ const STREAMS: readonly (readonly [Caller, PendingExchange['purpose']])[] = [
   [ann, { kind: 'watch-stream' }],
   [{ ...ann, principal: 'vic' }, { kind: 'operator-stream' }],
   [{ ...ann, proof: 'ticket' }, { kind: 'watch-stream' }],
-  [ann, { kind: 'scheduler-stream', streamId: 's' }],
+  [ann, { kind: 'scheduler-stream', headers: {} }],
 ];
 
 it('revocation closes operator and watch streams, but not scheduler or ticket streams', async () => {

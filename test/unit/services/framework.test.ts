@@ -1,11 +1,15 @@
-/** What the scheduler does when the masters refuse its calls. */
+/** What the scheduler does when the masters refuse its calls, or send faster than its core works. */
+
+import type { ServerResponse } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
+import { deferred } from '../../../src/base/system/deferred.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import type { ServicesEvent } from '../../../src/services/core/protocol/protocol.js';
 import { FrameworkConnection } from '../../../src/services/shell/framework.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as scheduler from '../../../src/wire/gen/scheduler.js';
 import { encodeRecord } from '../../../src/wire/recordio.js';
+import { TASK_DIGESTS_HEADER, taskDigestToEvent } from '../../../src/wire/task-digests.js';
 import { FakeMaster } from '../client/fake-master.js';
 import { silentLogger, until } from '../http/fixture.js';
 
@@ -13,12 +17,13 @@ const SUBSCRIBED = encodeRecord(
   encodeProtobuf(scheduler.Event, { type: 'SUBSCRIBED', subscribed: { framework_id: { value: 'f' } } }),
 );
 
-test('declines the offers of a refused ACCEPT, and repeats a DECLINE that fails', async () => {
-  const statuses = [413, 503];
+async function subscribe({ statuses = [] as number[], headers = {}, handled = Promise.resolve() }) {
+  let stream: ServerResponse | undefined;
   const master = await FakeMaster.start(({ call, path }, response) => {
     if (path === '/api/v1') return void response.writeHead(200).end();
     if (call.type !== 'SUBSCRIBE') return void response.writeHead(statuses.shift() ?? 202).end();
-    response.writeHead(200, { 'Content-Type': 'application/x-protobuf', 'Mesos-Stream-Id': 's' });
+    response.writeHead(200, { 'Content-Type': 'application/x-protobuf', 'Mesos-Stream-Id': 's', ...headers });
+    stream = response;
     response.write(SUBSCRIBED);
   });
   const over = new AbortController();
@@ -33,6 +38,7 @@ test('declines the offers of a refused ACCEPT, and repeats a DECLINE that fails'
     logger: silentLogger,
     signal: over.signal,
     post: (event) => events.push(event),
+    whenHandled: () => handled,
     storeId: () => Promise.resolve(),
   });
   const running = framework.run('f');
@@ -42,6 +48,41 @@ test('declines the offers of a refused ACCEPT, and repeats a DECLINE that fails'
     await Promise.all([running, master.close()]);
   });
   await until('the subscription', () => events.length > 0);
+  const send = (event: scheduler.Event) => stream?.write(encodeRecord(encodeProtobuf(scheduler.Event, event)));
+  return { events, framework, master, send };
+}
+
+test('neither reads nor reconciles while the core is behind', async () => {
+  const handled = deferred<void>();
+  const { events, framework, master, send } = await subscribe({
+    headers: { [TASK_DIGESTS_HEADER]: '1' },
+    handled: handled.promise,
+  });
+  expect(events[0]).toMatchObject({ kind: 'connected', hasDigests: true });
+  const hasSeen = (type: string) => master.seen.some(({ call }) => call.type === type);
+  const task_ids = Array.from({ length: 2_000 }, (_, at) => `t${at}`);
+  send(taskDigestToEvent({ groups: [{ status: { task_id: { value: 't0' }, state: 'TASK_RUNNING' }, task_ids }] }));
+  await until('the digest', () => events.length === 2);
+  send(taskDigestToEvent({ end: {} }));
+  framework.perform({ type: 'now', kind: 'reconcile', tasks: [] });
+  framework.perform({ type: 'now', kind: 'decline', offerIds: ['o1'], refuseSeconds: 1 });
+  await until('a later call', () => hasSeen('DECLINE'));
+  const whileBehind = [events.length, hasSeen('RECONCILE')];
+  handled.resolve();
+  expect(whileBehind).toEqual([2, false]);
+  await until('the rest', () => events.length === 3 && hasSeen('RECONCILE'));
+});
+
+test("expects no digests from an earlier master, and does not take an executor's message for one", async () => {
+  const { events, send } = await subscribe({});
+  send({ type: 'MESSAGE', message: { agent_id: { value: 'a1' }, executor_id: { value: '' }, data: new Uint8Array() } });
+  send({ type: 'RESCIND', rescind: { offer_id: { value: 'o1' } } });
+  await until('the next event', () => events.length > 1);
+  expect(events).toMatchObject([{ kind: 'connected', hasDigests: false }, { kind: 'rescinded' }]);
+});
+
+test('declines the offers of a refused ACCEPT, and repeats a DECLINE that fails', async () => {
+  const { events, framework, master } = await subscribe({ statuses: [413, 503] });
   framework.perform({ type: 'afterPersist', kind: 'accept', offerIds: ['o1'], operations: [], taskIds: ['t1'] });
   const declines = () => master.seen.flatMap(({ call }) => (call.type === 'DECLINE' ? [call.decline] : []));
   await until('the second DECLINE', () => declines().length === 2);

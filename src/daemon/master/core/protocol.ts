@@ -42,6 +42,7 @@ export type MasterEvent =
       readonly requestId: RequestId;
       readonly connectionId: ConnectionId;
       readonly streamId: string;
+      readonly wantsDigests?: boolean | undefined;
       readonly caller: Caller;
       readonly call: scheduler.Call;
       readonly driver?: DriverSubscription | undefined;

@@ -105,7 +105,7 @@ export class EventStreams {
     this.#open.set(connectionId, stream);
     stream.writer = exchange.openStream({
       contentType: CONTENT_TYPE_OF[format],
-      headers: forScheduler ? { 'Mesos-Stream-Id': purpose.streamId } : {},
+      headers: forScheduler ? purpose.headers : {},
       limits: forScheduler ? this.#schedulerLimits : this.#operatorLimits,
       observer: stream,
       // The services process needs no idle-connection exemption, and one would cover every client on the master's host.

@@ -15,7 +15,7 @@ export interface PendingExchange {
   /** Whether the request is a plain call or becomes a stream when accepted. */
   readonly purpose:
     | { readonly kind: 'call' | 'operator-stream' | 'watch-stream' }
-    | { readonly kind: 'scheduler-stream'; readonly streamId: string };
+    | { readonly kind: 'scheduler-stream'; readonly headers: Readonly<Record<string, string>> };
   /**
    * True for a mutating operator call, which may be committed even if this master never responds. Never set for
    * scheduler calls, because the Mesos scheduler library treats 504 as fatal. Those get their response in the step that

@@ -36,6 +36,8 @@ export function handleAgentReturns(
 function reconcileSoon(context: ServicesContext): void {
   context.timers.cancel(context.lateReconciliation);
   context.lateReconciliation = context.after(RECONCILE_DELAY_MS, () => {
-    if (context.state.framework.isConnected) context.outbox.push({ type: 'now', kind: 'reconcile', tasks: [] });
+    // The listing ends with an implicit reconciliation of its own.
+    if (context.state.framework.isConnected && context.reconciliationPhase !== 'listing')
+      context.outbox.push({ type: 'now', kind: 'reconcile', tasks: [] });
   });
 }

@@ -16,8 +16,9 @@ export function publishEvent(context: ServicesContext, type: string, body: Body,
   publish(context, { isExtension, type, body, subjects: spec && [spec] });
 }
 
-function publish(context: ServicesContext, event: Omit<PublishedEvent, 'at'>): void {
-  context.outbox.push({ type: 'afterPersist', kind: 'publish', event: { ...event, at: context.now.unixMs } });
+function publish(context: ServicesContext, { body, isExtension, subjects, type }: Omit<PublishedEvent, 'at'>): void {
+  const event = { isExtension, type, body, subjects, at: context.now.unixMs };
+  context.outbox.push({ type: 'afterPersist', kind: 'publish', event });
 }
 
 /** Publishes `instance_changed_event`. Pass `condition` for a terminal condition, which no phase represents. */

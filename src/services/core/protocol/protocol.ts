@@ -6,6 +6,7 @@
 
 import type { BoundRoles } from '../../../security/rules/shares.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
+import type { TaskDigest } from '../../../wire/gen/mesoctl-digests.js';
 import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { OfferBudget } from '../../../wire/offer-budget.js';
@@ -85,6 +86,8 @@ export type ServicesEvent =
   | {
       readonly kind: 'connected';
       readonly frameworkId: string;
+      /** Whether the master answers implicit reconciliation with `digest` events. */
+      readonly hasDigests?: boolean | undefined;
       /** The number of snapshot restores in the cluster's history. Undefined means 0. */
       readonly restoreCount?: number | undefined;
       /** The framework's principal, which its reservations must carry. */
@@ -97,6 +100,7 @@ export type ServicesEvent =
   | { readonly kind: 'rescinded'; readonly offerId: string }
   | { readonly kind: 'inverse-offers'; readonly offers: readonly mesos.InverseOffer[] }
   | { readonly kind: 'status'; readonly status: mesos.TaskStatus }
+  | { readonly kind: 'digest'; readonly digest: TaskDigest }
   | { readonly kind: 'operation'; readonly status: mesos.OperationStatus }
   /** An ACCEPT was not applied (`refused`), or its outcome is unknown. */
   | {

@@ -107,8 +107,10 @@ export class InstanceIndex {
 
   #remove(instance: Instance): void {
     const groups = this.#groupsOf(instance.configId);
-    groups[instanceStatusOf(instance)].delete(instance.id);
-    if (Object.values(groups).every(({ size }) => size === 0)) this.#byConfigId.delete(instance.configId);
+    const group = groups[instanceStatusOf(instance)];
+    group.delete(instance.id);
+    if (group.size === 0 && Object.values(groups).every(({ size }) => size === 0))
+      this.#byConfigId.delete(instance.configId);
   }
 }
 

@@ -160,9 +160,18 @@ function handleRunning(
   const isNew = before.phase !== 'running' || before.task === undefined;
   const running = isNew ? becomeRunning(context, appEntry, before, after) : put(context, appEntry, after);
   if (running.place !== before.place) context.outbox.put({ kind: 'instance', instance: running });
-  const spec = appEntry.appOf(running.configId)?.spec;
   // A probe of the task's own address can begin only when an update has reported that address.
   if (!isNew && before.task?.addresses.length !== after.task?.addresses.length) beginProbes(context, appEntry, running);
+  applyReportedHealth(context, appEntry, running, status);
+}
+
+export function applyReportedHealth(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  running: Instance,
+  status: mesos.TaskStatus,
+): void {
+  const spec = appEntry.appOf(running.configId)?.spec;
   const check = spec === undefined ? -1 : agentCheckIndexOf(spec, running.place);
   if (spec !== undefined && check !== -1 && status.healthy !== undefined)
     handleHealthCheckReport(context, appEntry, running, spec, { check, isGood: status.healthy, cause: status.message });

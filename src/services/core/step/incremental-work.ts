@@ -9,6 +9,10 @@ export class IncrementalWork {
     this.#generators.set(name, work);
   }
 
+  cancel(name: string): void {
+    this.#generators.delete(name);
+  }
+
   /** Advances each generator once. Returns whether any work remains. */
   run(): boolean {
     for (const [name, work] of this.#generators) {

@@ -1,27 +1,19 @@
-/**
- * Loads the stored state after a takeover, and reconciles tasks after each connection to the master.
- *
- * Every known task is reconciled explicitly, followed by an implicit reconciliation. Unanswered tasks are retried, and
- * are assumed to be running meanwhile.
- */
+/** Loads the stored state after a takeover, and restarts the scheduler's work after each connection to the master. */
 
 import { assertPresent } from '../../../base/assert.js';
-import { effectiveHealthChecks, type HealthResult, type Instance, liveTaskIds } from '../../api/records/instances.js';
+import { effectiveHealthChecks, type HealthResult, type Instance } from '../../api/records/instances.js';
 import { isSchedulerCheck } from '../../spec/app-traits.js';
 import { loadArchiveEntry, markArchiveStart } from '../apps/archive.js';
 import { publishEvent } from '../events/publish.js';
 import { drainMsOf, killAfterDrain } from '../instances/instances.js';
 import { detectRestore } from '../instances/restore.js';
-import type { ServicesEvent, StoredRecord, TaskToReconcile } from '../protocol/protocol.js';
+import type { ServicesEvent, StoredRecord } from '../protocol/protocol.js';
 import { inferLegacyVersionHealth } from '../rollouts/inferred-health.js';
 import { beginRollout, hasRolloutEnded } from '../rollouts/rollouts.js';
 import type { ServicesContext } from '../step/context.js';
 import { loadReservation } from '../volumes/reservations.js';
-import { reconcileRetryDelayMs } from './reconcile-retry.js';
-import { probeUnconfirmed } from './unconfirmed-tasks.js';
+import { beginReconciliation } from './reconcile-tasks.js';
 
-/** Maximum number of tasks per RECONCILE call and per step. */
-const TASKS_PER_CALL = 1000;
 /** Health result assumed for an instance stored as ready. It has no success time, so the grace period applies again. */
 const ASSUMED_HEALTHY: HealthResult = { isAlive: true, consecutiveFailures: 0 };
 
@@ -156,6 +148,8 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
     phase: keepsPhase ? phase : 'running',
     phaseSince,
     place,
+    // Copying a record is many times slower if that adds a field.
+    task: undefined,
     ends,
     notBefore,
     isReplacement,
@@ -175,7 +169,10 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
 }
 
 /** Handles SUBSCRIBED: stores the framework id, and restarts placement, kills and reconciliation. */
-export function handleConnected(context: ServicesContext, frameworkId: string, region: string | undefined): void {
+export function handleConnected(
+  context: ServicesContext,
+  { frameworkId, hasDigests = false, region }: Extract<ServicesEvent, { readonly kind: 'connected' }>,
+): void {
   const { state, outbox } = context;
   const isFirst = state.framework.id !== frameworkId;
   if (isFirst) outbox.put({ kind: 'framework', id: frameworkId, ...context.origin });
@@ -185,9 +182,7 @@ export function handleConnected(context: ServicesContext, frameworkId: string, r
   reviewRollouts(context);
   context.offerManager.restart();
   context.kills.restart(context);
-  // A pending retry would replace the full reconciliation that starts here.
-  context.timers.cancel(context.reconcileRetry);
-  context.incrementalWork.begin('reconcile', reconcileAll(context));
+  beginReconciliation(context, hasDigests);
 }
 
 export function handleDisconnected(context: ServicesContext): void {
@@ -207,58 +202,4 @@ function reviewRollouts({ state, changed }: ServicesContext): void {
   for (const [appId, { isUnproven }] of state.apps)
     if (isUnproven === true || state.rolloutOf(appId) !== undefined) changed.add(appId);
   for (const appId of state.slotsByApp.keys()) changed.add(appId);
-}
-
-function* reconcileAll(context: ServicesContext): Generator<void, void> {
-  context.unanswered.clear();
-  let seen = 0;
-  for (const appId of context.state.apps.keys())
-    for (const { id, place } of context.state.instancesOf(appId).values()) {
-      if (place !== undefined) context.unanswered.add(id);
-      if (++seen % TASKS_PER_CALL === 0) yield;
-    }
-  yield* reconcileTasks(context, context.options.jobs?.tasksToReconcile() ?? []);
-  yield* reconcileUnanswered(context);
-  context.outbox.push({ type: 'now', kind: 'reconcile', tasks: [] });
-  scheduleRetry(context, 0);
-}
-
-function* reconcileTasks(context: ServicesContext, tasks: readonly TaskToReconcile[]): Generator<void, void> {
-  for (let at = 0; at < tasks.length; at += TASKS_PER_CALL) {
-    context.outbox.push({ type: 'now', kind: 'reconcile', tasks: tasks.slice(at, at + TASKS_PER_CALL) });
-    yield;
-  }
-}
-
-function* reconcileUnanswered(context: ServicesContext): Generator<void, void> {
-  let tasks: TaskToReconcile[] = [];
-  for (const id of context.unanswered) {
-    const instance = context.state.instance(id);
-    if (instance?.place === undefined) context.unanswered.delete(id);
-    else for (const taskId of liveTaskIds(instance)) tasks.push({ taskId, agentId: instance.place.agentId });
-    if (tasks.length < TASKS_PER_CALL) continue;
-    yield* reconcileTasks(context, tasks);
-    tasks = [];
-  }
-  yield* reconcileTasks(context, tasks);
-}
-
-function* retryReconciliation(context: ServicesContext, nextRound: number): Generator<void, void> {
-  if (nextRound === 1) yield* probeUnconfirmed(context);
-  yield* reconcileUnanswered(context);
-  scheduleRetry(context, nextRound);
-}
-
-/**
- * Schedules another reconciliation of unanswered tasks. The master does not answer for agents that may still
- * re-register.
- */
-function scheduleRetry(context: ServicesContext, round: number): void {
-  const { id } = context.state.framework;
-  context.timers.cancel(context.reconcileRetry);
-  context.reconcileRetry = context.after(reconcileRetryDelayMs(round), () => {
-    const { framework } = context.state;
-    if (!framework.isConnected || framework.id !== id || context.unanswered.size === 0) return;
-    context.incrementalWork.begin('reconcile', retryReconciliation(context, round + 1));
-  });
 }

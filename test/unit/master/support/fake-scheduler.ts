@@ -15,6 +15,7 @@ export class FakeScheduler {
   info: mesos.FrameworkInfo;
   connectionId: ConnectionId | undefined;
   streamId = '';
+  wantsDigests = false;
   /** The authenticated identity of subsequent calls. */
   caller: Caller = ANONYMOUS_CALLER;
   /** If set, the scheduler subscribes as a v0 driver. */
@@ -46,8 +47,17 @@ export class FakeScheduler {
       framework_id: this.info.id,
       subscribe: { framework_info: this.info, ...extra },
     };
-    const { caller, connectionId, driver, streamId } = this;
-    this.#harness.send({ kind: 'scheduler-subscribe', requestId, connectionId, streamId, caller, call, driver });
+    const { caller, connectionId, driver, streamId, wantsDigests } = this;
+    this.#harness.send({
+      kind: 'scheduler-subscribe',
+      requestId,
+      connectionId,
+      streamId,
+      caller,
+      call,
+      driver,
+      wantsDigests,
+    });
     return this.#harness.outcome(requestId);
   }
 

@@ -33,6 +33,8 @@ export interface SchedulerStream {
   readonly streamId: string;
   /** The libprocess UPID, if the scheduler uses a legacy driver. */
   readonly pid?: string | undefined;
+  /** Set if the scheduler has asked for task digests: the agents that it has been sent, with their re-registration times. */
+  readonly digestedAgents?: WeakMap<object, number> | undefined;
 }
 
 /** The framework settings carried by SUBSCRIBE and UPDATE_FRAMEWORK. */

@@ -5,7 +5,8 @@
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
-import { sendOperationUpdate, sendStatusUpdate } from '../events/framework.js';
+import { buildTaskDigest, taskDigestToEvent } from '../../../../wire/task-digests.js';
+import { sendOperationUpdate, sendStatusUpdate, sendToFramework } from '../events/framework.js';
 import { MAX_PAUSED_RECONCILIATIONS, MAX_RECONCILIATIONS } from '../limits.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
@@ -52,11 +53,33 @@ function* withBackPressure(framework: FrameworkRecord, work: WorkIterator): Gene
 
 function* reconcileAll(context: Context, framework: FrameworkRecord): Generator<void, void> {
   const { stream } = framework;
+  if (stream?.digestedAgents !== undefined) return yield* sendDigests(context, framework, stream.digestedAgents);
   for (const task of framework.tasks.values()) {
     if (framework.stream !== stream) return;
     sendStatusUpdate(context, framework, currentTaskStatus(context, task, 'REASON_RECONCILIATION'));
     yield;
   }
+}
+
+/** Sends a digest once for each registration of an agent, because status updates report everything that follows it. */
+function* sendDigests(
+  context: Context,
+  framework: FrameworkRecord,
+  sent: WeakMap<object, number>,
+): Generator<void, void> {
+  const { stream } = framework;
+  for (const agent of context.state.agents.values()) {
+    const registration = agent.reregisteredAtUnixMs ?? 0;
+    const tasks = sent.get(agent) === registration ? undefined : agent.allocations.get(framework.id)?.tasks.values();
+    sent.set(agent, registration);
+    const statuses = Array.from(tasks ?? [], (task) => currentTaskStatus(context, task, 'REASON_RECONCILIATION'));
+    if (statuses.length > 0) sendToFramework(context, framework, taskDigestToEvent(buildTaskDigest(statuses)));
+    // The work is counted afterwards, because no update may be sent between reading a task and sending its digest.
+    for (let units = statuses.length; units >= 0; units--) yield;
+    if (framework.stream !== stream) return;
+  }
+  const end = { awaited_agent_ids: [...context.state.recoveredAgents.keys()] };
+  sendToFramework(context, framework, taskDigestToEvent({ end }));
 }
 
 function* reconcileEach(

@@ -23,7 +23,7 @@ import { logRejectedCall, refuseCall } from './refuse-call.js';
 
 type SubscribeEvent = Extract<MasterEvent, { kind: 'scheduler-subscribe' }>;
 
-interface Subscription extends Pick<SubscribeEvent, 'call' | 'caller' | 'driver'> {
+interface Subscription extends Pick<SubscribeEvent, 'call' | 'caller' | 'driver' | 'wantsDigests'> {
   readonly requestId: RequestId;
   readonly connectionId: ConnectionId;
   readonly streamId: string;
@@ -32,7 +32,7 @@ interface Subscription extends Pick<SubscribeEvent, 'call' | 'caller' | 'driver'
 }
 
 export function handleSubscribe(context: Context, event: SubscribeEvent): void {
-  const { requestId, connectionId, streamId, caller, call, driver } = event;
+  const { requestId, connectionId, streamId, caller, call, driver, wantsDigests } = event;
   const subscribe = call.subscribe;
   const given = subscribe?.framework_info.id?.value ?? '';
   context.counters.add(given === '' ? 'messages_register_framework' : 'messages_reregister_framework');
@@ -70,7 +70,7 @@ export function handleSubscribe(context: Context, event: SubscribeEvent): void {
   context.changeQueue.take(frameworkQueueKey(frameworkId), (done) =>
     processSubscription(
       context,
-      { requestId, connectionId, streamId, caller, call, driver, frameworkId, settings },
+      { requestId, connectionId, streamId, caller, call, driver, wantsDigests, frameworkId, settings },
       done,
     ),
   );
@@ -131,7 +131,8 @@ function accept(context: Context, subscription: Subscription): void {
   const { requestId, connectionId, streamId, call, driver, frameworkId, settings } = subscription;
   context.outbox.acceptStream(requestId, connectionId);
   const known = context.state.frameworks.get(frameworkId);
-  const stream = { connectionId, streamId, pid: driver?.pid };
+  const digestedAgents = subscription.wantsDigests === true ? new WeakMap<object, number>() : undefined;
+  const stream = { connectionId, streamId, pid: driver?.pid, digestedAgents };
   if (known === undefined) addFramework(context, settings, frameworkId, stream);
   else reconnectFramework(context, known, settings, stream);
   context.outbox.log('info', known === undefined ? 'framework subscribed' : 'framework re-subscribed', {

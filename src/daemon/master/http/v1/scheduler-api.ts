@@ -8,6 +8,7 @@ import type { Exchange } from '../../../../http/exchange.js';
 import type { FastPathRule } from '../../../../http/fast-path/simple-head.js';
 import * as scheduler from '../../../../wire/gen/scheduler.js';
 import { type MessageFormat, negotiateFormat } from '../../../../wire/media-type.js';
+import { TASK_DIGESTS_HEADER } from '../../../../wire/task-digests.js';
 import { validateSchedulerCall } from '../../../../wire/validation/scheduler-call.js';
 import type { CallApiDefinition, CallApiResult, ReceivedCall } from '../../../http/handle-call.js';
 import { SCHEDULER_CALL_PERMISSIONS } from '../../auth/call-permissions.js';
@@ -86,8 +87,10 @@ function postToCore(
   if (call.type === 'SUBSCRIBE') {
     const streamId = randomUuid();
     const connectionId = context.nextConnectionId();
-    const requestId = context.pending.add({ exchange, format, purpose: { kind: 'scheduler-stream', streamId } });
-    context.post({ kind: 'scheduler-subscribe', requestId, connectionId, streamId, caller, call });
+    const wantsDigests = exchange.header(TASK_DIGESTS_HEADER) === '1';
+    const headers = { 'Mesos-Stream-Id': streamId, ...(wantsDigests && { [TASK_DIGESTS_HEADER]: '1' }) };
+    const requestId = context.pending.add({ exchange, format, purpose: { kind: 'scheduler-stream', headers } });
+    context.post({ kind: 'scheduler-subscribe', requestId, connectionId, streamId, wantsDigests, caller, call });
   } else {
     const requestId = context.pending.add({ exchange, format, purpose: { kind: 'call' } });
     context.post({ kind: 'scheduler-call', requestId, streamId: exchange.header('mesos-stream-id'), caller, call });

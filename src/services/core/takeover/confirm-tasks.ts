@@ -1,0 +1,96 @@
+/**
+ * Applies the digest of one agent as one reconciliation update for each of its tasks. Nearly all of them say that a ready
+ * instance still runs, so that case takes a shortcut.
+ */
+
+import type { TaskDigest_Group } from '../../../wire/gen/mesoctl-digests.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from '../../api/records/instance-id.js';
+import { type Instance, liveTaskIds, type TaskStatusDetails } from '../../api/records/instances.js';
+import { publishStatusUpdate } from '../events/publish.js';
+import { put } from '../instances/instances.js';
+import { beginProbes } from '../instances/probes.js';
+import { buildTaskStatusDetails } from '../model/statuses.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { applyReportedHealth, handleStatus } from '../status/status-updates.js';
+import type { ServicesContext } from '../step/context.js';
+
+export function confirmTasks(context: ServicesContext, groups: readonly TaskDigest_Group[]): void {
+  /** The instance id of each listed task of a pod. */
+  const podTasks = new Map<string, string>();
+  for (const { status: shared, task_ids = [] } of groups) {
+    const details = isUneventful(shared) ? buildTaskStatusDetails(shared, {}, context.now.unixMs) : undefined;
+    for (const value of task_ids) {
+      const status = { ...shared, task_id: { value } };
+      const name = parseTaskId(value);
+      if (name?.container !== undefined) podTasks.set(value, name.instanceId);
+      else if (name && details && confirmReady(context, name, status, details)) continue;
+      handleStatus(context, status);
+    }
+  }
+  markIncompletePods(context, podTasks);
+}
+
+function isUneventful({ check_status, healthy, labels, state }: mesos.TaskStatus): boolean {
+  return state === 'TASK_RUNNING' && healthy !== false && labels === undefined && check_status === undefined;
+}
+
+/** Returns false, and changes nothing, if the update may do more than confirm a ready instance. */
+function confirmReady(
+  context: ServicesContext,
+  { incarnation, instanceId }: ParsedTaskId,
+  status: mesos.TaskStatus,
+  details: TaskStatusDetails,
+): boolean {
+  const appEntry = context.state.appEntry(appIdFromInstanceId(instanceId));
+  const instance = appEntry?.instances.get(instanceId);
+  if (appEntry === undefined || instance?.phase !== 'running' || !instance.isReady) return false;
+  if (instance.incarnation !== incarnation || instance.place?.containers !== undefined) return false;
+  if (context.state.reservations.get(instance.id) !== undefined) return false;
+  if (instance.task === undefined) confirmLoaded(context, appEntry, instance, status, details);
+  else if (!isUnchanged(instance.task, details)) return false;
+  context.unanswered.delete(instance.id);
+  return true;
+}
+
+function isUnchanged({ addresses, state }: TaskStatusDetails, now: TaskStatusDetails): boolean {
+  return (
+    state === now.state &&
+    addresses.length === now.addresses.length &&
+    addresses.every(({ ipAddress }, at) => ipAddress === now.addresses[at]?.ipAddress)
+  );
+}
+
+/** Restores what the store omits. The instances of a group share their addresses. */
+function confirmLoaded(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  loaded: Instance,
+  status: mesos.TaskStatus,
+  details: TaskStatusDetails,
+): void {
+  const wasChanged = context.changed.has(loaded.appId);
+  const launchedAt = loaded.place?.launchedAt;
+  const instance = put(context, appEntry, {
+    ...loaded,
+    task: { ...details, stagedAt: launchedAt, startedAt: launchedAt },
+  });
+  // Every digest touches hundreds of apps, so they are reconciled once, at the end of the answer.
+  if (!wasChanged) context.changed.delete(loaded.appId);
+  context.confirmedApps.add(loaded.appId);
+  publishStatusUpdate(context, instance, status);
+  appEntry.launchBackoff.ran(instance.configId);
+  if (instance.health.length === 0) return;
+  appEntry.runningSinceMs.set(instance.id, context.now.monotonicMs);
+  beginProbes(context, appEntry, instance);
+  applyReportedHealth(context, appEntry, instance, status);
+}
+
+/** Containers that reported to the previous leader would count as answered, although this one may not know them. */
+function markIncompletePods(context: ServicesContext, podTasks: ReadonlyMap<string, string>): void {
+  for (const id of new Set(podTasks.values())) {
+    const pod = context.state.instance(id);
+    if (pod?.place !== undefined && !liveTaskIds(pod).every((taskId) => podTasks.has(taskId)))
+      context.unanswered.add(id);
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * Reconciles tasks after each connection to the master. Unanswered tasks are retried, and are assumed to be running
+ * meanwhile.
+ *
+ * An implicit reconciliation yields a digest for each agent, and only the tasks that no digest lists are reconciled
+ * explicitly. A master without digests is asked about every known task first.
+ */
+
+import type { TaskDigest } from '../../../wire/gen/mesoctl-digests.js';
+import { liveTaskIds } from '../../api/records/instances.js';
+import type { TaskToReconcile } from '../protocol/protocol.js';
+import type { ServicesContext } from '../step/context.js';
+import { confirmTasks } from './confirm-tasks.js';
+import { reconcileRetryDelayMs } from './reconcile-retry.js';
+import { probeUnconfirmed } from './unconfirmed-tasks.js';
+
+const TASKS_PER_CALL = 1000;
+const INSTANCES_PER_STEP = 5000;
+
+export function beginReconciliation(context: ServicesContext, hasDigests: boolean): void {
+  reviewConfirmedApps(context);
+  // A pending retry would replace the full reconciliation that starts here.
+  context.timers.cancel(context.reconcileRetry);
+  context.reconciliationPhase = 'listing';
+  context.incrementalWork.cancel('reconcile-missing');
+  context.incrementalWork.begin('reconcile', reconcileAll(context, hasDigests));
+}
+
+export function handleDigest(context: ServicesContext, { end, groups = [] }: TaskDigest): void {
+  confirmTasks(context, groups);
+  if (end !== undefined) reviewConfirmedApps(context);
+  if (context.reconciliationPhase === 'listing') return;
+  context.reconciliationPhase = end === undefined ? 'receiving' : 'waiting';
+  if (end !== undefined)
+    context.incrementalWork.begin('reconcile-missing', reconcileUnanswered(context, new Set(end.awaited_agent_ids)));
+}
+
+function reviewConfirmedApps({ changed, confirmedApps }: ServicesContext): void {
+  for (const appId of confirmedApps) changed.add(appId);
+  confirmedApps.clear();
+}
+
+function* reconcileAll(context: ServicesContext, hasDigests: boolean): Generator<void, void> {
+  context.unanswered.clear();
+  let seen = 0;
+  for (const appId of context.state.apps.keys())
+    for (const { id, place } of context.state.instancesOf(appId).values()) {
+      if (place !== undefined) context.unanswered.add(id);
+      if (++seen % INSTANCES_PER_STEP === 0) yield;
+    }
+  yield* reconcileTasks(context, context.options.jobs?.tasksToReconcile() ?? []);
+  if (!hasDigests) yield* reconcileUnanswered(context);
+  context.reconciliationPhase = 'waiting';
+  context.outbox.push({ type: 'now', kind: 'reconcile', tasks: [] });
+  scheduleRetry(context, hasDigests, 0);
+}
+
+function* reconcileTasks(context: ServicesContext, tasks: readonly TaskToReconcile[]): Generator<void, void> {
+  for (let at = 0; at < tasks.length; at += TASKS_PER_CALL) {
+    context.outbox.push({ type: 'now', kind: 'reconcile', tasks: tasks.slice(at, at + TASKS_PER_CALL) });
+    yield;
+  }
+}
+
+/** Skips the tasks of `awaitedAgents`, for which the master would not answer. */
+function* reconcileUnanswered(context: ServicesContext, awaitedAgents?: ReadonlySet<string>): Generator<void, void> {
+  let tasks: TaskToReconcile[] = [];
+  let seen = 0;
+  for (const id of context.unanswered) {
+    const instance = context.state.instance(id);
+    if (instance?.place === undefined) context.unanswered.delete(id);
+    else if (awaitedAgents?.has(instance.place.agentId) !== true)
+      for (const taskId of liveTaskIds(instance)) tasks.push({ taskId, agentId: instance.place.agentId });
+    if (++seen % INSTANCES_PER_STEP === 0) yield;
+    if (tasks.length < TASKS_PER_CALL) continue;
+    yield* reconcileTasks(context, tasks);
+    tasks = [];
+  }
+  yield* reconcileTasks(context, tasks);
+}
+
+function* retryReconciliation(context: ServicesContext, hasDigests: boolean, nextRound: number): Generator<void, void> {
+  if (nextRound === 1) yield* probeUnconfirmed(context);
+  if (hasDigests) context.outbox.push({ type: 'now', kind: 'reconcile', tasks: [] });
+  else yield* reconcileUnanswered(context);
+  scheduleRetry(context, hasDigests, nextRound);
+}
+
+/**
+ * Schedules another reconciliation of unanswered tasks. The master does not answer for agents that may still
+ * re-register.
+ */
+function scheduleRetry(context: ServicesContext, hasDigests: boolean, round: number): void {
+  const { id } = context.state.framework;
+  context.timers.cancel(context.reconcileRetry);
+  context.reconcileRetry = context.after(reconcileRetryDelayMs(round), () => {
+    const { framework } = context.state;
+    if (!framework.isConnected || framework.id !== id || context.unanswered.size === 0) return;
+    if (context.reconciliationPhase === 'receiving') scheduleRetry(context, hasDigests, round);
+    else context.incrementalWork.begin('reconcile', retryReconciliation(context, hasDigests, round + 1));
+  });
+}

@@ -1,0 +1,40 @@
+/**
+ * Builds task digests, and carries them in MESSAGE events, because the v1 schema is fixed and they must stay in order with
+ * status updates. No executor can send one, because the master puts the agent's id into an executor's message.
+ */
+import type { Rejection } from '../base/rejection.js';
+import { decodeProtobuf, encodeProtobuf } from './codec.js';
+import { TaskDigest, type TaskDigest_Group } from './gen/mesoctl-digests.js';
+import type * as mesos from './gen/mesos.js';
+import type * as scheduler from './gen/scheduler.js';
+
+/** A SUBSCRIBE call asks for digests with the value 1, and a master that supports them repeats it in its response. */
+export const TASK_DIGESTS_HEADER = 'mesoctl-task-digests';
+
+/** Groups the reconciliation updates of one agent. */
+export function buildTaskDigest(statuses: Iterable<mesos.TaskStatus>): TaskDigest {
+  const groups = new Map<string, TaskDigest_Group>();
+  for (const status of statuses) {
+    const { check_status, healthy, labels, state, task_id } = status;
+    const network_infos = status.container_status?.network_infos;
+    const key = JSON.stringify([state, healthy, labels, check_status, network_infos]);
+    const taskIds = groups.get(key)?.task_ids;
+    if (taskIds !== undefined) taskIds.push(task_id.value);
+    else
+      groups.set(key, {
+        status: { ...status, executor_id: undefined, container_status: network_infos && { network_infos } },
+        task_ids: [task_id.value],
+      });
+  }
+  return { groups: [...groups.values()] };
+}
+
+export function taskDigestToEvent(digest: TaskDigest): scheduler.Event {
+  const data = encodeProtobuf(TaskDigest, digest);
+  return { type: 'MESSAGE', message: { agent_id: { value: '' }, executor_id: { value: '' }, data } };
+}
+
+/** Returns undefined for the message of an executor. */
+export function parseTaskDigest({ agent_id, data }: scheduler.Event_Message): TaskDigest | Rejection | undefined {
+  return agent_id.value === '' ? decodeProtobuf(TaskDigest, data) : undefined;
+}
