@@ -8,11 +8,18 @@
  * Invariants: every call carries the current subscription's stream id. A reconnection uses the latest framework id,
  * framework info and suppressed roles. See docs/protocol.md#subscribing.
  */
+
 import { setMaxListeners } from 'node:events';
 import type { BackOffOptions } from '../base/backoff.js';
 import { MesoError } from '../base/error.js';
 import { isRejection, type Rejection } from '../base/rejection.js';
+import { type Deferred, deferred } from '../base/system/deferred.js';
 import { type Address, formatAddress, parseAddresses } from '../net/address.js';
+import {
+  ACKNOWLEDGEMENT_BATCHES_HEADER,
+  ExtendedCall,
+  MAX_MORE_ACKNOWLEDGEMENTS,
+} from '../wire/acknowledgement-batches.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import * as scheduler from '../wire/gen/scheduler.js';
 import { TASK_DIGESTS_HEADER } from '../wire/task-digests.js';
@@ -44,6 +51,8 @@ export interface SchedulerClientOptions extends Omit<LeaderRouteOptions, 'master
   readonly lease?: (() => string | undefined) | undefined;
   /** Asks for task digests (docs/extension-api.md#task-digests). `hasTaskDigests` tells whether the master agreed. */
   readonly taskDigests?: boolean | undefined;
+  /** Combines consecutive acknowledgements of one tick, if the master supports that. They succeed or fail together. */
+  readonly acknowledgementBatches?: boolean | undefined;
   /** Aborting this signal calls `close()`. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -58,8 +67,16 @@ interface Stream {
   readonly headers: Readonly<Record<string, string>>;
   readonly address: Address;
   readonly hasTaskDigests: boolean;
+  readonly hasAcknowledgementBatches: boolean;
   readonly pipeline: CallPipeline;
   readonly failoverDetector: FailoverDetector | undefined;
+}
+
+/** An ACKNOWLEDGE call that is not sent yet. */
+interface AcknowledgementBatch {
+  readonly first: scheduler.Call_Acknowledge;
+  readonly more: scheduler.Call_Acknowledge[];
+  readonly sent: Deferred<void>;
 }
 
 const PATH = '/api/v1/scheduler';
@@ -93,6 +110,7 @@ export class SchedulerClient {
   /** Arrival time of the latest events, from `performance.now()`. */
   #lastEventMs = 0;
   #isIterated = false;
+  #batch: AcknowledgementBatch | undefined;
 
   /** Throws BAD_INPUT if an address is invalid. */
   constructor(options: SchedulerClientOptions) {
@@ -230,11 +248,28 @@ export class SchedulerClient {
   acknowledge(status: mesos.TaskStatus): Promise<void> {
     const { uuid, agent_id, task_id } = status;
     if (uuid === undefined || uuid.length === 0 || agent_id === undefined) return Promise.resolve();
-    return this.#send({
+    const acknowledge = { agent_id, task_id, uuid };
+    if (this.#stream?.hasAcknowledgementBatches !== true)
+      return this.#send({ type: 'ACKNOWLEDGE', framework_id: this.#framework.id, acknowledge });
+    if (this.#batch?.more.length === MAX_MORE_ACKNOWLEDGEMENTS) this.#sendBatch();
+    if (this.#batch === undefined) {
+      this.#batch = { first: acknowledge, more: [], sent: deferred() };
+      process.nextTick(() => this.#sendBatch());
+    } else this.#batch.more.push(acknowledge);
+    return this.#batch.sent.promise;
+  }
+
+  #sendBatch(): void {
+    if (this.#batch === undefined) return;
+    const { first, more, sent } = this.#batch;
+    this.#batch = undefined;
+    const call: ExtendedCall = {
       type: 'ACKNOWLEDGE',
       framework_id: this.#framework.id,
-      acknowledge: { agent_id, task_id, uuid },
-    });
+      acknowledge: first,
+      more_acknowledgements: more,
+    };
+    this.#send(call).then(sent.resolve, sent.reject);
   }
 
   async acknowledgeOperation(status: mesos.OperationStatus): Promise<void> {
@@ -299,7 +334,8 @@ export class SchedulerClient {
   }
 
   /** Sends a complete call. Per-task calls bypass `call`, because its object spread costs as much as encoding. */
-  async #send(call: scheduler.Call): Promise<void> {
+  async #send(call: ExtendedCall): Promise<void> {
+    this.#sendBatch();
     this.#closing.signal.throwIfAborted();
     const what = call.type ?? 'UNKNOWN';
     const stream = this.#stream;
@@ -307,7 +343,7 @@ export class SchedulerClient {
     let response: PipelinedResponse;
     try {
       const headers = what === 'ACCEPT' ? this.#withLease(stream.headers) : stream.headers;
-      const request = { path: PATH, headers, body: encodeMessage(scheduler.Call, call, this.#format) };
+      const request = { path: PATH, headers, body: encodeMessage(ExtendedCall, call, this.#format) };
       const { access } = this.#route;
       const presented = access?.authorization?.();
       response = await stream.pipeline.send(request);
@@ -359,6 +395,7 @@ export class SchedulerClient {
     this.#stream = {
       headers: { ...mediaHeaders(this.#format), 'Mesos-Stream-Id': id },
       address,
+      hasAcknowledgementBatches: headers[ACKNOWLEDGEMENT_BATCHES_HEADER] === '1',
       hasTaskDigests: headers[TASK_DIGESTS_HEADER] === '1',
       pipeline,
       failoverDetector,
@@ -387,6 +424,7 @@ export class SchedulerClient {
       headers: this.#withLease({
         ...mediaHeaders(this.#format),
         ...(this.#options.taskDigests === true && { [TASK_DIGESTS_HEADER]: '1' }),
+        ...(this.#options.acknowledgementBatches === true && { [ACKNOWLEDGEMENT_BATCHES_HEADER]: '1' }),
       }),
       body: encodeMessage(scheduler.Call, call, this.#format),
       responseTimeoutMs: RESPONSE_TIMEOUT_MS,

@@ -1,14 +1,15 @@
 /** Worker thread that decodes large bodies and returns each message in chunks, one per request. */
+
 import { parentPort } from 'node:worker_threads';
 import { assertPresent } from '../../base/assert.js';
 import { isRejection } from '../../base/rejection.js';
+import { ExtendedCall } from '../../wire/acknowledgement-batches.js';
 import * as agent from '../../wire/gen/agent.js';
 import * as executor from '../../wire/gen/executor.js';
 import * as internal from '../../wire/gen/internal.js';
 import * as master from '../../wire/gen/master.js';
 import * as ofAgent from '../../wire/gen/mesoctl-agent.js';
 import * as api from '../../wire/gen/mesoctl-api.js';
-import * as scheduler from '../../wire/gen/scheduler.js';
 import { decodeMessage } from '../../wire/message-body.js';
 import type { DecodeReply, DecodeRequest } from './messages.js';
 import { splitTree, type TreeChunk } from './tree-chunks.js';
@@ -17,7 +18,7 @@ import { splitTree, type TreeChunk } from './tree-chunks.js';
 const CHUNK_VALUES = 10_000;
 
 const CALLS = new Map(
-  [agent.Call, executor.Call, master.Call, ofAgent.Call, api.Call, scheduler.Call, ...Object.values(internal)].map(
+  [agent.Call, executor.Call, master.Call, ofAgent.Call, api.Call, ExtendedCall, ...Object.values(internal)].map(
     (type) => [type.fullName, type],
   ),
 );

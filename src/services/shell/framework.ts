@@ -212,6 +212,7 @@ export class FrameworkConnection {
       suppressedRoles: this.#suppressedRoles(),
       waitForMaster: true,
       taskDigests: true,
+      acknowledgementBatches: true,
       signal,
     });
     return this.#client;

@@ -2,7 +2,9 @@
  * Stateless validation of scheduler calls (docs/protocol.md#requests-and-answers, check 5). FrameworkInfo is validated
  * after the stream opens (framework-info.ts), and tasks per offer operation (task.ts).
  */
+
 import { type Rejection, reject } from '../../base/rejection.js';
+import { type ExtendedCall, MAX_MORE_ACKNOWLEDGEMENTS } from '../acknowledgement-batches.js';
 import type * as mesos from '../gen/mesos.js';
 import type * as scheduler from '../gen/scheduler.js';
 import {
@@ -38,11 +40,11 @@ const PAYLOADS: PayloadFieldByCallType<scheduler.Call_Type, scheduler.Call> = {
  * Returns a `Failed to validate scheduler::Call: ...` rejection if the call is invalid. `principal` is the
  * authenticated principal, if any. UNKNOWN passes and later gets 501.
  */
-export function validateSchedulerCall(call: scheduler.Call, principal?: string): Rejection | undefined {
+export function validateSchedulerCall(call: ExtendedCall, principal?: string): Rejection | undefined {
   return withCallErrorPrefix('scheduler', validateCall(call, principal));
 }
 
-function validateCall(call: scheduler.Call, principal: string | undefined): Rejection | undefined {
+function validateCall(call: ExtendedCall, principal: string | undefined): Rejection | undefined {
   if (call.type === undefined) return missingFieldError('type');
   if (call.type === 'SUBSCRIBE') return validateSubscribe(call, principal);
   if (call.framework_id === undefined) return missingFieldError('framework_id');
@@ -65,10 +67,10 @@ function validateSubscribe(call: scheduler.Call, principal: string | undefined):
   return undefined;
 }
 
-function payloadError(call: scheduler.Call, frameworkId: mesos.FrameworkID): Rejection | undefined {
+function payloadError(call: ExtendedCall, frameworkId: mesos.FrameworkID): Rejection | undefined {
   switch (call.type) {
     case 'ACKNOWLEDGE':
-      return call.acknowledge && validateUuid(call.acknowledge.uuid, 'acknowledge.uuid');
+      return (call.acknowledge && validateUuid(call.acknowledge.uuid, 'acknowledge.uuid')) ?? validateBatch(call);
     case 'ACKNOWLEDGE_OPERATION_STATUS':
       return call.acknowledge_operation_status && operationAcknowledgement(call.acknowledge_operation_status);
     case 'UPDATE_FRAMEWORK':
@@ -78,6 +80,12 @@ function payloadError(call: scheduler.Call, frameworkId: mesos.FrameworkID): Rej
     default:
       return undefined;
   }
+}
+
+function validateBatch({ more_acknowledgements = [] }: ExtendedCall): Rejection | undefined {
+  if (more_acknowledgements.length > MAX_MORE_ACKNOWLEDGEMENTS)
+    return reject('invalid', `Expecting at most ${MAX_MORE_ACKNOWLEDGEMENTS} entries in 'more_acknowledgements'`);
+  return more_acknowledgements.map(({ uuid }) => validateUuid(uuid, 'more_acknowledgements.uuid')).find(Boolean);
 }
 
 function operationAcknowledgement(payload: scheduler.Call_AcknowledgeOperationStatus): Rejection | undefined {

@@ -3,6 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { SchedulerClient, type SchedulerClientOptions } from '../../../src/client/scheduler-client.js';
 import type { SchedulerEvent } from '../../../src/client/scheduler-events.js';
+import { ACKNOWLEDGEMENT_BATCHES_HEADER, type ExtendedCall } from '../../../src/wire/acknowledgement-batches.js';
 import { until } from '../http/fixture.js';
 import { FakeMaster, type Handler, openStream, schedulerRecord, subscribedRecord } from './fake-master.js';
 
@@ -449,5 +450,35 @@ describe('SchedulerClient calls', () => {
     const { client } = await subscribed((_, response) => void response.destroy());
     expect(await codeOf(client.launch([{ value: 'O1' }], []))).toBe('OUTCOME_UNKNOWN');
     expect(await codeOf(client.kill({ value: 't' }))).toBe('CONNECTION_LOST');
+  });
+});
+
+describe('SchedulerClient acknowledgement batches', () => {
+  it.each([
+    [true, [101, 2, 0, 1]],
+    [false, [...Array.from({ length: 103 }, () => 1), 0, 1]],
+  ])('keep the order of calls, and depend on the support of the master (%s)', async (isSupported, sizes) => {
+    const master = await fakeMaster((seen, response) => {
+      if (isSupported)
+        response.setHeader(ACKNOWLEDGEMENT_BATCHES_HEADER, seen.headers[ACKNOWLEDGEMENT_BATCHES_HEADER] ?? '');
+      return accepting(() => response.write(subscribedRecord()))(seen, response);
+    });
+    const client = clientOf(master.address, { acknowledgementBatches: true });
+    await next(client.events());
+    const ids = Array.from({ length: 103 }, (_, at) => `t${at}`);
+    const acknowledge = (value: string) =>
+      client.acknowledge({
+        task_id: { value },
+        state: 'TASK_RUNNING',
+        agent_id: { value: 'a' },
+        uuid: new Uint8Array(16),
+      });
+    await Promise.all([...ids.map(acknowledge), client.revive(), acknowledge('last')]);
+    const batches = master.seen.slice(1).map(({ call }) => {
+      const { acknowledge: first = [], more_acknowledgements = [] } = call as ExtendedCall;
+      return [first, more_acknowledgements].flat();
+    });
+    expect(batches.map(({ length }) => length)).toEqual(sizes);
+    expect(batches.flat().map(({ task_id }) => task_id.value)).toEqual([...ids, 'last']);
   });
 });

@@ -5,6 +5,20 @@ import { cpusMem, Harness } from './support/harness.js';
 import { offeredPair, PARTITION_AWARE, runningPair } from './support/scenarios.js';
 
 describe('status updates', () => {
+  it('are acknowledged in a batch, also after an entry that is dropped', () => {
+    const { harness, scheduler, agent } = runningPair(['a', 'b', 'c']);
+    const finish = (value: string, agentId: string) => {
+      agent.update(value, 'TASK_FINISHED');
+      return { agent_id: { value: agentId }, task_id: { value }, uuid: scheduler.lastUpdate.uuid ?? new Uint8Array() };
+    };
+    const batch = {
+      acknowledge: finish('a', agent.id),
+      more_acknowledgements: [finish('b', 'unknown'), finish('c', agent.id)],
+    };
+    scheduler.call({ type: 'ACKNOWLEDGE', ...batch });
+    expect([...(harness.core.view.frameworks.get(scheduler.id)?.tasks.keys() ?? [])]).toEqual(['b']);
+  });
+
   it('reach the scheduler with agent ID and timestamp, and update the task state', () => {
     const { harness, scheduler, agent } = runningPair(['t']);
     expect(scheduler.lastUpdate).toMatchObject({ state: 'TASK_RUNNING', agent_id: { value: agent.id } });

@@ -6,6 +6,7 @@
 
 import type { Rejection } from '../../../base/rejection.js';
 import type { Caller } from '../../../security/caller.js';
+import type { ExtendedCall } from '../../../wire/acknowledgement-batches.js';
 import type * as maintenance from '../../../wire/gen/maintenance.js';
 import type * as master from '../../../wire/gen/master.js';
 import type * as extension from '../../../wire/gen/mesoctl-api.js';
@@ -53,7 +54,7 @@ export type MasterEvent =
       readonly requestId: RequestId;
       readonly streamId?: string | undefined;
       readonly caller: Caller;
-      readonly call: scheduler.Call;
+      readonly call: ExtendedCall;
     }
   /**
    * The shell has already rejected this call for its body or headers. The core only adds it to the framework's call

@@ -46,9 +46,16 @@ export function handleSchedulerCall(context: Context, event: CallEvent): void {
     refuseCall(context, event, refusal.status, refusal.rejection);
     return;
   }
-  framework.count('calls');
-  if (call.type !== undefined) framework.count(CALL_METRIC_NAMES.get(call.type));
+  // Metrics and the call log count each acknowledgement of a batch as a call.
+  const more = (call.type === 'ACKNOWLEDGE' && call.more_acknowledgements) || [];
+  framework.count('calls', 1 + more.length);
+  if (call.type !== undefined) framework.count(CALL_METRIC_NAMES.get(call.type), 1 + more.length);
   dispatch(context, framework, event);
+  for (const acknowledge of more) {
+    framework.calls.begin(summarizeCall({ type: 'ACKNOWLEDGE', acknowledge }), context.now.unixMs);
+    handleAcknowledge(context, framework, acknowledge);
+    framework.calls.end();
+  }
 }
 
 function checkCaller(framework: FrameworkRecord, { caller, streamId }: CallEvent): HttpRejection | undefined {

@@ -2,11 +2,13 @@
  * `POST /api/v1/scheduler`: the checks that need no framework state. The core does the rest (check 8 of
  * docs/protocol.md#requests-and-answers). Failures in executing a call are reported as events, not here.
  */
+
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import { randomUuid } from '../../../../base/system/random.js';
 import type { Exchange } from '../../../../http/exchange.js';
 import type { FastPathRule } from '../../../../http/fast-path/simple-head.js';
-import * as scheduler from '../../../../wire/gen/scheduler.js';
+import { ACKNOWLEDGEMENT_BATCHES_HEADER, ExtendedCall } from '../../../../wire/acknowledgement-batches.js';
+import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { type MessageFormat, negotiateFormat } from '../../../../wire/media-type.js';
 import { TASK_DIGESTS_HEADER } from '../../../../wire/task-digests.js';
 import { validateSchedulerCall } from '../../../../wire/validation/scheduler-call.js';
@@ -32,7 +34,7 @@ export function createSchedulerApi(context: MasterHandlerContext): CallApiDefini
   return {
     realm: 'scheduler',
     permissions: SCHEDULER_CALL_PERMISSIONS,
-    call: scheduler.Call,
+    call: ExtendedCall,
     admits: (exchange) => requireLeader(context, exchange),
     check(call) {
       const invalid = validateSchedulerCall(call);
@@ -88,7 +90,12 @@ function postToCore(
     const streamId = randomUuid();
     const connectionId = context.nextConnectionId();
     const wantsDigests = exchange.header(TASK_DIGESTS_HEADER) === '1';
-    const headers = { 'Mesos-Stream-Id': streamId, ...(wantsDigests && { [TASK_DIGESTS_HEADER]: '1' }) };
+    const wantsBatches = exchange.header(ACKNOWLEDGEMENT_BATCHES_HEADER) === '1';
+    const headers = {
+      'Mesos-Stream-Id': streamId,
+      ...(wantsDigests && { [TASK_DIGESTS_HEADER]: '1' }),
+      ...(wantsBatches && { [ACKNOWLEDGEMENT_BATCHES_HEADER]: '1' }),
+    };
     const requestId = context.pending.add({ exchange, format, purpose: { kind: 'scheduler-stream', headers } });
     context.post({ kind: 'scheduler-subscribe', requestId, connectionId, streamId, wantsDigests, caller, call });
   } else {

@@ -1,0 +1,42 @@
+/**
+ * Several acknowledgements in one ACKNOWLEDGE call (docs/extension-api.md#acknowledgement-batches), because an HTTP
+ * request costs more than the acknowledgement itself. The field is declared here, because the v1 schema is that of Mesos.
+ */
+import * as scheduler from './gen/scheduler.js';
+import { messageType } from './schema.js';
+
+/** A SUBSCRIBE call asks for batches with the value 1, and a master that supports them repeats it in its response. */
+export const ACKNOWLEDGEMENT_BATCHES_HEADER = 'mesoctl-acknowledgement-batches';
+
+/** Limits the time that one call takes in the master. */
+export const MAX_MORE_ACKNOWLEDGEMENTS = 100;
+
+const FIELD_NUMBER = 100;
+
+export interface ExtendedCall extends scheduler.Call {
+  more_acknowledgements?: scheduler.Call_Acknowledge[] | undefined;
+}
+
+const { fullName, unrolled } = scheduler.Call;
+
+export const ExtendedCall = messageType<ExtendedCall>(
+  fullName,
+  () => [
+    ...scheduler.Call.fields,
+    {
+      no: FIELD_NUMBER,
+      name: 'more_acknowledgements',
+      label: 'repeated',
+      kind: 'message',
+      message: scheduler.Call_Acknowledge,
+    },
+  ],
+  unrolled && {
+    // The generated reader passes the tags that it does not know to the table.
+    ...unrolled,
+    write(writer, call, byNumber, unset) {
+      if (call.more_acknowledgements !== undefined) byNumber[FIELD_NUMBER](writer, call.more_acknowledgements);
+      unrolled.write(writer, call, byNumber, unset);
+    },
+  },
+);
