@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
 import { seededRandom } from '../../../src/base/random.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { masterHeapFlags } from '../../../src/base/system/heap-flags.js';
@@ -44,6 +45,8 @@ export class BenchCluster {
   #schedulerPid: number | undefined;
 
   static async start(options: Options): Promise<BenchCluster> {
+    // As in `mesoctl emulate`.
+    setFlagsFromString('--no-allocation-site-pretenuring');
     const [port = 0, servicesPort = 0] = await freePorts(2);
     if (options.profileDir !== undefined) {
       mkdirSync(options.profileDir, { recursive: true });
