@@ -16,7 +16,8 @@ import { MemoryStore, newLease } from './memory-store.js';
 
 /** It makes a journal entry or a page so large that it needs parts and a staged step. */
 const HUGE = randomBytes(540_000).toString('base64');
-const nameOf = (number: number) => ({ appId: number % 5 === 0 ? '/a' : '/b', id: `i${number}` });
+/** Negative numbers belong to many small apps, so that one checkpoint does not empty the journal. */
+const nameOf = (number: number) => ({ appId: number < 0 ? `/a${number >> 2}` : '/b', id: `i${number}` });
 const range = (from: number, length: number) => Array.from({ length }, (_, at) => from + at);
 
 function put(number: number, incarnation = 1, host = 'h",\n,"appId":'): RecordChange {
@@ -96,15 +97,19 @@ const BURST = range(0, 400).flatMap((at): RecordChange[] => {
     { type: 'persist', kind: 'remove', name: { kind: 'instance', ...name } },
   ];
 });
-const edits = fc.record({ from: fc.nat(150), count: fc.constantFrom(1, 3, 40, 300), isRemoval: fc.boolean() });
+const edits = fc.record({
+  from: fc.noBias(fc.integer({ min: -80, max: 10 })),
+  count: fc.constantFrom(1, 1, 2, 2, 3, 3, 5, 20, 300),
+  isRemoval: fc.boolean(),
+});
 const steps = fc.record({
-  edits: fc.array(edits, { minLength: 1, maxLength: 3 }),
+  edits: fc.array(edits, { minLength: 1, maxLength: 2 }),
   /** The journal's new limit. It is 0 in a full store, and beside an older master. */
   maxBytes: fc.option(fc.constantFrom(0, 2_000, 8_000), { freq: 2 }),
   checkpoints: fc.nat(2),
   sharesWrite: fc.boolean(),
 });
-const terms = fc.record({ steps: fc.array(steps, { minLength: 3, maxLength: 14 }), hugeAt: fc.nat(80) });
+const terms = fc.record({ steps: fc.array(steps, { minLength: 15, maxLength: 25 }), hugeAt: fc.noBias(fc.nat(300)) });
 
 test('a crash after any write leaves whole steps, including all that were acknowledged', async () => {
   const seen = new Set<string>();
@@ -118,11 +123,11 @@ test('a crash after any write leaves whole steps, including all that were acknow
       // A checkpoint may reach a page that has not been read yet.
       writer.write(codec.checkpoint(term.hugeAt % 2), () => undefined);
       expect(readState(codec)).toBe(states.at(-1));
-      if (term.hugeAt % 3 !== 1) for (let count = 0; count < 4; count++) write(BURST);
+      if (term.hugeAt % 3 !== 1) for (let count = 0; count < 8; count++) write(BURST);
       codec.journal.tick(2 ** 24);
       for (const [at, step] of term.steps.entries()) {
         const serial = states.length;
-        if (step.maxBytes !== null && at % 3 === 2) codec.journal.tick(step.maxBytes);
+        if (step.maxBytes !== null && at % 8 === 2) codec.journal.tick(step.maxBytes);
         const changes = step.edits.flatMap(({ count, from, isRemoval }) =>
           range(from, count).map((number) => {
             if (isRemoval) model.delete(`i${number}`);
@@ -148,7 +153,7 @@ test('a crash after any write leaves whole steps, including all that were acknow
   });
   const step = { edits: [{ from: 0, count: 300, isRemoval: false }], maxBytes: 0, checkpoints: 1, sharesWrite: false };
   await fc.assert(property, {
-    numRuns: 20,
+    numRuns: 15,
     endOnFailure: true,
     examples: [[[{ steps: [step, step, step], hugeAt: 0 }]]],
   });
