@@ -130,6 +130,10 @@ const sources = readdirSync(src, { recursive: true })
   .filter((name) => /\.tsx?$/.test(name))
   .sort();
 
+const programEntries = [...PROGRAM, ...sources.filter((name) => name.startsWith('commands/'))].map((name) =>
+  join(src, name),
+);
+
 /** The workers that are bundled as CommonJS, by their paths below src/ and dist/ without an extension. */
 export const WORKERS = sources
   .filter((name) => name.endsWith('-worker.ts') && !MODULES.includes(name))
@@ -152,7 +156,8 @@ export async function bundle({ entries, outdir = join(root, 'dist'), outbase = s
     }),
     ...(entries === undefined
       ? [
-          bundleProgram(outdir),
+          bundleProgram(outdir, programEntries),
+          bundleProgram(outdir, [{ in: 'tools/app-list-main.mjs', out: 'cli/app-list-main' }], 'app-list-'),
           bundleSingleFiles(outdir, ['cli/start'], { hasDynamicImport: true }),
           bundleSingleFiles(outdir, WORKERS, { hasDynamicImport: false }),
           bundleWorkerLoaders(outdir),
@@ -166,14 +171,13 @@ export async function bundle({ entries, outdir = join(root, 'dist'), outbase = s
 /**
  * esbuild supports code splitting only for ES modules, so the chunks are built as such and then converted to CommonJS.
  */
-async function bundleProgram(outdir) {
-  const names = [...PROGRAM, ...sources.filter((name) => name.startsWith('commands/'))];
+async function bundleProgram(outdir, entryPoints, chunkPrefix = '') {
   const result = await build({
     ...COMMON,
-    entryPoints: names.map((name) => join(src, name)),
+    entryPoints,
     outbase: src,
     outdir,
-    chunkNames: 'shared/[name]-[hash]',
+    chunkNames: `shared/[name]-${chunkPrefix}[hash]`,
     outExtension: { '.js': '.cjs' },
     write: false,
     plugins: [staticPackages, sourceRewrites, lazyPackages, lazyOclifImports, topUiApart],

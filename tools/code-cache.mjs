@@ -99,8 +99,10 @@ async function cacheCommands() {
     // The work directory is below a regular file, so this agent loads its code and exits before it changes the machine.
     await once(run(['agent', 'join', '127.0.0.1:1', '--work-dir', join(self, 'agent')]), 'exit');
     const address = await addressOf(master, readyFile);
-    if (address !== undefined)
-      for (const line of WITH_MASTER) await once(run(['--master', address, ...line.split(' ')]), 'exit');
+    if (address === undefined) return;
+    for (const line of WITH_MASTER) await once(run(['--master', address, ...line.split(' ')]), 'exit');
+    // Without leading flags, it runs from its own bundle.
+    await once(run(['app', 'list', '--master', address, '--timeout', '200ms']), 'exit');
   } finally {
     master.kill();
     await ended;

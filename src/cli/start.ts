@@ -1,9 +1,11 @@
 /** CLI entry point. Loads the other modules from the code cache, because compiling takes longer than most commands. */
+
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { setUserEnvDefaults } from '../base/system/account.js';
 import { loadFile } from '../base/system/cached-code.js';
 import { isMasterStart, resetHeapFlags } from '../base/system/heap-flags.js';
+import { normalizeDashes } from './args/arguments.js';
 import type * as completion from './completion/main.js';
 import { redactProcessTitle } from './daemon/hide-token.js';
 import type * as program from './main.js';
@@ -26,6 +28,10 @@ export async function start(): Promise<never> {
     const { completeMain } = load('cli/completion/main.cjs') as typeof completion;
     return completeMain(process.argv.slice(3));
   }
+  const [noun, verb, ...flags] = process.argv.slice(2);
+  // This command has a bundle of its own (tools/app-list-main.mjs), which lacks the help.
+  if (noun === 'app' && verb === 'list' && !normalizeDashes(flags).some((flag) => flag === '--help' || flag === '-h'))
+    return (load('cli/app-list-main.cjs') as { runAppList(root: string): Promise<never> }).runAppList(ROOT);
   const { buildOclifLoadOptions, main } = load('cli/main.cjs') as typeof program;
   return main((argv) => buildOclifLoadOptions(ROOT, load, argv));
 }
