@@ -22,6 +22,8 @@ interface Changed {
   readonly before?: ImageWorkload | undefined;
 }
 
+type SpecFilter = (spec: Changed['spec']) => boolean;
+
 export function appChangeWarnings(change: ServicesChange, view: ServicesView, permissions: Permissions): string[] {
   if (change.type !== 'apps') return [];
   const changed = change.apps.flatMap(({ id, spec }) => {
@@ -31,10 +33,10 @@ export function appChangeWarnings(change: ServicesChange, view: ServicesView, pe
       : { spec, workload: spec, before: before?.isDeleting === false ? before.spec : undefined };
   });
   const deleted = new Set(change.apps.flatMap(({ id, spec }) => (spec === null ? id : [])));
-  const stored = () =>
-    [...view.apps.values()].flatMap(({ isDeleting, spec }) =>
-      isDeleting || deleted.has(spec.id) ? [] : { spec, workload: spec },
-    );
+  const stored = (isWanted: SpecFilter) =>
+    [...view.apps.values()]
+      .filter(({ isDeleting, spec }) => isWanted(spec) && !isDeleting && !deleted.has(spec.id))
+      .map(({ spec }) => ({ spec, workload: spec }));
   return [...rootWarnings(changed), ...dnsWarnings(changed, stored, permissions)];
 }
 
@@ -44,7 +46,8 @@ export function jobChangeWarnings(changes: readonly JobChange[], view: JobsView,
     workload: spec.run,
     before: view.jobs.get(spec.id)?.spec.run,
   }));
-  const stored = () => Array.from(view.jobs.values(), ({ spec }) => ({ spec, workload: spec.run }));
+  const stored = (isWanted: SpecFilter) =>
+    [...view.jobs.values()].filter(({ spec }) => isWanted(spec)).map(({ spec }) => ({ spec, workload: spec.run }));
   // A temporary job has a random name, so each unnamed run is spared the comparison with all jobs.
   const isTemporary = changes.some((change) => change.type === 'put-job' && change.isTemporary === true);
   return [...rootWarnings(changed), ...(isTemporary ? [] : dnsWarnings(changed, stored, permissions))];
@@ -72,12 +75,14 @@ function defaultsToRoot(workload: ImageWorkload): boolean {
 /** Warns of each new app or job whose DNS name is taken. The order is that of `findIdsWithoutDnsName`. */
 function dnsWarnings(
   changed: readonly Changed[],
-  stored: () => readonly Changed[],
+  stored: (isWanted: SpecFilter) => readonly Changed[],
   permissions: Permissions,
 ): string[] {
   const created = changed.filter(({ before }) => before === undefined);
   if (created.length === 0) return [];
-  const users = new Map(stored().map((other) => [appOrJobDnsLabel(other.spec), other]));
+  const labels = new Set(created.map(({ spec }) => appOrJobDnsLabel(spec)));
+  const rivals = stored((spec) => labels.has(appOrJobDnsLabel(spec)));
+  const users = new Map(rivals.map((other) => [appOrJobDnsLabel(other.spec), other]));
   const warnings: string[] = [];
   for (const one of created.sort((a, b) => (a.spec.id < b.spec.id ? -1 : 1))) {
     const label = appOrJobDnsLabel(one.spec);

@@ -34,7 +34,10 @@ export function findIdClash(
     return undefined;
   };
   let taken: string | undefined;
-  for (const id of state.apps.keys()) if (isApp(id)) taken ??= newAppAt(parentGroupId(id));
+  for (const id of state.apps.keys()) {
+    const clash = newAppAt(parentGroupId(id));
+    if (clash !== undefined && isApp(id)) taken ??= clash;
+  }
   for (const id of state.groups.keys()) if (groups.get(id) !== null) taken ??= newAppAt(id);
   if (taken !== undefined)
     return `${taken} is a group and cannot also be an app or a pod: choose another id, or delete the group first`;

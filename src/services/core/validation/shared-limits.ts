@@ -96,13 +96,13 @@ export function checkSharedLimits(
     ...(storeBytes === undefined ? [] : [storeLimit(storeBytes())]),
   ].filter(({ count }) => count(changed) > 0);
   if (limits.length === 0) return undefined;
-  const ids = new Set(changes.map(({ id }) => id));
+  const replaced = new Set(changes.map(({ id }) => apps.get(id)?.spec));
   const before = [...apps.values()].filter(({ isDeleting }) => !isDeleting).map(({ spec }) => spec);
-  const after = before.filter(({ id }) => !ids.has(id)).concat(changed);
+  const after = before.filter((spec) => !replaced.has(spec)).concat(changed);
   for (const limit of limits) {
     const usageOf = (specs: readonly AppSpec[]) => ({
       total: limit.count(specs),
-      own: limit.count(specs.filter(({ role }) => isBoundTo(boundRoles, role))),
+      own: boundRoles === undefined ? 0 : limit.count(specs.filter(({ role }) => isBoundTo(boundRoles, role))),
     });
     const usage = usageOf(after);
     // The earlier usage matters only near a limit.
