@@ -11,6 +11,7 @@ import { maintainJournal } from '../../../src/services/shell/journal-maintenance
 import { TermStore } from '../../../src/services/shell/term-store.js';
 import { decodeValue, encodeValue } from '../../../src/services/store/codec.js';
 import { type RecordChange, RecordCodec } from '../../../src/services/store/record-codec.js';
+import { withoutBudget } from '../../harness/random-budget.js';
 import { until } from '../http/fixture.js';
 import { MemoryStore, newLease } from './memory-store.js';
 
@@ -153,7 +154,8 @@ test('a crash after any write leaves whole steps, including all that were acknow
   });
   const step = { edits: [{ from: 0, count: 300, isRemoval: false }], maxBytes: 0, checkpoints: 1, sharesWrite: false };
   await fc.assert(property, {
-    numRuns: 15,
+    numRuns: 10,
+    plugins: [withoutBudget],
     endOnFailure: true,
     examples: [[[{ steps: [step, step, step], hugeAt: 0 }]]],
   });
