@@ -48,6 +48,8 @@ export class ReservingCluster extends FakeCluster {
   selectOffered: (free: Resources) => Resources = (free) => free;
   /** Decides whether an operation that enlarges a reservation arrives twice. */
   duplicates: () => boolean = () => false;
+  /** The offer of the next ACCEPT with such an operation is rescinded while that is in flight. */
+  rescindsBefore: mesos.Offer_Operation['type'] | undefined;
   /** Called after each allocation run. */
   onAllocated: () => void = () => {};
   /** Unconfirmed operations, by agent id. */
@@ -157,6 +159,11 @@ export class ReservingCluster extends FakeCluster {
   }
 
   override accept([offerId = '']: readonly string[], operations: readonly mesos.Offer_Operation[]): void {
+    if (operations.some(({ type }) => type === this.rescindsBefore)) {
+      this.rescindsBefore = undefined;
+      this.#offered.delete(offerId);
+      this.scheduler?.rescinded(offerId);
+    }
     const agentId = this.#offered.get(offerId)?.agentId;
     this.#offered.delete(offerId);
     if (agentId !== undefined) this.#confirm(agentId);

@@ -129,7 +129,7 @@ const BUGS = [
   bug(
     'a pod instance is removed before its executor has exited',
     'volumes/reservation-reconciler.ts',
-    'isPartlyOffered(reservation, resources) ||',
+    ' || isPartlyOffered(reservation, resources)',
     '',
   ),
   bug(

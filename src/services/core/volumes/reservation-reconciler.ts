@@ -27,6 +27,7 @@ import { holdsData, isReservationRetained, needsUnreserve } from '../state/reser
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import type { ReservationHandler, ServicesContext } from '../step/context.js';
 import { findMountConflict } from '../validation/shared-volume-changes.js';
+import { OperationAttempts } from './operation-attempts.js';
 import { ReservationResizer } from './reservation-resizer.js';
 import { deleteReservationRecord, isVolumeMounted, putReservation, requestNewOffers } from './reservations.js';
 import { AGENT_RETURN_MS, reviewRestoredReservations } from './restored-reservations.js';
@@ -35,8 +36,6 @@ import { awaitsImportOffer, reserveForImport } from './volume-requests.js';
 
 /** How long idle roles are revived to search offers for lost reservations. */
 const SEARCH_MS = 60_000;
-/** Minimum interval between attempts to free a reservation, which is offered again immediately if freeing fails. */
-const RETRY_MS = 60_000;
 const RECONCILE_SOON_MS = 5_000;
 const RECONCILE_INTERVAL_MS = 60_000;
 const OPERATIONS_PER_CALL = 1_000;
@@ -47,8 +46,7 @@ export class ReservationReconciler implements ReservationHandler {
   /** Instance ids of the reservations for imports that wait for an offer. */
   #imports: readonly string[] = [];
   #search: TimerHandle | undefined;
-  /** Keys of the reservations that had a free attempt within `RETRY_MS`. */
-  readonly #tried = new Set<string>();
+  readonly #attempts = new OperationAttempts();
   #isDemandStale = false;
   #nextReconciliation: { readonly timer: TimerHandle; readonly atMs: number } | undefined;
 
@@ -125,8 +123,7 @@ export class ReservationReconciler implements ReservationHandler {
       );
       if (operations.length === 0) operations = this.resizer.operationsFor(context, offer);
       for (const id of this.#imports) if (operations.length === 0) operations = reserveForImport(context, id, offer);
-      if (operations.length === 0)
-        operations = this.#shared.operationsFor(context, offer, (key) => this.#claimAttempt(context, key, []));
+      if (operations.length === 0) operations = this.#shared.operationsFor(context, offer);
       if (operations.length === 0) return true;
       context.outbox.push({
         type: 'afterPersist',
@@ -159,13 +156,11 @@ export class ReservationReconciler implements ReservationHandler {
     // Without volumes, only a new agent id shows that the reservation's task has gone.
     if (!holdsData(reservation) && !needsUnreserve(reservation) && offer.agent_id.value !== reservation.place.agentId)
       handleOfferedVolumes(context, reservation, offer);
-    if (
-      !needsUnreserve(reservation) ||
-      isVolumeMounted(context, reservation) ||
-      isPartlyOffered(reservation, resources) ||
-      !this.#claimAttempt(context, id, resources)
-    )
-      return [];
+    if (!needsUnreserve(reservation) || isPartlyOffered(reservation, resources)) return [];
+    const isMounted = isVolumeMounted(context, reservation);
+    // The offer of a task's resources can precede its last status, and no other offer would follow.
+    if (isMounted) this.scheduleReconciliation(context);
+    if (isMounted || !this.#claimAttempt(context, id, resources)) return [];
     if (reservation.mayBeSplit === true || context.state.inventory.of(reservation) !== undefined) {
       // The inventory shows when the last part is gone (`isFreed`). The id serves only to log a failure.
       if (reservation.mayBeSplit !== true) putReservation(context, { ...reservation, mayBeSplit: true });
@@ -181,11 +176,7 @@ export class ReservationReconciler implements ReservationHandler {
   }
 
   #claimAttempt(context: ServicesContext, id: string, resources: readonly mesos.Resource[]): boolean {
-    const key = [id, ...resources.map(({ name }) => name)].join(' ');
-    if (this.#tried.has(key)) return false;
-    this.#tried.add(key);
-    context.after(RETRY_MS, () => this.#tried.delete(key));
-    return true;
+    return this.#attempts.claim(context, [id, ...resources.map(({ name }) => name)].join(' '));
   }
 
   /* -------------------------------------------------------------- what is in doubt */

@@ -6,28 +6,26 @@
 
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { sharedVolumeIn } from '../../api/records/reservations.js';
-import { buildReserveOperations } from '../../placement/reserved-resources.js';
+import { buildReserveOperations, reservedResourcesByInstance } from '../../placement/reserved-resources.js';
 import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
 import { agentBlockingReason } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import { declaredSpecOf, type VolumeSet, volumeSetsOf } from '../state/volume-sets.js';
 import type { ServicesContext } from '../step/context.js';
 import { anchorsOf } from '../validation/shared-volume-changes.js';
+import { OperationAttempts, retryDelayMs } from './operation-attempts.js';
 import { newReservation, putReservation, requestNewOffers } from './reservations.js';
 import { createSharedVolume, findSetShortage, takeDisk } from './shared-volume-placement.js';
-
-/** How long a volume avoids an agent that failed to create it. */
-const AVOID_AGENT_MS = 60_000;
+import { ACCEPT_TIMEOUT_MS } from './volume-requests.js';
 
 type Operations = readonly mesos.Offer_Operation[];
-/** Returns false if the same operation was sent recently. */
-type ClaimAttempt = (key: string) => boolean;
 
 export class SharedVolumeReconciler {
   /** The sets with a volume that is to be created or enlarged. */
   #pending: readonly { readonly role: string; readonly set: VolumeSet }[] = [];
   /** What the users of each volume last saw of it. */
   #seen = new Map<string, string>();
+  readonly #attempts = new OperationAttempts();
 
   /** Updates the state of all volumes, and returns the roles that need offers. */
   review(context: ServicesContext): readonly string[] {
@@ -40,10 +38,7 @@ export class SharedVolumeReconciler {
       const { instanceId, place } = reservation;
       const agent = state.agents.get(place.agentId);
       const resources = isInventoryConfirmed(agent) ? (state.inventory.of(reservation)?.resources ?? []) : [];
-      const size = Math.max(
-        reservation.size ?? 0,
-        resources.reduce((sum, { scalar }) => sum + (scalar?.value ?? 0), 0),
-      );
+      const size = Math.max(reservation.size ?? 0, sizeOf(resources));
       if (size !== reservation.size) putReservation(context, { ...reservation, size });
       const isMountable = reservation.state === 'created' && !state.restoreHolds.has(instanceId);
       for (const { id } of isMountable ? (place.volumes ?? []) : []) mountable.set(id, volume);
@@ -82,11 +77,11 @@ export class SharedVolumeReconciler {
   }
 
   /** Returns the operations for the first set that can use the offer. */
-  operationsFor(context: ServicesContext, offer: mesos.Offer, claimAttempt: ClaimAttempt): Operations {
+  operationsFor(context: ServicesContext, offer: mesos.Offer): Operations {
     for (const { role, set } of this.#pending) {
       if (role !== offer.allocation_info?.role) continue;
       const created = createMissingVolumes(context, offer, set, role);
-      const operations = created.length > 0 ? created : enlargeVolume(context, offer, set, claimAttempt);
+      const operations = created.length > 0 ? created : enlargeVolume(context, offer, set, this.#attempts);
       if (operations.length > 0) return operations;
     }
     return [];
@@ -117,17 +112,15 @@ function smallVolumesOf({ state }: ServicesContext, { volumes }: VolumeSet) {
 
 /** The first volumes of a set choose its agent, which must have room for all of its instances. Later ones follow. */
 function createMissingVolumes(context: ServicesContext, offer: mesos.Offer, set: VolumeSet, role: string): Operations {
-  const { now, state } = context;
+  const { state } = context;
   const missing = missingVolumesOf(context, set);
   const agent = state.agents.get(offer.agent_id.value);
   const [anchor] = anchorsOf(state, set.volumes.keys(), set.apps);
   if (missing.length === 0 || agent === undefined || (anchor?.place.agentId ?? agent.id) !== agent.id) return [];
-  const failed = missing
-    .flatMap(([volume]) => state.reservations.of(`/${volume}`))
-    .find((one) => one.reason && one.place.agentId === agent.id && now.unixMs < one.createdAt + AVOID_AGENT_MS);
+  const failed = missing.map(([volume]) => awaitRetry(context, volume, agent.id)).find(Boolean);
   const diskMb = missing.reduce((sum, [, size]) => sum + size, 0);
   const shortage = failed
-    ? `failed to create it: ${failed.reason}`
+    ? `failed to create it: ${failed}`
     : findSetShortage(context, offer, { diskMb, set: anchor === undefined ? set : undefined });
   return missing.flatMap(([volume, size]) => {
     if (shortage === undefined)
@@ -137,15 +130,35 @@ function createMissingVolumes(context: ServicesContext, offer: mesos.Offer, set:
   });
 }
 
+/** Returns why the agent has failed to create the volume, until the next attempt there is due. */
+function awaitRetry(context: ServicesContext, volume: string, agentId: string): string | undefined {
+  const failures = context.state.reservations
+    .of(`/${volume}`)
+    .filter(({ place, reason, state }) => state === 'failed' && reason && place.agentId === agentId)
+    .sort((a, b) => b.createdAt - a.createdAt);
+  const [last] = failures;
+  const leftMs = last === undefined ? 0 : last.createdAt + retryDelayMs(failures.length) - context.now.unixMs;
+  if (leftMs <= 0) return undefined;
+  context.volumes.scheduleReconciliation(context, leftMs);
+  return last?.reason;
+}
+
+function sizeOf(disks: readonly mesos.Resource[] = []): number {
+  return disks.reduce((sum, { scalar }) => sum + (scalar?.value ?? 0), 0);
+}
+
 /** A shared volume cannot grow, so its reservation gets the difference as plain disk. */
-function enlargeVolume(context: ServicesContext, offer: mesos.Offer, set: VolumeSet, claimAttempt: ClaimAttempt) {
+function enlargeVolume(context: ServicesContext, offer: mesos.Offer, set: VolumeSet, attempts: OperationAttempts) {
   const { state } = context;
   for (const { copy, lacking, volume } of smallVolumesOf(context, set)) {
     const { instanceId, place, role } = copy;
     if (place.agentId !== offer.agent_id.value || !isInventoryConfirmed(state.agents.get(place.agentId))) continue;
+    // The offer may be ahead of the inventory.
+    if (sizeOf(reservedResourcesByInstance(offer).get(instanceId)?.resources) > (copy.size ?? 0)) continue;
     const shortage = findSetShortage(context, offer, { diskMb: lacking });
     if (shortage !== undefined) state.volumeShortages.set(volume, `${place.host} ${shortage}`);
-    if (shortage !== undefined || !claimAttempt(`${instanceId} from ${copy.size}`)) continue;
+    if (shortage !== undefined || !attempts.claim(context, `${instanceId} from ${copy.size}`, ACCEPT_TIMEOUT_MS))
+      continue;
     putReservation(context, { ...copy, mayBeSplit: true });
     const reserver = { frameworkId: state.framework.id ?? '', instanceId, principal: state.principal, role };
     // The inventory shows the outcome.

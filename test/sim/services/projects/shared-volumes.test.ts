@@ -355,3 +355,31 @@ describe('a per-instance volume of a service', () => {
     });
   });
 });
+
+describe('an operation whose offer is rescinded', () => {
+  test.each(['DESTROY', 'UNRESERVE', 'CREATE'] as const)(
+    'does not hold up a project that is created again: %s',
+    (type) => {
+      const scenario = deployed();
+      const { world } = scenario;
+      world.markGone('a2');
+      world.cluster.rescindsBefore = type;
+      scenario.request({ action: 'delete', deletesVolumes: true });
+      scenario.request({ action: 'deploy', spec: project(PAIR, SIZES), prune: [] });
+      world.run(4);
+      expect([world.cluster.rescindsBefore, world.summary.release.state]).toEqual([undefined, 'succeeded']);
+    },
+  );
+
+  test('enlarges a volume once', () => {
+    const scenario = deployed();
+    const { world } = scenario;
+    world.cluster.rescindsBefore = 'RESERVE';
+    world.isStreamStalled = true;
+    scenario.request({ action: 'deploy', spec: project(PAIR, { ...SIZES, data: 200 }), prune: [] });
+    for (const seconds of [12, 120]) {
+      world.run(seconds);
+      expect(scenario.reserved('disk')).toBe(250);
+    }
+  });
+});

@@ -1,0 +1,33 @@
+/**
+ * Spaces out the attempts of an operation, whose resources are offered again as soon as it has failed. The first retry is
+ * early, because one failure is normal: destroying a shared volume rescinds the other offers of its agent.
+ */
+
+import type { ServicesContext } from '../step/context.js';
+
+const FIRST_RETRY_MS = 250;
+const MAX_RETRY_MS = 60_000;
+
+export function retryDelayMs(attempts: number, firstMs = FIRST_RETRY_MS): number {
+  return Math.min(MAX_RETRY_MS, firstMs * 4 ** (attempts - 1));
+}
+
+export class OperationAttempts {
+  readonly #last = new Map<string, { readonly count: number; readonly retryAtMs: number }>();
+
+  /** Returns whether the operation may be sent now. If not, new offers are requested once it may. */
+  claim(context: ServicesContext, key: string, firstRetryMs?: number): boolean {
+    const { monotonicMs } = context.now;
+    const { count = 0, retryAtMs = monotonicMs } = this.#last.get(key) ?? {};
+    if (monotonicMs < retryAtMs) {
+      context.volumes.scheduleReconciliation(context, Math.ceil(retryAtMs - monotonicMs));
+      return false;
+    }
+    const attempt = { count: count + 1, retryAtMs: monotonicMs + retryDelayMs(count + 1, firstRetryMs) };
+    this.#last.set(key, attempt);
+    context.after(2 * MAX_RETRY_MS, () => {
+      if (this.#last.get(key) === attempt) this.#last.delete(key);
+    });
+    return true;
+  }
+}
