@@ -7,6 +7,8 @@ export const SECRET_LIMITS = {
   valueBytes: 64 * 1024,
   /** Retained versions of one secret. A new version evicts the oldest. */
   versions: 10,
+  /** Further versions of one secret that are retained for the releases of its project. */
+  pinnedVersions: 40,
   /** Total size of the role names of one secret. */
   roleBytes: 1_024,
   secrets: 10_000,

@@ -1,5 +1,7 @@
 /** Attributes store keys to roles, for their share of the store. */
+
 import { isBoundTo } from '../../security/rules/shares.js';
+import { SECRET_CLAIM_PREFIX } from '../../security/secrets/project-claims.js';
 import type { ServicesView } from '../core/model/view.js';
 import { releaseIdOf } from '../core/projects/store-release.js';
 import type { JobsView } from '../core/protocol/job-protocol.js';
@@ -44,6 +46,7 @@ export function createIsOwnedKey(
     for (const release of isOwned(releases[0].plan.spec.role) ? releases : []) {
       const id = releaseIdOf(release);
       keys.add(recordStoreKey({ kind: 'release', id })).add(recordStoreKey({ kind: 'release-plan', id }));
+      keys.add(SECRET_CLAIM_PREFIX + id);
       for (const service of Object.values(release.plan.spec.services)) addFiles(workloadOf(service));
     }
   return (key) => keys.has(key) || keys.has(directoryOf(key));

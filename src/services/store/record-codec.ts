@@ -5,11 +5,16 @@
  * value exceeds the store's size limit.
  */
 
+import { encodeSecretClaim, SECRET_CLAIM_PREFIX, type SecretClaim } from '../../security/secrets/project-claims.js';
+import { formatSecretReference } from '../../security/secrets/secret-rules.js';
 import { findLastHealthyVersion } from '../api/records/app-versions.js';
+import type { ReleasePlan } from '../api/records/projects.js';
 import { outlivesApp } from '../api/records/reservations.js';
 import type { Deployment } from '../core/model/records.js';
+import { secretsNamedBy } from '../core/model/secret-catalog.js';
 import type { ServicesEffect, StoredRecord, StoredRecordId } from '../core/protocol/protocol.js';
 import { storedRecordIdOf } from '../core/protocol/record-name.js';
+import { workloadOf } from '../core/read/project-definitions.js';
 import { decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';
 import { FileContents } from './file-contents.js';
 import { InstanceJournal } from './instance-journal.js';
@@ -129,6 +134,7 @@ export class RecordCodec {
     }
     for (const _ of this.journal.replay(journal)) if (++count % VALUES_PER_SLICE === 0) yield;
     for (const { key, value } of others) {
+      if (key.startsWith(SECRET_CLAIM_PREFIX)) continue;
       if (++count % VALUES_PER_SLICE === 0) yield;
       const read = decodeValue(key, value);
       if (key.startsWith('deployment/')) heads.push(read as DeploymentHead);
@@ -154,6 +160,8 @@ export class RecordCodec {
   }
 
   #put(record: StoredRecord, out: Map<string, Uint8Array | undefined>): void {
+    if (record.kind === 'release-plan')
+      out.set(SECRET_CLAIM_PREFIX + record.id, encodeSecretClaim(secretClaimOf(record.plan)));
     switch (record.kind) {
       case 'framework':
         out.set(FRAMEWORK_KEY, encodeValue(record));
@@ -242,6 +250,7 @@ export class RecordCodec {
     }
     out.set(recordStoreKey(name), undefined);
     this.#files.release(recordStoreKey(name));
+    if (name.kind === 'release-plan') out.set(SECRET_CLAIM_PREFIX + name.id, undefined);
     if (name.kind === 'deployment') this.#dropOriginals(name.id, out);
   }
 }
@@ -252,6 +261,13 @@ export class RecordCodec {
  */
 export function fitsInOneStoreValue(definition: unknown): boolean {
   return encodeValue(definition).length <= MAX_VALUE_BYTES - METADATA_BYTES;
+}
+
+function secretClaimOf({ before = {}, spec }: ReleasePlan): SecretClaim {
+  const references = [...Object.values(spec.services), ...Object.values(before)]
+    .flatMap((service) => (service === null ? [] : secretsNamedBy(workloadOf(service))))
+    .filter(({ name, version }) => version !== undefined && name.startsWith(`${spec.name}/`));
+  return { role: spec.role, references: [...new Set(references.map(formatSecretReference))] };
 }
 
 /**

@@ -4,6 +4,7 @@ import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import type { SecretChange } from '../../../src/daemon/master/core/secrets.js';
+import type { Registry } from '../../../src/daemon/master/registry/registry.js';
 import { DATA_KEY_RECORDS, TOMBSTONE_RECORDS } from '../../../src/daemon/master/secrets/secret-records.js';
 import {
   parseListRequest,
@@ -19,8 +20,10 @@ import {
 } from '../../../src/security/certificates/certificate.js';
 import type { Acls } from '../../../src/security/rules/acls.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
+import { type RecordChange, RecordCodec } from '../../../src/services/store/record-codec.js';
 import type { SetSecret } from '../../../src/wire/gen/mesoctl-secrets.js';
 import { MemoryRecordStore } from '../../harness/memory-record-store.js';
+import { app, shop } from '../../sim/services/projects/project-simulation.js';
 import { silentLogger } from '../http/fixture.js';
 
 const OLD_CA = createCertificateAuthority({ nowMs: Date.now() });
@@ -36,12 +39,22 @@ const ADMIN = account('boss', 'admin');
 const ANN = account('ann', 'operate', ['a']);
 
 let records: MemoryRecordStore;
+let servicesStore: Map<string, Uint8Array | undefined>;
 let areAllSecured: boolean;
 
 beforeEach(() => {
   records = new MemoryRecordStore();
+  servicesStore = new Map();
   areAllSecured = true;
 });
+
+/** Answers with one entry per page. */
+const queryStore: Registry['queryStore'] = async ({ read }) => {
+  const entries = [...servicesStore]
+    .filter(([key, value]) => value && key.startsWith(read?.prefix ?? '') && key > (read?.after ?? ''))
+    .map(([key, value]) => ({ key, value, revision: 1 }));
+  return { entries: { entries: entries.slice(0, 1), more: entries.length > 1, revision: 1 } };
+};
 
 /** Creates the store of a master that has these CAs, newest first. Its helpers return the code of a rejection. */
 function masterWith(cas: readonly CertificateAuthority[], acls?: Acls) {
@@ -51,7 +64,7 @@ function masterWith(cas: readonly CertificateAuthority[], acls?: Acls) {
     clock: systemClock,
     logger: silentLogger,
     approver: createApprover({ acls, hasAccounts: true }),
-    registry: { records, members, readBarrier: async () => undefined },
+    registry: { records, members, queryStore, readBarrier: async () => undefined },
     cas: cas.length === 0 ? undefined : { activeCas: () => cas, areAllMastersSecured: async () => areAllSecured },
     onChange: (changes) => events.push(changes),
   });
@@ -287,5 +300,48 @@ describe('requests', () => {
   it('may list at most 10,000 valid names', () => {
     const lists = [Array(10_000).fill('a'), Array(10_001).fill('a'), ['a', 'a b']];
     expect(lists.map((names) => isRejection(parseListRequest({ names })))).toEqual([false, true, true]);
+  });
+});
+
+describe('the secrets below a project', () => {
+  const OWNER = account('owner', 'operate', ['db']);
+  function persist(change: RecordChange): void {
+    for (const [key, value] of new RecordCodec().encode([change])) servicesStore.set(key, value);
+  }
+  function addRelease(id: string, source: string): void {
+    const spec = shop([app('web', 'serve', {}, { secrets: { key: { source } }, env: { KEY: { secret: 'key' } } })]);
+    const plan = { action: 'deploy', createdAt: 0, by: {}, spec } as const;
+    persist({ type: 'persist', kind: 'put', record: { kind: 'release-plan', id, plan } });
+  }
+  const removeRelease = (id: string) =>
+    persist({ type: 'persist', kind: 'remove', name: { kind: 'release-plan', id } });
+
+  it('are created only with its role, until it is deleted', async () => {
+    const { set } = master();
+    await set('shop/earlier', 'a', {}, ANN);
+    addRelease('shop/1', 'shop/key@1');
+    const names = ['shop/key', 'shop/a/b', 'shop/earlier', 'shop', 'sho/key'];
+    expect(await Promise.all(names.map((name) => set(name, 'b', {}, ANN)))).toEqual([
+      'forbidden',
+      'forbidden',
+      2,
+      1,
+      1,
+    ]);
+    expect([await set('shop/key', 'a', {}, OWNER), await set('shop/other', 'a')]).toEqual([1, 1]);
+    removeRelease('shop/1');
+    expect(await set('shop/a/b', 'b', {}, ANN)).toBe(1);
+  });
+
+  it('keep an old version while a release names it', async () => {
+    const { read, set } = master();
+    const readOld = () => Promise.all([1, 2, 3].map((version) => read('shop/key', version)));
+    addRelease('shop/1', 'shop/key@1');
+    addRelease('shop/2', 'shop/key@3');
+    for (let version = 1; version <= 14; version++) await set('shop/key', `v${version}`, {}, OWNER);
+    expect(await readOld()).toEqual(['v1', 'not-found', 'v3']);
+    removeRelease('shop/1');
+    expect(await set('shop/key', 'v15', {}, OWNER)).toBe(15);
+    expect(await readOld()).toEqual(['not-found', 'not-found', 'v3']);
   });
 });

@@ -63,7 +63,7 @@ function master(...cas: CertificateAuthority[]) {
     clock: systemClock,
     logger: silentLogger,
     approver: ALLOW_ALL_APPROVER,
-    registry: { records, members, readBarrier: async () => undefined },
+    registry: { records, members, queryStore: async () => ({}), readBarrier: async () => undefined },
     cas: cas.length === 0 ? undefined : { activeCas: () => cas, areAllMastersSecured: async () => areAllSecured },
     onChange: (changes) => events.push(...changes),
   });

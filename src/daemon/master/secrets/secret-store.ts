@@ -15,8 +15,15 @@ import {
   type LimitUsage,
   type SharedLimit,
 } from '../../../security/rules/shares.js';
-import { DEFAULT_SECRET_ROLES, SECRET_LIMITS } from '../../../security/secrets/secret-rules.js';
+import { decodeSecretClaim, SECRET_CLAIM_PREFIX, type SecretClaim } from '../../../security/secrets/project-claims.js';
+import {
+  DEFAULT_SECRET_ROLES,
+  formatSecretReference,
+  SECRET_LIMITS,
+  secretAllowsRole,
+} from '../../../security/secrets/secret-rules.js';
 import type * as secrets from '../../../wire/gen/mesoctl-secrets.js';
+import { SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 import type { SecretChange } from '../core/secrets.js';
 import { areBytesEqual, type RecordStore } from '../registry/record-store.js';
 import type { Registry } from '../registry/registry.js';
@@ -48,7 +55,7 @@ export interface SecretStoreOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly approver: Approver;
-  readonly registry: Pick<Registry, 'members' | 'readBarrier' | 'records'>;
+  readonly registry: Pick<Registry, 'members' | 'queryStore' | 'readBarrier' | 'records'>;
   /** Undefined in an open cluster. */
   readonly cas: SealingCas | undefined;
   /** Called on the leader after the metadata of secrets has changed. */
@@ -110,7 +117,8 @@ export class SecretStore {
     // Without the barrier, a deposed leader could report a value as unchanged that its successor has replaced.
     await this.#options.registry.readBarrier();
     const unsupported = await this.#checkMasters(request.name);
-    return unsupported ?? this.#transactions.run((key) => this.#planSet(request, caller, key));
+    const claims = await this.#readClaims(request.name);
+    return unsupported ?? this.#transactions.run((key) => this.#planSet(request, caller, key, claims));
   }
 
   /** Deletes a secret, and returns its last metadata. */
@@ -131,10 +139,20 @@ export class SecretStore {
     });
   }
 
+  /** Returns the claims of the project that the name is below, if any. */
+  async #readClaims(name: string, after?: string): Promise<readonly SecretClaim[]> {
+    if (!name.includes('/')) return [];
+    const read = { namespace: SERVICES_NAMESPACE, prefix: `${SECRET_CLAIM_PREFIX}${name.split('/')[0]}/`, after };
+    const { entries = [], more } = (await this.#options.registry.queryStore({ read })).entries ?? {};
+    const rest = more === true ? await this.#readClaims(name, entries.at(-1)?.key) : [];
+    return [...entries.map(({ value }) => decodeSecretClaim(value)), ...rest];
+  }
+
   #planSet(
     request: secrets.SetSecret,
     caller: Caller,
     key: EncryptionKey,
+    claims: readonly SecretClaim[],
   ): SecretTransaction<secrets.SetSecretResult> | Rejection {
     const { name, from_version } = request;
     const before =
@@ -143,6 +161,11 @@ export class SecretStore {
     // Authorization comes before any comparison of values. A caller who may change a secret may also reveal it.
     const roles = this.#authorizeRoles(request, before, caller);
     if (isRejection(roles)) return roles;
+    if (before === undefined && claims.some(({ role }) => !this.#mayChange(caller, [role])))
+      return reject(
+        'forbidden',
+        `cannot set secret ${name}: its name is below a project of another role. Choose another name`,
+      );
     const value = before === undefined ? request.value : this.#changedValue(request, before);
     if (isRejection(value)) return value;
     const versions = [...(before?.versions ?? [])];
@@ -151,13 +174,10 @@ export class SecretStore {
       const created = { created_at: this.#options.clock.now().unixMs / 1000, created_by: caller.principal };
       versions.unshift({ version, ...created, from_version, ...encryptValue(key, name, version, value) });
     }
-    const after = this.#fitIntoLimits(
-      name,
-      before,
-      { roles, versions: versions.slice(0, SECRET_LIMITS.versions) },
-      caller,
-    );
-    if (isRejection(after)) return after;
+    const pins = claims.flatMap(({ references, role }) => (secretAllowsRole(roles, role) ? references : []));
+    const fitted = this.#fitIntoLimits(name, before, { roles, versions: rankVersions(name, versions, pins) }, caller);
+    if (isRejection(fitted)) return fitted;
+    const after = { roles, versions: versions.filter((one) => fitted.versions?.includes(one)) };
     const result = {
       secret: this.reader.describe(name, after, key),
       previous: before && this.reader.describe(name, before),
@@ -203,7 +223,7 @@ export class SecretStore {
     return last?.version ?? readStoreState(this.#records).version_floor ?? 0;
   }
 
-  /** Returns the secret to store. At a limit, it loses its oldest versions, so that it can still be rotated. */
+  /** Returns the secret to store. At a limit, it loses versions from the end, so that it can still be rotated. */
   #fitIntoLimits(
     name: string,
     before: secrets.StoredSecret | undefined,
@@ -254,4 +274,12 @@ export class SecretStore {
   #mayChange(caller: Caller, roles: readonly string[] = []): boolean {
     return this.#options.approver.approves(caller, 'change_secrets', { roles });
   }
+}
+
+/** Returns the versions to retain, most important first: the newest, those that releases pin, and the other recent ones. */
+function rankVersions(name: string, versions: readonly secrets.StoredVersion[], pins: readonly string[]) {
+  const pinned = versions
+    .filter(({ version }) => pins.includes(formatSecretReference({ name, version })))
+    .slice(0, SECRET_LIMITS.pinnedVersions);
+  return [...new Set([...versions.slice(0, 1), ...pinned, ...versions.slice(0, SECRET_LIMITS.versions)])];
 }
