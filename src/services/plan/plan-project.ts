@@ -20,7 +20,7 @@ import { isDeferred } from './adoption.js';
 import { describePlannedObject } from './describe-plan.js';
 import type { PlannedObject, PlanState } from './plan-state.js';
 import { type Plan, Planner } from './planner.js';
-import { type ExistingVolume, planVolumes } from './project-volumes.js';
+import { type ExistingVolume, planVolumes, warnOfRenamedVolumes } from './project-volumes.js';
 import { withPins } from './with-pins.js';
 
 export interface ProjectRequest {
@@ -99,6 +99,7 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
     const step = planService(withPins(unpinned, resolved?.digests[i] ?? own), document, state.releases);
     const [isUnchanged, lacksPorts] = [step.entry.change === 'none', withoutPorts.has(spec.id)];
     if (lacksPorts && resolved !== undefined) step.entry.warnings.push(UNKNOWN_PORTS_WARNING);
+    step.entry.warnings.push(...warnOfRenamedVolumes(existing.get(spec.id), step.service, changes));
     // The pin of another service must not restart one that has none.
     const pinned = isUnchanged ? own : { ...pins, ...own };
     const service = withoutAssignedPorts(step.service, existing.get(spec.id), state.app(spec.id)?.spec);

@@ -7,7 +7,8 @@ import type { PersistentVolume } from '../spec/common-spec.js';
 import type { ProjectDocument, ProjectVolumeKeys } from '../spec/native/document-schema.js';
 import { mountsOf, volumesOf } from '../spec/native/read-project.js';
 import { SIZE, wholeAmountOf } from '../spec/native/units.js';
-import type { ProjectSpec } from '../spec/project-spec.js';
+import type { ProjectSpec, ServiceSpec } from '../spec/project-spec.js';
+import { splitSharedVolume } from '../spec/shared-volumes.js';
 import type { FieldError } from '../spec/spec-errors.js';
 
 export interface ExistingVolume {
@@ -71,6 +72,22 @@ export function planVolumes(
     return isPerInstance ? { ...keys, per_instance: true, disk: keys.disk ?? owned[0]?.type, fill: true } : keys;
   });
   return { document: { ...project, volumes }, changes, errors };
+}
+
+/** Warns of each path at which a new shared volume replaces another one. */
+export function warnOfRenamedVolumes(
+  before: ServiceSpec | undefined,
+  after: ServiceSpec,
+  changes: ProjectChangeResponse['volumes'],
+): readonly string[] {
+  if (before?.kind !== 'app' || after.kind !== 'app') return [];
+  return (after.spec.sharedVolumes ?? []).flatMap(({ containerPath, volume }) => {
+    const old = before.spec.sharedVolumes?.find((one) => one.containerPath === containerPath)?.volume ?? volume;
+    const isNew = changes.some(({ change, name }) => change === 'create' && name === splitSharedVolume(volume).name);
+    return isNew && old !== volume
+      ? `${containerPath} starts empty, because the volume ${volume} is new. Its data stays in ${old}: to use it, keep that name`
+      : [];
+  });
 }
 
 const NO_SHARED_VOLUMES =

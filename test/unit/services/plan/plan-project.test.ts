@@ -310,6 +310,16 @@ describe('the volumes of a project', () => {
     ]);
   });
 
+  it('get a warning if a new one takes the place of another', () => {
+    const cluster = deployed({ a: USER }, SHARED);
+    const warningsOf = (volumes: object) =>
+      cluster
+        .plan(project({ a: { ...APP, volumes } }, { volumes: { data: '1G', other: '1G' } }))
+        .services[0]?.warnings.join();
+    expect(warningsOf({ '/d': 'other' })).toMatch(/\/d starts empty.* stays in shop:data/);
+    expect(warningsOf({ '/d': 'data', '/e': 'other' })).not.toContain('starts empty');
+  });
+
   it('can be the first or the last of a running app', () => {
     expect(changesOf(deployed({ a: APP }).plan(project({ a: USER }, OWN)))).toEqual({ a: 'restart' });
     expect(changesOf(deployed({ a: USER }, OWN).plan(project({ a: APP })))).toEqual({ a: 'restart' });
