@@ -53,6 +53,9 @@ export interface AppFacts
   readonly isUnproven: boolean;
   /** True if the app has no earlier version. */
   readonly isFirstVersion: boolean;
+  readonly isHeldByRestore?: boolean | undefined;
+  /** True if its project's rollback has left it on this version, to protect its data. */
+  readonly isKept?: boolean | undefined;
   /** The instances for which `isLiveInstance` is true. Of those that are simply ready, a sample of each configuration is enough. */
   readonly instances: readonly InstanceFacts[];
 }
@@ -84,7 +87,8 @@ export function findObstacle(app: AppFacts, now: number): Obstacle | undefined {
       cause: describeUnavailableSecret(awaitedSecret),
       advice: adviseOnSecret(awaitedSecret),
     };
-  const ofMachines = findSharedVolumeObstacle(app) ?? findVolumeObstacle(app) ?? findAgentObstacle(app);
+  const ofMachines =
+    findRestoreObstacle(app) ?? findSharedVolumeObstacle(app) ?? findVolumeObstacle(app) ?? findAgentObstacle(app);
   if (ofMachines !== undefined) return ofMachines;
   if (rollout?.state === 'blocked')
     return {
@@ -108,6 +112,18 @@ export function findObstacle(app: AppFacts, now: number): Obstacle | undefined {
     findRecentFailure(app, now) ??
     findUnreadyTask(app)
   );
+}
+
+function findRestoreObstacle({ isHeldByRestore, wait }: AppFacts): Obstacle | undefined {
+  if (isHeldByRestore !== true || wait === undefined) return undefined;
+  return {
+    code: 'volume-unavailable',
+    cause: 'its image is from a restored snapshot, and a later release may have upgraded its data',
+    advice: {
+      text: "Deploy the project's current file, even if it has not changed. Add --pull if a release after the snapshot used it.",
+      commands: ['mesoctl project deploy'],
+    },
+  };
 }
 
 function findSharedVolumeObstacle({
@@ -242,9 +258,10 @@ function findCheckObstacle({ heldInstance, instances, isUnproven, rollout, spec 
     if (failed === undefined) continue;
     const code = instance.hasBeenReady === true && !isChanging ? 'unhealthy' : 'starting';
     const held = heldInstance?.instanceId === id ? heldInstance : undefined;
+    const detail = `: ${failed.cause}`.replace(/^: Health check failed/, '');
     return {
       code,
-      cause: `a ${failed.kind} check fails: ${failed.cause}${held ? `. It is not killed, because ${describeRestartBlocker(held)}` : ''}`,
+      cause: `a ${failed.kind} check fails${detail}${held ? `. It is not killed, because ${describeRestartBlocker(held)}` : ''}`,
       taskId: taskIdOf(instance),
       advice: held ? adviseOnBlocker(held) : adviseOnCheck(spec),
     };

@@ -167,7 +167,8 @@ function isUpdate({ from, to }: Rollout): boolean {
   return from !== undefined && from !== to;
 }
 
-function remediesOf({ deployments, isFirstVersion, rollout }: AppFacts): readonly string[] {
+function remediesOf({ deployments, isFirstVersion, isKept, rollout }: AppFacts): readonly string[] {
+  if (isKept === true) return [WHY];
   const isLocked = deployments.length > 0;
   if (isFirstVersion) return [WHY, `app set${isLocked ? ' --force' : ''} -- COMMAND`];
   return [WHY, isLocked && rollout !== undefined && isUpdate(rollout) ? 'app abort' : 'app rollback'];

@@ -23,6 +23,7 @@ export interface Release {
   readonly steps: Readonly<Record<string, ReleaseStep>>;
   /** The images that have last run on each volume, in this release or an earlier one. */
   readonly writers?: readonly VolumeWriter[] | undefined;
+  readonly restore?: ProjectRestore | undefined;
   /** What a release that is preparing waits for. */
   readonly obstacle?: ReleaseFailure | undefined;
   /** Why the release did not succeed. An active release that has one is rolling back. */
@@ -30,6 +31,15 @@ export interface Release {
   /** Why its rollback did not succeed either. */
   readonly rollbackFailure?: ReleaseFailure | undefined;
   readonly endedAt?: number | undefined;
+}
+
+/** The cluster's last snapshot restore. Each release passes it on. */
+export interface ProjectRestore {
+  readonly at: number;
+  /** The number of the snapshot's latest release, or 0 for a later project. */
+  readonly release: number;
+  /** The apps whose data a release that is not in the snapshot may have upgraded. */
+  readonly unverified: readonly string[];
 }
 
 export interface VolumeWriter {

@@ -1,7 +1,13 @@
 /** Pure functions of releases and their services. Services are identified by the ids of their apps and jobs. */
 
 import type { App } from '../../api/records/apps.js';
-import { isReleaseActive, type Project, type Release, type ReleasePlan } from '../../api/records/projects.js';
+import {
+  isReleaseActive,
+  type Project,
+  type Release,
+  type ReleasePlan,
+  type VolumeWriter,
+} from '../../api/records/projects.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { digestOf, imagesOf } from '../../spec/image-digests.js';
 import { assignServicePorts } from '../../spec/network/service-ports.js';
@@ -34,6 +40,34 @@ export function imagesOfService({
   spec,
 }: ServiceSpec): readonly { name: string; digest: string | undefined }[] {
   return imagesOf(kind === 'app' ? spec : spec.run).map(({ name }) => ({ name, digest: digestOf(imageDigests, name) }));
+}
+
+/** Digests decide where both are known. */
+export function hasImages(service: ServiceSpec, those: VolumeWriter['images']): boolean {
+  const these = imagesOfService(service);
+  return (
+    these.length === those.length &&
+    these.every(({ digest, name }, i) =>
+      digest && those[i]?.digest ? digest === those[i].digest : name === those[i]?.name,
+    )
+  );
+}
+
+/** Whether the operator decides with this release which images can use the data. */
+export function choosesImages({ acceptsDataRisk, action }: Pick<ReleasePlan, 'acceptsDataRisk' | 'action'>): boolean {
+  return action === 'deploy' || acceptsDataRisk === true;
+}
+
+/** Whether no task of this configuration may start, because its data may be newer than its images from a snapshot. */
+export function isHeldByRestore({ projects }: Projects, { imageDigests, spec }: App): boolean {
+  const project = projects.get(projectNameOf(spec.id) ?? '');
+  const restore = project?.[0].restore;
+  if (project === undefined || !restore?.unverified.includes(spec.id)) return false;
+  const images = imagesOfService({ kind: 'app', spec, imageDigests: imageDigests ?? {}, needs: {} });
+  return !project.some(({ number, plan }) => {
+    const service = findService(plan.spec, spec.id);
+    return number > restore.release && choosesImages(plan) && service !== undefined && hasImages(service, images);
+  });
 }
 
 export function runsMigrations({ action, isStopped }: Pick<ReleasePlan, 'action' | 'isStopped'>): boolean {

@@ -14,6 +14,7 @@ import { isResidentApp } from '../../spec/app-traits.js';
 import { priorityOf } from '../../spec/priority.js';
 import { withDefaultSpread } from '../decisions/default-spread.js';
 import { requestedSecretVersions } from '../model/pinned-versions.js';
+import { isHeldByRestore } from '../model/releases.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { InstanceStatus, InstancesByStatus } from '../state/instance-index.js';
@@ -213,14 +214,14 @@ interface Wanted {
   readonly imageDigests: PlacementDemand['imageDigests'];
 }
 
-/** Returns the configurations that have waiting instances and all their secrets, and are not in backoff. */
+/** Returns the configurations that have waiting instances and all their secrets, and are neither held nor in backoff. */
 function wantedOf(state: ServicesState, appEntry: AppEntry, monotonicMs: number): readonly Wanted[] {
   const { secrets } = state;
   const wanted: Wanted[] = [];
   for (const configId of appEntry.instanceIndex.configIds()) {
     if (!hasLaunchableInstance(appEntry, configId, monotonicMs)) continue;
     const app = appEntry.appOf(configId);
-    if (app !== undefined && secrets.findUnavailable(app.spec) === undefined)
+    if (app !== undefined && secrets.findUnavailable(app.spec) === undefined && !isHeldByRestore(state, app))
       wanted.push({
         configId,
         spec: withDefaultSpread(state, app.spec),

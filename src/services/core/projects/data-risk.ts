@@ -3,7 +3,7 @@
 import type { Release, VolumeWriter } from '../../api/records/projects.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
-import { findService, imagesOfService, isDeployedAs, needsOf, targetOf } from '../model/releases.js';
+import { findService, hasImages, imagesOfService, isDeployedAs, needsOf, targetOf } from '../model/releases.js';
 import { deployedServiceOf } from '../read/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { appStatusOf, shareVolume } from './services.js';
@@ -105,7 +105,7 @@ function* findIrreversibleNeeds({ jobs, state }: ServicesContext, { restored, sp
 }
 
 /** Names the volumes to which an app writes, without those that have `rollback: allow`. */
-function writableVolumesOf(service: ServiceSpec, { name, volumes }: ProjectSpec): readonly string[] {
+export function writableVolumesOf(service: ServiceSpec, { name, volumes }: ProjectSpec): readonly string[] {
   if (service.kind !== 'app') return [];
   const { container, sharedVolumes = [] } = service.spec;
   const allowed = Object.entries(volumes).flatMap(([key, { allowsRollback }]) =>
@@ -119,16 +119,5 @@ function writableVolumesOf(service: ServiceSpec, { name, volumes }: ProjectSpec)
   });
   return [...sharedVolumes.flatMap(({ mode, volume }) => (mode === 'RW' ? volume : [])), ...own].filter(
     (one) => !allowed.includes(one),
-  );
-}
-
-/** Digests decide where both are known. */
-function hasImages(service: ServiceSpec, those: VolumeWriter['images']): boolean {
-  const these = imagesOfService(service);
-  return (
-    these.length === those.length &&
-    these.every(({ digest, name }, i) =>
-      digest && those[i]?.digest ? digest === those[i].digest : name === those[i]?.name,
-    )
   );
 }

@@ -10,6 +10,7 @@ import { currentServicesOf, deployedServiceOf } from '../read/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices, observeWriters } from './data-risk.js';
 import { migrationOf } from './migrations.js';
+import { isAppHeld } from './restored-projects.js';
 import { appStatusOf } from './services.js';
 
 export interface ReleaseRequest extends Omit<ReleasePlan, 'before' | 'createdAt'> {
@@ -69,7 +70,10 @@ export function planRelease(
     before: isFirst ? undefined : isRollback ? before : { ...before, ...inherited },
   };
   const writers = previous && observeWriters(context, previous, 'mayHaveRun');
-  return { project: spec.name, number: (previous?.number ?? 0) + 1, plan, state: 'preparing', steps, writers };
+  const at = context.origin.restoredAt;
+  const restore = previous?.restore ?? (at === undefined ? undefined : { at, release: 0, unverified: [] });
+  const number = (previous?.number ?? 0) + 1;
+  return { project: spec.name, number, plan, state: 'preparing', steps, writers, restore };
 }
 
 /** Returns the services that must be defined first: those that it needs, and the parents of a job. */
@@ -133,7 +137,8 @@ function changeOfService(
   if (!isDeployedAs(deployed, wanted)) return 'update';
   if (wanted.kind === 'job' || wanted.spec.instances === 0) return 'none';
   // An app that has not shown that it works is tried again, and the release depends on it.
-  const isUnproven = context.state.apps.get(id)?.isUnproven === true || context.state.lockOf(id) !== undefined;
+  const isUnproven =
+    context.state.apps.get(id)?.isUnproven === true || context.state.lockOf(id) !== undefined || isAppHeld(context, id);
   return request.action === 'restart' || isUnproven || appStatusOf(context, id)?.verdict.state === 'failed'
     ? 'update'
     : 'none';

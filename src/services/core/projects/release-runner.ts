@@ -22,6 +22,7 @@ import { findAwaitedVolume } from '../volumes/shared-volumes.js';
 import { applySteps, removedBy } from './apply-release.js';
 import { observeWriters } from './data-risk.js';
 import { awaitMigrations, recordMigrations } from './migrations.js';
+import { reviewRestore } from './restored-projects.js';
 import { endRelease, failRelease, rollBack } from './roll-back.js';
 import { appStatusOf, deployService } from './services.js';
 import { withObstacle, withStep } from './steps.js';
@@ -56,6 +57,7 @@ export class ReleaseRunner {
     const { changedProjects, state, timers } = this.#context;
     let hasChanged = false;
     for (const name of [...changedProjects]) {
+      reviewRestore(this.#context, name);
       recordMigrations(this.#context, name);
       changedProjects.delete(name);
       const [before] = state.projects.get(name) ?? [];

@@ -8,7 +8,7 @@ import { isObstacle } from '../../plan/superseding.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { handleChangeRequest } from '../changes/requests.js';
-import { findService, rollbackTargetOf, targetOf } from '../model/releases.js';
+import { choosesImages, findService, rollbackTargetOf, targetOf } from '../model/releases.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
 import { releaseFactsOf } from '../read/project-reports.js';
 import {
@@ -24,6 +24,7 @@ import { declareProjectVolumes, deleteProjectVolumes, validateProjectVolumes } f
 import { findKeptServices } from './data-risk.js';
 import { recordMigrations } from './migrations.js';
 import { planRelease, type ReleaseRequest } from './plan-release.js';
+import { isAppHeld, reviewRestore } from './restored-projects.js';
 import { failRelease, rollsBackOnFailure } from './roll-back.js';
 import { appStatusOf, changeOf, controlRollout, deployService, isReplacedBy } from './services.js';
 import { removeRelease, storeRelease } from './store-release.js';
@@ -36,6 +37,7 @@ export function handleProjectRequest(
   change: Change,
   by: ChangeAuthorAndMessage,
 ): AppChangeResult {
+  reviewRestore(context, change.name);
   recordMigrations(context, change.name);
   const project = findProject(context.state, context.jobs, change.name);
   if ((project?.[0].number ?? null) !== change.basedOn) return { type: 'stale' };
@@ -178,7 +180,16 @@ function beginRelease(
   request: ReleaseRequest,
 ): AppChangeResult {
   const release = planRelease(context, project, request);
-  const repeated = project && findRepeatedRelease(project, release);
+  const held = Object.keys(release.steps).filter((id) => findService(request.spec, id) && isAppHeld(context, id));
+  if (held[0] !== undefined && !choosesImages(request) && request.action !== 'stop')
+    return refuse(
+      `cannot ${request.action === 'rollback' ? 'roll back' : request.action} ${change.name}: a release after the restored snapshot may have upgraded the data of ${nameOf(held[0])}. Deploy the project's current file`,
+    );
+  // Joining a release of the snapshot would not end the hold.
+  const endsHold =
+    held.length > 0 &&
+    !project?.some(({ number, plan }) => number > (release.restore?.release ?? 0) && choosesImages(plan));
+  const repeated = project === undefined || endsHold ? undefined : findRepeatedRelease(project, release);
   if (repeated !== undefined) return { type: 'release', release: repeated, isNew: false };
   const active = project !== undefined && isReleaseActive(project[0]) ? project[0] : undefined;
   if (active !== undefined && !change.force && request.action !== 'rollback' && !isInTrouble(context, active))
@@ -200,6 +211,7 @@ function beginRelease(
     });
   }
   storeRelease(context, release);
+  for (const id of held) context.changed.add(id);
   return { type: 'release', release, isNew: true };
 }
 

@@ -7,6 +7,7 @@ import { isInCrashLoop } from '../../plan/failure-streak.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../decisions/absent-agents.js';
 import { findHeldInstance } from '../decisions/restart-blockers.js';
+import { findReleaseOf, isHeldByRestore } from '../model/releases.js';
 import { desiredInstancesOf, type ServicesView } from '../model/view.js';
 import { summarizeInstances } from './instance-summary.js';
 import { findSecretAwaitedByApp } from './secret-reports.js';
@@ -29,6 +30,8 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     isDeleting,
     isUnproven: app.isUnproven === true,
     isFirstVersion: (app.number ?? view.versionsOf(spec.id).length) === 1,
+    isHeldByRestore: isHeldByRestore(view, app),
+    isKept: findReleaseOf(view, app)?.steps[spec.id]?.state === 'kept',
     deployments: deploymentsOf(view, spec.id),
     instances,
     wanted: desiredInstancesOf(view, spec),

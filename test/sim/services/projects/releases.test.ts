@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { releaseFactsOf } from '../../../../src/services/core/read/project-reports.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import {
   COMPOSE_PROJECT_LABEL,
@@ -333,6 +334,11 @@ describe('data that a new version may have changed', () => {
       'db was not rolled back: it has started a different image on the volume /srv/data',
     );
     expect(world.summary.verdict).toEqual(world.summary.release.verdict);
+    const { jobs, view } = world.core;
+    const release = view.projects.get('shop')?.[0];
+    const own = release && releaseFactsOf(view, jobs, release, world.unixMs).services.get('/shop/db');
+    expect(own?.state).toBe('failed');
+    expect(JSON.stringify(own)).not.toContain('app rollback');
     world.release(withDb(withImage('postgres:17', 'crash 2')));
     expect(world.request({ action: 'rollback', acceptsDataRisk: false })).toMatchObject({
       message: expect.stringContaining('--accept-data-risk'),

@@ -38,7 +38,7 @@ export const RELEASE_BUGS: readonly OperatorBug<Scenario>[] = [
   {
     ...bug(
       'a moved tag counts as the same image',
-      'projects/data-risk.ts',
+      'model/releases.ts',
       'digest === those[i].digest',
       'name === those[i].name',
     ),

@@ -1,0 +1,41 @@
+/** Tracks the apps whose images may be older than their data after a snapshot restore. `isHeldByRestore` keeps them from starting. */
+
+import type { Release } from '../../api/records/projects.js';
+import { findService, imagesOfService, isHeldByRestore } from '../model/releases.js';
+import { deployedServiceOf } from '../read/projects.js';
+import type { ServicesContext } from '../step/context.js';
+import { writableVolumesOf } from './data-risk.js';
+import { storeRelease } from './store-release.js';
+
+/** Marks the project's apps with data after a restore, and verifies those whose tasks run. */
+export function reviewRestore(context: ServicesContext, name: string): void {
+  const at = context.origin.restoredAt;
+  const latest = context.state.projects.get(name)?.[0];
+  if (at === undefined || latest === undefined) return;
+  const restore =
+    latest.restore?.at === at
+      ? latest.restore
+      : { at, release: latest.number, unverified: appsWithData(context, latest) };
+  const unverified = restore.unverified.filter((id) => !isRunning(context, id));
+  if (restore === latest.restore && unverified.length === restore.unverified.length) return;
+  storeRelease(context, { ...latest, restore: { ...restore, unverified } });
+}
+
+export function isAppHeld({ state }: ServicesContext, id: string): boolean {
+  const app = state.apps.get(id);
+  return app !== undefined && isHeldByRestore(state, app);
+}
+
+function appsWithData({ jobs, state }: ServicesContext, { plan, steps }: Release): readonly string[] {
+  return Object.keys(steps).filter((id) =>
+    [deployedServiceOf(state, jobs, id), findService(plan.spec, id), plan.before?.[id]].some(
+      (one) => one && imagesOfService(one).length > 0 && writableVolumesOf(one, plan.spec).length > 0,
+    ),
+  );
+}
+
+/** An upgrade would have replaced a task of the snapshot. A status is not stored, so it dates from after the restore. */
+function isRunning({ state }: ServicesContext, id: string): boolean {
+  const instances = [...state.instancesOf(id).values()];
+  return instances.length > 0 && instances.every(({ task }) => task?.state === 'TASK_RUNNING');
+}
