@@ -1,21 +1,23 @@
 /**
- * Runs one array of empty tasks on one real agent of mesoctl, Slurm and Nomad, with the same number of slots.
+ * Runs one array of empty tasks on one real agent of mesoctl, HyperQueue, Slurm and Nomad, with the same number of slots.
  *
- *   node --import tsx test/bench/array-tasks.ts [--systems mesoctl,unisolated,slurm,nomad] [--tasks 10000] [--slots 100]
+ *   node --import tsx test/bench/array-tasks.ts [--systems mesoctl,unisolated,hyperqueue,slurm,nomad] [--tasks 10000] [--slots 100]
  *     [--limit-seconds 180] [--runs 1]
  *
  * Each task is a shell that appends its index to a file instead of running `true`, which shows how often it ran. The time
  * lasts from the submission until the system reports the end. At the time limit, the rate so far is reported. The exit
- * status is 1 unless mesoctl ran every index exactly once.
+ * status is 1 unless mesoctl ran every index exactly once. CPU time is that of the whole machine, which must otherwise be idle.
  *
  * The work differs: mesoctl's agent runs as root with its default isolation, and the others run unprivileged without any.
  * `unisolated` is mesoctl with `--isolation process`, which creates no namespaces. A system may also be the path of a built checkout.
  * Slurm keeps no output and no accounting records. Nomad has no arrays, so it gets a batch job with a count.
+ * HyperQueue keeps each task's output, and has no journal.
  *
  * Requires root, Debian's slurmctld, slurmd, slurm-client and munge, and a `nomad` in PATH that every user can run.
+ * HyperQueue runs in Debian's python3. Run `pip install --target FOLDER hyperqueue`, and set PYTHONPATH to that folder, which every user must be able to read.
  */
 import { chmodSync, existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpus, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -23,6 +25,7 @@ import type { JobReport } from '../../src/services/api/reports.js';
 import { mesoctlPath, sweep, until } from '../harness/process.mjs';
 import { compare, type Figures, parseCount } from './compare.js';
 import { callJson } from './peers/call-json.js';
+import { HyperQueueCluster } from './peers/hyperqueue.js';
 import { enterNetworkNamespace } from './peers/network-namespace.js';
 import { NomadCluster } from './peers/nomad.js';
 import { SlurmCluster } from './peers/slurm.js';
@@ -31,7 +34,7 @@ import { startMesoctl } from './small-cluster/systems.js';
 
 const { values } = parseArgs({
   options: {
-    systems: { type: 'string', default: 'mesoctl,unisolated,slurm,nomad' },
+    systems: { type: 'string', default: 'mesoctl,unisolated,hyperqueue,slurm,nomad' },
     tasks: { type: 'string', default: '10000' },
     slots: { type: 'string', default: '100' },
     'limit-seconds': { type: 'string', default: '180' },
@@ -80,6 +83,17 @@ function unisolated(directory: string): BatchSystem {
   return mesoctl(directory, ['--isolation=process']);
 }
 
+function hyperqueue(directory: string): BatchSystem {
+  const cluster = new HyperQueueCluster(directory, slots);
+  return {
+    cluster,
+    indexVariable: 'HQ_TASK_ID',
+    untilReady: () => cluster.untilReady(),
+    submit: async (command) => cluster.submit(command, tasks),
+    isFinished: async () => cluster.isFinished,
+  };
+}
+
 function slurm(directory: string): BatchSystem {
   const cluster = new SlurmCluster(directory, slots);
   return {
@@ -102,12 +116,17 @@ function nomad(directory: string): BatchSystem {
   };
 }
 
+function machineCpuMs(): number {
+  return cpus().reduce((sum, { times: { irq, nice, sys, user } }) => sum + user + nice + sys + irq, 0);
+}
+
 async function runArray(system: BatchSystem, path: string) {
   writeFileSync(path, '');
   chmodSync(path, 0o666);
   const readIndexes = () => readFileSync(path, 'utf8').split('\n').slice(0, -1);
   await system.untilReady();
   const startedMs = performance.now();
+  const startedCpuMs = machineCpuMs();
   await system.submit(`echo $${system.indexVariable} >> ${path}`);
   let isFinished = false;
   while (!isFinished && performance.now() - startedMs < limitMs) {
@@ -115,7 +134,8 @@ async function runArray(system: BatchSystem, path: string) {
     // The system is queried only at the end, so that polling does not slow it down.
     isFinished = readIndexes().length >= tasks && (await system.isFinished());
   }
-  return { indexes: readIndexes(), isFinished, seconds: (performance.now() - startedMs) / 1000 };
+  const cpuMs = machineCpuMs() - startedCpuMs;
+  return { cpuMs, indexes: readIndexes(), isFinished, seconds: (performance.now() - startedMs) / 1000 };
 }
 
 async function measure(create: (directory: string) => BatchSystem): Promise<Figures> {
@@ -123,13 +143,14 @@ async function measure(create: (directory: string) => BatchSystem): Promise<Figu
   chmodSync(directory, 0o755);
   const system = create(directory);
   try {
-    const { indexes, isFinished, seconds } = await runArray(system, join(directory, 'indexes'));
+    const { cpuMs, indexes, isFinished, seconds } = await runArray(system, join(directory, 'indexes'));
     const distinct = new Set(indexes.filter((index) => /^\d+$/.test(index) && Number(index) < tasks)).size;
     if (distinct === 0) throw new Error('No task ran within the time limit');
     const ranExactlyOnce = isFinished && distinct === tasks && indexes.length === tasks;
     if ((create === mesoctl || create === unisolated) && !ranExactlyOnce) process.exitCode = 1;
     return {
       'Tasks per second': distinct / seconds,
+      'CPU per task, µs': (1000 * cpuMs) / distinct,
       'Time, s': seconds,
       'Indexes that ran': distinct,
       'Surplus executions': indexes.length - distinct,
@@ -142,7 +163,7 @@ async function measure(create: (directory: string) => BatchSystem): Promise<Figu
   }
 }
 
-const known = new Map(Object.entries({ mesoctl, unisolated, slurm, nomad }));
+const known = new Map(Object.entries({ mesoctl, unisolated, hyperqueue, slurm, nomad }));
 const systems = new Map<string, () => Promise<Figures>>();
 for (const name of values.systems.split(',')) {
   const binPath = resolve(name, 'bin/run.js');
