@@ -5,6 +5,7 @@
  */
 
 import { backoffMs } from '../../base/backoff.js';
+import { shallowMerge } from '../../base/merged.js';
 import { exitStatusOf } from '../../client/task-exit.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import { isImageFailure, parseFailureCause } from '../../wire/failure-cause.js';
@@ -86,16 +87,15 @@ export function withUnusedTaskId(run: Run, restoredAt: number | undefined): Run 
 
 /** `place` is undefined for an array or gang, whose members have the tasks. */
 export function placeRun(run: Run, place: InstancePlacement | undefined): Run {
-  return {
-    ...run,
-    state: 'starting',
+  return shallowMerge(run, {
+    state: 'starting' as const,
     place,
     notBefore: undefined,
     cause: undefined,
     isImageUnavailable: undefined,
     startBy: undefined,
     isReplacing: undefined,
-  };
+  });
 }
 
 /** Applies a status update of the run's current task. */
@@ -109,10 +109,14 @@ export function applyRunStatus(before: Run, status: mesos.TaskStatus, at: number
       if (run.state === 'starting' && isDownloadMessage(status.message))
         return { ...run, isSeen: true, isDownloading: true, message: status.message };
       // TASK_STAGING comes from the master, so the task may not have reached the agent.
-      return status.state === 'TASK_STAGING' || run.isSeen === true ? run : { ...run, isSeen: true };
+      return status.state === 'TASK_STAGING' || run.isSeen === true ? run : shallowMerge(run, { isSeen: true });
     case 'running':
       if (run.state === 'running') return run;
-      return { ...withoutDownload(run), state: 'running', isSeen: true, startedAt: run.startedAt ?? at };
+      return shallowMerge(withoutDownload(run), {
+        state: 'running' as const,
+        isSeen: true,
+        startedAt: run.startedAt ?? at,
+      });
     case 'ended':
       return endTask(withoutDownload(run), status, at, resultOf(status));
   }
@@ -147,7 +151,7 @@ export function endTask(run: Run, { reason, state }: TaskEnd, at: number, result
   const taskEnd = { state, reason };
   const isGangMember = run.index !== undefined && isGang(run);
   const isLost = hasLostAgent(taskEnd);
-  const ended = withAgentLost(isGangMember ? { ...run, ...result, taskEnd } : { ...run, ...result }, isLost);
+  const ended = withAgentLost(isGangMember ? { ...run, ...result, taskEnd } : shallowMerge(run, result), isLost);
   const isPreempted = reason === 'REASON_CONTAINER_PREEMPTED';
   if (state === 'TASK_FINISHED' && !isPreempted) return finishRun(ended, 'succeeded', at);
   if (run.ending !== undefined) return finishRun(ended, run.ending, at);
@@ -227,7 +231,7 @@ export function stopRun(run: Run, at: number): Run {
 
 export function finishRun(run: Run, state: RunState, at: number): Run {
   const { ending: _, isReplacing: __, notBefore: ___, startBy: ____, isDownloading: _____, ...retained } = run;
-  return { ...retained, state, endedAt: at };
+  return shallowMerge(retained, { state, endedAt: at });
 }
 
 /** Adds the exit status from a late status update to a finished run. */

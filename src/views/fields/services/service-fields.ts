@@ -2,6 +2,7 @@
  * The table fields of projects, releases, apps, jobs, instances, runs and versions. `top` sorts and filters by the `*_FIELDS`, in the default
  * orders of the web UI. List commands print the `*_COLUMNS`, whose keys, order and values scripts rely on.
  */
+import { shallowMerge } from '../../../base/merged.js';
 import { formatAge, formatCount, formatElapsedMs } from '../../../base/text/format.js';
 import { APP_STATE_SORT_RANKS, rankOfApp } from '../../../services/api/app-order.js';
 import type { AppReport, JobReport } from '../../../services/api/reports.js';
@@ -72,8 +73,7 @@ export interface ListedVersion extends AppVersion {
 
 export function toListedApp(report: AppReport, frameworkId: string | undefined): ListedApp {
   const { addresses, deployments, lastFailure, versions } = report;
-  return {
-    ...appRow(report),
+  return shallowMerge(appRow(report), {
     rank: rankOfApp(report),
     steps: appRollout(report)?.steps ?? [],
     isLocked: deployments.length > 0,
@@ -81,7 +81,7 @@ export function toListedApp(report: AppReport, frameworkId: string | undefined):
     address: addresses[0] ?? '',
     createdAt: oldestVersionUnixSeconds(report),
     failedTask: lastFailure === undefined || frameworkId === undefined ? '' : `${frameworkId}/${lastFailure.taskId}`,
-  };
+  });
 }
 
 /** Returns a row for the project, followed by those of its apps. */
