@@ -6,6 +6,7 @@
  * Every kill for a failed probe first passes the guard against mass kills (`state/probed-tasks.ts`).
  */
 
+import { shallowMerge } from '../../../base/merged.js';
 import { isUnlimitedGrace, quietSecondsOf } from '../../../wire/health-grace.js';
 import {
   effectiveHealthChecks,
@@ -105,7 +106,7 @@ export function handleHealthCheckReport(
     i === report.check || sharesResult(other) ? after : (instance.health[i] ?? NO_RESULT),
   );
   const isHealthy = health.every(({ isAlive }) => isAlive);
-  const next = put(context, appEntry, { ...instance, health, isHealthy });
+  const next = put(context, appEntry, shallowMerge(instance, { health, isHealthy }));
   if (isHealthy !== instance.isHealthy) publishHealthChange(context, next, isHealthy);
   // The success of one check does not clear the failure of another.
   const isMixed = report.isGood && health.some(({ consecutiveFailures }) => consecutiveFailures > 0);
@@ -138,13 +139,12 @@ function outcomeOf({ isGood, status }: ProbeResult): ProbeOutcome {
 
 function resultAfter(before: HealthResult, { isGood, cause, probe }: HealthCheckReport, at: number): HealthResult {
   if (isGood)
-    return {
-      ...before,
+    return shallowMerge(before, {
       isAlive: true,
       consecutiveFailures: 0,
       firstSuccessAt: before.firstSuccessAt ?? at,
       lastSuccessAt: at,
-    };
+    });
   return {
     ...before,
     isAlive: false,
