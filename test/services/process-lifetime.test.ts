@@ -1,5 +1,6 @@
 /** The services process exits with its master. SIGTERM and SIGKILL are tested in test/services/services-start.test.ts. */
 import { expect, onTestFinished, test } from 'vitest';
+import { Store } from '../../src/client/store.js';
 import { CliRun } from '../e2e/cli-process.js';
 import {
   API_POLL,
@@ -34,6 +35,19 @@ test('a stopped services process is killed with its master', async () => {
   process.kill(pid, 'SIGSTOP');
   await master.kill();
   await until('the services process exits', () => !isAlive(pid));
+});
+
+test('a scheduler that is paused until its lease expires continues its term', async () => {
+  const { master, pid } = await startWithServices();
+  const store = new Store({ masters: master.address, namespace: 'services' });
+  onTestFinished(() => store.close());
+  await until('it schedules', () => master.log().includes('services scheduler connected to the leading master'));
+  process.kill(pid, 'SIGSTOP');
+  await until('the lease expires', async () => (await store.holderOf('scheduler')) === undefined, API_POLL);
+  process.kill(pid, 'SIGCONT');
+  const { value } = await until('the lease is renewed', () => store.holderOf('scheduler'), API_POLL);
+  await requestApi(`http://${value}`, '/v2/apps');
+  expect(master.log().match(/became the active services scheduler/g)).toHaveLength(1);
 });
 
 test('a standalone services process outlives its master, and accepts a role that the restarted master lists', async () => {
