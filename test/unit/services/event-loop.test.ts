@@ -103,7 +103,7 @@ describe('the event loop of services', () => {
 
   test('sends REVIVE and SUPPRESS behind an ACCEPT that waits for its write, and otherwise at once', async () => {
     const store = new SlowStore();
-    const call = (kind: 'revive' | 'suppress'): ServicesEffect => ({ type: 'now', kind, roles: ['*'] });
+    const call = (kind: 'revive' | 'suppress'): ServicesEffect => ({ type: 'now', kind, roles: ['*'], budgets: [] });
     const accept: ServicesEffect = { type: 'afterPersist', kind: 'accept', offerIds: [], operations: [], taskIds: [] };
     const steps = [[put('/a'), accept, call('suppress')], [call('revive')], [put('/b'), call('revive')]];
     const { done, loop } = run(() => steps.shift() ?? [], store);

@@ -120,7 +120,8 @@ class ServicesHttpServer {
   readonly #access: AccessControl;
   readonly #context: ServerContext;
   #port = 0;
-  #jsonCache: { readonly services: ActiveScheduler; readonly apps: AppJsonCache } | undefined;
+  /** Weak, so that the state of an ended term can be freed. */
+  readonly #jsonCaches = new WeakMap<ActiveScheduler, AppJsonCache>();
 
   constructor(options: ServicesHttpOptions) {
     this.#options = options;
@@ -309,8 +310,9 @@ class ServicesHttpServer {
   }
 
   #jsonCacheOf(services: ActiveScheduler): AppJsonCache {
-    if (this.#jsonCache?.services !== services) this.#jsonCache = { services, apps: new AppJsonCache(services.view) };
-    return this.#jsonCache.apps;
+    const cache = this.#jsonCaches.get(services) ?? new AppJsonCache(services.view);
+    this.#jsonCaches.set(services, cache);
+    return cache;
   }
 
   #openEvents(request: ApiRequest, includesExtensions: boolean): Reply | undefined {
