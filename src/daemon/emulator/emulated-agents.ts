@@ -80,6 +80,11 @@ const UPDATE_RETRY_MS = 10_000;
 const SWEEP_MS = 1_000;
 /** Reporting millions of tasks to a new leader takes a minute, during which pings must be answered. */
 const REGISTRATION_SLICE_MS = 20;
+/**
+ * Limits the tasks in unanswered registrations on shared connections to what a master queues. Further reports would wait
+ * in the sockets, and delay the pongs and updates of other agents.
+ */
+const MAX_REPORTED_TASKS = 250_000;
 /** Maximum concurrent connection attempts, since a server accepts only a limited number at once. */
 const MAX_CONCURRENT_DIALS = 500;
 /** Maximum concurrent joins to a secured cluster. Each costs two TLS handshakes and a signature. */
@@ -94,6 +99,9 @@ export class EmulatedAgents {
   readonly #agents: EmulatedAgent[] = [];
   /** Pending registrations, delayed by the jitter that the leader requested. */
   readonly #registrations = new Timers<EmulatedAgent>();
+  /** The number of tasks in each unanswered registration on a shared connection, and their sum. */
+  readonly #reports = new Map<EmulatedAgent, number>();
+  #reportedTasks = 0;
   readonly #timer: DeadlineTimer;
   readonly #sweep: NodeJS.Timeout;
   readonly #registered = new Map<string, number>();
@@ -153,6 +161,7 @@ export class EmulatedAgents {
   lose(agent: EmulatedAgent): void {
     this.#count(agent.masterId, -1);
     agent.lose();
+    this.#endReport(agent);
   }
 
   /** Closes all connections. With `unregisters`, the agents unregister first. */
@@ -223,6 +232,7 @@ export class EmulatedAgents {
           for (const agent of agents) {
             this.#count(agent.masterId, -1);
             agent.masterId = undefined;
+            this.#endReport(agent);
           }
         },
         onRefused: ({ message }) => this.#onRefused(message),
@@ -246,6 +256,7 @@ export class EmulatedAgents {
     if (agent.masterId !== formerId) {
       this.#count(formerId, -1);
       this.#count(agent.masterId, 1);
+      this.#endReport(agent);
     }
     if (frame.run_tasks === undefined) return;
     this.launched += frame.run_tasks.tasks?.length ?? 0;
@@ -265,17 +276,35 @@ export class EmulatedAgents {
   #onDue(): void {
     const { ends } = this.#context;
     const nowMs = this.#context.nowMs();
-    for (let agent = this.#registrations.pop(nowMs); agent; agent = this.#registrations.pop(nowMs)) {
+    while (this.#mayRegister && this.#context.nowMs() - nowMs <= REGISTRATION_SLICE_MS) {
+      const agent = this.#registrations.pop(nowMs);
+      if (agent === undefined) break;
+      if (this.#options.perConnection > 1) this.#beginReport(agent);
       agent.register();
-      if (this.#context.nowMs() - nowMs > REGISTRATION_SLICE_MS) break;
     }
     for (let task = ends.pop(nowMs); task; task = ends.pop(nowMs)) task.agent.report(task, 'TASK_FINISHED');
     this.#followDeadlines();
   }
 
+  get #mayRegister(): boolean {
+    return this.#reportedTasks < MAX_REPORTED_TASKS;
+  }
+
+  #beginReport(agent: EmulatedAgent): void {
+    const { length } = [...agent.tasks()];
+    this.#reportedTasks += length - (this.#reports.get(agent) ?? 0);
+    this.#reports.set(agent, length);
+  }
+
+  #endReport(agent: EmulatedAgent): void {
+    this.#reportedTasks -= this.#reports.get(agent) ?? 0;
+    if (this.#reports.delete(agent)) this.#followDeadlines();
+  }
+
   #followDeadlines(): void {
     const never = Number.POSITIVE_INFINITY;
-    const dueMs = Math.min(this.#registrations.nextDeadlineMs() ?? never, this.#context.ends.nextDeadlineMs() ?? never);
+    const registrationMs = this.#mayRegister ? this.#registrations.nextDeadlineMs() : undefined;
+    const dueMs = Math.min(registrationMs ?? never, this.#context.ends.nextDeadlineMs() ?? never);
     this.#timer.follow(dueMs === never || this.#isClosed ? undefined : dueMs);
   }
 
