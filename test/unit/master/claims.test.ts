@@ -53,6 +53,15 @@ it.each<[string, (cluster: ClaimCluster) => unknown]>([
   expect(cluster.harness.core.view.agents.get(cluster.agent(0).id)?.held.isEmpty).toBe(true);
 });
 
+it('serves a claim once the long-running task in its way has terminated', () => {
+  const cluster = new ClaimCluster(1);
+  cluster.run('b', 0, 'web1 web2', labelled({ long_running: true }));
+  cluster.run('b', 0, 'b1 b2');
+  expect(cluster.claim('a', 3).reason).toBe('LONG_RUNNING');
+  cluster.terminate('web1');
+  expect(cluster.claim('a', 3).state).toBe('HOLDING');
+});
+
 it("names the role's limit if that keeps a claim from holding a free agent", () => {
   const cluster = new ClaimCluster(2);
   cluster.run('a', 0, 'a1 a2');

@@ -49,11 +49,18 @@ function toRequest(context: Context, call: Claim): PreemptingClaim {
   };
 }
 
+/** Each review of a claim asks for every agent, so a sum is kept until its agent changes. */
 function sumLongRunning({ state }: Context, agentId: string): Resources {
-  const { longRunning, terminating } = state.preemption;
+  const { longRunning, longRunningSums, terminating } = state.preemption;
+  // Choosing a victim does not change the revision of its agent.
+  const agent = terminating.size === 0 ? state.agents.get(agentId) : undefined;
+  const known = agent && longRunningSums.get(agent);
+  if (known !== undefined && known.revision === agent?.revision) return known.sum;
   const tasks = [...(longRunning.get(agentId) ?? [])].filter((task) => !terminating.has(task));
   const executors = new Set(tasks.flatMap((task) => state.findExecutorOf(task) ?? []));
-  return Resources.sum([...tasks, ...executors].map(({ resources }) => resources));
+  const sum = Resources.sum([...tasks, ...executors].map(({ resources }) => resources));
+  if (agent !== undefined && tasks.length > 0) longRunningSums.set(agent, { revision: agent.revision, sum });
+  return sum;
 }
 
 /** Publishes the held resources as often as watchers receive usage, until the claim expires. */

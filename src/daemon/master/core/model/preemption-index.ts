@@ -2,6 +2,7 @@
  * What claims need to know about the tasks that hold resources. A task has entries only if it has one of the labels of
  * wire/claims.ts, the id of an app task, a time limit or a preemptible role.
  */
+import type { Resources } from '../../../../offers/resources/resources.js';
 import { parentRole } from '../../../../offers/resources/roles.js';
 import {
   EXPECTED_SECONDS_LABEL,
@@ -14,6 +15,7 @@ import {
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import { DEFAULT_ROLE } from '../../../../wire/validation/roles.js';
 import type { ExecutorRecord } from './agent-allocation.js';
+import type { Revisioned } from './paged.js';
 import type { TaskRecord } from './task.js';
 
 const MAX_EXPECTED_SECONDS = 1e9;
@@ -44,6 +46,8 @@ export class PreemptionIndex {
   preemptibleRoles: ReadonlySet<string> = new Set();
   /** Long-running tasks by agent id. */
   readonly longRunning = new TaskGroups();
+  /** The resources of those tasks and their executors by agent, as of one revision of the agent. */
+  readonly longRunningSums = new WeakMap<Revisioned, Revisioned & { readonly sum: Resources }>();
   /** When each task is expected to have terminated, in Unix ms. */
   readonly deadlines = new Map<TaskRecord, number>();
   /** The victims that still hold resources. The value is set for the tasks that this leader has preempted. */
