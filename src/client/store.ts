@@ -61,7 +61,10 @@ export interface StoreClient {
    * Applies the changes atomically and resolves with the new revision. Rejects with REFUSED if a revision does not
    * match or `lease` was lost. After OUTCOME_UNKNOWN, read the keys to learn whether the write was applied.
    */
-  write(changes: readonly StoreChange[], options?: { readonly lease?: Lease | undefined }): Promise<number>;
+  write(
+    changes: readonly StoreChange[],
+    options?: { readonly lease?: Omit<Lease, 'confirm'> | undefined },
+  ): Promise<number>;
   /** Acquires a lease, retrying until it succeeds or `signal` aborts. */
   lease(name: string, options: LeaseOptions): Promise<Lease>;
   /** Returns the current holder of a lease, if any. */
@@ -133,7 +136,7 @@ export class Store implements StoreClient {
 
   async write(
     changes: readonly StoreChange[],
-    { lease }: { readonly lease?: Lease | undefined } = {},
+    { lease }: { readonly lease?: Omit<Lease, 'confirm'> | undefined } = {},
   ): Promise<number> {
     if (lease?.lost.aborted === true) throw new MesoError('REFUSED', `the lease ${lease.id} was lost`);
     const store_write: wire.Write = {

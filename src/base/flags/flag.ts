@@ -41,6 +41,8 @@ export type FlagGroup =
 
 /** Inputs for computing a flag's default. */
 export interface FlagContext {
+  /** The memory of the machine or cgroup. Undefined where a default must be the same everywhere, as in the help. */
+  readonly memoryBytes?: number | undefined;
   readonly isRoot: boolean;
   readonly env: Readonly<Record<string, string | undefined>>;
 }

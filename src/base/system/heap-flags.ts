@@ -19,15 +19,15 @@ export function masterHeapFlags(nodeOptions = ''): string[] {
 }
 
 /**
- * Returns the flags of the services process. By default it gets half as much as its master. V8 grows the young generation
- * only while many objects survive, and shrinks it again when the process is idle.
+ * Returns the flags of the services process. V8 grows the young generation only while many objects survive, and shrinks it
+ * again when the process is idle.
  */
-export function servicesHeapFlags(limitBytes: number | undefined, usableBytes = usableMemoryBytes()): string[] {
-  const mib = Math.floor((limitBytes ?? Math.max(2 ** 30, usableBytes / 4)) / 2 ** 20);
+export function servicesHeapFlags(limitBytes: number): string[] {
+  const mib = Math.floor(limitBytes / 2 ** 20);
   return [`--max-old-space-size=${mib}`, ...(mib >= 2048 ? ['--max-semi-space-size=32'] : [])];
 }
 
-function usableMemoryBytes(): number {
+export function usableMemoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 }
 

@@ -14,6 +14,7 @@ import {
   toMesosFlagName,
 } from '../../base/flags/flag.js';
 import { isRejection } from '../../base/rejection.js';
+import { usableMemoryBytes } from '../../base/system/heap-flags.js';
 import { stripListOrJsonComments } from '../../base/text/split-list.js';
 import { unquoted } from '../../base/text/unquoted.js';
 
@@ -52,7 +53,7 @@ export function resolveFlags<Table extends FlagTable>(table: Table, sources: Fla
   const values: Record<string, unknown> = {};
   const texts: Record<string, string> = {};
   const origins = new Map<string, string>();
-  const context: FlagContext = { isRoot: sources.isRoot, env: sources.env };
+  const context: FlagContext = { isRoot: sources.isRoot, env: sources.env, memoryBytes: usableMemoryBytes() };
   for (const [key, row] of Object.entries(table)) {
     const found = findText(row, sources);
     if (found !== undefined) origins.set(key, found.origin);

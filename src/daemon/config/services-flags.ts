@@ -22,13 +22,16 @@ export const SERVICES_FLAGS = {
     kind: kinds.port,
     group,
   }),
-  servicesMemoryBytes: optionalFlag({
-    name: 'services-memory',
-    summary:
-      'maximum memory for the state of the services process (default: a quarter of the memory of the machine or cgroup, and at least 1GB)',
-    kind: kinds.size({ min: 64 * 1024 ** 2 }),
-    group,
-  }),
+  servicesMemoryBytes: flagWithDefault(
+    {
+      name: 'services-memory',
+      summary:
+        'maximum memory for the state of the services process; the default grows to a quarter of the machine or cgroup',
+      kind: kinds.size({ min: 64 * 1024 ** 2 }),
+      group,
+    },
+    ({ memoryBytes = 0 }) => `${Math.max(1, Math.round(memoryBytes / 4 / 2 ** 30))}GB`,
+  ),
   servicesUser: optionalFlag({
     name: 'services-user',
     summary: "user for apps and jobs that do not specify one (default: nobody, or the master's user if not root)",

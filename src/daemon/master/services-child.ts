@@ -16,8 +16,8 @@ import type { ServicesAccessHandler } from './auth/services-access.js';
 
 export interface ServicesSupervisorOptions {
   readonly logger: Logger;
-  /** The subprocess's heap limit, or undefined for the default. Beyond it, the process exits and is restarted. */
-  readonly memoryBytes: number | undefined;
+  /** The subprocess's heap limit. Beyond it, the process exits and is restarted. */
+  readonly memoryBytes: number;
   /** Returns the settings. Called on every start. */
   settings(): Promise<ServicesSettings>;
   /** Issues a ticket with which the subprocess authenticates to the masters. Undefined in an open cluster. */

@@ -4,7 +4,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { defaultTextOf } from '../../../src/base/flags/flag.js';
 import { servicesHeapFlags } from '../../../src/base/system/heap-flags.js';
+import { SERVICES_FLAGS } from '../../../src/daemon/config/services-flags.js';
 import { projectRoot } from '../../harness/process.mjs';
 
 const GIB = 2 ** 30;
@@ -65,7 +67,10 @@ it('prints nothing without /proc', () => {
 });
 
 it('the services process gets a quarter of the memory and at least 1 GB, unless it has a limit', () => {
-  expect(servicesHeapFlags(undefined, 2 ** 34)).toEqual(['--max-old-space-size=4096', SEMI_SPACE]);
-  expect(servicesHeapFlags(undefined, 2 ** 31)).toEqual(['--max-old-space-size=1024']);
-  expect(servicesHeapFlags(2 ** 26, 2 ** 34)).toEqual(['--max-old-space-size=64']);
+  const defaultOn = (memoryBytes: number) =>
+    defaultTextOf(SERVICES_FLAGS.servicesMemoryBytes, { isRoot: true, env: {}, memoryBytes });
+  expect([2 ** 34, 2 ** 30].map(defaultOn)).toEqual(['4GB', '1GB']);
+  expect(servicesHeapFlags(2 ** 32)).toEqual(['--max-old-space-size=4096', SEMI_SPACE]);
+  expect(servicesHeapFlags(2 ** 30)).toEqual(['--max-old-space-size=1024']);
+  expect(servicesHeapFlags(2 ** 26)).toEqual(['--max-old-space-size=64']);
 });
