@@ -4,7 +4,11 @@
  */
 import { FIRST_RELEASE, isBuildOf } from '../../base/release.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
-import { DEFINITION_FEATURE_LEVEL, featureLevelOf } from '../../services/api/definition-rules.js';
+import {
+  DEFINITION_FEATURE_LEVEL,
+  featureLevelOf,
+  JOURNAL_FEATURE_LEVEL,
+} from '../../services/api/definition-rules.js';
 import type { UsedFeaturesReport } from '../../services/api/reports.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import {
@@ -110,7 +114,7 @@ function checkMasterDowngrade(
 }
 
 function* describeUnsupportedUses(
-  { examples, features: used, volumeStates }: UsedFeaturesReport,
+  { examples, features: used, hasJournal, volumeStates }: UsedFeaturesReport,
   to: string,
   level: number,
 ): Iterable<string> {
@@ -119,6 +123,8 @@ function* describeUnsupportedUses(
   const ids = features.length === used.length ? examples.join(', ') : '';
   if (features.length > 0)
     yield `stored versions of apps or jobs${ids && ` (${ids})`} use ${features.join(' and ')}, which ${to} does not support`;
+  if (hasJournal && level < JOURNAL_FEATURE_LEVEL)
+    yield `${to} cannot read the journal of instance changes: wait until two minutes after large deployments have ended`;
   if (volumeStates === undefined || level >= DEFINITION_FEATURE_LEVEL) return;
   const risks = volumeStates.map((state) => `${state === 'orphaned' ? 'destroy' : 'start tasks on'} ${state} volumes`);
   yield `${to} could ${risks.join(' and ')}: find them with "mesoctl volume list", and delete them or finish their import`;

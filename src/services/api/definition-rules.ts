@@ -17,7 +17,7 @@ export { hostPatternsOf, matchRequest, wildcardOf } from '../spec/network/match-
 export { RouteOwners } from '../spec/network/route-owners.js';
 export { isServiceName } from '../spec/network/scope.js';
 export { servicePortsOf } from '../spec/network/service-ports.js';
-export { DEFINITION_FEATURE_LEVEL, featureLevelOf } from '../spec/rules/definition-features.js';
+export { DEFINITION_FEATURE_LEVEL, featureLevelOf, JOURNAL_FEATURE_LEVEL } from '../spec/rules/definition-features.js';
 export { validateFileMap } from '../spec/rules/file-rules.js';
 export type { InstanceCount } from '../spec/rules/instance-count.js';
 export { DEFAULT_RESIDENT_ROLE } from '../spec/rules/resident-rules.js';

@@ -130,6 +130,8 @@ export interface UsedFeaturesReport {
   readonly examples: readonly string[];
   /** States of existing volumes that earlier releases do not know. Absent if there are none. */
   readonly volumeStates?: readonly ('importing' | 'orphaned' | 'outdated')[] | undefined;
+  /** Set while the store has a journal of instance changes. */
+  readonly hasJournal?: true | undefined;
 }
 
 /** Response of GET /mesoctl/v1/evacuations/AGENT_ID: the instances and job runs on that agent. */

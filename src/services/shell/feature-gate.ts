@@ -13,6 +13,7 @@ import type { AppChange, ServicesChange } from '../core/protocol/protocol.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import {
   featureLevelOf,
+  JOURNAL_FEATURE_LEVEL,
   newFeaturesOfApp,
   newFeaturesOfJob,
   newFeaturesOfRun,
@@ -32,7 +33,6 @@ export interface FeatureGateOptions {
 type PendingCheck = Promise<string | undefined>;
 
 const TIMEOUT_MS = 10_000;
-const JOURNAL_FEATURE_LEVEL = 6;
 
 export class FeatureGate {
   readonly #options: FeatureGateOptions;

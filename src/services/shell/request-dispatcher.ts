@@ -37,7 +37,7 @@ export interface RequestDispatcherOptions {
   readonly machine: { readonly view: ServicesView; readonly jobs: JobsView };
   /** The term's store. Undefined if the core's records are not persisted. */
   readonly store?: Pick<TermStore, 'addReceipt' | 'findReceipt' | 'space' | 'whenDurable'> | undefined;
-  readonly records?: Pick<RecordCodec, 'hasFileContent'> | undefined;
+  readonly records?: Pick<RecordCodec, 'hasFileContent' | 'journal'> | undefined;
   /** Undefined if no other scheduler can take over. */
   readonly gate?: FeatureGate | undefined;
   readonly driverVolumes?: DriverVolumeGate | undefined;
@@ -86,6 +86,10 @@ export class RequestDispatcher implements ActiveScheduler {
 
   get jobs(): JobsView {
     return this.#options.machine.jobs;
+  }
+
+  get hasJournal(): boolean {
+    return this.#options.records?.journal.isEmpty === false;
   }
 
   get termEnded(): AbortSignal {

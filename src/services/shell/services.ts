@@ -21,6 +21,8 @@ export type OnAccepted = () => Promise<IdempotencyReceipt | undefined> | undefin
 export interface ActiveScheduler {
   readonly view: ServicesView;
   readonly jobs: JobsView;
+  /** True while the store has journal entries, which releases before 0.3.0 cannot read. */
+  readonly hasJournal?: boolean;
   /** Aborts when this process stops scheduling. */
   readonly termEnded: AbortSignal;
   /** Submits a change and returns the core's result. Rejects with a MesoError if the core never received it. */

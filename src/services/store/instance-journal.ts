@@ -41,6 +41,10 @@ export class InstanceJournal {
     this.#pages = pages;
   }
 
+  get isEmpty(): boolean {
+    return this.#entries.length === 0;
+  }
+
   /** Whether the journal is too long, or no longer wanted. */
   get needsCheckpoint(): boolean {
     if (this.#stale.size === 0) return false;

@@ -19,7 +19,10 @@ import { jsonReply, type Reply } from '../reply.js';
 const MAX_EXAMPLES = 5;
 
 /** Includes earlier versions, deleted apps and runs, because an earlier release would load them too, and could roll back to them. */
-export async function listUsedFeatures({ permissions, services: { jobs, view } }: ApiRequest): Promise<Reply> {
+export async function listUsedFeatures({
+  permissions,
+  services: { hasJournal, jobs, view },
+}: ApiRequest): Promise<Reply> {
   const features = new Set<string>();
   const examples = new Set<string>();
   const add = (id: string, spec: Workload, names: readonly string[]) => {
@@ -46,6 +49,7 @@ export async function listUsedFeatures({ permissions, services: { jobs, view } }
     features: [...features],
     examples: [...examples],
     volumeStates: newVolumeStatesOf(view),
+    hasJournal: hasJournal || undefined,
   } satisfies UsedFeaturesReport);
 }
 

@@ -23,6 +23,8 @@ interface DefinitionFeature {
 
 /** The lowest feature level of the table. */
 export const DEFINITION_FEATURE_LEVEL = 5;
+/** The feature level from which a scheduler reads the journal of instance changes. */
+export const JOURNAL_FEATURE_LEVEL = 6;
 
 const BATCH_FEATURES = ['array', 'nodes', 'priority', 'preemptible'] as const;
 export const PROJECTS_FEATURE = 'project releases';
