@@ -34,6 +34,8 @@ export interface EventLoopOptions {
 
 /** Maximum number of events per step, to keep steps short. */
 const MAX_STEP_EVENTS = 64;
+/** The steps of a burst run together for this long, so that they share store writes and calls. */
+const BURST_MS = 20;
 /**
  * The calls that determine which offers the masters send. If a REVIVE overtook an ACCEPT that waits for its write, the
  * filter of that ACCEPT would withhold the rest of the agent for 5 s.
@@ -52,6 +54,7 @@ export class EventLoop {
       core: options.core,
       clock: options.clock,
       maxStepEvents: MAX_STEP_EVENTS,
+      burstMs: BURST_MS,
       ticks: () => [{ kind: 'tick' }],
       perform: (effects) => this.#performAll(effects),
       onFatal: (error) => options.onFatal(error),

@@ -41,6 +41,7 @@ export class MasterSimulation {
   readonly master = new ClaimCluster(0);
   readonly world = new JobSimulation({
     cluster: new UnusedCluster(),
+    hasDigests: true,
     core: { measureOffers, match: matchOffersInTimeSlices },
     onEffect: (effect) => this.#perform(effect),
   });

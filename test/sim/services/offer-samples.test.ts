@@ -65,6 +65,28 @@ it('an app claims resources when a full cluster sends no sample', () => {
   expect(site.tasksOf('web')).toHaveLength(1);
 });
 
+it('a stream of small apps does not keep a large one from claiming', () => {
+  const site = cluster();
+  site.deploy('/filler', { cpus: 4, mem: 4096, instances: AGENTS - 1 });
+  site.submit('batch', { cpus: 3, preemptible: true, priority: 10 });
+  site.deploy('/large', { cpus: 3 });
+  for (let i = 0; i < 9; i++) site.deploy(`/small${i}`, SMALL);
+  expect(site.tasksOf('large')).toHaveLength(1);
+});
+
+it('GROUP_BY on a field other than that of the default spread gets an offer from every agent', () => {
+  const site = cluster();
+  site.deploy('/web', { ...SMALL, constraints: [['@hostname', 'GROUP_BY']] });
+  expect([site.started.length, site.offerCount]).toEqual([1, AGENTS]);
+});
+
+it('a leader before 0.3.0 is not asked for samples', () => {
+  const site = cluster();
+  site.world.post({ kind: 'disconnected' }, { kind: 'connected', frameworkId: 'services', hasDigests: false });
+  site.deploy('/web', SMALL);
+  expect([site.started.length, site.offerCount]).toEqual([1, AGENTS]);
+});
+
 it('most waiting instances are only a count', () => {
   const site = new MasterSimulation([1]);
   const { view } = site.world.core;

@@ -47,6 +47,14 @@ it('leaves the checks of new tasks to agents while the scheduler is busy, also a
   expect(deploy('/later')).toBeDefined();
   expect(deploy('/custom', { executor: './executor' })).toBeUndefined();
 
+  const spec = appSpec('/remote', { mem: 0, healthChecks: [check] });
+  world.ask({ type: 'apps', apps: [{ id: '/remote', spec, basedOn: null }], force: false });
+  world.advance(20_000);
+  for (const state of ['TASK_RUNNING', 'TASK_KILLED'] as const)
+    world.cluster.update(launched[0]?.task_id.value ?? '', state, { healthy: false });
+  world.advance(20_000);
+  expect(launched.splice(0).map(({ health_check }) => health_check?.type)).toEqual(['HTTP', undefined]);
+
   const basedOn = world.core.view.apps.get('/busy')?.version ?? null;
   world.ask({ type: 'apps', apps: [{ id: '/busy', spec: null, basedOn }], force: true });
   world.advance(20_000);

@@ -6,6 +6,7 @@
  * stored too. The record is deleted when the last task has terminated.
  */
 
+import { shallowMerge } from '../../../base/merged.js';
 import { launchTimeoutMessage } from '../../api/messages/launch-timeout.js';
 import { formatInstanceId } from '../../api/records/instance-id.js';
 import {
@@ -145,7 +146,10 @@ export function markInstancePlaced(
     place:
       !hasDelegatedCheck && !secretVersions
         ? place
-        : { ...place, ...(hasDelegatedCheck && { hasDelegatedCheck }), ...(secretVersions && { secretVersions }) },
+        : shallowMerge(place, {
+            ...(hasDelegatedCheck && { hasDelegatedCheck }),
+            ...(secretVersions && { secretVersions }),
+          }),
     failures,
     health: NO_RESULTS,
     isReady: false,

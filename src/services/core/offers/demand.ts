@@ -59,7 +59,8 @@ export function buildAppPlacementDemands(
       departing: isCounted ? placementsOf(byStatus, DEPARTING) : [],
       spreadOver,
       launching: byStatus.starting.size,
-      delegatesCheck: state.probed.isBusy && findDelegableCheck(spec) !== undefined,
+      delegatesCheck:
+        state.probed.isBusy && !appEntry.hasFailedDelegatedCheck && findDelegableCheck(spec) !== undefined,
       enforcesRole: state.groups.get(`/${spec.id.split('/')[1]}`)?.enforceRole === true,
       ...(isResidentApp(spec) ? residentDemandOf(state, appEntry, byStatus.waiting) : {}),
     };
@@ -186,9 +187,15 @@ export function buildAppOfferDemand(state: ServicesState, appEntry: AppEntry, mo
   const wanted = wantedOf(state, appEntry, monotonicMs);
   const roles = [...new Set(wanted.map(({ spec }) => spec.role))];
   const key = [appEntry.waits, ...wanted.map((one) => keyOf(appEntry, one, monotonicMs))].join(' ');
-  const isBound = appEntry.slots !== undefined || wanted.some(({ spec }) => isResidentApp(spec));
+  const isBound = appEntry.slots !== undefined || wanted.some(({ spec }) => needsEveryAgent(spec));
   const tasks = isBound ? undefined : wanted.reduce((sum, { configId }) => sum + appEntry.countWaiting(configId), 0);
   return { roles, key, tasks };
+}
+
+/** A sample could lack the agent of a volume, or a whole group of GROUP_BY. Hosts are so many that each sample has new ones. */
+function needsEveryAgent(spec: AppSpec): boolean {
+  const groups = spec.constraints.filter(([, operator]) => operator === 'GROUP_BY');
+  return isResidentApp(spec) || groups.some(([field]) => field !== 'hostname');
 }
 
 /**

@@ -98,11 +98,12 @@ export class OfferManager implements OfferHandler {
     this.#fresh.delete(offerId);
   }
 
-  restart(): void {
+  /** `hasBudgets` is true if the leader supports offer budgets. */
+  restart(hasBudgets = false): void {
     this.#pass = undefined;
     this.#held.clear();
     this.#fresh.clear();
-    this.#demand.restart();
+    this.#demand.restart(hasBudgets);
     this.claims.restart();
   }
 
@@ -243,14 +244,18 @@ export class OfferManager implements OfferHandler {
       this.#demand.requestRevive(pass.demands.map(({ spec }) => spec.role));
     }
     countOffers(context, pass, result);
-    this.#demand.notePass(pass.offeredRoles);
+    for (const [role, demands] of groupBy(pass.demands, ({ spec }) => spec.role)) {
+      const outcomes = demands.map(({ id }) => ({
+        requester: id,
+        hasLaunched: placedIds.has(id),
+        hasRoom: hasSuitableOffer(result.rejects.get(id)),
+      }));
+      if (pass.offeredRoles.has(role)) this.#demand.notePass(role, pass.compared, outcomes);
+    }
     for (const { id, spec } of pass.demands) {
-      const hasRoom = hasSuitableOffer(result.rejects.get(id));
-      if (hasRoom && placedIds.has(id)) this.#demand.noteServed(id, spec.role);
-      else if (!hasRoom && !placedIds.has(id) && pass.offeredRoles.has(spec.role))
-        this.#demand.noteRejected(id, spec.role, pass.compared);
       const agents = result.skippedForSpread?.get(id);
-      if (agents === undefined) continue;
+      // A sample does not show that the preferred agents are full.
+      if (agents === undefined || this.#demand.isSampling(spec.role)) continue;
       const waits = context.state.appEntry(id) === undefined ? this.#runSpreads : this.#appSpreads;
       waits.skipped(context, id, agents, () => this.reconsiderOffers([spec.role]));
     }

@@ -18,6 +18,8 @@ const SAMPLE = { min: 32, max: 256 };
 const AGENTS_PER_SAMPLED_OFFER = 8;
 /** A role that has found no resources to spare within this time stops sampling. A full agent sends no offer to reject. */
 const SAMPLE_TIMEOUT_MS = 3_000;
+/** The timeout is longer while tasks launch, because the offers queue behind their updates. */
+const MS_FOR_EACH_LAUNCH = 3;
 const MAX_TASKS_PER_OFFER = 32;
 
 export interface OfferDemand {
@@ -28,6 +30,13 @@ export interface OfferDemand {
   readonly tasks?: number | undefined;
 }
 
+interface PassOutcome {
+  readonly requester: string;
+  readonly hasLaunched: boolean;
+  /** False if tasks remain, and no offer suits them. */
+  readonly hasRoom: boolean;
+}
+
 interface RoleState {
   /** By requester, the number of offers that it has rejected since it last found enough. */
   readonly rejected: Map<string, number>;
@@ -35,7 +44,7 @@ interface RoleState {
   /** The number of requesters that need offers from every agent. */
   exhaustive: number;
   tasks: number;
-  /** When the role stops sampling unless a requester is served, in monotonic ms. */
+  /** When the role stops sampling unless its requesters are served, in monotonic ms. */
   sampleDeadlineMs?: number | undefined;
   /** True from the request for a sample until the next pass with offers for the role. */
   isAwaitingSample?: boolean;
@@ -52,6 +61,7 @@ export class RoleDemandTracker {
   /** The time of each role's last REVIVE if that asked for a sample, in monotonic ms. */
   readonly #sampledAt = new Map<string, number>();
   readonly #suppressed = new Set<string>();
+  #hasBudgets = false;
 
   get waiting(): Iterable<string> {
     return this.#waiting.keys();
@@ -59,7 +69,7 @@ export class RoleDemandTracker {
 
   /** The requesters that may lack resources. The others only wait for their turn. */
   get unsampled(): Iterable<string> {
-    const isSampled = (role: string) => this.#sampledAt.has(role);
+    const isSampled = (role: string) => this.isSampling(role);
     if ([...this.roles].every(isSampled)) return [];
     return [...this.waiting].filter((id) => this.#waiting.get(id)?.roles.some(isSampled) === false);
   }
@@ -76,6 +86,10 @@ export class RoleDemandTracker {
     return this.#waiting.size === 0;
   }
 
+  isSampling(role: string): boolean {
+    return this.#sampledAt.has(role);
+  }
+
   /** Sets a requester's demand. Returns whether it includes new demand. */
   setDemand(requester: string, demand: OfferDemand): boolean {
     const before = this.#waiting.get(requester);
@@ -90,33 +104,25 @@ export class RoleDemandTracker {
     return isNew;
   }
 
-  notePass(offeredRoles: Iterable<string>): void {
-    for (const role of offeredRoles) {
-      const state = this.#roles.get(role);
-      if (state !== undefined) state.isAwaitingSample = false;
-    }
-  }
-
-  /** Records that none of a pass's `offers` suited the requester, which enlarges the role's next sample. */
-  noteRejected(requester: string, role: string, offers: number): void {
-    const rejected = this.#roles.get(role)?.rejected;
-    if (rejected === undefined || this.#waiting.get(requester)?.roles.includes(role) !== true) return;
-    rejected.set(requester, (rejected.get(requester) ?? 0) + offers);
-    if (this.#sampledAt.has(role)) this.#needsRevive.add(role);
-  }
-
-  /** Records that the requester has launched tasks, and that resources were not what stopped it. */
-  noteServed(requester: string, role: string): void {
+  /** Records what a pass over `offers` offers did for the role's requesters. One that found nothing enlarges the next sample. */
+  notePass(role: string, offers: number, outcomes: readonly PassOutcome[]): void {
     const state = this.#roles.get(role);
     if (state === undefined) return;
-    state.rejected.delete(requester);
-    state.sampleDeadlineMs = undefined;
+    state.isAwaitingSample = false;
+    for (const { hasLaunched, hasRoom, requester } of outcomes) {
+      if (hasRoom) state.rejected.delete(requester);
+      else if (!hasLaunched && this.#waiting.get(requester)?.roles.includes(role) === true)
+        state.rejected.set(requester, (state.rejected.get(requester) ?? 0) + offers);
+    }
+    if (state.rejected.size > 0 && this.isSampling(role)) this.#needsRevive.add(role);
+    if (state.rejected.size === 0 && outcomes.some(({ hasLaunched, hasRoom }) => hasLaunched && hasRoom))
+      state.sampleDeadlineMs = undefined;
   }
 
   /** Returns how many tasks an offer may take, or undefined if the role is not sampling. */
   tasksPerOffer(context: ServicesContext, role: string): number | undefined {
     const state = this.#roles.get(role);
-    return state !== undefined && this.#sampledAt.has(role) ? tasksPerOffer(context, state) : undefined;
+    return state !== undefined && this.isSampling(role) ? tasksPerOffer(context, state) : undefined;
   }
 
   /** Marks the roles as needing a REVIVE. */
@@ -128,7 +134,8 @@ export class RoleDemandTracker {
    * Resets the rate limiter after a reconnection. The master has cleared its filters and budgets, but suppressed roles
    * stay suppressed.
    */
-  restart(): void {
+  restart(hasBudgets: boolean): void {
+    this.#hasBudgets = hasBudgets;
     this.#refilledAt.clear();
     this.#sampledAt.clear();
   }
@@ -153,18 +160,18 @@ export class RoleDemandTracker {
   /** Returns whether the role is revived now, and adds any change of its budget to `budgets`. */
   #revive(context: ServicesContext, role: string, state: RoleState, budgets: OfferBudget[]): boolean {
     const { monotonicMs } = context.now;
-    if (this.#sampledAt.has(role) && state.sampleDeadlineMs !== undefined) {
+    if (this.isSampling(role) && state.sampleDeadlineMs !== undefined) {
       if (monotonicMs < state.sampleDeadlineMs) context.stepAt(state.sampleDeadlineMs);
       else this.#needsRevive.add(role);
     }
     if (!this.#suppressed.has(role) && !this.#needsRevive.has(role)) return false;
-    const offers = sampleSizeOf(context, state);
+    const offers = this.#hasBudgets ? sampleSizeOf(context, state) : undefined;
     if (offers !== undefined) {
-      if (state.isAwaitingSample === true && this.#sampledAt.has(role)) return false;
+      if (state.isAwaitingSample === true && this.isSampling(role)) return false;
       state.isAwaitingSample = true;
       budgets.push({ role, offers });
       this.#sampledAt.set(role, monotonicMs);
-      state.sampleDeadlineMs ??= monotonicMs + SAMPLE_TIMEOUT_MS;
+      state.sampleDeadlineMs ??= monotonicMs + SAMPLE_TIMEOUT_MS + MS_FOR_EACH_LAUNCH * context.state.launching;
       context.stepAt(state.sampleDeadlineMs);
     } else if (!this.#mayReviveAll(context, role)) return false;
     else if (this.#sampledAt.delete(role)) {

@@ -62,6 +62,8 @@ export class AppEntry {
   endedTasks: readonly EndedTask[] = [];
   /** Recent events, newest first. */
   events: readonly AppEvent[] = [];
+  /** True once a task has been killed without ever passing a delegated check. It may not listen on the loopback address. */
+  hasFailedDelegatedCheck = false;
   /** Number of tasks lost to external causes for which no replacement is queued yet. */
   losses = 0;
   /** The launches of the last reconciliation that have no waiting instance yet, because enough others are ahead of them. */

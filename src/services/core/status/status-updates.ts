@@ -379,6 +379,7 @@ function handleTerminal(
     return;
   }
   const code = outcome === 'failed' ? 'run-failed' : failureCodeOf(instance, status);
+  appEntry.hasFailedDelegatedCheck ||= code === 'unhealthy' && hasNeverPassedDelegatedCheck(instance);
   const message = (code === 'unhealthy' ? appEntry.lastFailure?.message : status.message) || status.state;
   const next =
     code === undefined
@@ -396,6 +397,10 @@ function failureCodeOf(instance: Instance, status: mesos.TaskStatus): TaskFailur
   if (isImageFailure(status)) return 'image-unavailable';
   const isLaunching = instance.phase === 'placed' || instance.phase === 'starting';
   return isLaunching || parseFailureCause(status) === 'launch' ? 'launch-failed' : 'crash-loop';
+}
+
+function hasNeverPassedDelegatedCheck({ hasBeenReady, place }: Instance): boolean {
+  return place?.hasDelegatedCheck === true && hasBeenReady !== true;
 }
 
 function isKilledAsUnhealthy({ containers = [] }: Instance, { healthy, state }: mesos.TaskStatus): boolean {

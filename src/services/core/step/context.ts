@@ -87,7 +87,7 @@ export interface OfferHandler {
   readonly claims: ClaimHandler;
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): void;
   rescinded(offerId: string): void;
-  restart(): void;
+  restart(hasBudgets?: boolean): void;
   instancesPerPass(context: ServicesContext): number;
   appChanged(context: ServicesContext, appId: string): void;
   reconsiderOffersForCapabilities(): void;

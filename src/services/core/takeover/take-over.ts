@@ -180,7 +180,8 @@ export function handleConnected(
   state.region = region;
   publishEvent(context, isFirst ? 'scheduler_registered_event' : 'scheduler_reregistered_event', { frameworkId });
   reviewRollouts(context);
-  context.offerManager.restart();
+  // Digests and offer budgets both need a master of 0.3.0.
+  context.offerManager.restart(hasDigests);
   context.kills.restart(context);
   beginReconciliation(context, hasDigests);
 }
