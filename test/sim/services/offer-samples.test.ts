@@ -87,6 +87,13 @@ it('a leader before 0.3.0 is not asked for samples', () => {
   expect([site.started.length, site.offerCount]).toEqual([1, AGENTS]);
 });
 
+it('a small app is spread although another app has a backlog that fits nowhere', () => {
+  const site = new MasterSimulation([4, 4, 4]);
+  site.deploy('/huge', { cpus: 5, instances: 500 });
+  site.deploy('/web', { ...SMALL, instances: 3 });
+  expect(tasksPerAgent(site)).toEqual(new Set([1]));
+});
+
 it('most waiting instances are only a count', () => {
   const site = new MasterSimulation([1]);
   const { view } = site.world.core;

@@ -217,9 +217,7 @@ class Pass {
   /** Runs one round over all open offers. Returns whether another round may place more. */
   *round(): Generator<undefined, boolean, undefined> {
     const before = this.#placed.length;
-    // Spread a few instances over different agents. With many, put more into each ACCEPT.
-    const share = this.#left / Math.max(1, this.#open.length);
-    const limit = Math.ceil(this.#left <= FEW ? share : 2 * share);
+    const limit = this.#shareOf(this.#left);
     // The launch limit must not end a round early, because an app may fit only the last offers of a large sample.
     const sampleLimit = Math.min(limit, Math.ceil((this.#input.maxLaunching - this.#launching) / this.#open.length));
     const full = new Set<OpenOffer>();
@@ -233,15 +231,26 @@ class Pass {
     return !this.#isOver && this.#placed.length > before;
   }
 
+  /** Returns how many of `count` instances an offer takes in a round. A few go to different agents. With many, each ACCEPT gets more. */
+  #shareOf(count: number): number {
+    return Math.ceil(((count <= FEW ? 1 : 2) * count) / Math.max(1, this.#open.length));
+  }
+
   /** Places up to `limit` instances on the offer. Returns whether it may take more in a later round. */
   #fill(offer: OpenOffer, limit: number): boolean {
     const { cpus, mem } = offer.remaining.free();
     if (cpus < this.#minimum.cpus || mem < this.#minimum.mem) return false;
     const passedOver = new Set<ProfileQueue>();
+    const ownCounts = new Map<PendingApp, number>();
     let count = 0;
     for (; count < limit && !this.#isOver; count++) {
       const profileQueue = this.#nextFor(offer, passedOver);
-      if (profileQueue === undefined) break;
+      const pendingApp = profileQueue?.apps.first;
+      if (profileQueue === undefined || pendingApp === undefined) break;
+      // The backlog of other apps raises `limit`, which must not put all of a small app on one agent.
+      const own = ownCounts.get(pendingApp) ?? 0;
+      if (own >= this.#shareOf(pendingApp.demand.waiting.length)) break;
+      ownCounts.set(pendingApp, own + 1);
       this.#place(offer, profileQueue);
     }
     for (const profileQueue of passedOver) {
