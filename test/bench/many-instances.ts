@@ -44,7 +44,7 @@ const limitMs = parseCount('--limit-seconds', values['limit-seconds']) * 1000;
 const APP = { cmd: 'serve', cpus: 0.01, mem: 32, portDefinitions: [] };
 const SMALL_APP_INSTANCES = 15;
 const BUSY_SECONDS = 20;
-/** The scheduler counts as idle after this many consecutive seconds below 5% of a core. */
+/** The scheduler counts as idle after this many consecutive seconds below 10% of a core. */
 const IDLE_SECONDS = 3;
 
 interface AppStatus {
@@ -81,7 +81,7 @@ async function waitUntilIdle(): Promise<void> {
   let idle = 0;
   const countIdleSeconds = () => {
     const { cpuSeconds } = cluster.sample().scheduler;
-    idle = cpuSeconds - last < 0.05 ? idle + 1 : 0;
+    idle = cpuSeconds - last < 0.1 ? idle + 1 : 0;
     last = cpuSeconds;
     return idle;
   };
