@@ -72,6 +72,8 @@ export function deleteProject(name: string, flags: AppDeleteFlags & { readonly v
       console.printMessage(
         `Kept for its next deployment: ${data.join(', ')}. To remove one, use "mesoctl volume delete" or "mesoctl secret delete".`,
       );
+    if (!flags.volumes && volumes.length === 0 && secrets.length > 0)
+      console.printMessage('Secrets do not reserve the name: any role can now use it for a project.');
     if (flags.json) await console.print(`${JSON.stringify({ name })}\n`);
     return 0;
   });

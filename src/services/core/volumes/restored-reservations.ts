@@ -8,9 +8,9 @@
 
 import type { Reservation, RestoreHold } from '../../api/records/reservations.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import { hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
+import { hasCurrentData, holdsData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
-import { deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
+import { deleteReservationRecord, putReservation, releaseReservation, requestNewOffers } from './reservations.js';
 
 /** How long agents have to register. The master does not expect those that joined after the snapshot. */
 export const AGENT_RETURN_MS = 60_000;
@@ -33,6 +33,9 @@ export function verifyReservation(context: ServicesContext, instanceId: string):
 /** Updates `state.restoreHolds`, and drops the records of copies that were deleted after the snapshot. */
 export function reviewRestoredReservations(context: ServicesContext): void {
   const { state } = context;
+  // An instance with only shared volumes has lost no data with its reservation, so it gets a new one.
+  for (const one of [...state.reservations.all()])
+    if (!holdsData(one) && state.isMissing(one)) releaseReservation(context, one);
   const unverified = [...state.reservations.all()].filter((one) => state.isUnverified(one));
   if (unverified.length === 0 && state.restoreHolds.size === 0) return;
   for (const one of unverified) if (isUnwanted(one) && state.isMissing(one)) deleteReservationRecord(context, one);

@@ -71,6 +71,16 @@ describe.each([
     expect(world.started).toEqual(['serve web', 'serve 16']);
   });
 
+  test('starts on its data if the project was deleted after the snapshot, which freed its reserved CPUs', () => {
+    const world = restored((later) => {
+      later.request({ action: 'delete', deletesVolumes: false });
+      later.run(20);
+      expect(later.taskIds).toEqual([]);
+    });
+    upgrade(world);
+    expect(world.started).toContain('serve 17');
+  });
+
   test('restarts as usual if its task has outlived the restore', () => {
     const world = restored(() => {});
     crash(world);
