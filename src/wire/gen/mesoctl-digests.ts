@@ -6,10 +6,13 @@ import * as mesos from './mesos.js';
 export interface TaskDigest {
   groups?: TaskDigest_Group[] | undefined;
   end?: TaskDigest_End | undefined;
+  /** closes an answer that another call continues */
+  has_more?: boolean | undefined;
 }
 export const TaskDigest: MessageType<TaskDigest> = messageType('mesoctl.digests.v1.TaskDigest', () => [
   { no: 1, name: "groups", label: 'repeated', kind: 'message', message: TaskDigest_Group },
   { no: 2, name: "end", label: 'optional', kind: 'message', message: TaskDigest_End },
+  { no: 3, name: "has_more", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Tasks whose reconciliation updates are equal, apart from their ids. */

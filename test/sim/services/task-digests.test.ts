@@ -108,3 +108,10 @@ describe.each([
     expect(effects.filter(({ kind }) => kind === 'reconcile')).toHaveLength(1);
   });
 });
+
+it('continues an answer that has more digests', () => {
+  const { effects, world } = start(true);
+  world.post({ kind: 'digest', digest: { has_more: true } });
+  world.settle();
+  expect(effects.filter(({ kind }) => kind === 'reconcile')).toMatchObject([{ tasks: [] }]);
+});

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { TASKS_PER_DIGEST_ANSWER } from '../../../src/daemon/master/core/limits.js';
 import { parseTaskDigest } from '../../../src/wire/task-digests.js';
 import type { FakeScheduler } from './support/fake-scheduler.js';
 import { Harness } from './support/harness.js';
@@ -42,4 +43,17 @@ it('names an agent as awaited, and then sends its digest once for each registrat
   agent.reregister();
   expect(reconcile()).toMatchObject(answer);
   expect(subscribe(harness, before.scheduler)()).toMatchObject(answer);
+});
+
+it('continues a long answer at the next call', () => {
+  const { agent, harness: first, scheduler } = runningPair(['t'], { checkpoint: true, failover_timeout: 600 });
+  for (const task of [...agent.tasks.values()])
+    for (let i = 0; i < TASKS_PER_DIGEST_ANSWER; i++)
+      agent.tasks.set(`t${i}`, { ...task, task_id: { value: `t${i}` } });
+  const harness = new Harness({ store: first.store, masterId: 'm2' });
+  agent.moveTo(harness).reregister();
+  harness.agent({ hostname: 'second' }).register();
+  const reconcile = subscribe(harness, scheduler);
+  expect(reconcile().slice(1)).toEqual([{ has_more: true }]);
+  expect(reconcile()).toEqual([{ end: {} }]);
 });

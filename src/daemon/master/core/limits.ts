@@ -117,3 +117,6 @@ export const FAILED_SEARCH_BACKOFF_MS_PER_ITEM = 1;
 
 /** Number of live tasks beyond which new ones are stored encoded. In a small cluster, faster reads are worth the memory. */
 export const MAX_DECODED_TASKS = 2_000;
+
+/** An answer of task digests stops after this many tasks, so that offers and updates do not queue behind millions. */
+export const TASKS_PER_DIGEST_ANSWER = 10_000;

@@ -157,8 +157,8 @@ export class ServicesContext {
   lateReconciliation: TimerHandle | undefined;
   /** Monotonic time of the last SUBSCRIBED. */
   connectedAtMs = 0;
-  /** Whether `unanswered` is still being filled, or the digests of an implicit reconciliation are arriving. */
-  reconciliationPhase: 'listing' | 'receiving' | 'waiting' = 'waiting';
+  /** Whether `unanswered` is still being filled, digests are arriving, or the next ones have been requested. */
+  reconciliationPhase: 'listing' | 'receiving' | 'continuing' | 'waiting' = 'waiting';
   /** Apps with instances that the digests of an unfinished answer have confirmed. */
   readonly confirmedApps = new Set<string>();
   /** Ids of instances whose reconciliation the master has not answered yet. */

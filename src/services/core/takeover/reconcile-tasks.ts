@@ -26,11 +26,13 @@ export function beginReconciliation(context: ServicesContext, hasDigests: boolea
   context.incrementalWork.begin('reconcile', reconcileAll(context, hasDigests));
 }
 
-export function handleDigest(context: ServicesContext, { end, groups = [] }: TaskDigest): void {
+export function handleDigest(context: ServicesContext, { end, groups = [], has_more }: TaskDigest): void {
+  if (has_more === true) context.outbox.push({ type: 'now', kind: 'reconcile', tasks: [] });
   confirmTasks(context, groups);
   if (end !== undefined) reviewConfirmedApps(context);
   if (context.reconciliationPhase === 'listing') return;
   context.reconciliationPhase = end === undefined ? 'receiving' : 'waiting';
+  if (has_more === true) context.reconciliationPhase = 'continuing';
   if (end !== undefined)
     context.incrementalWork.begin('reconcile-missing', reconcileUnanswered(context, new Set(end.awaited_agent_ids)));
 }
@@ -96,7 +98,9 @@ function scheduleRetry(context: ServicesContext, hasDigests: boolean, round: num
   context.reconcileRetry = context.after(reconcileRetryDelayMs(round), () => {
     const { framework } = context.state;
     if (!framework.isConnected || framework.id !== id || context.unanswered.size === 0) return;
-    if (context.reconciliationPhase === 'receiving') scheduleRetry(context, hasDigests, round);
+    if (context.reconciliationPhase !== 'waiting') scheduleRetry(context, hasDigests, round);
     else context.incrementalWork.begin('reconcile', retryReconciliation(context, hasDigests, round + 1));
+    // If the call for the next digests is lost, the next timer repeats it.
+    if (context.reconciliationPhase === 'continuing') context.reconciliationPhase = 'waiting';
   });
 }

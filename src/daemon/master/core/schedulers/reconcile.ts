@@ -7,7 +7,7 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { buildTaskDigest, taskDigestToEvent } from '../../../../wire/task-digests.js';
 import { sendOperationUpdate, sendStatusUpdate, sendToFramework } from '../events/framework.js';
-import { MAX_PAUSED_RECONCILIATIONS, MAX_RECONCILIATIONS } from '../limits.js';
+import { MAX_PAUSED_RECONCILIATIONS, MAX_RECONCILIATIONS, TASKS_PER_DIGEST_ANSWER } from '../limits.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
 import type { WorkIterator } from '../step/incremental-work.js';
@@ -68,12 +68,16 @@ function* sendDigests(
   sent: WeakMap<object, number>,
 ): Generator<void, void> {
   const { stream } = framework;
+  let listed = 0;
   for (const agent of context.state.agents.values()) {
+    if (listed >= TASKS_PER_DIGEST_ANSWER)
+      return sendToFramework(context, framework, taskDigestToEvent({ has_more: true }));
     const registration = agent.reregisteredAtUnixMs ?? 0;
     const tasks = sent.get(agent) === registration ? undefined : agent.allocations.get(framework.id)?.tasks.values();
     sent.set(agent, registration);
     const statuses = Array.from(tasks ?? [], (task) => currentTaskStatus(context, task, 'REASON_RECONCILIATION'));
     if (statuses.length > 0) sendToFramework(context, framework, taskDigestToEvent(buildTaskDigest(statuses)));
+    listed += statuses.length;
     // The work is counted afterwards, because no update may be sent between reading a task and sending its digest.
     for (let units = statuses.length; units >= 0; units--) yield;
     if (framework.stream !== stream) return;
