@@ -190,6 +190,13 @@ describe('the downgrade check', () => {
     ]);
   });
 
+  it('refuses a downgrade while the store has a journal', () => {
+    const definitions = { features: [], examples: [], hasJournal: true } as const;
+    expect(rollbackLines(cluster([NEW], [], { registry: RAISED, definitions }))[0]).toContain(
+      `masters to ${PREVIOUS}: no, ${PREVIOUS} cannot read the journal`,
+    );
+  });
+
   it('refuses a downgrade to the previous release only for the features that it lacks', () => {
     const definitions = { features: ['routes', 'shared volumes'], examples: ['/web'] };
     expect(rollbackLines(cluster([NEW], [], { registry: RAISED, definitions }))[0]).toBe(
