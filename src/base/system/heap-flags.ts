@@ -14,7 +14,7 @@ export function masterHeapFlags(nodeOptions = ''): string[] {
   const flags: string[] = [];
   if (!/max.(old.space|heap).size/.test(nodeOptions)) flags.push(`--max-old-space-size=${Math.floor(mib / 2)}`);
   if (!/max.semi.space.size/.test(nodeOptions) && mib >= 4096) flags.push('--max-semi-space-size=32');
-  if (!/v8.pool.size/.test(nodeOptions) && cpus().length <= 4) flags.push('--v8-pool-size=0');
+  if (!/v8.pool.size/.test(nodeOptions)) flags.push(...gcPoolFlags());
   return flags;
 }
 
@@ -24,7 +24,12 @@ export function masterHeapFlags(nodeOptions = ''): string[] {
  */
 export function servicesHeapFlags(limitBytes: number): string[] {
   const mib = Math.floor(limitBytes / 2 ** 20);
-  return [`--max-old-space-size=${mib}`, ...(mib >= 2048 ? ['--max-semi-space-size=32'] : [])];
+  return [`--max-old-space-size=${mib}`, ...(mib >= 2048 ? ['--max-semi-space-size=64', ...gcPoolFlags()] : [])];
+}
+
+/** Node's four GC threads would spin while they wait for a core. */
+function gcPoolFlags(): string[] {
+  return cpus().length <= 4 ? ['--v8-pool-size=0'] : [];
 }
 
 export function usableMemoryBytes(): number {

@@ -535,11 +535,8 @@ export class HierarchicalAllocator implements Allocator {
   /** Removes expired filters within the work budget `limit`. Returns whether all were removed. */
   #dropExpiredFilters(nowMs: number, limit: number): boolean {
     const { agents, filters } = this.#ledger;
-    return filters.expire(
-      nowMs,
-      (client, agent) => agents[agent]?.clearSkipped(client),
-      Math.ceil(limit / FILTER_EXPIRY_COST),
-    );
+    const maxFilters = Math.ceil(limit / FILTER_EXPIRY_COST);
+    return filters.expire(nowMs, (client, agent) => agents[agent]?.clearSkipped(client), maxFilters);
   }
 
   #admitRole(framework: FrameworkState, role: string) {

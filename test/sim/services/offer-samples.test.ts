@@ -1,6 +1,7 @@
 /** In a large cluster, the scheduler asks the real master core for samples of the least allocated agents. */
 import { expect, it } from 'vitest';
 import { MasterSimulation } from './master-simulation.js';
+import { appSpec } from './specs.js';
 
 const AGENTS = 300;
 const SMALL = { cpus: 0.1, mem: 32 };
@@ -92,6 +93,18 @@ it('a small app is spread although another app has a backlog that fits nowhere',
   site.deploy('/huge', { cpus: 5, instances: 500 });
   site.deploy('/web', { ...SMALL, instances: 3 });
   expect(tasksPerAgent(site)).toEqual(new Set([1]));
+});
+
+it.each([
+  ['has a higher priority', { ...SMALL }, 60],
+  ['is the only one that fits', { cpus: 5 }, 50],
+])('the last of many apps starts first if it %s', (_, others, priority) => {
+  const site = cluster();
+  const specs = Array.from({ length: 60 }, (_, i) => appSpec(`/a${i}`, { ...others, role: 'a', instances: 20 }));
+  specs.push(appSpec('/last', { ...SMALL, role: 'a', priority }));
+  site.world.ask({ type: 'apps', apps: specs.map((spec) => ({ id: spec.id, spec, basedOn: null })), force: true });
+  for (let i = 0; i < 20 && site.started.length === 0; i++) site.advance(250);
+  expect(site.tasksOf('last')).toHaveLength(1);
 });
 
 it('most waiting instances are only a count', () => {

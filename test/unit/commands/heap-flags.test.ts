@@ -70,7 +70,7 @@ it('the services process gets a quarter of the memory and at least 1 GB, unless 
   const defaultOn = (memoryBytes: number) =>
     defaultTextOf(SERVICES_FLAGS.servicesMemoryBytes, { isRoot: true, env: {}, memoryBytes });
   expect([2 ** 34, 2 ** 30].map(defaultOn)).toEqual(['4GB', '1GB']);
-  expect(servicesHeapFlags(2 ** 32)).toEqual(['--max-old-space-size=4096', SEMI_SPACE]);
+  expect(servicesHeapFlags(2 ** 32).slice(0, 2)).toEqual(['--max-old-space-size=4096', '--max-semi-space-size=64']);
   expect(servicesHeapFlags(2 ** 30)).toEqual(['--max-old-space-size=1024']);
   expect(servicesHeapFlags(2 ** 26)).toEqual(['--max-old-space-size=64']);
 });

@@ -26,6 +26,7 @@ export class ScopeTracker {
   readonly #context: ServicesContext;
   readonly #watch: BackendWatch;
   readonly #subnet: Subnet;
+  readonly #unscoped = new WeakSet<AppEntry['app']>();
 
   constructor(context: ServicesContext) {
     const { scopeSubnet = DEFAULT_SCOPE_SUBNET } = context.options;
@@ -37,12 +38,22 @@ export class ScopeTracker {
   /** Call it before offers are accepted, so that the shell learns of a change before the launches that depend on it. */
   run(): void {
     const { outbox, state } = this.#context;
-    const appIds = [...this.#watch.take(state.scopes.appIds())];
+    const appIds = [...this.#watch.take(state.scopes.appIds())].filter((id) => this.#mayHaveScopes(id));
     // Stored addresses are entered first, so that none of them is allocated again after a takeover.
     const isStored = (id: string) => state.appEntry(id)?.scopeAddresses !== undefined;
     const ordered = [...appIds.filter(isStored), ...appIds.filter((id) => !isStored(id))];
     const changed = new Map(ordered.flatMap((id) => this.#update(id)).map((id) => [scopeKey(id), id]));
     if (changed.size > 0) outbox.push({ type: 'afterPersist', kind: 'scopes-changed', ids: [...changed.values()] });
+  }
+
+  /** Most changes concern an instance of an app whose versions have neither a scope nor VIPs. */
+  #mayHaveScopes(appId: string): boolean {
+    const { state } = this.#context;
+    const app = state.apps.get(appId);
+    if (app === undefined || state.reservedNames.has(appId) || state.scopes.claimsOf(appId).length > 0) return true;
+    if (this.#unscoped.has(app)) return false;
+    if (state.versionsOf(appId).every(({ spec }) => scopeClaimsOf(spec).length === 0)) this.#unscoped.add(app);
+    return true;
   }
 
   /** Returns the scopes that the app is in or has just left. */

@@ -74,7 +74,11 @@ export type KillReason = 'deleted' | 'surplus' | 'rollout' | 'maintenance';
 
 export interface ReconcileDecision {
   /** `agentId` is set if the instances may run only there. */
-  readonly launch: readonly { readonly configId: string; readonly count: number; readonly agentId?: string }[];
+  readonly launch: readonly {
+    readonly configId: string;
+    readonly count: number;
+    readonly agentId?: string | undefined;
+  }[];
   readonly end: readonly { readonly instance: Instance; readonly why: KillReason }[];
 }
 

@@ -25,6 +25,9 @@ import type { OfferDemand } from './role-demand.js';
 
 const PLACED: readonly InstanceStatus[] = ['starting', 'unready', 'ready', 'unconfirmed', 'unreachable'];
 const DEPARTING: readonly InstanceStatus[] = ['leaving', 'stopping'];
+const MIN_APPS_PER_PASS = 32;
+
+type Rank = Pick<ClaimCandidate, 'live' | 'priority' | 'since'> & { readonly isReplacement: boolean };
 
 export interface DemandOptions {
   readonly state: ServicesState;
@@ -68,6 +71,37 @@ export function buildAppPlacementDemands(
   return isResidentApp(appEntry.app.spec) ? withOneVolumeCreator(demands) : demands;
 }
 
+/**
+ * Returns the first apps in the order of placement that can fill `slots` with `limit` instances each. There are at least
+ * `MIN_APPS_PER_PASS`, because some may be at their own launch limit.
+ */
+export function firstAppsFor(slots: number, apps: readonly AppEntry[], limit: number): readonly AppEntry[] {
+  if (apps.length <= MIN_APPS_PER_PASS) return apps;
+  const ranked = apps.map((appEntry) => {
+    const { app, instanceIndex } = appEntry;
+    const byStatus = instanceIndex.of(app.lastConfigChangeAt);
+    const first = byStatus.waiting.values().next().value;
+    // Without a waiting instance of the current configuration, the app replaces one of an older configuration.
+    const isReplacement = first === undefined || first.isReplacement === true;
+    const tasks = Math.min(limit, byStatus.waiting.size);
+    const live = countOf(byStatus, PLACED);
+    return { appEntry, tasks, priority: priorityOf(app.spec), isReplacement, live, since: first?.phaseSince ?? 0 };
+  });
+  const chosen: AppEntry[] = [];
+  let left = slots;
+  for (const { appEntry, tasks } of ranked.sort(compareByPlacementOrder)) {
+    left -= tasks;
+    if (chosen.push(appEntry) >= MIN_APPS_PER_PASS && left <= 0) break;
+  }
+  return chosen;
+}
+
+function compareByPlacementOrder(a: Rank, b: Rank): number {
+  return (
+    b.priority - a.priority || Number(b.isReplacement) - Number(a.isReplacement) || a.live - b.live || a.since - b.since
+  );
+}
+
 function claimKeyOf({ id }: AppSpec, configId: string): string {
   return `${id} ${configId}`;
 }
@@ -83,13 +117,7 @@ export function listAppClaimCandidates(
     if (appEntry === undefined) return [];
     return wantedOf(state, appEntry, monotonicMs).flatMap((wanted) => claimCandidateOf(state, appEntry, wanted) ?? []);
   });
-  return candidates.sort(
-    (a, b) =>
-      b.priority - a.priority ||
-      Number(b.isReplacement) - Number(a.isReplacement) ||
-      a.live - b.live ||
-      a.since - b.since,
-  );
+  return candidates.sort(compareByPlacementOrder);
 }
 
 /** Returns the priorities of the role's apps that set one, and of the claimant, which must never preempt itself. */

@@ -18,7 +18,7 @@ import { isVolumeUnfilled } from '../state/volume-sets.js';
 import type { OfferHandler, ServicesContext } from '../step/context.js';
 import { recordReservation } from '../volumes/reservations.js';
 import { ClaimManager } from './claim-manager.js';
-import { buildAppOfferDemand, buildAppPlacementDemands } from './demand.js';
+import { buildAppOfferDemand, buildAppPlacementDemands, firstAppsFor } from './demand.js';
 import { type OfferDemand, RoleDemandTracker } from './role-demand.js';
 import { SpreadWaits } from './spread-waits.js';
 
@@ -28,7 +28,7 @@ const TASKS_PER_STEP = 100;
 /** Throttled matching resumes when the launches in flight have dropped to this fraction. */
 const RESUME_FRACTION = 0.75;
 /** Lower limit of `instancesPerPass`. */
-const MIN_INSTANCES_PER_APP = 10;
+const MIN_INSTANCES_PER_APP = 20;
 const REFUSE_SECONDS = 120;
 /** How long an offer that was neither accepted nor declined is held for new demand. */
 const OFFER_HOLD_MS = 5_000;
@@ -314,14 +314,18 @@ export class OfferManager implements OfferHandler {
     const wanted = {
       state,
       monotonicMs: now.monotonicMs,
+      spreadOver: undefined,
       limit: this.instancesPerPass(context),
       agentIds: offers.map(({ agent_id }) => agent_id.value),
     };
-    for (const requester of this.#demand.waiting) {
-      const appEntry = state.appEntry(requester);
-      const spreadOver = this.#appSpreads.candidatesOf(requester);
-      if (appEntry !== undefined) demands.push(...buildAppPlacementDemands(appEntry, { ...wanted, spreadOver }));
-    }
+    const waiting = Array.from(this.#demand.waiting, (id) => state.appEntry(id)).filter((one) => one !== undefined);
+    const slots = context.maxLaunching - countLaunching(context);
+    // If the first apps do not fit, the role stops sampling, and so they block no others.
+    for (const [role, apps] of groupBy(waiting, ({ app }) => app.spec.role))
+      for (const appEntry of this.#demand.isSampling(role) ? firstAppsFor(slots, apps, wanted.limit) : apps) {
+        const spreadOver = this.#appSpreads.candidatesOf(appEntry.app.spec.id);
+        demands.push(...buildAppPlacementDemands(appEntry, { ...wanted, spreadOver }));
+      }
     for (const demand of runs) {
       const spreadOver = this.#runSpreads.candidatesOf(demand.id);
       demands.push(spreadOver === undefined ? demand : { ...demand, spreadOver });
