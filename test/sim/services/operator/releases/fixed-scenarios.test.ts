@@ -111,6 +111,16 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       SETTLE,
     ],
   },
+  'an aborted rename returns to the image that was starting on the volume': after(
+    [
+      { do: 'move-tag', service: 'worker' },
+      deploy(6),
+      { do: 'rename' },
+      { do: 'deploy', force: true },
+      { do: 'abort', thenSeconds: 13 },
+    ],
+    { onFailure: 'rollback', stopSeconds: 4, hasChecks: true },
+  ),
   'an abort resumes a paused app that needs no restoring': after(
     [
       edit('db', 'sick'),

@@ -58,6 +58,8 @@ export class Invariants implements Observer {
   #lastMigration: string | undefined;
   /** The image that ran last on each volume. */
   readonly #writers = new Map<string | undefined, number>();
+  /** The image that was last launched on each volume, whether or not it started. */
+  readonly #lastLaunches = new Map<string | undefined, number>();
   /** The release that launched the last migration, and the last one whose irreversible migration has run. */
   #migratedIn = 0;
   #irreversibleIn = 0;
@@ -116,6 +118,7 @@ export class Invariants implements Observer {
     const defined = this.definitions.get(task.service);
     if (volumeOf(task) !== undefined)
       check(!this.#endangersData(defined, task), 'data risk', `${name} is launched in place of ${nameOf(defined)}`);
+    this.#lastLaunches.set(volumeOf(task), task.image);
     if (task.service !== 'migrate' || attempt === undefined) return;
     check(this.#findMigration() === undefined, 'migration', `${name} is launched while another one runs`);
     check(attempt.hasMigrated !== true, 'migration', `release ${attempt.number} runs ${name} twice`);
@@ -207,7 +210,9 @@ export class Invariants implements Observer {
       this.#lastChosen((one) => nameOf(one) === nameOf(version)) >= this.#irreversibleIn;
     if (to.service === 'web') return isCompatible(from) && !isCompatible(to);
     const writer = this.#writers.get(volumeOf(to)) ?? to.image;
-    return !this.policy.allowsRollback && writer !== to.image && from?.image !== to.image;
+    // A removed service may resume its last launch. The scheduler cannot know whether that task ran before it was killed.
+    const current = from?.image ?? this.#lastLaunches.get(volumeOf(to));
+    return !this.policy.allowsRollback && writer !== to.image && current !== to.image;
   }
 
   #checkChange({ number, request, wanted }: Attempt, release: Release, from: Version | undefined, to: Version): void {
