@@ -52,6 +52,7 @@ function viewOf({
     apps: new Map([[spec.id, app]]),
     instancesOf: () => new Map(instances.map((one, at) => [`i${at}`, { id: `i${at}`, ...ready, ...one }])),
     agents: new Map(),
+    projects: new Map(),
     secrets: new SecretCatalog(),
     versionsOf: () => [app],
     awaySinceOf: () => undefined,
