@@ -7,6 +7,7 @@ import { formatBytes } from '../../base/text/format.js';
 import type { StoreCapacity } from '../../client/store.js';
 import { countLimit, findExceededLimit } from '../../security/rules/shares.js';
 import { decodePartsRef } from './codec.js';
+import { parsePartKeyNumber } from './record-keys.js';
 import type { KeyChanges } from './value-parts.js';
 import { chunkKeysOf } from './value-parts.js';
 
@@ -58,7 +59,8 @@ export class StoreUsageTracker {
       this.#bytes += size - (this.#sizes.get(key) ?? 0);
       if (value === undefined) this.#sizes.delete(key);
       else this.#sizes.set(key, size);
-      const parts = value && decodePartsRef(value);
+      // A chunk has no format byte, so its data may begin like a reference.
+      const parts = value && parsePartKeyNumber(key) === undefined ? decodePartsRef(value) : undefined;
       if (parts === undefined) this.#chunks.delete(key);
       else this.#chunks.set(key, chunkKeysOf(parts));
     }

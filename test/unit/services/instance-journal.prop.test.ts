@@ -162,6 +162,16 @@ test('a crash after any write leaves whole steps, including all that were acknow
   expect([...seen]).toEqual(expect.arrayContaining(['journal/', 'part/-1/journal/']));
 }, 120_000);
 
+test('a chunk whose data begins like a reference to chunks is written and loaded', async () => {
+  const store = new MemoryStore();
+  const { termStore } = await open(store);
+  const chunk = Uint8Array.of(3, 0xff);
+  termStore.writer.write(new Map([['part/0/1', chunk]]), () => undefined);
+  expect(await termStore.whenDurable()).toBe(true);
+  await open(store);
+  expect(store.entries.get('part/0/1')?.value).toEqual(chunk);
+});
+
 test('a long burst keeps the journal near its limit, in a format that earlier releases refuse', async () => {
   const store = new MemoryStore();
   const { codec, termStore, write } = await open(store);
