@@ -16,6 +16,7 @@ import {
   startServicesCluster,
   waitForScheduler,
 } from '../e2e/services-fixture.js';
+import { untilAgentsActive } from '../harness/cluster.mjs';
 import { DockerEngine } from '../harness/docker-engine.js';
 import { until } from '../harness/process.mjs';
 import { filesContaining } from '../harness/secret-messages.js';
@@ -125,6 +126,7 @@ describe.each(['mesos', 'docker'])('with the containerizer %s', (containerizer) 
       );
     cluster = await startServicesCluster({ agents: 0, masterArgs: ['--allocation-interval', '100ms'] });
     await addAgent('rack:a');
+    await untilAgentsActive(cluster);
     api = await waitForScheduler(cluster.master);
     const { hostname: host, port } = new URL(cluster.master.url);
     operator = new OperatorClient({ masters: [{ host, port: Number(port) }] });
