@@ -107,6 +107,14 @@ function runImport({ homes, ids, rest, rules, twice, want, world }: Scenario): v
   expect(world.core.view.orphans()).toEqual([]);
 }
 
+/** Random seeds rarely reach this bug, so it has a scenario of its own. */
+const UNAWAITED_TASK = bug(
+  'a terminating task is not awaited',
+  'volumes/residents.ts',
+  'homes.length + Math.max(0, missing - spares.length)',
+  '9',
+);
+
 const BUGS = [
   bug(
     'scaling down deletes data',
@@ -119,12 +127,6 @@ const BUGS = [
     'volumes/reservations.ts',
     "  outbox.put({ kind: 'reservation', reservation });\n",
     "  if (reservation.state !== 'creating') outbox.put({ kind: 'reservation', reservation });\n",
-  ),
-  bug(
-    'a terminating task is not awaited',
-    'volumes/residents.ts',
-    'homes.length + Math.max(0, missing - spares.length)',
-    '9',
   ),
   bug(
     'a pod instance is removed before its executor has exited',
@@ -177,6 +179,35 @@ describe('persistent volumes', () => {
         expect(() => run(scenario), `crash before effect ${crashAt}`).not.toThrow();
       } while (scenario.hasCrashed());
       expect(crashAt).toBeGreaterThan(100);
+    },
+    DEADLINE_MS,
+  );
+
+  it(
+    'are not created for the replacement of a terminating task, unless that bug is planted',
+    async () => {
+      const countVolumes = (options: ConstructorParameters<typeof VolumeRules>[0]) => {
+        const rules = new VolumeRules(options);
+        const { world } = rules;
+        for (const id of ['a1', 'a2']) world.addAgent(id);
+        world.cluster.kill = () => {};
+        for (const instances of [2, 1, 2]) {
+          const basedOn = world.core.view.apps.get(DB)?.version ?? null;
+          rules.ask({ type: 'apps', apps: [{ id: DB, spec: residentSpec(DB, { instances }), basedOn }], force: true });
+          world.advance(2_000);
+          for (const { id, state } of [...world.cluster.tasks.values()])
+            if (state === 'TASK_STAGING') world.cluster.update(id, 'TASK_RUNNING');
+          world.advance(2_000);
+        }
+        return world.core.view.reservationsOf(DB).length;
+      };
+      const { Core, remove } = await plant(UNAWAITED_TASK);
+      try {
+        expect(countVolumes({})).toBe(2);
+        expect(() => countVolumes({ Core })).toThrow(expect.objectContaining({ name: 'Violation' }));
+      } finally {
+        remove();
+      }
     },
     DEADLINE_MS,
   );
