@@ -48,6 +48,25 @@ const GUEST = ['qemu-system-x86', 'busybox-static', 'cpio', 'kmod', 'xz-utils'];
 /** The tiers of `npm run test:system`. @type {Tier[]} */
 export const SYSTEM_TIERS = [
   {
+    name: 'frameworks',
+    summary: 'Singularity, Toil, task_processing and libmesos, as published, through failovers and restarts',
+    needs: [...DOCKER, 'micromamba', 'maven', 'zookeeper'],
+    sources: ['src/daemon/master/', 'src/daemon/agent/', 'src/daemon/libprocess/', 'src/offers/', 'docs/migration.md'],
+    seconds: 200,
+    hasLongForm: true,
+    hasPrivateNetwork: true,
+  },
+  {
+    name: 'clients',
+    summary: 'the Python, Java and C++ libraries are linted, tested, installed and run against a secured cluster',
+    needs: [
+      ...['root', 'python3-venv', 'default-jdk-headless', 'maven'],
+      ...['cmake', 'libcurl4-openssl-dev', 'nlohmann-json3-dev', 'libgtest-dev', 'clang-tidy', 'clang-format'],
+    ],
+    sources: ['clients/', 'examples/', 'src/client/', 'src/cli/context/', 'src/services/http/native/'],
+    seconds: 200,
+  },
+  {
     name: 'containers',
     summary: 'namespaces, images, networks, volumes and LXC',
     needs: [
