@@ -1,5 +1,6 @@
 /** Schemas of the projects and releases that `/mesoctl/v2` returns (docs/api.md). Commands import only the types. */
 import { z } from 'zod';
+import { projectSchema, serviceSchemas } from '../spec/native/document-schema.js';
 import { RELEASE_ACTIONS, RELEASE_STATES, STEP_CHANGES, STEP_STATES } from './records/projects.js';
 import { count, labels, listOf, pageOf, role, text, time, verdict } from './resources.js';
 
@@ -70,9 +71,18 @@ const projectSummary = z
   })
   .meta({ id: 'ProjectSummary', description: 'A project in a list, with its latest release.' });
 
+const projectDocument: z.ZodType<Record<string, unknown>> = z
+  .object({
+    ...projectSchema.out.shape,
+    services: z
+      .record(z.string(), z.union(Object.values(serviceSchemas)))
+      .meta({ description: projectSchema.out.shape.services.description }),
+  })
+  .meta({ id: 'ProjectDocument', description: 'The definition of a project.' });
+
 export const projectResource = projectSummary
   .extend({
-    definition: z.record(z.string(), z.unknown()).describe('The definition of its latest release, as a document.'),
+    definition: projectDocument.describe('The definition of its latest release.'),
   })
   .meta({ id: 'Project', description: 'A set of apps and jobs that are released together.' });
 
