@@ -21,6 +21,7 @@ const PARTS = [
   ['Marathon reference', process.execPath, ['--import', 'tsx', 'tools/gen-marathon-page.mjs', '--check']],
   ['file reference', process.execPath, ['--import', 'tsx', 'tools/file-reference/generate.mjs', '--check']],
   ['OpenAPI description', process.execPath, ['--import', 'tsx', 'tools/gen-openapi.mjs', '--check']],
+  ['generated code of the client libraries', process.execPath, ['tools/gen-clients.mjs', '--check']],
   ['generated wire types', process.execPath, ['tools/gen-wire.mjs', '--check']],
   ['tidy', process.execPath, ['tools/tidy.mjs']],
 ];
