@@ -5,6 +5,7 @@
  */
 import { isInClusterDnsDomain } from '../../net/dns-names.js';
 import { isIpAddress } from '../../net/ip.js';
+import { isClusterServerName } from '../../security/certificates/names.js';
 
 export interface HostGuard {
   /**
@@ -15,8 +16,8 @@ export interface HostGuard {
 }
 
 /**
- * Creates a guard that accepts IP literals, `localhost`, subdomains of `mesos`, and `names`. Case, a trailing dot and
- * the port are ignored.
+ * Creates a guard that accepts IP literals, `localhost`, subdomains of `mesos`, the names of the cluster certificates
+ * (`mesoctl.internal` and its subdomains), and `names`. Case, a trailing dot and the port are ignored.
  */
 export function createHostGuard(names: Iterable<string>): HostGuard {
   const allowed = new Set(['localhost']);
@@ -26,7 +27,9 @@ export function createHostGuard(names: Iterable<string>): HostGuard {
       if (header === undefined) return true;
       const name = hostOf(header);
       if (name === undefined) return false;
-      return isIpAddress(name) || allowed.has(canonicalName(name)) || isInClusterDnsDomain(canonicalName(name));
+      if (isIpAddress(name)) return true;
+      const host = canonicalName(name);
+      return allowed.has(host) || isInClusterDnsDomain(host) || isClusterServerName(host);
     },
   };
 }

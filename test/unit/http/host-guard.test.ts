@@ -20,12 +20,17 @@ describe('host guard', () => {
     'Marathon.Mesos.:8080',
     'master12.mesos',
     'slave.mesos:5051',
+    'master.mesoctl.internal:5050',
+    'Agent.Mesoctl.Internal.',
+    'mesoctl.internal',
   ])('allows %s', (header) => {
     expect(guard.allows(header)).toBe(true);
   });
 
   test.each([
     'evil.example',
+    'master.mesoctl.internal.evil.example',
+    'notmesoctl.internal',
     'evil.example:5050',
     'localhost.evil.example',
     '127.0.0.1.evil.example',
