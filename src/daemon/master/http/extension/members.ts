@@ -110,9 +110,11 @@ export function handleGetLeader(context: MasterHandlerContext, exchange: Exchang
   const hostname = info.address?.hostname ?? info.hostname ?? '';
   const port = info.address?.port ?? info.port;
   const state = context.leader();
+  // The client keeps its scheme, as with a redirect, because a master may serve both on one port.
+  const url = `${exchange.isEncrypted ? 'https' : 'http'}://${hostAndPort(hostname, port)}`;
   exchange.sendJson(
     JSON.stringify({
-      leader: { id: info.id, hostname, port, url: `http://${hostAndPort(hostname, port)}`, version: info.version },
+      leader: { id: info.id, hostname, port, url, version: info.version },
       self: state.kind === 'leading',
     }),
   );
