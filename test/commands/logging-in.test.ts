@@ -56,6 +56,14 @@ it("a token takes precedence over the admin socket on a master's host", async ()
   expect(await must(['whoami'], { ...admin, MESOCTL_TOKEN_FILE: join(home, 'ann.token') })).toMatch(/^ann\b/m);
 });
 
+it('context show reports the master and the CA of the admin socket', async () => {
+  expect(JSON.parse(await must(['context', 'show', '--json'], admin))).toMatchObject({
+    masters: [master.address],
+    admin_socket: admin.MESOCTL_ADMIN_SOCKET,
+    connection: { masters: [master.address], ca_file: join(master.workDir, 'security/ca.pem'), token_file: null },
+  });
+});
+
 describe('a logged-in user', () => {
   it('launches, reads and kills tasks, including with commands that call the agent', async () => {
     expect(await must(['task', 'launch', '--mem', '32', '--', 'echo', 'hello'], ann)).toBe('hello');

@@ -1,6 +1,5 @@
 /** Reads the files needed to access a secured cluster: the CA certificates and the token. */
 import { statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
 import { sh, shellQuote } from '../../base/text/shell-word.js';
@@ -9,54 +8,48 @@ import { extractCertificates } from '../../security/certificates/pem.js';
 import { normalizePastedToken } from '../../security/tokens/pasted.js';
 import type { ClusterContext } from './contexts.js';
 
-export interface CredentialFilePaths {
-  /** Value of MESOCTL_CA_FILE, which overrides the context. Empty if unset; the same applies to `tokenFile`. */
-  readonly caFile: string;
-  readonly tokenFile: string;
-  readonly context: ClusterContext | undefined;
-  /** Path of the configuration file. Paths in a context are relative to its directory. */
-  readonly configFile: string;
+export interface CredentialFile {
+  readonly path: string;
+  /** The setting that names the file, for error messages. */
+  readonly origin: string;
+}
+
+interface CredentialFiles {
+  readonly ca?: CredentialFile | undefined;
+  readonly token?: CredentialFile | undefined;
+  readonly login?: ClusterContext | undefined;
   /** CA certificates to use if no CA file is configured. */
   readonly known?: Access['authorities'] | undefined;
 }
 
 const ACCESS_TOKEN = /^mct_[\w-]+\.[\w-]+$/;
-/** Names of the environment variables, for error messages. */
-const CA = 'MESOCTL_CA_FILE';
-const TOKEN = 'MESOCTL_TOKEN_FILE';
 
-/** Loads the CA certificates and the token. Throws BAD_INPUT with a suggested fix. */
-export function loadAccessFromFiles(files: CredentialFilePaths): Access {
-  const { caFile, configFile, context, known, tokenFile } = files;
-  const ca = caFile === '' ? context?.ca && resolve(dirname(configFile), context.ca) : caFile;
-  const token = tokenPathOf(files);
+/** Loads the CA certificates and the token, and reloads each when it changes. Throws BAD_INPUT with a suggested fix. */
+export function loadAccessFromFiles({ ca, known, login, token }: CredentialFiles): Access {
   if (ca === undefined && known === undefined)
-    throw new MesoError('BAD_INPUT', `${TOKEN} is set, but no CA is configured to verify the masters`, {
-      suggestions: [`${CA}=ca.pem`, 'mesoctl login HOST:PORT'],
+    throw new MesoError('BAD_INPUT', `${token?.origin} is set, but no CA is configured to verify the masters`, {
+      suggestions: ['MESOCTL_CA_FILE=ca.pem', 'mesoctl login HOST:PORT'],
     });
-  const login = [context === undefined ? 'mesoctl login HOST:PORT' : sh`mesoctl login -c ${context.name}`];
-  const origin = caFile === '' ? `context ${context?.name}, ca` : CA;
-  const authorities = ca === undefined ? known : readCaBundle(ca, origin, login);
-  if (token === undefined) return { authorities };
-  const named = tokenFile === '' ? `context ${context?.name}, token_file` : TOKEN;
-  return { authorities, authorization: reloadOnChange(token, () => bearer(readToken(token, named, login))) };
-}
-
-function tokenPathOf({ configFile, context, tokenFile }: CredentialFilePaths): string | undefined {
-  return tokenFile === '' ? context?.tokenFile && resolve(dirname(configFile), context.tokenFile) : tokenFile;
+  const fixes = [login === undefined ? 'mesoctl login HOST:PORT' : sh`mesoctl login -c ${login.name}`];
+  const readAuthorities = ca && reloadOnChange(ca.path, () => readCaBundle(ca.path, ca.origin, fixes));
+  return {
+    get authorities() {
+      return readAuthorities?.() ?? known;
+    },
+    authorization: token && reloadOnChange(token.path, () => bearer(readToken(token.path, token.origin, fixes))),
+  };
 }
 
 /**
  * Returns a warning if the token file is world-readable. The token is still used, because scripts often create such
  * files.
  */
-export function tokenPermissionWarning(files: CredentialFilePaths): string | undefined {
+export function tokenPermissionWarning(path: string): string | undefined {
   // On Windows the file mode always appears world-readable.
   if (process.platform === 'win32') return undefined;
-  const path = tokenPathOf(files);
-  const found = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false });
+  const found = statSync(path, { throwIfNoEntry: false });
   if (found === undefined || !found.isFile() || (found.mode & 0o004) === 0) return undefined;
-  return `The token in ${path} is world-readable. To fix this: chmod 600 ${shellQuote(path ?? '')}`;
+  return `The token in ${path} is world-readable. To fix this: chmod 600 ${shellQuote(path)}`;
 }
 
 /** Reads PEM certificates. `origin` is the setting that named the file, for BAD_INPUT errors. */
@@ -95,16 +88,22 @@ function readNamed(path: string, origin: string, suggestions: readonly string[])
 }
 
 /** Caches `read()` until the file is modified, so that a long-running command picks up a new login. */
-function reloadOnChange(path: string, read: () => string): () => string {
+function reloadOnChange<Value>(path: string, read: () => Value): () => Value {
   let value = read();
   let version = versionOf(path);
   return () => {
-    const now = versionOf(path);
-    if (now !== undefined && now !== version) [value, version] = [read(), now];
+    try {
+      const now = versionOf(path);
+      if (now !== undefined && now !== version) [value, version] = [read(), now];
+    } catch {
+      // The file is being rewritten. The next call reads it again.
+    }
     return value;
   };
 }
 
+/** Returns undefined if the file is missing, or is a pipe, which can be read only once. */
 function versionOf(path: string): number | undefined {
-  return statSync(path, { throwIfNoEntry: false })?.mtimeMs;
+  const found = statSync(path, { throwIfNoEntry: false });
+  return found?.isFile() ? found.mtimeMs : undefined;
 }

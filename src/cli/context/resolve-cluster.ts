@@ -8,7 +8,8 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { Address } from '../../net/address.js';
-import { findAdminSocket } from './admin-socket.js';
+import type { CredentialFile } from './access-files.js';
+import { type AdminSocket, findAdminSocket } from './admin-socket.js';
 import {
   type ChosenCluster,
   type ClusterFlags,
@@ -18,33 +19,57 @@ import {
 } from './choose-cluster.js';
 import type { ClusterContext } from './contexts.js';
 
+/** Where a command looks for credentials. */
+export interface CredentialSources {
+  /** The selected cluster, with its discovered masters. */
+  readonly cluster: ChosenCluster;
+  /** The context that supplies the files which the environment does not name. */
+  readonly login?: ClusterContext | undefined;
+  readonly ca?: CredentialFile | undefined;
+  readonly token?: CredentialFile | undefined;
+  /** The admin socket that supplies what the files do not, if its master belongs to the cluster. */
+  readonly socket: AdminSocket | undefined;
+}
+
+/** Applies the precedence rules, without reading a credential or contacting a master. */
+export async function findCredentialSources(chosen: ChosenCluster, env: NodeJS.ProcessEnv): Promise<CredentialSources> {
+  const cluster = await withLearnedMasters(chosen, env);
+  const socket = findAdminSocket(env);
+  const hasFiles = Boolean(env.MESOCTL_CA_FILE || env.MESOCTL_TOKEN_FILE);
+  // MESOCTL_ADMIN_SOCKET overrides the current context, like the other environment variables.
+  if (socket?.isNamed && !hasFiles && cluster.source === 'current')
+    return { cluster: { ...cluster, source: 'default' }, socket };
+  const login = cluster.context ?? (await loggedInAt(cluster.masters, env));
+  if (!hasFiles && login?.ca === undefined)
+    return { cluster, socket: cluster.context === undefined ? socket : undefined };
+  const find = (variable: string, key: string, stored: string | undefined): CredentialFile | undefined => {
+    const path = env[variable];
+    if (path) return { path, origin: variable };
+    if (stored === undefined) return undefined;
+    return { path: resolve(dirname(configPath(env)), stored), origin: `context ${login?.name}, ${key}` };
+  };
+  const ca = find('MESOCTL_CA_FILE', 'ca', login?.ca);
+  const token = find('MESOCTL_TOKEN_FILE', 'token_file', login?.tokenFile);
+  return { cluster, login, ca, token, socket: ca && token ? undefined : socket };
+}
+
 /**
  * Selects the cluster and loads its credentials. Throws the errors of `chooseCluster`, and BAD_INPUT for unusable
  * files.
  */
 export async function resolveClusterAccess(flags: ClusterFlags, env: NodeJS.ProcessEnv): Promise<ResolvedCluster> {
-  const cluster = await withLearnedMasters(await chooseCluster(flags, env), env);
-  const { MESOCTL_ADMIN_SOCKET: socket = '', MESOCTL_CA_FILE: caFile = '', MESOCTL_TOKEN_FILE: tokenFile = '' } = env;
-  const hasFiles = caFile !== '' || tokenFile !== '';
-  // MESOCTL_ADMIN_SOCKET overrides the current context, like the other environment variables.
-  if (socket !== '' && !hasFiles && cluster.source === 'current')
-    return bySocket({ ...cluster, source: 'default' }, env);
-  const context = cluster.context ?? (await loggedInAt(cluster.masters, env));
-  if (!hasFiles && context?.ca === undefined)
-    return cluster.context === undefined ? bySocket(cluster, env) : open(cluster);
+  return loadCredentials(await findCredentialSources(await chooseCluster(flags, env), env));
+}
+
+async function loadCredentials(sources: CredentialSources): Promise<ResolvedCluster> {
+  const { ca, token } = sources;
+  const local = await tryAdminSocket(sources);
+  if (ca === undefined && token === undefined) return local;
   const { loadAccessFromFiles, tokenPermissionWarning } = await import('./access-files.js');
-  const files = { caFile, tokenFile, context, configFile: configPath(env) };
-  if (caFile === '' && context?.ca === undefined) {
-    // There is a token but no CA file, so get the CA from the local master's admin socket.
-    const own = await bySocket(cluster, env);
-    const access = loadAccessFromFiles({ ...files, known: own.access?.authorities });
-    return { ...own, access, warning: tokenPermissionWarning(files) };
-  }
-  const access = loadAccessFromFiles(files);
-  if (access.authorization !== undefined) return { ...cluster, access, warning: tokenPermissionWarning(files) };
-  // There is no token, but the owner of a local master can use its admin socket instead.
-  const byMaster = await bySocket(cluster, env);
-  return byMaster.access === undefined ? { ...cluster, access } : byMaster;
+  const access = loadAccessFromFiles({ ...sources, known: local.access?.authorities });
+  // Without a token, the owner of a local master uses the admin socket's ticket.
+  if (token === undefined) return { ...local, access: local.access ?? access };
+  return { ...local, access, warning: tokenPermissionWarning(token.path) };
 }
 
 /**
@@ -81,13 +106,9 @@ async function withLearnedMasters(cluster: ChosenCluster, env: NodeJS.ProcessEnv
   return { ...cluster, masters: listKnownMasters(cluster.context, env) };
 }
 
-function open(cluster: ChosenCluster): ResolvedCluster {
-  return { ...cluster, access: undefined };
-}
-
-async function bySocket(cluster: ChosenCluster, env: NodeJS.ProcessEnv): Promise<ResolvedCluster> {
-  const socket = findAdminSocket(env);
-  if (socket === undefined) return open(cluster);
+/** Returns the cluster with the admin socket's credentials, or with none if no socket applies. */
+export async function tryAdminSocket({ cluster, socket }: CredentialSources): Promise<ResolvedCluster> {
+  if (socket === undefined) return { ...cluster, access: undefined };
   const { accessViaAdminSocket } = await import('./admin-access.js');
   return accessViaAdminSocket(cluster, socket);
 }

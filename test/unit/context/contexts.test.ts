@@ -244,6 +244,50 @@ describe('context list and context show', () => {
   });
 });
 
+describe('the credentials in context show', () => {
+  const show = async (more: NodeJS.ProcessEnv) => {
+    const secured = '  safe: {masters: [s1], ca: safe.pem, token_file: safe.token, readonly: true}';
+    writeFileSync(path, FILE.replace('later:', `${secured}\nlater:`));
+    const all = { ...env, ...more };
+    const json = new FakeConsole();
+    await showContext(await chooseCluster({}, all), { format: 'json', origin: false }, all, json);
+    return JSON.parse(json.stdout.replaceAll(join(home, 'mesoctl'), 'DIR'));
+  };
+  const files = { ca_file: 'DIR/safe.pem', token_file: 'DIR/safe.token' };
+
+  it('has absolute paths and the discovered masters in `connection`', async () => {
+    const stored = { configured: ['s1:5050'], learned: ['s2:5050'] };
+    writeFileSync(join(home, 'mesoctl/safe.masters.json'), JSON.stringify(stored));
+    expect(await show({ MESOCTL_CONTEXT: 'safe' })).toMatchObject({
+      masters: ['s1:5050'],
+      ca: 'safe.pem',
+      connection: { masters: ['s1:5050', 's2:5050'], ...files, readonly: true },
+    });
+  });
+
+  it('prefers the files that the environment names', async () => {
+    expect(await show({ MESOCTL_CONTEXT: 'safe', MESOCTL_TOKEN_FILE: 't', MESOCTL_CA_FILE: '/c' })).toMatchObject({
+      ca: '/c',
+      token_file: 't',
+      origin: { ca: 'MESOCTL_CA_FILE', token_file: 'MESOCTL_TOKEN_FILE' },
+      connection: { ca_file: '/c', token_file: join(process.cwd(), 't') },
+    });
+  });
+
+  it('finds the login of a master that is selected by address', async () => {
+    expect(await show({ MESOCTL_MASTER: 's1' })).toMatchObject({
+      context: null,
+      token_file: 'safe.token',
+      origin: { token_file: 'contexts.safe in DIR/config.yaml' },
+      connection: { ...files, readonly: false },
+    });
+  });
+
+  it('leaves the token of a context without a CA out of `connection`', async () => {
+    expect((await show({ MESOCTL_CONTEXT: 'prod' })).connection).toMatchObject({ ca_file: null, token_file: null });
+  });
+});
+
 describe('a read-only context', () => {
   it('blocks modifying commands, except in a supported dry run', async () => {
     const refuse = (flags: Record<string, string | boolean>) => requireWritableContext('unless --dry-run', flags, env);
