@@ -73,6 +73,9 @@ const task = z
       .optional(),
     agent_id: text('The agent that runs it. Absent while it waits.').optional(),
     host: text("The agent's host name.").optional(),
+    container_id: text(
+      "The id of its container in the agent's API. Present while the task of a run is running.",
+    ).optional(),
     address: text('HOST:PORT of its first port.').optional(),
     started_at: time('When it began to run.').optional(),
     ended_at: time('When it ended.').optional(),
@@ -234,7 +237,7 @@ export const infoResource = z
     release: text('The release of the active scheduler, such as `0.3.0`.'),
     features: listOf(
       z.string(),
-      'The names of the supported features. `releases` means that projects can be deployed.',
+      'The names of the supported features. `releases` means that projects can be deployed, and `pools` that the tasks of runs have a `container_id`.',
     ),
   })
   .meta({ id: 'Info', description: 'What the cluster supports.' });

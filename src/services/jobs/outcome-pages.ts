@@ -21,7 +21,7 @@ export function toRunMember(member: Run): RunMember {
   const { attempt, cause, exitStatus, index = 0, isAgentLost, message, place, preemptions, state, taskId } = member;
   const { agentId, host } = place ?? {};
   const result = { state, exitStatus, cause, message, isAgentLost, isDownloading: member.isDownloading };
-  return { index, attempt, taskId, agentId, host, preemptions, ...result };
+  return { index, attempt, taskId, agentId, host, containerId: member.containerId, preemptions, ...result };
 }
 
 export function outcomeOf(state: RunState): keyof OutcomeCounts {

@@ -116,6 +116,7 @@ export function applyRunStatus(before: Run, status: mesos.TaskStatus, at: number
         state: 'running' as const,
         isSeen: true,
         startedAt: run.startedAt ?? at,
+        containerId: status.container_status?.container_id?.value,
       });
     case 'ended':
       return endTask(withoutDownload(run), status, at, resultOf(status));
@@ -221,6 +222,7 @@ function requeue(run: Run, notBefore: number, at: number): Run {
     isAgentLost: undefined,
     isDownloading: undefined,
     place: undefined,
+    containerId: undefined,
   };
 }
 
@@ -231,7 +233,7 @@ export function stopRun(run: Run, at: number): Run {
 
 export function finishRun(run: Run, state: RunState, at: number): Run {
   const { ending: _, isReplacing: __, notBefore: ___, startBy: ____, isDownloading: _____, ...retained } = run;
-  return shallowMerge(retained, { state, endedAt: at });
+  return shallowMerge(retained, { state, endedAt: at, containerId: undefined });
 }
 
 /** Adds the exit status from a late status update to a finished run. */

@@ -178,10 +178,10 @@ export function toRunTasks(run: Run): readonly TaskResource[] {
 }
 
 export function toMemberTask(member: Omit<RunMember, 'index'> & Pick<Run, 'index'>): TaskResource {
-  const { agentId, exitStatus, host, index, isAgentLost, message, state, taskId } = member;
+  const { agentId, containerId, exitStatus, host, index, isAgentLost, message, state, taskId } = member;
   const task = { id: taskId, state: STATE_OF_RUN[state], index, agent_id: agentId, host };
   if (hasTaskEnded(task)) return { ...task, exit_status: exitStatus, message };
-  return isAgentLost === true ? { ...task, state: 'unreachable' } : task;
+  return isAgentLost === true ? { ...task, state: 'unreachable' } : { ...task, container_id: containerId };
 }
 
 export function toVolumeResource(report: VolumeReport): VolumeResource {

@@ -92,6 +92,8 @@ export interface Run {
   readonly earlierTasks?: readonly EndedTask[] | undefined;
   /** The task's placement. Stored before the task is launched. */
   readonly place?: InstancePlacement | undefined;
+  /** The id of the task's container while it runs. Releases before 0.3.0 do not record it. */
+  readonly containerId?: string | undefined;
   /** A waiting run may be placed between `notBefore` and `startBy`, in Unix ms. */
   readonly notBefore?: number | undefined;
   readonly startBy?: number | undefined;
@@ -153,6 +155,7 @@ export interface RunMember
     | 'state'
     | 'attempt'
     | 'taskId'
+    | 'containerId'
     | 'preemptions'
     | 'exitStatus'
     | 'cause'

@@ -11,7 +11,7 @@ import type { NativeRoute } from './route.js';
 
 const INFO: InfoResource = {
   release: readProductVersion(),
-  features: ['apps', 'pods', 'jobs', 'runs', 'volumes', 'logs', 'events'],
+  features: ['apps', 'pods', 'jobs', 'runs', 'volumes', 'logs', 'events', 'pools'],
 };
 
 let description: Reply | undefined;

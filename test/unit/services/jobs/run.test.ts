@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { applyRunStatus, newRun, placeRun } from '../../../../src/services/jobs/run.js';
+import { toRunTasks } from '../../../../src/services/plan/to-resource.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { jobSpec } from '../../../sim/services/job-simulation.js';
 
@@ -8,6 +9,20 @@ const placed = placeRun(newRun({ id: 'report.20260101T010000Z', spec: jobSpec([]
 const status = (state: mesos.TaskState, reason?: mesos.TaskStatus_Reason): mesos.TaskStatus => {
   return { task_id: { value: placed.taskId }, state, reason };
 };
+
+describe('the container id of a run', () => {
+  const update = { ...status('TASK_RUNNING'), container_status: { container_id: { value: 'c1' } } };
+
+  it('is reported with the agent while the task runs', () => {
+    expect(toRunTasks(applyRunStatus(placed, update, 20))).toMatchObject([{ agent_id: 'S1', container_id: 'c1' }]);
+  });
+
+  it.each([0, 1])('is not stored once the task has failed, with %i retries', (retries) => {
+    const spec = { ...placed.spec, run: { ...placed.spec.run, retries } };
+    const running = applyRunStatus({ ...placed, spec }, update, 20);
+    expect(applyRunStatus(running, status('TASK_FAILED'), 30).containerId).toBeUndefined();
+  });
+});
 
 describe('a run without retries', () => {
   it.each<[mesos.TaskState, mesos.TaskStatus_Reason | undefined, string, string]>([
