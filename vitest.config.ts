@@ -30,7 +30,7 @@ function projectOf(tier: (typeof TIERS)[number]): TestProjectInlineConfiguration
       include: foldersOf(tier).map((folder) => `${folder}**/${pattern}`),
       exclude: tier.kind === undefined ? EXCLUSIVE_KINDS.map((kind) => `**/*.${kind}.test.ts`) : [],
       env: { ...tier.env, ...(tier.seedOffset !== undefined && { MESOCTL_SEED: String(commitSeed(tier.seedOffset)) }) },
-      globalSetup: tier.conda === undefined ? [] : ['test/harness/install-programs.ts'],
+      globalSetup: (tier.conda ?? tier.installers) === undefined ? [] : ['test/harness/install-programs.ts'],
       // Files of one tier share a worker, which then loads each source module only once. `vi.mock` needs a new one.
       isolate: tier.kind === 'mocked' || tier.hasPrivateNetwork === true,
       pool: tier.hasPrivateNetwork === true ? privateNetworkPool : 'forks',

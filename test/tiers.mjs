@@ -11,6 +11,7 @@
  * @property {number} [seedOffset] Is added to the commit's seed, so that the tier checks other cases than `npm test`.
  * @property {string[]} [needs] Keys of PREREQUISITES in tools/test/prerequisites.mjs.
  * @property {Record<string, number>} [conda] Major versions of conda-forge packages to cache before the tier starts.
+ * @property {string[]} [installers] Modules below test/ whose `install()` caches other programs before the tier starts.
  * @property {string[]} [longNeeds] Additional prerequisites of the long form.
  * @property {string[]} [sources] Path prefixes of the code that the tier exists to test. A change there selects it in CI.
  * @property {number} [seconds] Approximate share of a CI run on two cores. It orders tiers and sizes the rotation.
@@ -51,6 +52,7 @@ export const SYSTEM_TIERS = [
     name: 'frameworks',
     summary: 'Singularity, Toil, task_processing and libmesos, as published, through failovers and restarts',
     needs: [...DOCKER, 'micromamba', 'maven', 'zookeeper'],
+    installers: ['frameworks/install-singularity.ts'],
     sources: ['src/daemon/master/', 'src/daemon/agent/', 'src/daemon/libprocess/', 'src/offers/', 'docs/migration.md'],
     seconds: 200,
     hasLongForm: true,
