@@ -1,0 +1,18 @@
+/** The installed libraries. `MESOCTL_TEST_LIBRARIES=python,java` selects some of them. */
+
+/** Command lines of programs that are built against an installed library. */
+export interface Programs {
+  /** See conformance-program.ts. */
+  readonly conformance: readonly string[];
+  /** The framework in examples/. */
+  readonly example: readonly string[];
+}
+
+export const BUILD_TIMEOUT_MS = 1_800_000;
+
+/** Each one has a module NAME-library.ts in this folder. */
+export const LIBRARIES = process.env.MESOCTL_TEST_LIBRARIES?.split(',') ?? ['python', 'java', 'cpp', 'typescript'];
+
+export async function installLibrary(name: string): Promise<Programs> {
+  return (await import(`./${name}-library.ts`)).install();
+}
