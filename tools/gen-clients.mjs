@@ -2,9 +2,10 @@
 // Run by: npm run clients
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { buildModel } from './clients/model.mjs';
+import { generate as python } from './clients/python.mjs';
 
 /** Each one takes the model, and returns the text of its files by path. */
-const GENERATORS = [];
+const GENERATORS = [python];
 
 const model = buildModel();
 for (const [path, text] of GENERATORS.flatMap((generate) => Object.entries(generate(model)))) {

@@ -1,0 +1,88 @@
+"""The exceptions of this library."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from .types import FieldError, Verdict
+
+
+class MesoctlError(Exception):
+    """The base of all errors. Decide by the class or by `code`, never by `message`."""
+
+    code = "PROTOCOL"
+
+    def __init__(
+        self,
+        message: str,
+        *,
+        code: str | None = None,
+        details: Mapping[str, Any] | None = None,
+        suggestions: Sequence[str] = (),
+    ) -> None:
+        super().__init__(message)
+        self.message = message
+        self.code = code or self.code
+        self.details = dict(details or {})
+        self.suggestions = list(suggestions)
+        for suggestion in suggestions:
+            self.add_note(f"Try: {suggestion}")
+
+    @property
+    def fields(self) -> list[FieldError]:
+        """The invalid values of the request, each with its path."""
+        return list(self.details.get("fields", ()))
+
+
+class NotFoundError(MesoctlError):
+    """The object does not exist, or the account may not see it."""
+
+    code = "NOT_FOUND"
+
+
+class ConflictError(MesoctlError):
+    """The request is not possible in the current state."""
+
+    code = "REFUSED"
+
+
+class DeniedError(MesoctlError):
+    """The credentials are missing or invalid, or do not permit the request."""
+
+    code = "NOT_ALLOWED"
+
+
+class InvalidError(MesoctlError, ValueError):
+    """The request or the configuration is invalid."""
+
+    code = "BAD_INPUT"
+
+
+class UnavailableError(MesoctlError):
+    """The cluster could not serve the request in time. Nothing was changed."""
+
+    code = "NO_LEADER"
+
+
+class OutcomeUnknownError(MesoctlError):
+    """The change may or may not have taken effect. Check the state before repeating it."""
+
+    code = "OUTCOME_UNKNOWN"
+
+
+class WaitTimeoutError(MesoctlError, TimeoutError):
+    """A wait has timed out. The change or run continues."""
+
+    code = "TIMEOUT"
+
+
+class VerdictError(MesoctlError):
+    """A change or a run has failed. `verdict` gives the cause."""
+
+    code = "TASK_FAILED"
+
+    def __init__(self, verdict: Verdict) -> None:
+        super().__init__(verdict["message"], suggestions=verdict["try"])
+        self.verdict = verdict
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self.verdict,)

@@ -1,0 +1,264 @@
+"""HTTP and TLS to one address. It uses no proxy, follows no redirect and repeats no request."""
+
+import io
+import json
+import os
+import selectors
+import socket
+import ssl
+import threading
+import time
+import weakref
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+from email.message import Message
+from http.client import HTTPConnection, HTTPException, HTTPResponse
+from pathlib import Path
+from typing import Any, cast
+
+from . import errors
+from .generated import VERSION
+from .settings import Settings
+
+MASTER_NAME = "master.mesoctl.internal"
+_CONNECT_SECONDS = 4
+_CHECK_SECONDS = 0.25
+_MAX_IDLE_CONNECTIONS = 8
+_MAX_RECORD_BYTES = 256 * 2**20
+
+_ERROR_OF_STATUS: dict[int, type[errors.MesoctlError]] = {
+    **dict.fromkeys((400, 405, 413, 422), errors.InvalidError),
+    **dict.fromkeys((401, 403), errors.DeniedError),
+    **dict.fromkeys((307, 429, 502, 503), errors.UnavailableError),
+    404: errors.NotFoundError,
+    409: errors.ConflictError,
+    504: errors.OutcomeUnknownError,
+}
+_CODE_OF_STATUS = {401: "NOT_AUTHENTICATED", 429: "OVERLOADED", 500: "INTERNAL"}
+
+
+class TransportError(errors.UnavailableError):
+    """A request got no response. If `was_sent` is true, the server may have acted on it."""
+
+    code = "CONNECTION_LOST"
+    was_sent = False
+
+
+class SocketReader(io.RawIOBase):
+    """Reads a socket, and calls `check` while it is silent. `check` raises OSError to give up."""
+
+    def __init__(self, sock: socket.socket, timeout: float, check: Callable[[], None] | None):
+        self.socket, self.timeout, self.check = sock, timeout, check
+        self.waiting_since = time.monotonic()
+        sock.settimeout(_CHECK_SECONDS)
+
+    def makefile(self, _mode: str) -> io.BufferedReader:
+        """Stand in for the socket of an `HTTPResponse`, whose own file breaks at a timeout."""
+        return io.BufferedReader(self)
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        self.waiting_since = time.monotonic()
+        while True:
+            try:
+                return self.socket.recv_into(buffer)
+            except TimeoutError:
+                if time.monotonic() - self.waiting_since >= self.timeout:
+                    raise
+            if self.check:
+                self.check()
+
+
+@dataclass(frozen=True)
+class Stream:
+    """An open response body in the RecordIO format."""
+
+    body: HTTPResponse
+    reader: SocketReader
+
+    def __iter__(self) -> Iterator[Any]:
+        """Yield each JSON record. Raises OSError, HTTPException or ValueError if it breaks."""
+        while line := self.body.readline(32):
+            if not 0 <= int(line) <= _MAX_RECORD_BYTES:
+                raise ValueError(f"invalid record length {int(line)}")
+            yield json.loads(self.body.read(int(line)))
+
+    def close(self) -> None:
+        self.body.close()
+        self.reader.socket.close()
+
+
+@dataclass(frozen=True)
+class Response:
+    """An HTTP response. The names in `headers` are case-insensitive."""
+
+    address: str
+    status: int
+    headers: Message
+    body: bytes = field(repr=False)
+    stream: Stream | None = None
+
+    def json(self) -> Any:
+        """Parse the body. An empty one gives an empty dictionary."""
+        try:
+            return json.loads(self.body or b"{}")
+        except ValueError as cause:
+            raise errors.MesoctlError(f"{self.address} sent invalid JSON: {cause}") from cause
+
+    def error(self, operation: str) -> errors.MesoctlError:
+        """Convert an error response, which is JSON in the native API and otherwise text."""
+        kind = _ERROR_OF_STATUS.get(self.status, errors.MesoctlError)
+        details = {"status": self.status, "address": self.address}
+        try:
+            error = json.loads(self.body)["error"]
+            details |= error["details"]
+            return kind(error["message"], code=error["code"], details=details, suggestions=error["try"])
+        except (ValueError, KeyError, TypeError):
+            reason = self.body[:1000].decode(errors="replace").strip() or f"HTTP {self.status}"
+            return kind(
+                f"{operation} failed at {self.address}: {reason}",
+                code=_CODE_OF_STATUS.get(self.status),
+                details=details,
+                suggestions=["mesoctl login"] if self.status == 401 else [],
+            )
+
+
+class Transport:
+    """Sends authenticated requests to masters, and reuses their connections. Thread-safe."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._tls: tuple[str, ssl.SSLContext] | None = None
+        self._files: dict[Path, str] = {}
+        self._lock = threading.RLock()
+        self._idle: dict[HTTPConnection, object] = {}
+        weakref.finalize(self, _close_all, self._idle)
+
+    def close(self) -> None:
+        """Close the idle connections."""
+        with self._lock:
+            _close_all(self._idle)
+
+    def open(self, address: str, timeout: float, server_name: str = MASTER_NAME) -> HTTPConnection:
+        """Connect without credentials. In a secured cluster, verify `server_name`."""
+        context = self._tls_context()
+        http = HTTPConnection(address, timeout=timeout)
+        http.auto_open = 0  # An automatic reconnection would be in plaintext.
+        http.connect()
+        if context:
+            http.sock = context.wrap_socket(http.sock, server_hostname=server_name)
+        return http
+
+    def send(
+        self,
+        address: str,
+        method: str,
+        path: str,
+        body: object = None,
+        *,
+        timeout: float,
+        headers: Mapping[str, str] | None = None,
+        check: Callable[[], None] | None = None,
+        stream: bool = False,
+    ) -> Response:
+        """Send one request. With `stream`, the body of a 200 response stays open."""
+        data = None if body is None else json.dumps(body, default=_to_json).encode()
+        headers = {**self._headers(), **(headers or {})}
+        # A forked process must not share connections, and a changed CA must verify them again.
+        key = (address, os.getpid(), self._tls_context())
+        http = self._take_idle(key)
+        try:
+            with ExitStack() as cleanup:
+                http = http or self.open(address, min(timeout, _CONNECT_SECONDS))
+                cleanup.callback(http.close)
+                sock = http.sock
+                sock.settimeout(timeout)
+                http.request(method, path, data, headers)
+                reader = SocketReader(sock, timeout, check)
+                raw = HTTPResponse(cast(socket.socket, reader))
+                raw.begin()
+                if stream and raw.status == 200:
+                    cleanup.pop_all()
+                    return Response(address, raw.status, raw.headers, b"", Stream(raw, reader))
+                response = Response(address, raw.status, raw.headers, raw.read())
+                if not raw.will_close:
+                    # Closing without the socket only resets the state for the next request.
+                    http.sock = None
+                    cleanup.close()
+                    http.sock = sock
+                    self._put_idle(http, key)
+                return response
+        except (OSError, HTTPException) as cause:
+            code = "TLS_UNKNOWN_CA" if isinstance(cause, ssl.SSLCertVerificationError) else None
+            error = TransportError(f"{address}: {cause}", code=code)
+            error.was_sent = http is not None
+            raise error from cause
+
+    def _take_idle(self, key: object) -> HTTPConnection | None:
+        with self._lock:
+            for http in [http for http, other in self._idle.items() if other == key]:
+                del self._idle[http]
+                with selectors.DefaultSelector() as selector:
+                    selector.register(http.sock, selectors.EVENT_READ)
+                    if not selector.select(0):
+                        return http
+                http.close()  # An idle connection is readable if the server has closed it.
+        return None
+
+    def _put_idle(self, http: HTTPConnection, key: object) -> None:
+        with self._lock:
+            self._idle[http] = key
+            if len(self._idle) > _MAX_IDLE_CONNECTIONS:
+                oldest = next(iter(self._idle))
+                del self._idle[oldest]
+                oldest.close()
+
+    def _headers(self) -> dict[str, str]:
+        headers = dict.fromkeys(("Accept", "Content-Type"), "application/json")
+        headers["User-Agent"] = f"mesoctl-python/{VERSION}"
+        path = self._settings.token_file
+        token = (self._read_file(path, "token") if path else self._settings.token or "").strip()
+        # The error of http.client for an invalid header would contain the token.
+        if not (token.isascii() and token.isprintable()):
+            raise errors.InvalidError("Cannot send the token: it must be one line of ASCII text.")
+        if token and self._settings.ca_file:
+            headers["Authorization"] = f"Bearer {token}"
+        return headers
+
+    def _read_file(self, path: Path, kind: str) -> str:
+        """Return the file's text. While it is being rewritten, return the previous text."""
+        try:
+            self._files[path] = path.read_text("latin-1") or self._files.get(path, "")
+        except OSError as cause:
+            if path not in self._files:
+                raise errors.InvalidError(f"Cannot read the {kind} file: {cause}") from cause
+        return self._files[path]
+
+    def _tls_context(self) -> ssl.SSLContext | None:
+        path = self._settings.ca_file
+        if path is None:
+            return None
+        pem = self._read_file(path, "CA")
+        if self._tls is None or self._tls[0] != pem:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.hostname_checks_common_name = False
+            try:
+                context.load_verify_locations(path)
+            except OSError as cause:
+                raise errors.InvalidError(f"Cannot load the CA file {path}: {cause}") from cause
+            self._tls = pem, context
+        return self._tls[1]
+
+
+def _to_json(value: object) -> object:
+    if isinstance(value, Mapping):
+        return dict(value)
+    raise TypeError(f"Cannot send a value of type {type(value).__name__} as JSON")
+
+
+def _close_all(connections: dict[HTTPConnection, object]) -> None:
+    while connections:
+        connections.popitem()[0].close()
