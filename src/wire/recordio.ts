@@ -11,17 +11,19 @@ const ZERO = 0x30;
 /** Maximum number of digits in a record length, enough for any uint64. */
 const MAX_LENGTH_DIGITS = 20;
 const FIRST_ALLOCATION = 4096;
+/** A record gets its whole buffer once this share has arrived, because each discarded buffer hastens a full garbage collection. */
+const SHARE_FOR_WHOLE_BUFFER = 1 / 32;
 
 /**
  * Frames `payload` as a RecordIO record, to be written as one chunk. It must not be empty, because Mesos clients reject
- * zero-length records.
+ * zero-length records. ASCII text is written much faster as `latin1`.
  */
-export function encodeRecord(payload: Uint8Array | string): Buffer {
-  const size = typeof payload === 'string' ? Buffer.byteLength(payload) : payload.length;
+export function encodeRecord(payload: Uint8Array | string, encoding: 'utf8' | 'latin1' = 'utf8'): Buffer {
+  const size = typeof payload === 'string' ? Buffer.byteLength(payload, encoding) : payload.length;
   const line = `${size}\n`;
   const record = Buffer.allocUnsafe(line.length + size);
   record.write(line, 0, 'latin1');
-  if (typeof payload === 'string') record.write(payload, line.length, size, 'utf8');
+  if (typeof payload === 'string') record.write(payload, line.length, size, encoding);
   else record.set(payload, line.length);
   return record;
 }
@@ -118,7 +120,9 @@ export class RecordDecoder {
     const held = this.#body;
     if (held !== undefined && held.length >= needed) return held;
     const doubled = Math.max(needed, FIRST_ALLOCATION, (held?.length ?? 0) * 2);
-    const grown = Buffer.allocUnsafeSlow(Math.min(wanted, doubled));
+    const grown = Buffer.allocUnsafeSlow(
+      needed >= wanted * SHARE_FOR_WHOLE_BUFFER ? wanted : Math.min(wanted, doubled),
+    );
     if (held !== undefined) held.copy(grown, 0, 0, this.#bodyBytes);
     this.#body = grown;
     return grown;

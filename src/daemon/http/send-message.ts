@@ -15,11 +15,15 @@ export function sendMessage<T extends object>(
   message: T,
 ): void {
   const encoded = encodeMessage(format, type, message);
-  const body = typeof encoded === 'string' ? encoded : Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length);
+  // The JSON is ASCII, so it is copied instead of being measured and converted as UTF-8.
+  const body =
+    typeof encoded === 'string'
+      ? Buffer.from(encoded, 'latin1')
+      : Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length);
   exchange.send({ status: 200, contentType: CONTENT_TYPE_OF[format], body });
 }
 
 /** Encodes one event as a RecordIO record for `StreamWriter.write`. */
 export function encodeRecordIoEvent<T extends object>(format: MessageFormat, type: MessageType<T>, event: T): Buffer {
-  return format === 'json' ? encodeRecord(encodeJson(type, event)) : encodeProtobufRecord(type, event);
+  return format === 'json' ? encodeRecord(encodeJson(type, event), 'latin1') : encodeProtobufRecord(type, event);
 }

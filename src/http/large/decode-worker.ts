@@ -16,6 +16,7 @@ import { splitTree, type TreeChunk } from './tree-chunks.js';
 
 /** Values per chunk, which the main thread can receive in a few milliseconds. */
 const CHUNK_VALUES = 10_000;
+const MIN_TRANSFER_BYTES = 64 * 1024;
 
 const CALLS = new Map(
   [agent.Call, executor.Call, master.Call, ofAgent.Call, api.Call, ExtendedCall, ...Object.values(internal)].map(
@@ -40,8 +41,15 @@ function handleRequest(request: DecodeRequest): DecodeReply {
   return next.done === true ? { kind: 'complete' } : { kind: 'chunk', chunk: next.value };
 }
 
+/** Returns the memory of the large bytes fields, which moves to the main thread instead of being copied twice. */
+function findLargeBuffers(value: unknown): ArrayBuffer[] {
+  if (value instanceof Uint8Array) return value.length < MIN_TRANSFER_BYTES ? [] : [value.buffer as ArrayBuffer];
+  return typeof value === 'object' && value !== null ? Object.values(value).flatMap(findLargeBuffers) : [];
+}
+
 port.on('message', (request: DecodeRequest) => {
   if (request.kind === 'decode') ahead = undefined;
-  port.postMessage(handleRequest(request));
+  const reply = handleRequest(request);
+  port.postMessage(reply, findLargeBuffers(reply));
   ahead = chunks?.next();
 });

@@ -246,13 +246,26 @@ function integerReader(bits: 32 | 64, isSigned: boolean): ValueReader {
 const floating: ValueReader = (value) => Number(numeric(value));
 
 const NOT_BASE64 = /[^A-Za-z0-9+/\t-\r ]/;
+/** V8 rejects this pattern without a search if the string has one byte for each character. */
+const NOT_LATIN1 = /[\u0100-\uffff]/;
 
 /** Decodes base64 as Mesos does: it skips white space, stops at the first `=` and drops an incomplete last byte. */
 function bytesOf(value: unknown): Uint8Array {
   if (typeof value !== 'string') throw new WireDecodeError(`expected base64 text, found ${kindOf(value)}`);
   const [digits = ''] = value.split('=', 1);
-  if (NOT_BASE64.test(digits)) throw new WireDecodeError('not valid base64');
-  return new Uint8Array(Buffer.from(digits, 'base64'));
+  const bytes = Buffer.from(digits, 'base64');
+  if (!isPlainBase64(digits, bytes.length) && NOT_BASE64.test(digits)) throw new WireDecodeError('not valid base64');
+  // A short result lies in Node's buffer pool, which it must not retain.
+  return bytes.length === bytes.buffer.byteLength ? new Uint8Array(bytes.buffer) : new Uint8Array(bytes);
+}
+
+/**
+ * Proves most texts valid without a pattern, which costs more than decoding them. Node skips invalid characters, which
+ * shortens the result. It also accepts the URL alphabet, and ignores the high byte of a character.
+ */
+function isPlainBase64(digits: string, decodedBytes: number): boolean {
+  if (Math.ceil((decodedBytes * 4) / 3) !== digits.length) return false;
+  return !digits.includes('-') && !digits.includes('_') && !NOT_LATIN1.test(digits);
 }
 
 function boolOf(value: unknown): boolean {

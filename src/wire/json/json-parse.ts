@@ -13,11 +13,14 @@ const MAX_EXACT_DIGITS = 40;
 /** Long fractions are excluded, because `JSON.parse` reads doubles correctly. */
 const NEEDS_OWN_PARSER = /(?<![.\d])\d{16}|Infinity|NaN/;
 const NUMBER = /-?(?:Infinity|(?:0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?)|NaN/y;
-const STRING_END = /["\\]/g;
+/** A text with more characters for each quote consists of a few long strings, such as base64 data. */
+const CHARS_PER_QUOTE = 256;
+const BACKSLASH = 0x5c;
 
 /** Parses JSON text. Integers beyond 2^53 are returned as bigint. */
 export function parseJson(text: string): unknown {
-  if (NEEDS_OWN_PARSER.test(text)) return new ExactParser(text).parse();
+  // The custom parser finds the end of a long string much faster than the pattern searches it.
+  if (hasFewQuotes(text) || NEEDS_OWN_PARSER.test(text)) return new ExactParser(text).parse();
   try {
     return JSON.parse(text) as unknown;
   } catch (error) {
@@ -26,6 +29,15 @@ export function parseJson(text: string): unknown {
     if (error.message.includes('"')) return new ExactParser(text).parse();
     throw new WireDecodeError(error.message);
   }
+}
+
+function hasFewQuotes(text: string): boolean {
+  let at = -1;
+  for (let left = text.length; left > CHARS_PER_QUOTE; left -= CHARS_PER_QUOTE) {
+    at = text.indexOf('"', at + 1);
+    if (at < 0) return true;
+  }
+  return false;
 }
 
 /**
@@ -152,14 +164,14 @@ class ExactParser {
   /** Parses a string by finding the closing quote and delegating escapes to JSON.parse. */
   #string(): string {
     const from = this.#at;
-    STRING_END.lastIndex = from + 1;
-    for (;;) {
-      const match = STRING_END.exec(this.#text);
-      if (match === null) throw new WireDecodeError('unterminated string');
-      if (match[0] === '"') break;
-      STRING_END.lastIndex = match.index + 2;
+    let end = from;
+    for (let isEscaped = true; isEscaped; ) {
+      end = this.#text.indexOf('"', end + 1);
+      if (end < 0) throw new WireDecodeError('unterminated string');
+      isEscaped = false;
+      for (let at = end - 1; this.#text.charCodeAt(at) === BACKSLASH; at -= 1) isEscaped = !isEscaped;
     }
-    this.#at = STRING_END.lastIndex;
+    this.#at = end + 1;
     try {
       return JSON.parse(this.#text.slice(from, this.#at)) as string;
     } catch {

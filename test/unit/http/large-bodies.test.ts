@@ -1,9 +1,11 @@
+import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { createLogger } from '../../../src/base/system/logger.js';
 import { CallDecoder } from '../../../src/http/large/call-decoder.js';
 import { splitTree, TreeAssembler } from '../../../src/http/large/tree-chunks.js';
+import * as executor from '../../../src/wire/gen/executor.js';
 import * as master from '../../../src/wire/gen/master.js';
 import { encodeMessage } from '../../../src/wire/message-body.js';
 
@@ -67,6 +69,19 @@ describe('CallDecoder', () => {
     expect(body.length).toBeGreaterThan(256 * 1024);
     expect(await calls.decode({}, format, master.Call, body)).toEqual(call);
   });
+
+  it.each(['json', 'protobuf'] as const)(
+    'decodes large bytes fields in several chunks of a %s call',
+    async (format) => {
+      const id = { value: 'x' };
+      const all = [3_000_000, 100_001, 5].map((size) => randomBytes(size));
+      const subscribe = { unacknowledged_tasks: all.map((data) => ({ name: 't', task_id: id, agent_id: id, data })) };
+      const body = Buffer.from(encodeMessage(format, executor.Call, { executor_id: id, framework_id: id, subscribe }));
+      const call = (await calls.decode({}, format, executor.Call, body)) as executor.Call;
+      const tasks = call.subscribe?.unacknowledged_tasks;
+      expect(tasks?.map(({ data }, i) => data && all[i]?.equals(data))).toEqual([true, true, true]);
+    },
+  );
 
   it('yields to the event loop between chunks', async () => {
     const body = bytesOf(machines(300_000));

@@ -27,7 +27,7 @@ async function say(master: FakeMaster, headers: Record<string, string>, payloads
   );
   addCleanup(() => socket.destroy());
   socket.on('error', () => undefined).resume();
-  socket.write(Buffer.concat(payloads.map(encodeRecord)));
+  socket.write(Buffer.concat(payloads.map((payload) => encodeRecord(payload))));
   return socket;
 }
 

@@ -262,6 +262,18 @@ describe('decodeJson accepts', () => {
     expect(Buffer.from(decoded(mesos.UUID, JSON.stringify({ value })).value).toString()).toBe(text);
   });
 
+  it.each([8, 9, 10, 11, 9000, 9001])('only the base64 alphabet and white space among %i digits', (length) => {
+    const isAccepted = (char: string) =>
+      !isRejection(decodeJsonValue(mesos.UUID, { value: `AAAAA${char}${'A'.repeat(length - 5)}` }));
+    const chars = Array.from({ length: 0x180 }, (_, code) => String.fromCharCode(code));
+    expect(chars.filter(isAccepted)).toEqual(chars.filter((char) => /[A-Za-z0-9+/=\t-\r ]/.test(char)));
+  });
+
+  it.each(['\\', '"', '\\"', '\\\\', '"\\'])('a long string that ends in %s', (end) => {
+    const label = { key: 'k'.repeat(9000) + end, value: '' };
+    expect(decoded(mesos.Label, JSON.stringify(label))).toEqual(label);
+  });
+
   it('nested lists as one list', () => {
     expect(decoded(scheduler.Call_Revive, '{"roles":[["a",null],[],"b"]}')).toEqual({ roles: ['a', 'b'] });
   });
