@@ -10,7 +10,7 @@ export class SdkScheduler {
   /** `id` identifies an existing framework to take over. */
   constructor(masters: string, name: string, access?: Access, id?: mesos.FrameworkID) {
     const capabilities = [{ type: 'PARTITION_AWARE' as const }, { type: 'RESERVATION_REFINEMENT' as const }];
-    const framework = { id, user: 'root', name, failover_timeout: 60, capabilities };
+    const framework = { id, user: 'root', name, checkpoint: true, failover_timeout: 60, capabilities };
     this.client = new SchedulerClient({ masters, framework, access });
     void this.#listen();
   }

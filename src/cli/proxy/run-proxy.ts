@@ -58,7 +58,7 @@ function permissionsText(caller: WhoAmI, isLocal: boolean): string {
   const who = isLocal ? 'Any user of this machine' : 'Any client that reaches this machine';
   if (caller.principal === undefined)
     return caller.security === 'off'
-      ? 'This cluster is not secured, so it needs no proxy.'
+      ? 'This cluster is not secured, so the proxy only follows the leader. Press Ctrl-C to stop.'
       : `${who} can use the proxy as an anonymous client.`;
   return `${who} can use the proxy with the permissions of ${formatCaller(caller)}. Press Ctrl-C to stop.`;
 }

@@ -27,6 +27,8 @@ import type { DaemonConfig } from '../config/daemon-config.js';
 export interface ServedFiles {
   readonly files: SandboxFiles;
   authorizerFor?(exchange: Exchange): FileAuthorizer | undefined;
+  /** Returns the host paths of the sandboxes that the caller may read, by virtual path. */
+  listSandboxes?(exchange: Exchange): Promise<ReadonlyMap<string, string>>;
 }
 
 type FileHandler = (served: ServedFiles, exchange: Exchange, path: string) => void | Promise<void>;
@@ -102,7 +104,10 @@ export function addFileRoutes(router: Router, served: ServedFiles, access: Route
     methods: ['GET', 'POST'],
     methodCheck: 'none',
     access: endpointAclAccess('/files/debug'),
-    handle: (exchange) => exchange.sendJson(JSON.stringify(Object.fromEntries(served.files.attachments()))),
+    async handle(exchange) {
+      const sandboxes = (await served.listSandboxes?.(exchange)) ?? [];
+      exchange.sendJson(JSON.stringify(Object.fromEntries([...served.files.attachments(), ...sandboxes])));
+    },
   });
 }
 

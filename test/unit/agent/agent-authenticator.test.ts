@@ -23,13 +23,14 @@ const UNKNOWN = new AuthenticationFailure(reject('unauthenticated', '401 Unautho
 
 interface RequestOptions {
   readonly realm?: AuthenticatedRealm;
+  readonly url?: string;
   readonly encrypted?: boolean;
   readonly authorization?: string;
 }
 
 /** Authenticates one request. `shown` is the outcome of checking its Authorization header. */
 function authenticateRequest(
-  { authorization, encrypted = false, realm = 'executor' }: RequestOptions,
+  { authorization, encrypted = false, realm = 'executor', url }: RequestOptions,
   more: Partial<AgentAuthenticatorOptions> = {},
   shown: AuthenticationOutcome = UNKNOWN,
 ) {
@@ -42,7 +43,7 @@ function authenticateRequest(
     ...more,
   });
   const socket = encrypted ? new TLSSocket(new Socket()) : new Socket();
-  const request = { headers: { authorization }, socket } as IncomingMessage;
+  const request = { headers: { authorization }, socket, url } as IncomingMessage;
   return Promise.resolve(
     authenticator.authenticate({ request, query: new URLSearchParams(), remoteIp: '127.0.0.1' }, realm),
   );
@@ -53,6 +54,17 @@ const HTTPS = refused('invalid', 'This port speaks HTTPS');
 const noCallers = { callers: { accept: () => undefined, find: async () => undefined } };
 
 describe('a plaintext connection to a secured agent', () => {
+  it.each(['refused', 'taken'] as const)(
+    'may read /state, but no file, from an executor container (%s)',
+    async (plain) => {
+      const read = (url: string, more = {}) => authenticateRequest({ realm: 'readonly', url }, { plain, ...more });
+      expect(await read('/state')).toEqual({ proof: 'executor', claims: CLAIMS });
+      expect(await read('/state', noCallers)).toBeInstanceOf(AuthenticationFailure);
+      expect(await read('/state', { requiresTokens: true })).toBeInstanceOf(AuthenticationFailure);
+      expect(await read('/files/debug')).toBeInstanceOf(AuthenticationFailure);
+    },
+  );
+
   it('authenticates as the executor of its source container, in the executor and readwrite realms only', async () => {
     for (const realm of ['executor', 'readwrite'] as const)
       expect(await authenticateRequest({ realm })).toEqual({ proof: 'executor', claims: CLAIMS });

@@ -29,7 +29,13 @@ export function frameworkInfo(
   capabilities: readonly mesos.FrameworkInfo_Capability_Type[] = ['PARTITION_AWARE'],
   id: string = FRAMEWORK_ID,
 ): mesos.FrameworkInfo {
-  return { user: 'root', name: 'test', id: { value: id }, capabilities: capabilities.map((type) => ({ type })) };
+  return {
+    user: 'root',
+    name: 'test',
+    id: { value: id },
+    checkpoint: true,
+    capabilities: capabilities.map((type) => ({ type })),
+  };
 }
 
 export function taskInfo(id: string, more: Partial<mesos.TaskInfo> = {}): mesos.TaskInfo {

@@ -14,13 +14,16 @@ import { BOOT_ID, FRAMEWORK_ID, frameworkInfo, taskInfo } from './core-harness.j
 import { FakeContainerizer, FakeMachine } from './fake-containerizer.js';
 
 const KEY = 'the key';
-const acls = parseAcls({ view_flags: [{ principals: { type: 'NONE' }, flags: { type: 'ANY' } }] });
+const acls = parseAcls({
+  view_flags: [{ principals: { type: 'NONE' }, flags: { type: 'ANY' } }],
+  access_sandboxes: [{ principals: { type: 'NONE' }, users: { values: ['db'] } }],
+});
 if (isRejection(acls)) throw new Error(acls.message);
 const framework_id = { value: FRAMEWORK_ID };
 const infoOf = (executor: string): mesos.ExecutorInfo => ({
   executor_id: { value: executor },
   framework_id,
-  command: { value: './program', user: 'www' },
+  command: { value: './program', user: executor === 'one' ? 'www' : 'db' },
   resources: [{ name: 'mem', type: 'SCALAR', scalar: { value: 32 } }],
 });
 
@@ -157,6 +160,12 @@ describe('an executor', () => {
 it('/flags and /state hide flags from unauthorized callers', async () => {
   expect(await (await fetch(`${agent.url}/flags`)).text()).toBe('403 Forbidden.');
   expect(await (await fetch(`${agent.url}/state`)).json()).toMatchObject({ flags: {}, hostname: expect.any(String) });
+});
+
+it('/files/debug lists only the sandboxes that the caller may read', async () => {
+  const paths = Object.keys((await (await fetch(`${agent.url}/files/debug`)).json()) as object);
+  const runs = paths.flatMap((path) => path.split('/executors/')[1] ?? []);
+  expect(runs).toEqual([`one/runs/${containerOf('one').id}`, 'one/runs/latest', 'one/runs/latest']);
 });
 
 it('an --http-credentials user sees all tasks but cannot subscribe as an executor', async () => {

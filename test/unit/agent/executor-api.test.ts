@@ -118,6 +118,18 @@ describe.each<MessageFormat>(['json', 'protobuf'])('an executor that uses %s', (
   });
 });
 
+it('a preempted executor receives SHUTDOWN only after it has killed its task, which Thermos needs time for', async () => {
+  const { events, types } = await subscribe('json');
+  await until('the executor receives the task', () => types().includes('LAUNCH'));
+  const preemption = { message: 'Preempted', max_grace_ms: 120_000 };
+  fixture.master.send({ kill_task: { framework_id, task_id: { value: task }, preemption } });
+  await until('the executor receives the kill', () => types().includes('KILL'));
+  await post(update('TASK_KILLED'));
+  await until('the executor is shut down', () => types().includes('SHUTDOWN'));
+  expect(types().slice(2)).toEqual(['KILL', 'ACKNOWLEDGED', 'SHUTDOWN']);
+  expect(events[2]?.kill).toEqual({ task_id: { value: task } });
+});
+
 describe('the environment of an executor', () => {
   it('has its IDs, the agent endpoint and timeouts, but no task ID', () => {
     const environment = containerOf()?.[1].environment;

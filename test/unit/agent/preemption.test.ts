@@ -93,11 +93,8 @@ it('preempts all tasks of a group', () => {
 });
 
 it("overrides a custom executor's TASK_FINISHED, and destroys the executor if it ignores a kill", () => {
-  const agent = startGroup({ command: { value: 'executor' } });
+  const agent = preemptCustomExecutor();
   const containerId = agent.lastLaunch();
-  agent.post({ kind: 'executor-call', id: 1, call: { framework_id, executor_id, type: 'SUBSCRIBE', subscribe: {} } });
-  agent.post({ kind: 'container-resized', containerId, failure: undefined });
-  preempt(agent, 't1');
   const status = {
     task_id: { value: 't1' },
     state: 'TASK_FINISHED',
@@ -110,4 +107,69 @@ it("overrides a custom executor's TASK_FINISHED, and destroys the executor if it
   expect(agent.take('destroy-container')).not.toEqual([]);
   agent.terminate(containerId, { waitStatus: 9 });
   expect(terminalOf(agent)).toMatchObject([PREEMPTED]);
+});
+
+function subscribe(agent: CoreHarness): void {
+  agent.post({ kind: 'executor-call', id: 1, call: { framework_id, executor_id, type: 'SUBSCRIBE', subscribe: {} } });
+}
+
+let updates = 0;
+
+function report(agent: CoreHarness, state: mesos.TaskState, tasks = ['t1', 't2']): void {
+  for (const value of tasks) {
+    const uuid = new Uint8Array(16).fill(++updates);
+    const update = { status: { task_id: { value }, state, source: 'SOURCE_EXECUTOR', uuid } } as const;
+    agent.post({ kind: 'executor-call', id: 2, call: { framework_id, executor_id, type: 'UPDATE', update } });
+  }
+}
+
+const takeEvents = (agent: CoreHarness) => agent.take('send-to-executor').map(({ event }) => event.type);
+
+function preemptCustomExecutor(): CoreHarness {
+  const agent = startGroup({ command: { value: 'executor' } });
+  subscribe(agent);
+  agent.post({ kind: 'container-resized', containerId: agent.lastLaunch(), failure: undefined });
+  report(agent, 'TASK_RUNNING');
+  preempt(agent, 't1');
+  return agent;
+}
+
+it.each([
+  [1000, 5000],
+  [9000, 1000],
+])('gives a custom executor that kills its last task after %i ms another %i ms to shut down', (killMs, shutdownMs) => {
+  const agent = preemptCustomExecutor();
+  report(agent, 'TASK_KILLED', ['t1']);
+  agent.advance(killMs);
+  expect(takeEvents(agent)).not.toContain('SHUTDOWN');
+  report(agent, 'TASK_KILLED', ['t2']);
+  expect(takeEvents(agent)).toContain('SHUTDOWN');
+  agent.advance(shutdownMs - 1);
+  expect(agent.take('destroy-container')).toEqual([]);
+  agent.advance(1);
+  expect(agent.take('destroy-container')).toHaveLength(1);
+});
+
+it('lets a preempted custom executor continue its kills after an agent restart', () => {
+  const before = preemptCustomExecutor();
+  const agent = before.restart({ containerStates: new Map([[before.lastLaunch(), { state: 'running', pid: 100 }]]) });
+  subscribe(agent);
+  expect(takeEvents(agent)).toEqual(['SUBSCRIBED', 'KILL', 'KILL']);
+  agent.advance(10_000);
+  expect(agent.take('destroy-container')).toHaveLength(1);
+});
+
+it('shuts a preempted custom executor down at once if its framework is removed', () => {
+  const agent = preemptCustomExecutor();
+  takeEvents(agent);
+  agent.frame({ shutdown_framework: { framework_id } });
+  expect(takeEvents(agent)).toEqual(['SHUTDOWN']);
+});
+
+it('does not forward a TASK_FINISHED that follows an acknowledged TASK_KILLED', () => {
+  const agent = preemptCustomExecutor();
+  report(agent, 'TASK_KILLED');
+  expect(agent.drain()).toMatchObject([PREEMPTED, PREEMPTED]);
+  report(agent, 'TASK_FINISHED');
+  expect(agent.drain()).toEqual([]);
 });

@@ -54,6 +54,11 @@ export class AgentAuthenticator implements Authenticator {
     const { plain, requests } = this.#options;
     if (plain === undefined || isEncrypted(credentials.request.socket))
       return requests.authenticate(credentials, realm);
+    // Toil's executor reads /state when it starts. The approver hides all frameworks and flags from an executor.
+    if (realm === 'readonly' && credentials.request.url === '/state' && this.#options.hasRecovered())
+      return plain === 'refused'
+        ? this.#identifyByContainer(credentials, TLS_REQUIRED)
+        : this.#acceptAnyClient(credentials, realm);
     if (plain === 'refused')
       return EXECUTOR_REALMS.has(realm) ? this.#acceptExecutor(credentials, realm) : TLS_REQUIRED;
     return EXECUTOR_REALMS.has(realm)

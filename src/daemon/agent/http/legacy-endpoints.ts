@@ -1,9 +1,12 @@
 /** The agent's read endpoints from before the v1 API. See docs/protocol.md#older-endpoints. */
+import { realpath } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { type JsonObject, messageToRawJson, stringifyLegacy } from '../../http/legacy-json.js';
 import { containerVisibilityFilter } from '../auth/container-rules.js';
+import { allFrameworks } from '../auth/objects.js';
 import { filterViewByPermissions } from '../auth/visible-view.js';
 import type { AgentView } from '../core/model/view.js';
 import { type DescribedContainer, describeContainers } from './containers.js';
@@ -92,6 +95,31 @@ export const handlePendingLaunches = recoveredOnly((_context, { frameworks }) =>
     })),
   };
 });
+
+/**
+ * Lists the readable sandboxes of live and completed executors for /files/debug, under the three paths at which Mesos
+ * attaches them. Frameworks search these paths for a container or executor id.
+ */
+export async function listSandboxes(context: AgentHandlerContext, exchange: Exchange): Promise<Map<string, string>> {
+  const view = context.findView();
+  const allows = context.fileAuthorizerFor(exchange);
+  // Later runs of an executor come last, and replace its `latest` paths.
+  const runs = [...(view === undefined ? [] : allFrameworks(view))].flatMap((framework) => [
+    ...framework.completedTasks.filter(({ container }) => container.parentId === undefined),
+    ...framework.completedExecutors,
+    ...framework.executors.values(),
+  ]);
+  const sandboxes = new Map<string, string>();
+  for (const [path, { executorId, frameworkId }] of new Map(runs.map((run) => [context.sandboxPath(run), run]))) {
+    // The sandbox may have been garbage collected, or not be created yet.
+    const hostPath = await realpath(path).catch(() => undefined);
+    if (hostPath === undefined || allows?.(hostPath) === false) continue;
+    sandboxes.set(path, hostPath);
+    sandboxes.set(`${dirname(path)}/latest`, hostPath);
+    sandboxes.set(`/frameworks/${frameworkId}/executors/${executorId}/runs/latest`, hostPath);
+  }
+  return sandboxes;
+}
 
 function describeOwner(container: DescribedContainer): JsonObject {
   return {

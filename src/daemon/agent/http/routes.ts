@@ -16,7 +16,13 @@ import { createExecutorApi } from './executor-api.js';
 import { createAgentExtensionApi } from './extension-api.js';
 import { listActiveDownloads } from './fetches.js';
 import type { AgentHandler, AgentHandlerContext } from './handler-context.js';
-import { handleContainers, handlePendingLaunches, handleState, handleStatistics } from './legacy-endpoints.js';
+import {
+  handleContainers,
+  handlePendingLaunches,
+  handleState,
+  handleStatistics,
+  listSandboxes,
+} from './legacy-endpoints.js';
 import { createAgentOperatorApiRoute } from './operator-api.js';
 import { addVolumeRoutes } from './volume-routes.js';
 
@@ -49,7 +55,11 @@ export function addAgentRoutes(router: Router, context: AgentHandlerContext): vo
   addDaemonRoutes(router, context);
   addFileRoutes(
     router,
-    { files: context.files, authorizerFor: (exchange) => context.fileAuthorizerFor(exchange) },
+    {
+      files: context.files,
+      authorizerFor: (exchange) => context.fileAuthorizerFor(exchange),
+      listSandboxes: (exchange) => listSandboxes(context, exchange),
+    },
     { realm: 'readonly', permission: authorizedPerObject('access_sandboxes', 'access_mesos_logs') },
   );
   addVolumeRoutes(router, context);

@@ -128,8 +128,8 @@ function mesosVariables(options: TaskEnvironmentOptions): Record<string, string>
 }
 
 /**
- * Returns the value of MESOS_CHECKPOINT. Every framework is checkpointed, but only executors act on it, by waiting for
- * a restarted agent.
+ * Returns the value of MESOS_CHECKPOINT. Every executor waits for a restarted agent, which then decides whether it
+ * may continue (`destroyIfUnrecoverable`).
  */
 function isCheckpointed({ executor, framework }: TaskEnvironmentOptions): boolean {
   return executor !== undefined || framework.checkpoint === true;

@@ -25,12 +25,14 @@ export interface KillRequest {
 
 export function killContainer(context: TaskContext, container: ContainerRun, request: KillRequest): void {
   if (container.phase === 'over') return;
-  if (container.kill !== undefined) {
+  const earlier = container.kill;
+  if (earlier !== undefined && !isShutdownDeferred(context, container)) {
     shortenGracePeriod(context, container, request);
     return;
   }
   const { now, out, state, timers } = context;
-  const { cause, graceMs, message } = request;
+  const { cause, message } = request;
+  const graceMs = earlier === undefined ? request.graceMs : Math.min(request.graceMs, remainingMs(context, earlier));
   container.kill = { cause, message, startedAtMs: now.unixMs, deadlineAtMs: now.unixMs + graceMs };
   for (const task of listContainerTasks(state, container)) {
     timers.cancel(task.completionTimer);
@@ -46,6 +48,20 @@ export function killContainer(context: TaskContext, container: ContainerRun, req
   } else beginKill(context, container);
 }
 
+/**
+ * Sets the deadline of a running custom executor that is killing its tasks. It receives no further tasks, and no
+ * SHUTDOWN before the next `killContainer`, because executor libraries kill their own process group soon after one.
+ */
+export function deferShutdown(context: TaskContext, container: ContainerRun, { cause, graceMs }: KillRequest): void {
+  const nowMs = context.now.unixMs;
+  container.kill = { cause, signalled: false, startedAtMs: nowMs, deadlineAtMs: nowMs + graceMs };
+  beginKill(context, container);
+}
+
+export function isShutdownDeferred({ state }: TaskContext, container: ContainerRun): boolean {
+  return container.kill?.signalled === false && findCustomExecutorSession(state, container) !== undefined;
+}
+
 /** Starts killing a running container that has a kill intent, or resumes the kill after an agent restart. */
 export function beginKill(context: TaskContext, container: ContainerRun): void {
   const { kill } = container;
@@ -53,8 +69,10 @@ export function beginKill(context: TaskContext, container: ContainerRun): void {
   const program = findCustomExecutorSession(context.state, container);
   const waitMs = remainingMs(context, kill);
   if (program !== undefined) {
-    container.kill = { ...kill, signalled: true };
-    if (waitMs > 0) sendToExecutor(context, program, { type: 'SHUTDOWN' });
+    if (!isShutdownDeferred(context, container)) {
+      container.kill = { ...kill, signalled: true };
+      if (waitMs > 0) sendToExecutor(context, program, { type: 'SHUTDOWN' });
+    }
     saveKill(context, container);
     armDeadline(context, container);
     return;
@@ -109,7 +127,7 @@ export function onSigtermSent(context: TaskContext, containerId: string): void {
 
 /** Destroys the container when its grace period expires, or retries an earlier destruction. */
 export function onKillDeadline(context: TaskContext, container: ContainerRun): void {
-  if (container.phase !== 'running' || awaitsSignal(container)) return;
+  if (container.phase !== 'running' || (awaitsSignal(container) && !isShutdownDeferred(context, container))) return;
   const { now, out, timers } = context;
   const { kill } = container;
   if (kill !== undefined && kill.deadlineAtMs > kill.startedAtMs && kill.graceExpired !== true) {

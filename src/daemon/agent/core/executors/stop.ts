@@ -22,7 +22,7 @@ import { durationMs } from '../tasks/durations.js';
 import { reportTaskStatus } from '../tasks/report.js';
 import { outcomeOfFailedLaunch } from '../tasks/task-outcome.js';
 import { advanceTaskDelivery } from './deliver.js';
-import { type KillRequest, killContainer } from './kill.js';
+import { deferShutdown, isShutdownDeferred, type KillRequest, killContainer } from './kill.js';
 import { sendToExecutor } from './send.js';
 import { terminateIfIdle } from './termination.js';
 
@@ -41,7 +41,7 @@ export function stopTask(context: TaskContext, task: TaskRun, request: StopReque
 }
 
 /**
- * Kills a task for a claim, together with its task group. A custom executor is shut down with all its tasks, because it
+ * Kills a task for a claim, together with its task group. A custom executor is shut down after all its tasks, because it
  * holds resources itself and may ignore a KILL. A task that is already being killed keeps that cause, so that its
  * scheduler does not requeue it; only its grace period is limited.
  */
@@ -56,16 +56,30 @@ export function preemptTask(context: TaskContext, task: TaskRun, { max_grace_ms,
     victim.preemption = message;
     context.out.saveTask(victim, 'process');
   }
-  let executorGraceMs = Math.min(shutdownGraceMs(context, executor), max_grace_ms);
   for (const victim of victims) {
     if (isTerminal(victim.state)) continue;
-    const graceMs = Math.min(killGraceMs(context, victim, undefined), max_grace_ms);
-    const policy = { grace_period: { nanoseconds: Math.round(graceMs * 1e6) } };
-    executorGraceMs = Math.max(executorGraceMs, graceMs);
+    const ownPolicy = victim.killCall?.policy ?? victim.info.kill_policy;
+    const graceMs = Math.min(killGraceMs(context, victim, ownPolicy), max_grace_ms);
+    const policy = ownPolicy?.grace_period && { grace_period: { nanoseconds: Math.round(graceMs * 1e6) } };
     if (isCustom) stopTask(context, victim, { cause: 'SCHEDULER', graceMs, policy });
     else killContainer(context, victim.container, { cause: 'SCHEDULER', graceMs });
   }
-  if (isCustom) killContainer(context, executor.container, { cause: 'SCHEDULER', graceMs: executorGraceMs });
+  if (isCustom) preemptExecutor(context, executor, max_grace_ms);
+}
+
+/** Gives a custom executor `graceMs` in total to kill its tasks and to shut down. */
+function preemptExecutor(context: TaskContext, executor: ExecutorRun, graceMs: number): void {
+  const { container } = executor;
+  if (isShutdownDeferred(context, container)) return;
+  const kill = container.kill === undefined && container.phase === 'running' ? deferShutdown : killContainer;
+  kill(context, container, { cause: 'SCHEDULER', graceMs });
+  resumeDeferredShutdown(context, executor);
+}
+
+/** Shuts down a preempted custom executor once its last task has terminated. */
+export function resumeDeferredShutdown(context: TaskContext, executor: ExecutorRun): void {
+  if (isShutdownDeferred(context, executor.container) && listLiveExecutorTasks(executor).length === 0)
+    stopExecutor(context, executor, 'SCHEDULER');
 }
 
 function stopTaskOf(context: TaskContext, program: CustomExecutorSession, task: TaskRun, request: StopRequest): void {

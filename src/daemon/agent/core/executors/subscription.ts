@@ -19,9 +19,9 @@ import type { TaskContext } from '../tasks/context.js';
 import { reportTaskStatus } from '../tasks/report.js';
 import { droppedOrLostState } from '../tasks/task-outcome.js';
 import { advanceTaskDelivery } from './deliver.js';
-import { killContainer } from './kill.js';
+import { isShutdownDeferred, killContainer } from './kill.js';
 import { closeExecutorStream, sendToExecutor } from './send.js';
-import { isExecutorNeverUsed, sendKillEvent, stopExecutor } from './stop.js';
+import { isExecutorNeverUsed, resumeDeferredShutdown, sendKillEvent, stopExecutor } from './stop.js';
 import { handleExecutorUpdate } from './updates.js';
 
 /**
@@ -72,14 +72,16 @@ export function reconcileSubscribedExecutor(
   for (const task of listLiveExecutorTasks(executor)) sendKillEvent(context, program, task);
   if (isExecutorNeverUsed(executor, program)) stopExecutor(context, executor, 'SCHEDULER');
   else advanceTaskDelivery(context, executor);
+  resumeDeferredShutdown(context, executor);
 }
 
 export function mustShutDown(
-  { state }: TaskContext,
+  context: TaskContext,
   { terminating }: FrameworkRecord,
   { container }: ExecutorRun,
 ): boolean {
-  return terminating || state.ending !== undefined || container.phase === 'over' || container.kill !== undefined;
+  const isKilled = container.kill !== undefined && !isShutdownDeferred(context, container);
+  return terminating || context.state.ending !== undefined || container.phase === 'over' || isKilled;
 }
 
 export function sendSubscribed(
@@ -127,6 +129,22 @@ export function onStreamClosed(context: TaskContext, stream: number): void {
   if (program === undefined) return;
   program.stream = undefined;
   context.timers.cancel(program.timer);
+}
+
+/**
+ * After an agent restart, destroys an HTTP executor that has tasks of a framework without `checkpoint`, as Mesos does.
+ * Such an executor need not resend the updates that the agent missed, and PyMesos does not, so a finished task would
+ * stay TASK_RUNNING. The v0 drivers resend updates themselves.
+ */
+export function destroyIfUnrecoverable(context: TaskContext, executor: ExecutorRun): void {
+  const { container, frameworkId, program } = executor;
+  if (program?.driver !== undefined || context.state.frameworks.get(frameworkId)?.info.checkpoint === true) return;
+  if (!listLiveExecutorTasks(executor).some(({ delivery }) => delivery === 'sent')) return;
+  killContainer(context, container, {
+    cause: 'EXECUTOR_AWAY',
+    graceMs: 0,
+    message: 'The agent restarted, and the executor cannot reregister because its framework does not set "checkpoint"',
+  });
 }
 
 /**

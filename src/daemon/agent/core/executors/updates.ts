@@ -14,6 +14,7 @@ import type { TaskContext } from '../tasks/context.js';
 import { relayExecutorStatus, relayUnknownTaskStatus } from '../tasks/report.js';
 import { advanceTaskDelivery } from './deliver.js';
 import { sendToExecutor } from './send.js';
+import { resumeDeferredShutdown } from './stop.js';
 
 /** Records, forwards and acknowledges an update. `status` must have a uuid. */
 export function handleExecutorUpdate(
@@ -35,6 +36,7 @@ export function handleExecutorUpdate(
     }
   }
   acknowledgeExecutorUpdate(context, program, status);
+  resumeDeferredShutdown(context, executor);
 }
 
 export function acknowledgeExecutorUpdate(
@@ -46,14 +48,12 @@ export function acknowledgeExecutorUpdate(
   sendToExecutor(context, program, { type: 'ACKNOWLEDGED', acknowledged: { task_id, uuid } });
 }
 
-/** Forwards an update for an unknown task, which the scheduler may still know, unless it is a known duplicate. */
+/** Forwards an update for an unknown task, which the scheduler may still know, unless the task has completed. */
 function handleUnknownTaskUpdate(context: TaskContext, { executor }: CallingExecutor, status: mesos.TaskStatus): void {
   const framework = context.state.frameworks.get(executor.frameworkId);
   const taskId = status.task_id.value;
   if (framework === undefined || framework.terminating || framework.tasks.has(taskId)) return;
-  const before = findCompletedTask(framework, taskId);
-  if (before === undefined || !hasReceivedUpdate(before, status.uuid))
-    relayUnknownTaskStatus(context, executor, status);
+  if (findCompletedTask(framework, taskId) === undefined) relayUnknownTaskStatus(context, executor, status);
 }
 
 export function hasReceivedUpdate({ receivedUuids }: TaskRun, uuid: Uint8Array = new Uint8Array()): boolean {

@@ -18,7 +18,7 @@ import { relaunchGroupTasks } from '../executors/groups.js';
 import { armMaxCompletionTimer, relaunchContainer } from '../executors/launch.js';
 import { resumeResizes } from '../executors/resize-task.js';
 import { recoverSecrets, removeSecrets } from '../executors/secrets.js';
-import { armReregistrationTimeout } from '../executors/subscription.js';
+import { armReregistrationTimeout, destroyIfUnrecoverable } from '../executors/subscription.js';
 import { moveExecutorToHistory, moveTaskToHistory, terminateIfIdle } from '../executors/termination.js';
 import { type ContainerRun, createContainerRun, createExitedContainerPlaceholder } from '../model/container-run.js';
 import { type ExecutorRun, fromCheckpointExecutor, isBuiltInExecutor } from '../model/executor-run.js';
@@ -193,6 +193,7 @@ function recoverLive(context: TaskContext, executor: ExecutorRun, recovery: Reco
   if (!recoverContainer(context, container, recovery)) relaunchContainer(context, container);
   else if (container.phase !== 'running') return;
   else if (program !== undefined) {
+    destroyIfUnrecoverable(context, executor);
     armReregistrationTimeout(context, executor);
     requestDriverReconnect(context, executor);
   } else for (const task of listContainerTasks(context.state, container)) armMaxCompletionTimer(context, task);

@@ -12,7 +12,7 @@ export interface KillIntent {
   deadlineAtMs: number;
   /**
    * False while SIGTERM is pending, true once sent. A restarted agent does not repeat it, which could disturb the
-   * task's cleanup.
+   * task's cleanup. For a custom executor, the signal is the SHUTDOWN event.
    */
   readonly signalled?: boolean | undefined;
   /** Additional explanation for the scheduler's status update. */
