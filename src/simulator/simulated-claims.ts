@@ -1,7 +1,7 @@
 /** The master's part in claims: it tracks running work, and calls the real allocator and victim selection. */
 import type { AllocationSchedule } from '../offers/allocator/allocation-schedule.js';
 import type { Allocator } from '../offers/allocator/allocator.js';
-import { findAwaited } from '../offers/claims/expected-release.js';
+import { findAwaited, toRunningUse } from '../offers/claims/expected-release.js';
 import type { ClaimKey, ClaimStatus } from '../offers/claims/types.js';
 import { type PreemptingClaim, planPreemption } from '../offers/claims/victims.js';
 import { Resources } from '../offers/resources/resources.js';
@@ -50,9 +50,13 @@ export class SimulatedClaims {
     this.#terminating.delete(work);
   }
 
-  set(claim: Omit<PreemptingClaim, 'longRunningOn'>, nowMs: number): void {
+  set(claim: Omit<PreemptingClaim, 'longRunningOn' | 'usesOn'>, nowMs: number): void {
     const longRunningOn = (agentId: string) => this.#sumOn(agentId, ({ spec }) => spec.isLongRunning === true);
-    const request = { ...claim, longRunningOn };
+    const usesOn = (agentId: string, atMs: number) =>
+      [...(this.#workByAgent.get(agentId) ?? [])]
+        .filter(([{ spec }]) => spec.isLongRunning !== true)
+        .map(([{ startedAtMs, endsAtMs }, resources]) => toRunningUse({ resources, startedAtMs, endsAtMs }, atMs));
+    const request = { ...claim, longRunningOn, usesOn };
     this.#requests.set(claim.role, request);
     this.allocator.claims.set(request, nowMs);
     // Any run reviews claims, so this one covers no agent.

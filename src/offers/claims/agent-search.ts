@@ -113,6 +113,7 @@ export class AgentSearch {
     if (this.context.hasMaintenance(agent.id)) return PREFERENCE.maintenance;
     const isChosen = nth <= (hold?.pieces ?? 0);
     if (isFree) return isChosen ? PREFERENCE.chosenAndFree : PREFERENCE.free;
+    if (this.claim.overdueAgents.has(agent)) return PREFERENCE.stalled;
     const stalledAfterMs = this.claim.isBackfilled ? BACKFILLED_STALLED_AFTER_MS : STALLED_AFTER_MS;
     if (hold !== undefined && this.context.nowMs - hold.progressAtMs >= stalledAfterMs) return PREFERENCE.stalled;
     return isChosen ? PREFERENCE.chosen : PREFERENCE.busy;

@@ -22,6 +22,7 @@ import {
 } from './admission.js';
 import { AgentSearch } from './agent-search.js';
 import { Claim, type ClaimPlacement, compareClaims, Hold } from './claim.js';
+import { FairShareGuard, updatePauses } from './hold-limits.js';
 import { type ClaimDecisions, Holding } from './holding.js';
 import type { AllocatorClaims, ClaimBlocker, ClaimKey, ClaimRequest, ClaimStatus } from './types.js';
 
@@ -60,7 +61,7 @@ export class ClaimTable implements AllocatorClaims {
     minimum: MinAllocatable,
     private readonly hasMaintenance: (agentId: string) => boolean,
   ) {
-    this.#holding = new Holding(ledger, minimum);
+    this.#holding = new Holding(ledger, minimum, new FairShareGuard(ledger, this.#claims));
   }
 
   get holds(): ReadonlyMap<AgentState, Hold> {
@@ -146,6 +147,7 @@ export class ClaimTable implements AllocatorClaims {
     if (claim === undefined || plan === undefined) return false;
     if (plan.size > 0) this.#place(claim, plan);
     for (const hold of claim.holds.values()) hold.pinned = plan.get(hold.agent) ?? 0;
+    updatePauses(claim, this.#nowMs);
     claim.revision++;
     this.#toReview.add(claim);
     return true;
@@ -271,6 +273,7 @@ export class ClaimTable implements AllocatorClaims {
     }
     for (const claim of [...(agentIds === undefined ? this.#claims.values() : this.#toServe)]) {
       this.#toServe.delete(claim);
+      updatePauses(claim, this.#nowMs);
       for (const hold of claim.holds.values()) this.#fill(hold);
       this.#holding.serve(claim, agentIds, this.#nowMs);
       yield claim.holds.size * HOLD_COST;
@@ -279,7 +282,7 @@ export class ClaimTable implements AllocatorClaims {
 
   #fill(hold: Hold): void {
     this.#toFill.delete(hold);
-    if (!this.ledger.tree.quota.isEmpty && hold.canSaveQuota) this.#empty(hold);
+    if (hold.isPaused || (!this.ledger.tree.quota.isEmpty && hold.canSaveQuota)) this.#empty(hold);
     hold.lacksQuota = !this.#holding.fill(hold);
     // Quota can become free on any agent, so a hold that it restricts is tried again in every pass.
     if (hold.lacksQuota) this.#toServe.add(hold.claim);

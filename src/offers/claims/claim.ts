@@ -6,6 +6,9 @@ import { Resources } from '../resources/resources.js';
 import { Piece } from './piece.js';
 import type { ClaimBlocker, ClaimRequest, ClaimStatus } from './types.js';
 
+/** How long a claim holds resources for tasks with no known end: at its first attempt, and at most. */
+export const HOLD_TIMEOUT = { firstMs: 600_000, maxMs: 86_400_000 };
+
 /** The number of pieces on each chosen agent. */
 export type ClaimPlacement = ReadonlyMap<AgentState, number>;
 
@@ -37,6 +40,11 @@ export class Claim {
   reviewedAtMs: number | undefined;
   /** Increases with each change that invalidates a search in progress. */
   revision = 0;
+  /** The start and the timeout of the current attempt to wait for tasks with no known end. */
+  holdingSinceMs: number | undefined;
+  timeoutMs = HOLD_TIMEOUT.firstMs;
+  /** The agents on which such tasks have outlasted the timeout, and when that was last seen. */
+  readonly overdueAgents = new Map<AgentState, number>();
 
   constructor(
     readonly client: FrameworkRoleClient,
@@ -75,6 +83,10 @@ export class Claim {
     return pieces;
   }
 
+  get isPaused(): boolean {
+    return this.overdueAgents.size > 0 && !this.hasHold((hold) => !hold.isPaused);
+  }
+
   hasHold(predicate: (hold: Hold) => boolean): boolean {
     for (const hold of this.holds.values()) if (predicate(hold)) return true;
     return false;
@@ -103,6 +115,7 @@ export class Claim {
    * one. Unless a guarantee decides, only the older claim may, so two claims do not displace each other in turn.
    */
   mayDisplace(other: Claim): boolean {
+    if (this.isPaused || other.isPaused) return !this.isPaused;
     const isEntitled = this.rank.isGuaranteed !== other.rank.isGuaranteed || this.sequence < other.sequence;
     if (!isEntitled || compareClaims(this, other) > 0) return false;
     return !other.hasHold((hold) => hold.pinned > 0 || hold.hasReadyOffer);
@@ -119,7 +132,7 @@ export class Claim {
       pinned: hold.pinned,
     }));
     const blocker = state === 'blocked' ? this.blocker : undefined;
-    return { frameworkId, role, state, blocker, remaining: this.remaining, agents };
+    return { frameworkId, role, state, blocker, isPaused: this.isPaused, remaining: this.remaining, agents };
   }
 
   #state(): ClaimStatus['state'] {
@@ -144,6 +157,7 @@ interface HoldOffer {
   readonly held: Resources;
   /** The number of ready pieces in the offer. It is 0 for backfill. */
   readonly pieces: number;
+  readonly atMs: number;
 }
 
 export class Hold {
@@ -166,6 +180,11 @@ export class Hold {
   checksOffers = true;
   /** The shortfall at the last pass. `progressAtMs` is the time at which it last decreased. */
   lastShortfall = Number.POSITIVE_INFINITY;
+  /** Whether the agent stays chosen but nothing is held on it. */
+  isPaused = false;
+  /** When the held resources were last offered to another framework, and to each client. */
+  sharedAtMs = Number.NEGATIVE_INFINITY;
+  readonly offeredAtMs = new WeakMap<FrameworkRoleClient, number>();
 
   constructor(
     readonly claim: Claim,
@@ -194,6 +213,11 @@ export class Hold {
   /** The amounts on the agent that no task uses. */
   get unused(): readonly number[] {
     return this.claim.piece.measure(this.agent.total, this.agent.allocated);
+  }
+
+  /** Whether `amounts` suffices for a ready offer. */
+  isEnough(amounts: readonly number[]): boolean {
+    return this.claim.piece.countIn(amounts) >= (this.claim.request.together ? this.pieces : 1);
   }
 
   get shortfall(): number {

@@ -1,11 +1,15 @@
 /** Predicts when the pieces of a claim become free on a chosen agent. */
 import { Resources } from '../resources/resources.js';
-import type { AllocatorClaims, ClaimedAgent, ClaimKey } from './types.js';
+import type { AllocatorClaims, ClaimedAgent, ClaimKey, RunningUse } from './types.js';
 
 export interface TimedUse {
   readonly resources: Resources;
   /** The latest time at which the resources are released. Infinity if there is no deadline. */
   readonly endsAtMs: number;
+}
+
+export function toRunningUse(use: TimedUse & { readonly startedAtMs: number }, nowMs: number): RunningUse {
+  return { resources: use.resources, ageMs: nowMs - use.startedAtMs, leftMs: use.endsAtMs - nowMs };
 }
 
 /** Returns the uses that terminate until the pieces fit, in that order, or undefined if all of them do not suffice. */

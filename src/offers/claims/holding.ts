@@ -4,8 +4,8 @@
  * run cannot see them.
  */
 import type { OfferDecision } from '../allocator/allocator.js';
-import type { RoleNode } from '../allocator/allocator-state.js';
-import { canRunTask, findOfferBlocker } from '../allocator/eligibility.js';
+import type { FrameworkRoleClient, RoleNode } from '../allocator/allocator-state.js';
+import { canRunTask, findAgentClientMismatch, findOfferBlocker, isResourceVisible } from '../allocator/eligibility.js';
 import type { Ledger } from '../allocator/ledger.js';
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { CategorizedQuantitiesBuffer, Quantities } from '../allocator/quantities.js';
@@ -13,6 +13,7 @@ import { AllocationRunQuotaState } from '../allocator/quota-run.js';
 import { shrinkQuotaResources } from '../allocator/shrink.js';
 import { Resources } from '../resources/resources.js';
 import type { Claim, Hold } from './claim.js';
+import type { FairShareGuard, UnderservedClient } from './hold-limits.js';
 import { isClaimable } from './piece.js';
 import type { ClaimRescind, ClaimStatus } from './types.js';
 
@@ -21,6 +22,9 @@ const READY_RETRY = { firstMs: 1000, maxMs: 30_000 };
 
 /** How long the claimant's own offers may delay a ready offer. It may be about to launch on them. */
 const OWN_OFFER_GRACE_MS = 2000;
+
+/** How long a framework may keep an offer of held resources while frameworks take turns at them. */
+const SHARED_OFFER_MS = 10_000;
 
 export interface ClaimDecisions {
   readonly offers: OfferDecision[];
@@ -34,6 +38,7 @@ export class Holding {
   constructor(
     private readonly ledger: Ledger,
     private readonly minimum: MinAllocatable,
+    private readonly guard: FairShareGuard,
   ) {
     this.#amounts = new CategorizedQuantitiesBuffer(ledger.names);
   }
@@ -50,7 +55,7 @@ export class Holding {
     const { agent, claim } = hold;
     hold.acceptedPieces = undefined;
     const wanted = claim.piece.take(agent.available, hold.pieces, hold.secured);
-    if (wanted.isEmpty) return true;
+    if (wanted.isEmpty || hold.isPaused) return true;
     const allowed = this.#withinQuota(claim.client.role, wanted, hold.pinned > 0);
     this.ledger.charge(agent, claim.client, allowed);
     this.#setHeld(hold, hold.held.add(allowed));
@@ -78,17 +83,78 @@ export class Holding {
 
   /** Decides the offers and rescinds of a claim whose holds are filled. Backfill is limited to the run's `agentIds`. */
   serve(claim: Claim, agentIds: ReadonlySet<string> | undefined, nowMs: number): void {
-    const holds = [...claim.holds.values()];
-    for (const hold of holds) {
-      recordProgress(hold, nowMs);
-      this.#rescindFromOthers(hold);
-    }
+    for (const hold of claim.holds.values()) recordProgress(hold, nowMs);
+    const holds = [...claim.holds.values()].filter(({ isPaused }) => !isPaused);
+    holds.sort((a, b) => a.sharedAtMs - b.sharedAtMs || 0);
     const { together } = claim.request;
-    if (!claim.client.active || claim.isLaunched || (together && !claim.isPlaced)) return;
+    const mayOffer = claim.client.active && !claim.isLaunched && (!together || claim.isPlaced);
+    const underserved = claim.isLaunched ? [] : this.guard.listUnderserved(claim, nowMs);
     for (const group of together ? [holds] : holds.map((hold) => [hold])) {
-      if (group.every((hold) => isEnough(hold, hold.unused))) this.#offerReady(group, nowMs);
-      else for (const hold of group) this.#offerBackfill(hold, agentIds);
+      const isFree = group.every((hold) => hold.isEnough(hold.unused));
+      if (mayOffer && isFree) this.#offerReady(group, nowMs);
+      // Free pieces are shared only if the claimant has had its chance, or cannot take them.
+      const isProtected = (hold: Hold) =>
+        isFree ? mayOffer && hold.readyOffers === 0 && !claim.hasHold((one) => one.lacksQuota) : hold.pinned > 0;
+      const isShared = underserved.length > 0 && !group.every(isProtected) && !this.guard.tryExclude(group, nowMs);
+      for (const hold of group) {
+        if (!isShared || nowMs - hold.sharedAtMs >= SHARED_OFFER_MS) this.#rescindFromOthers(hold);
+        const backfill = () => mayOffer && !isFree && this.#offerBackfill(hold, agentIds, nowMs);
+        if (isShared) this.#share(hold, underserved, backfill, nowMs);
+        else backfill();
+      }
     }
+  }
+
+  /** Offers the held resources to the underserved clients and the claimant in turn, the least recently served first. */
+  #share(hold: Hold, underserved: readonly UnderservedClient[], backfill: () => void, nowMs: number): void {
+    const { agent, claim, offer } = hold;
+    const { filters } = this.ledger;
+    const unused = agent.total.subtract(agent.allocated.unallocated());
+    const takers = underserved.filter(
+      ({ client, deficit }) =>
+        deficit > 0 &&
+        this.ledger.isOpen(client.slot) &&
+        findAgentClientMismatch(agent, client) === undefined &&
+        !filters.blocks(
+          client.slot,
+          agent.slot,
+          unused.filter((entry) => isResourceVisible(client, entry)),
+        ),
+    );
+    // A task also needs the rest of the agent, such as its ports, so offers of that are rescinded too.
+    if (takers.length > 0 && !hold.secured.isEmpty && !hold.held.add(agent.available).contains(unused)) {
+      if (nowMs - Math.max(hold.sharedAtMs, offer?.atMs ?? -Infinity) < SHARED_OFFER_MS) return;
+      hold.sharedAtMs = nowMs;
+      this.#decisions.rescinds.push({ agentId: agent.id, except: undefined });
+      return;
+    }
+    const lastAt = (client: FrameworkRoleClient) => hold.offeredAtMs.get(client) ?? -1;
+    for (const taker of takers.sort((a, b) => lastAt(a.client) - lastAt(b.client))) {
+      if (lastAt(claim.client) < lastAt(taker.client)) backfill();
+      if (!hold.held.isEmpty) this.#offerToOther(hold, taker, nowMs);
+    }
+    backfill();
+  }
+
+  /** Makes an ordinary offer that includes the held resources. What the client declines is held again. */
+  #offerToOther(hold: Hold, taker: UnderservedClient, nowMs: number): void {
+    const { ledger, minimum } = this;
+    const { agent, held } = hold;
+    const { client } = taker;
+    this.empty(hold);
+    const visible = agent.available.filter((entry) => !entry.kind.shared && isResourceVisible(client, entry));
+    const offer = this.#withinQuota(client.role, visible, false);
+    if (findOfferBlocker(agent, client, offer, { minimum, filters: ledger.filters }) === undefined) {
+      const role = client.role.path;
+      ledger.charge(agent, client, offer);
+      ledger.countNewOffer(client);
+      taker.deficit -= ledger.dominantShare((index) => held.scalarMilli(ledger.names.names[index] ?? ''));
+      hold.sharedAtMs = nowMs;
+      hold.offeredAtMs.set(client, nowMs);
+      const { frameworkId } = client;
+      this.#decisions.offers.push({ frameworkId, agentId: agent.id, role, resources: offer.allocatedTo(role) });
+    }
+    this.fill(hold);
   }
 
   #rescindFromOthers(hold: Hold): void {
@@ -103,7 +169,7 @@ export class Holding {
   #offerReady(group: readonly Hold[], nowMs: number): void {
     if (group.every((hold) => hold.hasReadyOffer) || group.some((hold) => nowMs < hold.retryAtMs)) return;
     const obstructed = group.filter(
-      (hold) => hold.offer !== undefined || !isEnough(hold, hold.claim.piece.measure(hold.held)),
+      (hold) => hold.offer !== undefined || !hold.isEnough(hold.claim.piece.measure(hold.held)),
     );
     for (const hold of obstructed) this.#rescindAfterGrace(hold, nowMs);
     if (obstructed.length > 0) return;
@@ -111,7 +177,7 @@ export class Holding {
       const { piece } = hold.claim;
       hold.obstructedSinceMs = undefined;
       hold.retryAtMs = nowMs + Math.min(READY_RETRY.maxMs, READY_RETRY.firstMs * 2 ** hold.readyOffers++);
-      this.#offer(hold, this.#extras(hold), Math.min(hold.pieces, piece.countIn(piece.measure(hold.held))));
+      this.#offer(hold, this.#extras(hold), Math.min(hold.pieces, piece.countIn(piece.measure(hold.held))), nowMs);
     }
   }
 
@@ -124,7 +190,7 @@ export class Holding {
   }
 
   /** Offers an incomplete hold by the rules of an ordinary offer, so that a decline has its usual effect. */
-  #offerBackfill(hold: Hold, agentIds: ReadonlySet<string> | undefined): void {
+  #offerBackfill(hold: Hold, agentIds: ReadonlySet<string> | undefined, nowMs: number): void {
     const { ledger, minimum } = this;
     const { agent, claim, held } = hold;
     hold.obstructedSinceMs = undefined;
@@ -132,7 +198,7 @@ export class Holding {
     if (agentIds?.has(agent.id) === false || !ledger.isOpen(claim.client.slot)) return;
     const extras = this.#extras(hold);
     const blocker = findOfferBlocker(agent, claim.client, held.add(extras), { minimum, filters: ledger.filters });
-    if (blocker === undefined) this.#offer(hold, extras, 0);
+    if (blocker === undefined) this.#offer(hold, extras, 0, nowMs);
   }
 
   /** Returns the free resources that accompany held ones: the ports, or everything if no task could run on the rest. */
@@ -143,13 +209,14 @@ export class Holding {
       : this.#withinQuota(client.role, rest, false);
   }
 
-  #offer(hold: Hold, extras: Resources, pieces: number): void {
+  #offer(hold: Hold, extras: Resources, pieces: number, nowMs: number): void {
     const { agent, claim, held } = hold;
     const { frameworkId, role } = claim.request;
     this.ledger.charge(agent, claim.client, extras);
     this.ledger.countOffer(frameworkId, 1);
     const resources = held.add(extras).allocatedTo(role);
-    hold.offer = { resources, held, pieces };
+    hold.offer = { resources, held, pieces, atMs: nowMs };
+    hold.offeredAtMs.set(claim.client, nowMs);
     this.#setHeld(hold, Resources.empty);
     this.#decisions.offers.push({
       frameworkId,
@@ -180,11 +247,6 @@ export class Holding {
     }
     hold.held = held;
   }
-}
-
-/** Whether `amounts` suffices for a ready offer. */
-function isEnough({ claim, pieces }: Hold, amounts: readonly number[]): boolean {
-  return claim.piece.countIn(amounts) >= (claim.request.together ? pieces : 1);
 }
 
 /** Whether ordinary offers contain resources that the hold needs. */

@@ -12,6 +12,8 @@ export interface ClaimKey {
 }
 
 export interface ClaimRequest extends ClaimKey {
+  /** The name of the waiting work, for explanations. */
+  readonly name?: string | undefined;
   /**
    * The resources of one piece, matched by name. It must not be empty. Ranges and sets request those exact elements. A
    * scalar with the name of such a resource (`ports:2`) requests any elements.
@@ -26,6 +28,17 @@ export interface ClaimRequest extends ClaimKey {
   readonly excludedAgentIds?: ReadonlySet<string> | undefined;
   /** Returns the resources of an agent's tasks that never finish. It is called during `allocate`. */
   readonly longRunningOn: (agentId: string) => Resources;
+  /** Returns an agent's other tasks and its executors. It is called during `allocate`, only for chosen agents. */
+  readonly usesOn: (agentId: string, nowMs: number) => readonly RunningUse[];
+}
+
+/** A task or an executor that a claim may wait for. */
+export interface RunningUse {
+  readonly resources: Resources;
+  /** The time since its launch. Infinity if that is unknown. */
+  readonly ageMs: number;
+  /** The time until its expected end. Infinity if it has none, and negative once it has passed. */
+  readonly leftMs: number;
 }
 
 /** Why a claim is not served. */
@@ -69,6 +82,8 @@ export interface ClaimStatus extends ClaimKey {
   readonly blocker: ClaimBlocker | undefined;
   /** Why quota keeps a `holding` claim from holding resources that are free on its agents. */
   readonly quotaBlocker?: 'QUOTA_LIMIT' | 'HEADROOM' | undefined;
+  /** Whether a `holding` claim holds nothing, because it has timed out waiting for tasks with no known end. */
+  readonly isPaused: boolean;
   /** The requested count minus the pieces that were just launched. */
   readonly remaining: number;
   readonly agents: readonly ClaimedAgent[];

@@ -147,8 +147,9 @@ function isClaimed(
     .subtract(agent.allocated.unallocated())
     .filter((entry) => isResourceVisible(client, entry));
   const rest = unused.subtract(hold.claim.client === client ? hold.held : hold.secured);
-  // Leftover memory is still offered, but a user who names no resources wants to know why no task can start.
-  if (query.wanted.isEmpty && canRunTask(unused) && !canRunTask(rest)) return true;
+  // Leftovers are still offered, but a user who names no resources wants to know where most of them went.
+  const isMostlyHeld = ['cpus', 'mem', 'gpus'].some((name) => 2 * rest.scalarMilli(name) < unused.scalarMilli(name));
+  if (query.wanted.isEmpty && canRunTask(unused) && isMostlyHeld) return true;
   return isRequestMet(request, unused) && !isRequestMet(request, rest);
 }
 

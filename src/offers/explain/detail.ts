@@ -144,7 +144,7 @@ function claimedDetail(context: ExplainQueryContext, pair: AgentClientPair): Rea
   return {
     code: 'CLAIMED',
     shortages: findResourceShortfalls(request, visibleFreeResources(context, pair)),
-    holders: [{ frameworkId, frameworkName, role, resources: secured }],
+    holders: [{ frameworkId, frameworkName, role, resources: secured, claimName: claim.request.name }],
   };
 }
 

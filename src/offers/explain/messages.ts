@@ -227,6 +227,7 @@ export function recommendedStepFor(
     case 'CLAIMED':
       return step(
         `Wait until the work that has claimed ${best} has run, or add agents.`,
+        'mesoctl offer claims',
         sh`mesoctl task list --filter host==${best}`,
       );
     case 'QUOTA_LIMIT':
@@ -468,7 +469,8 @@ function claimText(holder: ResourceHolder | undefined, host: string): string {
   if (holder === undefined) return '';
   const name = holderName(holder);
   const subject = name === 'marathon' ? 'an app or job' : name;
-  return `: ${subject} in role ${holder.role} has claimed ${formatResourceAmounts(holder.resources)} on ${host}`;
+  const work = holder.claimName ? ` for ${holder.claimName}` : '';
+  return `: ${subject} in role ${holder.role} has claimed ${formatResourceAmounts(holder.resources)} on ${host}${work}`;
 }
 
 function holderName({ frameworkName, frameworkId, role }: ResourceHolder): string {

@@ -46,7 +46,12 @@ function adviseOnQueue({ jobId, reason, role }: QueuedRun): Advice {
     case 'claim':
       if (reason.cause === 'QUOTA_HEADROOM')
         return adviseOnQuota(role, reason.state === 'holding' ? 'headroom-used' : 'exceeds-headroom');
-      return step(reason.state === 'no-agents' ? 'Wait, add agents, or request less.' : 'Wait.', queue);
+      return step(
+        reason.state === 'no-agents' || reason.cause === 'LONG_RUNNING'
+          ? 'Wait, add agents, or request less.'
+          : 'Wait.',
+        queue,
+      );
     default:
       return step('Wait.', queue);
   }

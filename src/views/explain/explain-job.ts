@@ -3,6 +3,7 @@
 import { formatAgeSince, formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { dueTimeText } from '../../services/api/messages/due-time.js';
+import { shortRunName } from '../../services/api/messages/queue-messages.js';
 import { findDecidingRun } from '../../services/api/records/jobs.js';
 import type { JobReport, RunReport } from '../../services/api/reports.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
@@ -36,12 +37,28 @@ async function queryCluster(
       (members ? undefined : explainImpairedTasks(client, { ...spec.run, name: jobId, taskIds: [taskId] }, signal))
     );
   const reason = queued?.reason.type ?? 'offers';
+  if (queued?.reason.type === 'claim' && ['no-agents', 'over-share'].includes(queued.reason.state))
+    return explainOtherClaims(spec.run.role, client, signal);
   // The master explains one task, so it cannot explain a gang.
   if (state !== 'waiting' || notBefore > nowMs || spec.run.nodes !== undefined || run.blockedBy) return undefined;
   if (!['offers', 'no-claims', 'too-large', 'limit'].includes(reason)) return undefined;
   const { commands, first_step, ...figures } = await explainPlacement(client, spec.run, signal);
   if (reason === 'too-large') return { ...figures, summary: '' };
   return first_step === undefined || reason === 'limit' ? figures : { ...figures, commands, first_step };
+}
+
+/** Names the claims of other roles that have agents, for a run whose own claim has none. */
+async function explainOtherClaims(
+  role: string,
+  client: ExplainClient,
+  signal: AbortSignal,
+): Promise<WhyExplanation | undefined> {
+  const response = await client.callExtension({ type: 'LIST_CLAIMS' }, { signal }).catch(() => undefined);
+  const names = (response?.claims ?? [])
+    .filter(({ claim, state }) => state === 'HOLDING' && claim.role !== role)
+    .map(({ claim }) => `${shortRunName(claim.name ?? 'work')} in role ${claim.role}`);
+  const more = names.length > 3 ? ` and ${names.length - 3} more` : '';
+  return names.length === 0 ? undefined : { summary: `Agents are claimed for ${names.slice(0, 3).join(', ')}${more}.` };
 }
 
 /** A run's report does not count its unreachable members, so this queries the master. A master of 0.1.0 rejects the call. */

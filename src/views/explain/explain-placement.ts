@@ -100,7 +100,9 @@ function explainClaims(
   spec: AppSpec,
   { reasons = [], summary }: WhyExplanation,
 ): WhyExplanation | undefined {
-  const holding = claims.filter(({ claim, state }) => claim.role === spec.role && state === 'HOLDING');
+  const holding = claims.filter(
+    ({ claim, reason, state }) => claim.role === spec.role && state === 'HOLDING' && reason !== 'LONG_RUNNING',
+  );
   const commands = ['mesoctl offer claims'];
   const own = holding.find(({ claim }) => claim.name === spec.id);
   if (own?.reason !== undefined)

@@ -42,6 +42,77 @@ it('starts a run that needs a whole agent although another framework keeps launc
   expect(sim.master.victims).toEqual([]);
 });
 
+describe.each(['a', 'b'])('a gang that waits for the unlabelled services of a framework in role %s', (role) => {
+  function blockedGang() {
+    const sim = new MasterSimulation([4, 4]);
+    const other = sim.master.scheduler(role);
+    let launched = 0;
+    /** Lets the framework launch one service on each offer until it has launched `total`. */
+    const serve = (total: number, seconds: number) => {
+      for (let i = 0; i < seconds; i++) {
+        for (const offer of other.takeOffers())
+          if (launched === total || Resources.of(offer.resources ?? []).scalar('cpus') < 1) other.decline([offer], 5);
+          else other.launch(offer, taskInfo(offer, `service.${launched++}`));
+        sim.advance(1_000);
+      }
+    };
+    sim.advance(1_000);
+    other.call({ type: 'REVIVE' });
+    serve(2, 5);
+    sim.submit('train', { nodes: 2, cpus: 3.8 });
+    serve(2, 10);
+    return { sim, other, serve };
+  }
+
+  it('lets that framework replace a service within two minutes, and starts once the services are gone', () => {
+    const { sim, serve } = blockedGang();
+    sim.finish('service.0');
+    serve(3, 100);
+    expect(sim.tasksOf('service').toSorted()).toEqual(['service.1', 'service.2']);
+    for (const id of sim.tasksOf('service')) sim.finish(id);
+    serve(3, 10);
+    expect(sim.tasksOf('train')).toHaveLength(2);
+  });
+
+  it('is named by why framework and why job', async () => {
+    const { sim, other, serve } = blockedGang();
+    sim.submit('next');
+    serve(2, 15);
+    expect((await sim.why({ framework_id: { value: other.id } })).summary).toMatch(/has claimed .* for train/);
+    expect((await sim.whyJob('next')).summary).toContain('train');
+  });
+
+  it('lets the runs behind it start after ten minutes', async () => {
+    const { sim, serve } = blockedGang();
+    sim.submit('next');
+    serve(2, 570);
+    expect(sim.tasksOf('next')).toEqual([]);
+    serve(2, 40);
+    expect(sim.tasksOf('next')).toHaveLength(1);
+    expect((await sim.whyJob('train')).summary).toContain('nothing is held until they finish');
+  });
+});
+
+it.each(['framework', 'app', 'job'] as const)('why %s names a claim that leaves only a small rest', async (kind) => {
+  const sim = new MasterSimulation([4, 4]);
+  sim.advance(1_000);
+  sim.master.run('c', 0, 'service', { resources: cpusMem(0.5, 128) });
+  sim.master.claim('b', 3.8, { name: 'train', count: 2, together: true });
+  const claimant = sim.master.scheduler('b');
+  claimant.decline(claimant.takeOffers(), 600);
+  if (kind === 'app') sim.deploy('/web', { cpus: 1, instances: 1 });
+  if (kind === 'job') sim.submit('next');
+  const other = sim.master.scheduler('c');
+  other.call({ type: 'REVIVE' });
+  sim.advance(15_000);
+  const why = {
+    framework: () => sim.why({ framework_id: { value: other.id } }),
+    app: () => sim.whyApp('/web'),
+    job: () => sim.whyJob('next'),
+  };
+  expect((await why[kind]()).summary).toMatch(kind === 'framework' ? /^[^.]* held for .* for train/ : /for train/);
+});
+
 it('preempts only the youngest runs for an app that is scaled up, and reruns them without using a retry', () => {
   const sim = new MasterSimulation([3, 3]);
   sim.deploy('/web', { cpus: 1, instances: 1 });

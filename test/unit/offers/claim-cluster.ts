@@ -1,11 +1,13 @@
 /** Plays the master for tests of claims: it tracks offers and tasks, and carries out the allocator's rescinds. */
 import type { Allocator, AllocatorOptions, OfferDecision } from '../../../src/offers/allocator/allocator.js';
+import { toRunningUse } from '../../../src/offers/claims/expected-release.js';
 import type { ClaimKey, ClaimRequest } from '../../../src/offers/claims/types.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import { newAllocator, res } from './fixtures.js';
 
 interface Task extends OfferDecision {
   readonly isLongRunning?: boolean;
+  readonly startedAtMs: number;
 }
 
 export class ClaimCluster {
@@ -13,6 +15,8 @@ export class ClaimCluster {
   readonly offers = new Set<OfferDecision>();
   readonly tasks = new Set<Task>();
   nowMs = 0;
+  /** The time limit of every task. */
+  limitMs = Number.POSITIVE_INFINITY;
 
   constructor(options: Partial<AllocatorOptions> = {}) {
     this.allocator = newAllocator(options);
@@ -28,6 +32,10 @@ export class ClaimCluster {
       together: true,
       onePerAgent: true,
       longRunningOn,
+      usesOn: (id: string) =>
+        [...this.tasks]
+          .filter((task) => task.agentId === id && !task.isLongRunning)
+          .map((task) => toRunningUse({ ...task, endsAtMs: task.startedAtMs + this.limitMs }, this.nowMs)),
       ...more,
     };
     this.allocator.claims.set(request, this.nowMs);
@@ -57,7 +65,7 @@ export class ClaimCluster {
     this.allocator.offerEnded(offer.frameworkId, offer);
     if (!used.isEmpty) {
       this.allocator.transitionOfferedToAllocated(offer.agentId, resources);
-      this.tasks.add({ ...offer, resources, isLongRunning });
+      this.tasks.add({ ...offer, resources, isLongRunning, startedAtMs: this.nowMs });
     }
     const refuse = refuseMs === 0 ? undefined : { untilMs: this.nowMs + refuseMs };
     this.allocator.recoverResources({
@@ -74,7 +82,13 @@ export class ClaimCluster {
 
   /** Adds a running task without an offer. */
   start(key: ClaimKey, agentId: string, resources: string, isLongRunning = false): Task {
-    const task = { ...key, agentId, resources: res(resources).allocatedTo(key.role), isLongRunning };
+    const task = {
+      ...key,
+      agentId,
+      resources: res(resources).allocatedTo(key.role),
+      isLongRunning,
+      startedAtMs: this.nowMs,
+    };
     this.allocator.addAllocated(key.frameworkId, agentId, task.resources);
     this.tasks.add(task);
     return task;

@@ -18,6 +18,8 @@ const TASKS = ['cpus:1;mem:64', 'cpus:2;ports:[1-2]', 'cpus:3;cpus(eng):2;mem:25
 const ROLES: Readonly<Record<string, string[]>> = { f0: ['eng/a', 'ops'], f1: ['eng/b'], f2: ['ops', 'eng'] };
 const KEYS = Object.entries(ROLES).flatMap(([frameworkId, roles]) => roles.map((role) => ({ frameworkId, role })));
 const AGENTS = ['a0', 'a1', 'a2', 'a3'];
+/** No hold is shared or paused before this time, unless it waits for a long-running task. */
+const EXCLUSIVE_MS = 90_000;
 const QUOTA_ROLES = ['eng', 'ops'];
 
 const pick = <Item>(items: readonly Item[], n: number) => items[n % items.length] as Item;
@@ -67,8 +69,9 @@ class Model extends ClaimCluster {
       const ready = result.offers.filter((offer) => offer.claim === 'ready' && isOf(key, offer));
       if (together && ready.length > 0)
         assert(sumOf(ready).scalar('cpus') >= count * cpus, 'a gang is offered in part');
-      // Quota can keep a claim from holding what is free.
-      if (this.limits.size > 0) continue;
+      // Quota can keep a claim from holding what is free, and so can the limits of holding.
+      const hasLongRunning = [...this.tasks].some(({ isLongRunning }) => isLongRunning);
+      if (this.limits.size > 0 || this.nowMs >= (hasLongRunning ? 5000 : EXCLUSIVE_MS)) continue;
       const lacking = agents
         .filter(({ held, pieces }) => held.scalar('cpus') < pieces * cpus)
         .map(({ agentId }) => agentId);
@@ -269,4 +272,95 @@ describe.each([false, true])('claims under random load (quota: %s)', { timeout: 
         assert.match(blocker ?? state, /TOO_LARGE|EXCEEDS_LIMIT|HEADROOM/);
     });
   });
+});
+
+const GANG = { frameworkId: 'gang', role: 'ops' };
+const STEP_MS = 5000;
+
+/** A gang of whole agents competes with a stream of tasks and with idle frameworks, none of which sets a label. */
+const CONTEST = fc.record({
+  seed: fc.nat(),
+  agents: fc.integer({ min: 2, max: 4 }),
+  nodes: fc.integer({ min: 1, max: 4 }),
+  stream: fc.constantFrom(GANG, { frameworkId: 'other', role: 'ops' }, { frameworkId: 'other', role: 'eng/a' }),
+  taskMs: fc.constantFrom(10_000, 80_000, 200_000, 900_000),
+  hasLimits: fc.boolean(),
+  /** The number of agents with a task that never terminates. */
+  services: fc.constantFrom(0, 0, 1, 4),
+  bystander: fc.constantFrom('absent', 'declines', 'hoards'),
+  /** Whether the claim is replaced every 30 s. */
+  isReplaced: fc.boolean(),
+});
+type ContestOptions = typeof CONTEST extends fc.Arbitrary<infer Value> ? Value : never;
+
+class Contest extends ClaimCluster {
+  readonly #endsAtMs = new Map<OfferDecision, number>();
+  #servedAtMs = 0;
+  #releasedAtMs = 0;
+  hasStarted = false;
+
+  constructor(private readonly options: ContestOptions) {
+    super({ seed: options.seed });
+    const { agents, bystander, hasLimits, services, stream, taskMs } = options;
+    for (const key of new Set([GANG, stream]))
+      this.allocator.addFramework(framework(key.frameworkId, [key.role]), NO_USE);
+    if (bystander !== 'absent') this.allocator.addFramework(framework('bystander', [stream.role]), NO_USE);
+    if (hasLimits && services === 0) this.limitMs = taskMs;
+    for (const [i, id] of AGENTS.slice(0, agents).entries()) {
+      this.allocator.addAgent(agent(id, 'cpus:4;mem:512'));
+      if (i < services) this.#endsAtMs.set(this.start(stream, id, 'cpus:0.1'), Infinity);
+      for (const part of [1, 2, 3]) this.#endsAtMs.set(this.start(stream, id, 'cpus:1'), (taskMs * part) / 3);
+    }
+  }
+
+  step(): void {
+    const { agents, isReplaced, nodes, taskMs } = this.options;
+    this.nowMs += STEP_MS;
+    for (const task of this.tasks)
+      if (this.nowMs >= (this.#endsAtMs.get(task) ?? task.startedAtMs + taskMs)) this.finish(task);
+    if (isReplaced && this.nowMs % 30_000 === 0) this.allocator.claims.release(GANG);
+    this.claim(GANG, 'cpus:4', { count: Math.min(agents, nodes) });
+    for (let offers = this.run(); offers.length > 0 && !this.hasStarted; offers = this.run())
+      for (const offer of offers) this.#respond(offer);
+    this.#check();
+  }
+
+  #respond(offer: OfferDecision): void {
+    const { bystander, stream } = this.options;
+    const fits = offer.resources.scalar('cpus') >= 1 && offer.resources.scalar('mem') > 0;
+    if (offer.claim === 'ready') this.hasStarted = true;
+    else if (isOf(stream, offer) && offer.claim === undefined && fits) {
+      this.answer(offer, res('cpus:1;mem:1'));
+      this.#servedAtMs = this.nowMs;
+    } else if (offer.frameworkId !== 'bystander' || bystander !== 'hoards')
+      this.answer(offer, Resources.empty, STEP_MS);
+  }
+
+  #check(): void {
+    const { agents, bystander, isReplaced, services, stream } = this.options;
+    const held = this.allocator.claims.status(GANG)?.agents.map((one) => one.held.scalar('cpus')) ?? [];
+    const rivals = bystander === 'absent' ? 1 : 2;
+    const fairCpus = (4 * agents) / (stream.role === GANG.role ? rivals + 1 : rivals * 2);
+    const isBelowShare = stream !== GANG && sumOf([...this.tasks]).scalar('cpus') < fairCpus;
+    if (!isBelowShare || held.every((cpus) => cpus < 1)) this.#servedAtMs = this.nowMs;
+    assert(this.nowMs - this.#servedAtMs < 120_000, 'a claim keeps a framework below its fair share');
+    if (services < agents || isReplaced || held.every((cpus) => cpus === 0)) this.#releasedAtMs = this.nowMs;
+    assert(this.nowMs - this.#releasedAtMs <= 600_000, 'a claim keeps holding for tasks that never terminate');
+  }
+}
+
+it('limits holding in favour of other work, and still starts a gang amid a stream', { timeout: 900_000 }, () => {
+  const property = fc.property(CONTEST, (options) => {
+    const { agents, bystander, isReplaced, nodes, services, stream, taskMs } = options;
+    const isShort = taskMs < EXCLUSIVE_MS;
+    // Admission refuses a framework that is above its share, which the built-in scheduler handles with its throttle.
+    const isEntitled =
+      stream === GANG ? bystander === 'absent' : isShort || (2 * nodes < agents && bystander !== 'hoards');
+    const mustStart = isEntitled && !isReplaced && services + Math.min(agents, nodes) <= agents;
+    const contest = new Contest(options);
+    const untilMs = isShort && services === 0 ? 240_000 : 900_000 + (mustStart ? 8 * taskMs : 0);
+    while (!contest.hasStarted && contest.nowMs < untilMs) contest.step();
+    assert(contest.hasStarted || !mustStart, 'the gang does not start');
+  });
+  fc.assert(property, { numRuns: 1000 });
 });

@@ -61,6 +61,7 @@ describe('choosing agents for a claim', () => {
 
   it('replaces an agent after an hour without progress, and one that is deactivated', () => {
     const cluster = new Cluster([3, 4]);
+    cluster.limitMs = 48 * HOUR_MS;
     const repeatAfter = (ms: number) => {
       cluster.nowMs += ms;
       cluster.claim(BIG, 'cpus:4');
@@ -149,6 +150,28 @@ describe('choosing agents for a claim', () => {
     expect([cluster.outcome(), cluster.outcome(RIVAL)]).toEqual(['holding a0 a1', 'OTHER_CLAIMS']);
   });
 
+  it('leaves the agents of unlabelled services after ten minutes, for one with a larger shortfall', () => {
+    const cluster = new Cluster([1, 1, 4]);
+    const outcomes = [0, 600_000, 5000, 5000].map((ms) => {
+      cluster.nowMs += ms;
+      cluster.free('a2');
+      cluster.declineAll();
+      cluster.start(SMALL, 'a2', 'cpus:4');
+      cluster.claim(BIG, 'cpus:4');
+      return cluster.outcome();
+    });
+    expect(outcomes).toEqual(['holding a0', 'holding a0', 'holding a1', 'holding a2']);
+  });
+
+  it('lets a younger claim take the agent of a paused one', () => {
+    const cluster = new Cluster([1]);
+    cluster.claim(BIG, 'cpus:4');
+    cluster.run();
+    cluster.run(600_000);
+    cluster.claim(RIVAL, 'cpus:3');
+    expect([cluster.outcome(RIVAL), cluster.outcome()]).toEqual(['ready a0', 'OTHER_CLAIMS']);
+  });
+
   it('follows a preemption plan of a role that is at its limit and above its share', () => {
     const cluster = new Cluster([0, 1]);
     const victim = cluster.start(BIG, 'a0', 'cpus:4');
@@ -210,6 +233,7 @@ describe('held resources', () => {
 
   it('stay on an agent with backfill for a day without progress', () => {
     const cluster = new Cluster([1, 4]);
+    cluster.limitMs = 48 * HOUR_MS;
     cluster.claim(BIG, 'cpus:4');
     for (const offer of cluster.run()) cluster.answer(offer, res('cpus:1'));
     const outcomes = [23, 24].map((hours) => {

@@ -105,8 +105,8 @@ function describeShortage({ agents, largest, suitable }: WaitReason & { type: 't
 }
 
 function describeClaim({ awaited, cause, held, message, state }: ClaimProgress, since: number): string {
-  const lacksQuota = state === 'holding' && cause !== undefined;
-  if ((state === 'no-agents' || lacksQuota) && message) return message;
+  const hasObstacle = state === 'holding' && cause !== undefined;
+  if ((state === 'no-agents' || hasObstacle) && message) return message;
   if (state === 'pending' && cause === undefined && message) return `the request to hold agents failed: ${message}`;
   if (state !== 'holding') return CLAIM_OBSTACLES[state];
   if (held === 0 && awaited.length === 0) return CLAIM_OBSTACLES.pending;

@@ -1,4 +1,5 @@
 /** Adds, renews and removes claims, and publishes what they hold. Claims exist only in the leader's memory. */
+import { toRunningUse } from '../../../../offers/claims/expected-release.js';
 import type { PreemptingClaim } from '../../../../offers/claims/victims.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import { PRIORITY } from '../../../../wire/claims.js';
@@ -7,6 +8,7 @@ import { publishChange } from '../events/publish.js';
 import { CLAIM_TIMEOUT_MS, WATCH_USAGE_INTERVAL_MS } from '../limits.js';
 import type { ClaimRecord } from '../model/claim.js';
 import type { FrameworkRecord } from '../model/framework.js';
+import { listUses } from '../read/claims.js';
 import type { Context } from '../step/context.js';
 
 export function setClaim(context: Context, framework: FrameworkRecord, call: Claim): ClaimRecord {
@@ -38,6 +40,7 @@ function toRequest(context: Context, call: Claim): PreemptingClaim {
   return {
     frameworkId: call.framework_id.value,
     role: call.role,
+    name: call.name,
     priority: call.priority ?? PRIORITY.default,
     piece: Resources.of(call.resources ?? []).unallocated(),
     count: call.count ?? 1,
@@ -46,6 +49,10 @@ function toRequest(context: Context, call: Claim): PreemptingClaim {
     constraints: call.constraints,
     excludedAgentIds: new Set(call.excluded_agents?.map(({ value }) => value)),
     longRunningOn: (agentId) => sumLongRunning(context, agentId),
+    usesOn: (agentId) => {
+      const agent = context.state.agents.get(agentId);
+      return agent === undefined ? [] : listUses(context, agent).map((use) => toRunningUse(use, context.now.unixMs));
+    },
   };
 }
 

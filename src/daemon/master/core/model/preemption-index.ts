@@ -50,6 +50,8 @@ export class PreemptionIndex {
   readonly longRunningSums = new WeakMap<Revisioned, Revisioned & { readonly sum: Resources }>();
   /** When each task is expected to have terminated, in Unix ms. */
   readonly deadlines = new Map<TaskRecord, number>();
+  /** The earliest launch that a claim has seen among each executor's tasks, in Unix ms. */
+  readonly executorStarts = new WeakMap<ExecutorRecord, number>();
   /** The victims that still hold resources. The value is set for the tasks that this leader has preempted. */
   readonly terminating = new Map<TaskRecord | ExecutorRecord, link.Preemption | undefined>();
   readonly #classes = new Map<string, PriorityClass>();

@@ -12,6 +12,7 @@ import type { ViewAuthorizer } from '../validation/view-authorizer.js';
 
 const MAX_AWAITED_TASKS = 3;
 const NEVER = Number.POSITIVE_INFINITY;
+const PAUSED_MESSAGE = 'tasks without a time limit use the chosen agents, and nothing is held until they finish';
 
 const REASONS: Readonly<Record<ClaimBlocker | 'PENDING', readonly [wire.ClaimStatus_Reason, string]>> = {
   PENDING: ['PENDING', 'the master has not chosen agents yet'],
@@ -50,6 +51,7 @@ export function* describeClaim(
   }
   const holding = { ...common, state: 'HOLDING', agents } as const;
   const busy = agents.filter(({ shortfall }) => shortfall?.length).length;
+  if (status.isPaused) return { ...holding, reason: 'LONG_RUNNING', message: PAUSED_MESSAGE };
   if (busy > 0)
     return { ...holding, message: `waiting for tasks on ${busy} of ${agents.length} chosen agents`, expected_at };
   // The claim waits for tasks on other agents, so its chosen agents do not predict a time.
@@ -92,23 +94,30 @@ function* describeAgent(
 interface Use extends TimedUse {
   /** Undefined for an executor, which terminates with its last task. */
   readonly task?: TaskRecord;
+  readonly startedAtMs: number;
 }
 
-function listUses({ state }: Context, agent: AgentRecord): readonly Use[] {
-  const { deadlines, longRunning, terminating } = state.preemption;
+/** Returns the executors and the tasks that a claim may wait for. Times are Unix ms. */
+export function listUses({ now, state }: Context, agent: AgentRecord): readonly Use[] {
+  const { deadlines, executorStarts, longRunning, terminating } = state.preemption;
   const uses: Use[] = [];
   const executorEnds = new Map<ExecutorRecord, number>();
   for (const task of agent.tasks) {
     if (!task.holdsResources) continue;
     const endsAtMs = deadlines.get(task) ?? NEVER;
+    const startedAtMs = task.launchedAtUnixMs ?? -Infinity;
     const executor = state.findExecutorOf(task);
-    if (executor !== undefined) executorEnds.set(executor, Math.max(endsAtMs, executorEnds.get(executor) ?? 0));
+    if (executor !== undefined) {
+      executorEnds.set(executor, Math.max(endsAtMs, executorEnds.get(executor) ?? 0));
+      executorStarts.set(executor, Math.min(startedAtMs, executorStarts.get(executor) ?? NEVER));
+    }
     if (endsAtMs < NEVER || !longRunning.get(agent.id)?.has(task))
-      uses.push({ task, resources: task.resources, endsAtMs });
+      uses.push({ task, resources: task.resources, startedAtMs, endsAtMs });
   }
   for (const executor of agent.executors) {
     const mayStayIdle = executor.info.command !== undefined && !terminating.has(executor);
-    uses.push({ resources: executor.resources, endsAtMs: mayStayIdle ? NEVER : (executorEnds.get(executor) ?? 0) });
+    const endsAtMs = mayStayIdle ? NEVER : (executorEnds.get(executor) ?? now.unixMs);
+    uses.push({ resources: executor.resources, startedAtMs: executorStarts.get(executor) ?? -Infinity, endsAtMs });
   }
   return uses;
 }
