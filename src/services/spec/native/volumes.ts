@@ -265,7 +265,7 @@ export function printPodVolumes({ containers, volumes }: PodSpec) {
     others: volumes.filter(isForeign),
     ofContainer: ({ volumeMounts }: PodContainer) => ({
       volumes: toVolumes(volumeMounts.flatMap(entryOf)),
-      others: volumeMounts.filter(isForeign),
+      others: volumeMounts.filter(isForeign).map((mount) => ({ ...mount, readOnly: mount.readOnly || undefined })),
     }),
   };
 }

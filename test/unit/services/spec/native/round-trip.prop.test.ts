@@ -41,6 +41,16 @@ it.each(['30911955', '142d5a1c5'])('the definitions that %s stored', (commit) =>
 
 it.each([...FULL_APPS, ...FULL_JOBS])('the full definition $id', (json) => expectFaithfulDocument(valid(store(json))));
 
+it('a pod whose mounts are printed in another order, one of them with an explicit default', () => {
+  const volumeMounts = [
+    { name: 'relative', mountPath: '/a', readOnly: false },
+    { name: 'temporary', mountPath: '/b' },
+  ];
+  const containers = [{ name: 'main', resources: {}, exec: { command: { shell: 'serve' } }, volumeMounts }];
+  const volumes = [{ name: 'relative', host: 'data' }, { name: 'temporary' }];
+  expectFaithfulDocument(valid(store({ id: '/pod', containers, volumes })));
+});
+
 function edgeValues(value: unknown): readonly unknown[] {
   if (Array.isArray(value)) return [[], [...value, ...value], value.toReversed()];
   if (typeof value === 'string') return ['', '8080'];
