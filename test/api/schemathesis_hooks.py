@@ -2,6 +2,7 @@
 
 Every decision depends only on the generated values, so that a failure can be repeated and shrunk.
 """
+
 import json
 import os
 import re
@@ -51,7 +52,9 @@ def steer(case):
     for key, value in (case.path_parameters or {}).items():
         # Deleting the existing objects would leave the other operations nothing to read.
         is_deletion = case.method.upper() == "DELETE"
-        case.path_parameters[key] = f"generated/{collection[:-1]}{digest(value) % 5}" if is_deletion else pick(collection, value)
+        case.path_parameters[key] = (
+            f"generated/{collection[:-1]}{digest(value) % 5}" if is_deletion else pick(collection, value)
+        )
     (case.query or {}).pop("if_version", None)
     body = case.body
     if not isinstance(body, dict):

@@ -2,6 +2,7 @@
 
 Arguments: the URL of a standby, the CA file, and the tokens of two accounts that are bound to different roles.
 """
+
 import json
 import ssl
 import sys

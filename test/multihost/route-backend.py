@@ -1,31 +1,32 @@
 """An app for tests of routes. It responds with its app id and task id, and echoes one short WebSocket message."""
+
 import base64
 import hashlib
 import os
 from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 
-WEBSOCKET_GUID = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
+WEBSOCKET_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
 
 
 class Handler(BaseHTTPRequestHandler):
-    protocol_version = 'HTTP/1.1'
+    protocol_version = "HTTP/1.1"
 
     def do_GET(self):
-        if 'Sec-WebSocket-Key' in self.headers:
+        if "Sec-WebSocket-Key" in self.headers:
             return self.echo()
         body = f"{os.environ['MARATHON_APP_ID']} {os.environ['MESOS_TASK_ID']}".encode()
         self.send_response(200)
-        self.send_header('Content-Length', len(body))
+        self.send_header("Content-Length", len(body))
         self.end_headers()
         self.wfile.write(body)
 
     def echo(self):
-        digest = hashlib.sha1((self.headers['Sec-WebSocket-Key'] + WEBSOCKET_GUID).encode()).digest()
+        digest = hashlib.sha1((self.headers["Sec-WebSocket-Key"] + WEBSOCKET_GUID).encode()).digest()
         self.send_response(101)
-        self.send_header('Upgrade', 'websocket')
-        self.send_header('Connection', 'Upgrade')
-        self.send_header('Sec-WebSocket-Accept', base64.b64encode(digest).decode())
+        self.send_header("Upgrade", "websocket")
+        self.send_header("Connection", "Upgrade")
+        self.send_header("Sec-WebSocket-Accept", base64.b64encode(digest).decode())
         self.end_headers()
         opcode, length, *mask = self.rfile.read(6)
         message = [byte ^ mask[i % 4] for i, byte in enumerate(self.rfile.read(length & 0x7F))]
@@ -37,4 +38,4 @@ class Server(ThreadingTCPServer):
     request_queue_size = 128
 
 
-Server(('', int(os.environ['PORT_HTTP'])), Handler).serve_forever()
+Server(("", int(os.environ["PORT_HTTP"])), Handler).serve_forever()

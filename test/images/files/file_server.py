@@ -1,4 +1,5 @@
 """Stores the body of a PUT below /data, and returns it for a GET."""
+
 import pathlib
 import subprocess
 

@@ -1,4 +1,5 @@
 """A POST stores a file and queues its conversion. A GET returns the worker's result."""
+
 from pathlib import Path
 
 from redis import Redis
