@@ -95,6 +95,7 @@ class Connection:
                     )
                 except TransportError as error:
                     self.try_last(address)
+                    self.was_reached |= error.was_sent
                     if error.was_sent and not repeatable:
                         raise outcome_unknown(kind, error) from error
                     failures[address] = error

@@ -18,7 +18,7 @@ from typing import Any, Self, cast
 
 from . import events, mesos
 from .connection import Connection
-from .errors import ConflictError, InvalidError, OutcomeUnknownError, UnavailableError
+from .errors import ConflictError, DeniedError, InvalidError, OutcomeUnknownError, UnavailableError
 from .events import SchedulerEvent
 from .subscription import Subscription
 
@@ -217,7 +217,7 @@ class Scheduler(Iterator[SchedulerEvent]):
             raise UnavailableError(f"Cannot send {call['type']}: no leading master is reachable.")
         try:
             self._subscription.send({**call, "framework_id": self._framework["id"]})
-        except InvalidError:
+        except (InvalidError, DeniedError):
             for task_id in launched:
                 del self._tasks[task_id]
             if offer_ids := call.get("accept", {}).get("offer_ids"):

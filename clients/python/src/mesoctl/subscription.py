@@ -75,8 +75,11 @@ class Subscription:
                 self._address, "POST", _PATH, call, headers=self._headers, timeout=_CALL_SECONDS, check=self._check_open
             )
             if response.status >= 300:
-                # These statuses also reject the id of a stream whose end is about to arrive.
-                if response.status in (400, 403) and self.ended.wait(_OVERDUE_SECONDS):
+                # 403 means that the master has lost the stream, except for the call that it authorizes at once.
+                if response.status == 403 and call["type"] != "UPDATE_FRAMEWORK":
+                    raise UnavailableError(response.error(call["type"]).message)
+                # 400 also rejects the id of a stream whose end is about to arrive.
+                if response.status == 400 and self.ended.wait(_OVERDUE_SECONDS):
                     raise UnavailableError(self.reason)
                 raise response.error(call["type"])
         except (UnavailableError, OutcomeUnknownError) as error:
