@@ -1,0 +1,113 @@
+"""The program that test/clients/conformance-program.ts drives. It uses only the public API."""
+
+import dataclasses
+import functools
+import json
+import sys
+import threading
+from collections import deque
+from typing import Any
+
+import mesoctl
+
+WAIT_SECONDS = 240
+client = functools.cache(mesoctl.connect)
+
+
+def emit(**line: object) -> None:
+    print(json.dumps(line), flush=True)
+
+
+def follow_events(after: str | None, name: str) -> object:
+    found: list[mesoctl.types.Event] = []
+    for event in client().events(after):
+        if isinstance(event, mesoctl.Reset):
+            return {"events": found, "reset": True}
+        if event["name"] == name:
+            found.append(event)
+            if event["deleted"]:
+                break
+    return {"events": found, "reset": False}
+
+
+def run_framework(request: dict[str, Any]) -> None:
+    framework: mesoctl.mesos.FrameworkOptions = {
+        "name": request["name"],
+        "roles": [request["role"]],
+        "user": request["user"],
+    }
+    if "id" in request:
+        framework["id"] = {"value": request["id"]}
+    waiting = deque((index, 1) for index in range(0 if "id" in request else request["tasks"]))
+    running, finished = set(), set()
+    with client().scheduler(framework) as scheduler:
+        for event in scheduler:
+            match event:
+                case mesoctl.Subscribed(framework_id):
+                    emit(subscribed=framework_id)
+                case mesoctl.Offer():
+                    while waiting and (resources := event.take(cpus=0.01, mem=32)):
+                        index, attempt = waiting.popleft()
+                        running.add(task_id := f"{index}-{attempt}")
+                        event.launch(mesoctl.command_task(task_id, f"{request['cmd']} {index}", resources))
+                case mesoctl.Update(task_id, state, status):
+                    emit(update=task_id, state=state, uuid=status.get("uuid"))
+                    index, attempt = map(int, task_id.split("-"))
+                    if state == "TASK_FINISHED":
+                        if request.get("hang"):
+                            threading.Event().wait()
+                        finished.add(index)
+                    elif event.is_terminal and task_id in running:
+                        waiting.append((index, attempt + 1))
+                        scheduler.revive()
+                    if event.is_terminal:
+                        running.discard(task_id)
+                    if len(finished) == request["tasks"]:
+                        scheduler.teardown()
+
+
+def handle(request: dict[str, Any]) -> object:
+    match request["op"]:
+        case "apply":
+            client().apply(request["document"]).wait(WAIT_SECONDS)
+        case "scale":
+            client().scale(request["name"], request["instances"]).wait(WAIT_SECONDS)
+        case "app":
+            return client().api.get_app(request["name"])
+        case "delete":
+            return client().api.delete_app(request["name"])
+        case "events":
+            return follow_events(request.get("after"), request["name"])
+        case "run":
+            return client().run(request["document"]).id
+        case "wait":
+            client().get_run(request["id"]).wait(WAIT_SECONDS)
+        case "log":
+            with open(request["path"], "wb") as file:
+                for chunk in client().log(request["task"], follow=True):
+                    file.write(chunk)
+                    file.flush()
+        case "call":
+            return client().call(request["call"])
+        case "roundTrip":
+            return {"AppDocument": mesoctl.types.AppDocument, "Offer": mesoctl.mesos.Offer}[request["type"]](
+                request["value"]
+            )
+        case "take":
+            remaining = mesoctl.RemainingResources(request["resources"])
+            taken = [remaining.take(**need) for need in request["needs"]]
+            return [one and dataclasses.asdict(one) for one in taken]
+        case "framework":
+            run_framework(request)
+        case other:
+            raise ValueError(f"unknown op {other}")
+    return None
+
+
+for text in sys.stdin:
+    try:
+        emit(result=handle(json.loads(text)))
+    except mesoctl.MesoctlError as error:
+        verdict = error.verdict["code"] if isinstance(error, mesoctl.VerdictError) else None
+        paths = [field["path"] for field in error.fields]
+        emit(error={"code": error.code, "message": error.message, "paths": paths, "verdict": verdict})
