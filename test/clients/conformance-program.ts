@@ -83,12 +83,12 @@ export class ConformanceProgram {
     return this.result(this.send(request));
   }
 
-  /** Like `until`, but fails at once if the program has ended, or if its last request has failed. */
+  /** Like `until`, but fails at once if the program has ended, or has answered every request. */
   waitFor<T>(what: string, probe: () => T | undefined | false): Promise<T> {
     const explain = () => `${JSON.stringify([...this.events.slice(-5), this.#replies.at(-1)])}\n${this.#stderr}`;
     const check = () => {
       const value = probe();
-      if (!value && (this.#isClosed || this.#replies[this.#requestCount - 1]?.error))
+      if (!value && (this.#isClosed || this.#replies.length === this.#requestCount))
         throw new Error(`The program failed before ${what}: ${explain()}`);
       return value;
     };

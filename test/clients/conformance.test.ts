@@ -190,7 +190,7 @@ step(
     const [head, tail] = [write('head', content.subarray(0, 2 * MIB)), write('tail', content.subarray(2 * MIB))];
     const followers = await each(async (user) => {
       const [follower, path] = [startProgram(user), write(`${user.name}.log`, '')];
-      const document = { kind: 'job', cmd: `cat ${head}; ${gate.pass}; cat ${tail}`, ...SMALL };
+      const document = { kind: 'job', user: 'root', cmd: `cat ${head}; ${gate.pass}; cat ${tail}`, ...SMALL };
       const id = await user.program.request({ op: 'run', document });
       const task = await eventually('the task starts', async () => (await read(`runs/${id}`)).tasks[0]?.id);
       const number = follower.send({ op: 'log', task, path });
