@@ -197,7 +197,7 @@ step(
       await follower.waitFor('the first part of the log', () => statSync(path).size === 2 * MIB);
       return () => follower.result(number).then(() => readFileSync(path));
     });
-    const earlier = new Set((await read('runs?limit=1000')).items.map(({ id }: Json) => id));
+    const earlier = new Set((await read('runs?limit=500')).items.map(({ id }: Json) => id));
     const active = await findActiveScheduler();
     const submit = { op: 'run', document: { kind: 'job', cmd: 'true', ...SMALL } } as const;
     let killed: Promise<void> | undefined;
@@ -207,7 +207,7 @@ step(
       return (await Promise.all([Promise.all(results), results[1]?.then(kill)]))[0];
     });
     gate.open();
-    const runs = (await read('runs?limit=1000')).items.filter(({ id }: Json) => !earlier.has(id));
+    const runs = (await read('runs?limit=500')).items.filter(({ id }: Json) => !earlier.has(id));
     await each(async ({ name, program }, i) => {
       const own = runs.filter(({ role }: Json) => role === name).map(({ id }: Json) => id);
       expect(own.toSorted()).toEqual(ids[i]?.toSorted());
