@@ -39,6 +39,8 @@ const PACKAGES = {
   'libgtest-dev': '/usr/include/gtest/gtest.h',
   'libjackson2-databind-java': '/usr/share/java/jackson-databind.jar',
   'libmpich-dev': '/usr/share/doc/libmpich-dev',
+  'libsasl2-modules': '/usr/share/doc/libsasl2-modules',
+  libsvn1: '/usr/share/doc/libsvn1',
   lintian: 'lintian',
   lxc: 'lxc-start',
   mandoc: 'mandoc',
