@@ -1,0 +1,56 @@
+package mesoctl;
+
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import mesoctl.generated.Mesos.AgentID;
+import mesoctl.generated.Mesos.CallReconcileTask;
+import mesoctl.generated.Mesos.TaskID;
+import mesoctl.generated.Mesos.TaskState;
+
+/** Tracks a framework's active tasks, and decides which of them to reconcile and when. It is thread-safe. */
+final class Reconciler {
+    private static final Duration FIRST_DELAY = Duration.ofSeconds(1);
+    private static final Duration MAX_DELAY = Duration.ofSeconds(30);
+
+    private final Map<String, CallReconcileTask> active = new LinkedHashMap<>();
+    private final Set<String> unconfirmed = new LinkedHashSet<>();
+    private Duration delay = FIRST_DELAY;
+    private Deadline next = Deadline.after(Duration.ZERO);
+
+    synchronized void track(TaskID task, AgentID agent) {
+        active.put(task.value(), new CallReconcileTask().taskId(task).agentId(agent));
+    }
+
+    synchronized void onUpdate(SchedulerEvent.Update update) {
+        var status = update.status();
+        active.remove(update.taskId());
+        unconfirmed.remove(update.taskId());
+        if (!update.isTerminal() && update.state() != TaskState.TASK_UNKNOWN) track(status.taskId(), status.agentId());
+    }
+
+    /** Reconciles a task until an update for it arrives. */
+    synchronized void schedule(String task) {
+        if (active.containsKey(task)) unconfirmed.add(task);
+        delay = FIRST_DELAY;
+        next = Deadline.after(Duration.ZERO);
+    }
+
+    synchronized void scheduleAll() {
+        active.keySet().forEach(this::schedule);
+    }
+
+    synchronized boolean isDue() {
+        return !unconfirmed.isEmpty() && next.hasPassed();
+    }
+
+    /** Returns the tasks to reconcile now, and doubles the delay before the next round. */
+    synchronized List<CallReconcileTask> startRound() {
+        next = Deadline.after(delay);
+        delay = Deadline.min(delay.multipliedBy(2), MAX_DELAY);
+        return unconfirmed.stream().map(active::get).toList();
+    }
+}

@@ -1,0 +1,152 @@
+package mesoctl;
+
+import java.time.Duration;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import mesoctl.generated.Mesos.Call;
+import mesoctl.generated.Mesos.CallAcknowledge;
+import mesoctl.generated.Mesos.CallAcknowledgeOperationStatus;
+import mesoctl.generated.Mesos.CallKill;
+import mesoctl.generated.Mesos.CallMessage;
+import mesoctl.generated.Mesos.CallReconcile;
+import mesoctl.generated.Mesos.CallReconcileTask;
+import mesoctl.generated.Mesos.CallRevive;
+import mesoctl.generated.Mesos.CallSuppress;
+import mesoctl.generated.Mesos.CallType;
+
+/**
+ * The events and calls of a framework, whose subscription survives failovers.
+ *
+ * <p>One thread reads the events, and any thread may make calls. Requesting the next event acknowledges the previous
+ * update and responds to the previous offer. During a failover, calls wait for up to the client's timeout.
+ */
+public final class Scheduler implements Iterable<SchedulerEvent>, AutoCloseable {
+    private final Driver driver;
+    private final Consumer<Scheduler> onClose;
+    private volatile Call acknowledgement;
+
+    Scheduler(Driver driver, Consumer<Scheduler> onClose) {
+        this.driver = driver;
+        this.onClose = onClose;
+    }
+
+    /** Returns an iterator that ends when the scheduler closes. Its {@code hasNext} requests the next event. */
+    @Override
+    public Iterator<SchedulerEvent> iterator() {
+        return Streams.untilNull(() -> poll(Deadline.FOREVER).orElse(null)).iterator();
+    }
+
+    /**
+     * Responds to the previous event, and then waits for the next.
+     *
+     * @return nothing after {@code timeout}, or if the scheduler is closed
+     * @throws MesoctlException if the framework is rejected, removed or taken over, or a launch is malformed
+     */
+    public Optional<SchedulerEvent> poll(Duration timeout) {
+        if (Thread.interrupted()) throw MesoctlException.interrupted(new InterruptedException());
+        driver.answerOffers(true);
+        acknowledge();
+        var event = driver.nextEvent(Deadline.after(timeout));
+        if (event instanceof Offer offer) driver.answerLater(offer);
+        acknowledgement = acknowledgementOf(event);
+        return Optional.ofNullable(event);
+    }
+
+    /** Returns whether the scheduler was closed or torn down. */
+    public boolean isClosed() {
+        return driver.isClosed();
+    }
+
+    /** Requests a kill. The terminal state arrives as an update. */
+    public void kill(String taskId) {
+        // The KILL must not overtake the task's launch.
+        driver.acceptOfferOf(taskId);
+        call(new Call().type(CallType.KILL).kill(new CallKill().taskId(taskId)));
+    }
+
+    /** Stops offers for these roles, by default all. This persists across failovers. */
+    public void suppress(String... roles) {
+        call(new Call().type(CallType.SUPPRESS).suppress(new CallSuppress().roles(List.of(roles))));
+    }
+
+    /** Resumes offers and clears the filters for these roles, by default all. */
+    public void revive(String... roles) {
+        call(new Call().type(CallType.REVIVE).revive(new CallRevive().roles(List.of(roles))));
+    }
+
+    /** Requests an update for these tasks, by default all that the master knows. */
+    public void reconcile(String... taskIds) {
+        var reconcile = new CallReconcile();
+        for (var id : taskIds) {
+            driver.acceptOfferOf(id);
+            reconcile.addTasks(new CallReconcileTask().taskId(id));
+        }
+        call(new Call().type(CallType.RECONCILE).reconcile(reconcile));
+    }
+
+    /** Sends a message to an executor. Delivery is not confirmed. */
+    public void message(String agentId, String executorId, byte[] data) {
+        var message = new CallMessage().agentId(agentId).executorId(executorId).data(data);
+        call(new Call().type(CallType.MESSAGE).message(message));
+    }
+
+    /** Sends any call except SUBSCRIBE, and adds the framework id. ACCEPT and MESSAGE are never repeated. */
+    public void call(Call call) {
+        if (call.type() == null || call.type() == CallType.SUBSCRIBE) {
+            throw new IllegalArgumentException("the call needs a type other than SUBSCRIBE");
+        }
+        driver.call(new Call(call.json().deepCopy()));
+    }
+
+    /** Removes the framework, which kills its tasks, and closes the scheduler. */
+    public void teardown() {
+        acknowledge();
+        call(new Call().type(CallType.TEARDOWN));
+        close();
+    }
+
+    /**
+     * Sends the queued launches, and disconnects. Tasks keep running for the framework's failover timeout. The last
+     * update is not acknowledged, because its handler may have thrown.
+     */
+    @Override
+    public void close() {
+        boolean wasInterrupted = Thread.interrupted();
+        try {
+            driver.answerOffers(false);
+        } finally {
+            driver.close();
+            onClose.accept(this);
+            if (wasInterrupted) Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Sends the pending acknowledgement once. If it is lost, the agent repeats the update. */
+    private void acknowledge() {
+        var call = acknowledgement;
+        acknowledgement = null;
+        if (call != null) driver.sendOn(driver.subscription(), call);
+    }
+
+    private static Call acknowledgementOf(SchedulerEvent event) {
+        if (event instanceof SchedulerEvent.Update update) {
+            var status = update.status();
+            if (status.uuid() == null || status.uuid().length == 0 || status.agentId() == null) return null;
+            var body = new CallAcknowledge().agentId(status.agentId()).taskId(status.taskId());
+            return new Call().type(CallType.ACKNOWLEDGE).acknowledge(body.uuid(status.uuid()));
+        }
+        if (event instanceof SchedulerEvent.OperationUpdate update) {
+            var status = update.status();
+            if (status.uuid() == null || status.operationId() == null) return null;
+            var body = new CallAcknowledgeOperationStatus()
+                    .agentId(status.agentId())
+                    .resourceProviderId(status.resourceProviderId())
+                    .operationId(status.operationId())
+                    .uuid(status.uuid().value());
+            return new Call().type(CallType.ACKNOWLEDGE_OPERATION_STATUS).acknowledgeOperationStatus(body);
+        }
+        return null;
+    }
+}

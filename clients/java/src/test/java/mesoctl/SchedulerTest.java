@@ -1,0 +1,212 @@
+package mesoctl;
+
+import static mesoctl.FakeServer.json;
+import static mesoctl.FakeServer.start;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import mesoctl.SchedulerEvent.Disconnected;
+import mesoctl.SchedulerEvent.OperationUpdate;
+import mesoctl.SchedulerEvent.Subscribed;
+import mesoctl.SchedulerEvent.Update;
+import mesoctl.generated.Mesos.CallReconcileTask;
+import mesoctl.generated.Mesos.FrameworkInfo;
+import mesoctl.generated.Mesos.TaskInfo;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(60)
+class SchedulerTest {
+    @AutoClose
+    private final FakeServer master = new FakeServer();
+
+    @AutoClose
+    private final FakeServer other = new FakeServer();
+
+    @AutoClose
+    private final Client client = FakeServer.connect(master, other);
+
+    private Scheduler scheduler;
+    private FakeServer.Exchange stream;
+
+    @BeforeEach
+    void subscribe() throws Exception {
+        scheduler = client.scheduler(new FrameworkInfo().name("test"));
+        acceptSubscription(master, 600);
+        next(Subscribed.class);
+    }
+
+    @Test
+    void defaultsFollowTheAccountAndSurviveAFailover() {
+        var expected = json("{'name':'test','user':'www','roles':['web'],'checkpoint':true,'failover_timeout':3600,"
+                + "'capabilities':[{'type':'MULTI_ROLE'}]}");
+        assertEquals(expected, stream.body().at("/subscribe/framework_info"));
+    }
+
+    @Test
+    void acknowledgesWhenTheNextEventIsRequestedButNotOnClose() throws Exception {
+        for (var id : List.of("a", "b")) {
+            stream.emit("{'type':'FROM_A_LATER_RELEASE'}");
+            emitUpdate(id, "'state':'TASK_RUNNING','uuid':'AQI='");
+        }
+        next(Update.class);
+        assertTrue(master.isIdle());
+        var second = start(() -> next(Update.class));
+        var call = master.expect("ACKNOWLEDGE").reply(202, "");
+        assertEquals("AQI=", call.at("/acknowledge/uuid"));
+        assertEquals("s", call.header("Mesos-Stream-Id"));
+        assertEquals("b", second.get().taskId());
+        scheduler.close();
+        assertTrue(master.isIdle());
+    }
+
+    @Test
+    void acknowledgesOperations() throws Exception {
+        stream.emit("{'type':'UPDATE_OPERATION_STATUS','update_operation_status':"
+                + "{'status':{'operation_id':{'value':'o'},'uuid':{'value':'AQI='}}}}");
+        next(OperationUpdate.class);
+        assertEquals("AQI=", pollSends("ACKNOWLEDGE_OPERATION_STATUS").at("/acknowledge_operation_status/uuid"));
+    }
+
+    @Test
+    void combinesLaunchesAndDeclinesOffersThatAreNotHeld() throws Exception {
+        var held = offer("held");
+        held.hold();
+        var unused = offer("unused");
+        assertEquals("unused", pollSends("DECLINE").at("/decline/offer_ids/0/value"));
+        assertThrows(IllegalStateException.class, () -> launch(unused, "a"));
+        launch(held, "a");
+        launch(held, "b");
+        assertEquals("agent", pollSends("ACCEPT").at("/accept/operations/0/launch/task_infos/1/agent_id/value"));
+    }
+
+    @Test
+    void sendsQueuedLaunchesBeforeAKillAndOnClose() throws Exception {
+        launch(offer("first"), "a");
+        var killed = CompletableFuture.runAsync(() -> scheduler.kill("a"));
+        master.expect("ACCEPT").reply(202, "");
+        master.expect("KILL").reply(202, "");
+        killed.get();
+        launch(offer("second"), "b");
+        var closed = CompletableFuture.runAsync(scheduler::close);
+        master.expect("ACCEPT").reply(202, "");
+        closed.get();
+    }
+
+    @Test
+    void reconcilesALostLaunchUntilItHasAnUpdate() throws Exception {
+        var offer = offer("o");
+        launch(offer, "a");
+        launch(offer, "b");
+        var disconnected = start(() -> next(Disconnected.class));
+        master.expect("ACCEPT").drop();
+        disconnected.get();
+        acceptSubscription(master, 600);
+        var round = master.expect("RECONCILE");
+        assertEquals(2, round.body().at("/reconcile/tasks").size());
+        emitUpdate("a", "'state':'TASK_LOST'");
+        while (round.body().at("/reconcile/tasks").size() == 2) {
+            round.reply(202, "");
+            round = master.expect("RECONCILE");
+        }
+        assertEquals("b", round.at("/reconcile/tasks/0/task_id/value"));
+    }
+
+    @Test
+    void resubscribesDuringAHandlerAndReconcilesItsStaleLaunch() throws Exception {
+        master.fixed.put("SUPPRESS", "");
+        scheduler.suppress();
+        var offer = offer("o");
+        stream.drop();
+        acceptSubscription(master, 600);
+        assertEquals("f", stream.at("/subscribe/framework_info/id/value"));
+        assertEquals("web", stream.at("/subscribe/suppressed_roles/0"));
+        scheduler.suppress(); // Returns once the new subscription is in use.
+        launch(offer, "a");
+        next(Disconnected.class);
+        assertEquals("a", master.expect("RECONCILE").at("/reconcile/tasks/0/task_id/value"));
+    }
+
+    @Test
+    void reconcilesRestoredTasks() throws Exception {
+        client.scheduler(new FrameworkInfo().id("f"), List.of(new CallReconcileTask().taskId("old")));
+        acceptSubscription(master, 600);
+        assertEquals("old", master.expect("RECONCILE").at("/reconcile/tasks/0/task_id/value"));
+    }
+
+    @Test
+    void repeatsAKillAtTheSuccessorOfAFrozenLeader() throws Exception {
+        var killed = CompletableFuture.runAsync(() -> scheduler.kill("a"));
+        master.expect("KILL");
+        other.fixed.put("/leader", "{'self':true,'leader':{'id':'successor'}}");
+        acceptSubscription(other, 600);
+        other.expect("KILL").reply(202, "");
+        killed.get();
+    }
+
+    @Test
+    void resubscribesAfterMissedHeartbeats() throws Exception {
+        stream.drop();
+        acceptSubscription(master, 0.01);
+        master.expect("SUBSCRIBE");
+    }
+
+    @Test
+    void throwsAnErrorEvent() throws Exception {
+        stream.emit("{'type':'ERROR','error':{'message':'Framework failed over'}}");
+        stream.drop();
+        assertThrows(MesoctlException.Conflict.class, () -> next(SchedulerEvent.class));
+    }
+
+    @Test
+    void aRejectedResubscriptionConfirmsALostTeardownAndEndsTheIteration() throws Exception {
+        var hasNext = start(scheduler.iterator()::hasNext);
+        var done = CompletableFuture.runAsync(scheduler::teardown);
+        master.expect("TEARDOWN").drop();
+        master.expect("SUBSCRIBE").begin(200).emit("{'type':'ERROR','error':{'message':'removed'}}");
+        done.get();
+        assertFalse(hasNext.get());
+    }
+
+    private void acceptSubscription(FakeServer leader, double heartbeatSeconds) throws Exception {
+        stream = leader.expect("SUBSCRIBE").begin(200, "Mesos-Stream-Id", "s");
+        stream.emit("{'type':'SUBSCRIBED','subscribed':{'framework_id':{'value':'f'},'master_info':{'id':'m'},"
+                + "'heartbeat_interval_seconds':" + heartbeatSeconds + "}}");
+    }
+
+    private <T> T next(Class<T> type) {
+        return assertInstanceOf(type, scheduler.iterator().next());
+    }
+
+    private FakeServer.Exchange pollSends(String type) throws Exception {
+        var event = start(() -> scheduler.poll(Duration.ZERO));
+        var call = master.expect(type).reply(202, "");
+        assertEquals(Optional.empty(), event.get());
+        return call;
+    }
+
+    private Offer offer(String id) throws IOException {
+        stream.emit(
+                "{'type':'OFFERS','offers':{'offers':[{'id':{'value':'" + id + "'},'agent_id':{'value':'agent'}}]}}");
+        return next(Offer.class);
+    }
+
+    private void emitUpdate(String id, String fields) throws IOException {
+        var ids = "'task_id':{'value':'" + id + "'},'agent_id':{'value':'agent'},";
+        stream.emit("{'type':'UPDATE','update':{'status':{" + ids + fields + "}}}");
+    }
+
+    private static void launch(Offer offer, String id) {
+        offer.launch(new TaskInfo().taskId(id));
+    }
+}
