@@ -69,6 +69,8 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     if (this.#releases.run()) hasApps = reconcileChangedApps(context, this.#stepBudget);
     context.volumes.run(context);
     this.#scopes.run();
+    // The masters must know a new role before it is revived.
+    this.#sendRoles();
     const hasOffers = context.offerManager.run(context);
     context.kills.send(context);
     this.#sendRoles();

@@ -91,6 +91,8 @@ export class FrameworkConnection {
   #client: SchedulerClient | undefined;
   /** The value of `#roles` when it was last sent to the masters. */
   #sentRoles: readonly string[] = [];
+  /** Resolves when the latest UPDATE_FRAMEWORK has ended. Undefined if none is in progress. */
+  #updatingRoles: Promise<void> | undefined;
   /** Connection generation. Incremented on every connect and disconnect, each of which invalidates all offers. */
   #connection = 0;
   #itemsReadAhead = 0;
@@ -149,11 +151,19 @@ export class FrameworkConnection {
     const client = this.#client;
     if (effect.kind === 'accept') void this.#accept(effect, client);
     else if (effect.kind === 'free-resources') void this.#freeResources(effect);
-    else if (effect.kind === 'suppress' || effect.kind === 'revive') {
-      // An empty list would apply to all roles.
-      const roles = this.#onlyListed(effect.roles);
-      if (client !== undefined && roles.length > 0) this.#call(client, { ...effect, roles });
-    } else if (client !== undefined) this.#call(client, effect);
+    else if (effect.kind === 'suppress' || effect.kind === 'revive') void this.#changeOffers(effect);
+    else if (client !== undefined) this.#call(client, effect);
+  }
+
+  /**
+   * A master applies UPDATE_FRAMEWORK only after storing it. Until then, it would drop a call that names a new role, and
+   * the update would undo any other.
+   */
+  async #changeOffers(effect: Extract<FrameworkEffect, { readonly kind: 'suppress' | 'revive' }>): Promise<void> {
+    while (this.#updatingRoles !== undefined) await this.#updatingRoles;
+    const roles = this.#onlyListed(effect.roles).filter((role) => this.#roles.includes(role));
+    // An empty list would apply to all roles.
+    if (this.#client !== undefined && roles.length > 0) this.#call(this.#client, { ...effect, roles });
   }
 
   /**
@@ -329,7 +339,12 @@ export class FrameworkConnection {
   #sendRoles(client: SchedulerClient): void {
     this.#sentRoles = this.#roles;
     const suppressed_roles = this.#suppressedRoles();
-    this.#send('roles', client.updateFramework({ framework_info: this.#info(), suppressed_roles }));
+    const sent = client.updateFramework({ framework_info: this.#info(), suppressed_roles });
+    this.#send('roles', sent);
+    const ended: Promise<void> = Promise.allSettled([this.#updatingRoles, sent]).then(() => {
+      if (this.#updatingRoles === ended) this.#updatingRoles = undefined;
+    });
+    this.#updatingRoles = ended;
   }
 
   #suppressedRoles(): string[] {

@@ -17,10 +17,16 @@ const SUBSCRIBED = encodeRecord(
   encodeProtobuf(scheduler.Event, { type: 'SUBSCRIBED', subscribed: { framework_id: { value: 'f' } } }),
 );
 
-async function subscribe({ statuses = [] as number[], headers = {}, handled = Promise.resolve() }) {
+async function subscribe({
+  statuses = [] as number[],
+  headers = {},
+  handled = Promise.resolve(),
+  stored = Promise.resolve(),
+}) {
   let stream: ServerResponse | undefined;
   const master = await FakeMaster.start(({ call, path }, response) => {
     if (path === '/api/v1') return void response.writeHead(200).end();
+    if (call.type === 'UPDATE_FRAMEWORK') return void stored.then(() => response.writeHead(200).end());
     if (call.type !== 'SUBSCRIBE') return void response.writeHead(statuses.shift() ?? 202).end();
     response.writeHead(200, { 'Content-Type': 'application/x-protobuf', 'Mesos-Stream-Id': 's', ...headers });
     stream = response;
@@ -88,4 +94,21 @@ test('declines the offers of a refused ACCEPT, and repeats a DECLINE that fails'
   await until('the second DECLINE', () => declines().length === 2);
   expect(declines()[1]).toMatchObject({ offer_ids: [{ value: 'o1' }] });
   expect(events.at(-1)).toMatchObject({ kind: 'not-accepted', taskIds: ['t1'], outcome: 'refused' });
+});
+
+test('revives a role only after the master has stored a change of roles, which would otherwise undo it', async () => {
+  const stored = deferred<void>();
+  const { framework, master } = await subscribe({ stored: stored.promise });
+  const callsOf = (type: string) => master.seen.map(({ call }) => call).filter((call) => call.type === type);
+  framework.perform({ type: 'now', kind: 'roles', roles: ['*', 'new'] });
+  framework.perform({ type: 'now', kind: 'suppress', roles: ['*'] });
+  framework.perform({ type: 'now', kind: 'revive', roles: ['*', 'new', 'removed'], budgets: [] });
+  framework.perform({ type: 'now', kind: 'decline', offerIds: ['o1'], refuseSeconds: 1 });
+  await until('a later call', () => callsOf('DECLINE').length > 0);
+  const early = callsOf('REVIVE');
+  stored.resolve();
+  expect(early).toEqual([]);
+  await until('the REVIVE', () => callsOf('REVIVE').length > 0);
+  const lastCalls = master.seen.flatMap(({ call }) => (call.suppress || call.revive ? [call] : []));
+  expect(lastCalls).toMatchObject([{ suppress: { roles: ['*'] } }, { revive: { roles: ['*', 'new'] } }]);
 });

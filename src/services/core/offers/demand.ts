@@ -220,7 +220,7 @@ export function buildAppOfferDemand(state: ServicesState, appEntry: AppEntry, mo
   return { roles, key, tasks };
 }
 
-/** A sample could lack the agent of a volume, or a whole group of GROUP_BY. Hosts are so many that each sample has new ones. */
+/** A sample of agents can miss the agent of a volume, or a group of GROUP_BY. Grouping by host works with any sample. */
 function needsEveryAgent(spec: AppSpec): boolean {
   const groups = spec.constraints.filter(([, operator]) => operator === 'GROUP_BY');
   return isResidentApp(spec) || groups.some(([field]) => field !== 'hostname');
