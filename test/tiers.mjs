@@ -324,7 +324,10 @@ export const SYSTEM_TIERS = [
   {
     name: 'release',
     summary: 'the files of a release are built, installed and used',
-    needs: ['root', 'iproute2', 'mmdebstrap', 'micromamba', 'git-history', 'postgresql', 'busybox-static'],
+    needs: [
+      ...['root', 'iproute2', 'mmdebstrap', 'micromamba', 'git-history', 'postgresql', 'busybox-static'],
+      ...['python3-venv', 'default-jdk-headless', 'maven'],
+    ],
     longNeeds: [...GUEST, 'lintian', 'qemu-user-static', 'g++-aarch64-linux-gnu'],
     sources: [
       'packaging/',

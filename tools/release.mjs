@@ -9,18 +9,19 @@ import { ARCHITECTURES, requireTools } from './release/architectures.mjs';
 import { makeArchive } from './release/archive.mjs';
 import { makeDeb } from './release/deb.mjs';
 import { identify } from './release/identity.mjs';
+import { makeLibraries } from './release/libraries.mjs';
 import { makeNpmPackage } from './release/npm-package.mjs';
 import { gatherParts } from './release/parts.mjs';
 import { writeSbom } from './release/sbom.mjs';
 import { ReleaseError, root } from './release/shell.mjs';
 import { makeSingleExecutable } from './release/single-executable.mjs';
 
-const USAGE = `npm run release -- [--out DIR] [--only npm,deb,file,archive] [--arch x64,arm64] [--quick]
+const USAGE = `npm run release -- [--out DIR] [--only npm,libraries,deb,file,archive] [--arch x64,arm64] [--quick]
   --quick  test build: uses minimal compression and allows uncommitted changes`;
 const FOR_EACH_ARCHITECTURE = { deb: makeDeb, file: makeSingleExecutable, archive: makeArchive };
-const KINDS = ['npm', ...Object.keys(FOR_EACH_ARCHITECTURE)];
+const KINDS = ['npm', 'libraries', ...Object.keys(FOR_EACH_ARCHITECTURE)];
 /** Matches artifacts of an earlier release, which may be deleted. */
-const OURS = /^(mesoctl[-_]\d.*|SHA256SUMS.*)$/;
+const OURS = /^(mesoctl(-client)?[-_]\d.*|SHA256SUMS.*)$/;
 
 function readOptions() {
   const options = { out: { type: 'string' }, only: { type: 'string' }, arch: { type: 'string' } };
@@ -77,6 +78,7 @@ async function release(scratch) {
   const job = { ...identity, out, scratch, architectures, isQuick };
   const parts = await gatherParts(job, kinds);
   if (kinds.includes('npm')) await makeNpmPackage(job, parts);
+  if (kinds.includes('libraries')) await makeLibraries(job);
   for (const [kind, make] of Object.entries(FOR_EACH_ARCHITECTURE))
     if (kinds.includes(kind)) for (const architecture of architectures) await make(job, parts, architecture);
   writeSbom(job, parts);

@@ -77,8 +77,20 @@ if (isLong)
 test('SHA256SUMS covers every file', async () => {
   const { directory } = release();
   const { stdout } = await execa('sha256sum', ['--check', '--strict', 'SHA256SUMS'], { cwd: directory });
-  assert.equal(stdout.split('\n').length, 2 + 3 * architectures.length);
-  assert.equal(readdirSync(directory).length, 3 + 3 * architectures.length);
+  assert.equal(stdout.split('\n').length, 5 + 3 * architectures.length);
+  assert.equal(readdirSync(directory).length, 6 + 3 * architectures.length);
+});
+
+test('the wheel and the jars have the version of the release, and contain the libraries', async () => {
+  const { version } = release();
+  for (const [file, entry] of [
+    [`mesoctl-${version.replace('-dev.', '.dev')}-py3-none-any.whl`, 'mesoctl/py.typed'],
+    [`mesoctl-client-${version}.jar`, 'mesoctl/Client.class'],
+    [`mesoctl-client-${version}-sources.jar`, 'mesoctl/Client.java'],
+  ] as const) {
+    const { stdout } = await execa('python3', ['-m', 'zipfile', '--list', release().file(file)]);
+    assert.ok(stdout.includes(entry), `${file} lacks ${entry}`);
+  }
 });
 
 test('the bill of materials lists the bundled components, and each has a licence text', async ({ annotate }) => {

@@ -21,6 +21,7 @@ export function requireTools(architectures, kinds) {
     ['gzip', 'gzip'],
   ]);
   if (kinds.includes('deb')) packagesOf.set('dpkg-deb', 'dpkg');
+  if (kinds.includes('libraries')) packagesOf.set('python3', 'python3-venv').set('mvn', 'maven default-jdk-headless');
   for (const name of architectures)
     packagesOf.set(ARCHITECTURES[name].compiler, name === process.arch ? 'gcc libc6-dev' : CROSS_PACKAGES[name]);
   const missing = [...packagesOf].filter(([program]) => spawnSync(program, ['--version']).status !== 0);

@@ -25,7 +25,7 @@ const SQLITE_FILES = ['package.json', 'LICENSE', 'lib', 'prebuilds', 'deps/sqlit
  */
 export async function gatherParts(job, kinds) {
   const { scratch, architectures } = job;
-  const hasNode = kinds.some((kind) => kind !== 'npm');
+  const hasNode = kinds.some((kind) => kind !== 'npm' && kind !== 'libraries');
   // The host's Node binary builds the single executable for every architecture.
   const wantedNodes = hasNode ? new Set([...architectures, ...(kinds.includes('file') ? [process.arch] : [])]) : [];
   await run(process.execPath, [join(root, 'tools/build.mjs')], { cwd: root });
