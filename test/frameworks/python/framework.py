@@ -1,4 +1,5 @@
 """Runs one command with avmesos."""
+
 import sys
 
 from avmesos.client import MesosClient

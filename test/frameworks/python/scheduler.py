@@ -1,4 +1,5 @@
 """Runs task.sh with libmesos' driver for Python 2.7, and starts it again until it has finished."""
+
 import os
 import sys
 import uuid
@@ -20,7 +21,7 @@ class OneTask(Scheduler):
                 continue
             task = mesos_pb2.TaskInfo(name="legacy", slave_id=offer.slave_id)
             task.task_id.value = self.task_id = str(uuid.uuid4())
-            task.command.value = "sh %s/task.sh" % os.getcwd()
+            task.command.value = "sh " + os.path.abspath("task.sh")
             for name in SIZE:
                 task.resources.add(name=name, type=mesos_pb2.Value.SCALAR).scalar.value = SIZE[name]
             driver.launchTasks(offer.id, [task])
@@ -37,6 +38,7 @@ framework = mesos_pb2.FrameworkInfo(user="", name="legacy", principal="legacy", 
 framework.hostname = "localhost"
 arguments = [OneTask(), framework, sys.argv[1], True]
 if os.path.exists("legacy.token"):
-    arguments.append(mesos_pb2.Credential(principal="legacy", secret=open("legacy.token").read()))
+    with open("legacy.token") as token:
+        arguments.append(mesos_pb2.Credential(principal="legacy", secret=token.read()))
 driver = MesosSchedulerDriver(*arguments)
 sys.exit(0 if driver.run() == mesos_pb2.DRIVER_STOPPED else 1)

@@ -1,4 +1,5 @@
 """Runs task.sh with task_processing, which retries it and prints its output."""
+
 import os
 import sys
 

@@ -1,4 +1,5 @@
 """A Toil workflow that squares numbers in parallel jobs. toil.ts describes its settings."""
+
 import os
 import time
 import uuid
