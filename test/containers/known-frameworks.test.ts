@@ -286,34 +286,12 @@ describe('frameworks that were written for Mesos', () => {
     expect(await scheduler.exitOf(task)).toBe(0);
   });
 
-  it('Singularity: registers under its configured id, and finds the master and agent fields that it reads', async () => {
+  // test/frameworks runs the real scheduler, but not its executor, which needs libmesos' Java binding.
+  it('Singularity: its executor runs a task, and the agent reports the usage fields that it reads', async () => {
     const { url } = agentOf(cluster);
     const scheduler = await start(singularity.INFO, dialHttp);
-    expect(scheduler.id).toEqual(singularity.INFO.id);
-    const state = await read(
-      `http://${singularity.masterAddress(present(scheduler.subscribed.master_info))}/master/state`,
-    );
-    expect(state.slaves).toMatchObject([
-      { id: expect.any(String), hostname: expect.any(String), attributes: {}, resources: { cpus: 8, mem: 8192 } },
-    ]);
     const metrics = await read(`${url}/metrics/snapshot`);
     expect(singularity.AGENT_METRICS.filter((name) => typeof metrics[name] !== 'number')).toEqual([]);
-
-    const worker = await run(scheduler, (offer) => singularity.commandTask(offer, 'echo $TASK_ID; exec sleep 1000'));
-    // Singularity drops updates without an agent id.
-    expect(await scheduler.status(worker, RUNNING)).toMatchObject({ agent_id: worker.agent_id });
-    const output = await stdoutOf(worker);
-    const { container, directory } = await executorOf(worker);
-    expect(container).toEqual(expect.any(String));
-    const inSandbox = (path: string) => `path=${encodeURIComponent(directory + path)}`;
-    expect(await read(`${url}/files/browse?${inSandbox('')}`)).toContainEqual(
-      expect.objectContaining({
-        path: `${directory}/stdout`,
-        mode: expect.stringMatching(/^-rw/),
-        size: output.length,
-      }),
-    );
-    expect(await read(`${url}/files/read?${inSandbox('/stdout')}&offset=0`)).toEqual({ data: output, offset: 0 });
 
     const service = await run(scheduler, (offer) => singularity.executorTask(offer, STAND_IN));
     const executor = await executorFor(service);
@@ -324,11 +302,10 @@ describe('frameworks that were written for Mesos', () => {
     expect(await executorOf(service)).toMatchObject({ directory: executor.environment.MESOS_DIRECTORY });
     // Singularity treats `source` as the task id.
     const used: Json[] = await read(`${url}/monitor/statistics`);
-    for (const { task_id } of [worker, service])
-      expect(used.find(({ source }) => source === task_id.value)).toMatchObject({
-        framework_id: 'Singularity',
-        statistics: { mem_total_bytes: expect.any(Number), cpus_user_time_secs: expect.any(Number) },
-      });
+    expect(used.find(({ source }) => source === service.task_id.value)).toMatchObject({
+      framework_id: 'Singularity',
+      statistics: { mem_total_bytes: expect.any(Number), cpus_user_time_secs: expect.any(Number) },
+    });
     await scheduler.kill(service);
     await executor.obeyKill(service);
     await scheduler.status(service, KILLED);

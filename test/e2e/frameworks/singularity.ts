@@ -18,14 +18,6 @@ export const INFO: mesos.FrameworkInfo = {
   checkpoint: true,
 };
 
-/**
- * Returns the address from which Singularity fetches `/master/state` before scheduling. It decodes `ip` as
- * little-endian.
- */
-export function masterAddress({ ip, port }: mesos.MasterInfo): string {
-  return `${[0, 8, 16, 24].map((shift) => (ip >>> shift) & 0xff).join('.')}:${port}`;
-}
-
 /** The keys of an agent's `/metrics/snapshot` that Singularity uses for placement. */
 export const AGENT_METRICS = [
   'system/cpus_total',
@@ -38,39 +30,26 @@ export const AGENT_METRICS = [
   'slave/disk_total',
 ];
 
-function common(offer: mesos.Offer, request: string) {
-  const id = `${request}-1-1767232800000-1-${offer.hostname.replaceAll('-', '_')}-DEFAULT`;
-  const port = firstPort(offer);
-  const task: mesos.TaskInfo = {
-    name: request,
-    task_id: { value: id },
-    agent_id: offer.agent_id,
-    // The role is unset, and disk is 0 unless the deploy specifies it.
-    resources: [portResource(port), ...scalars({ cpus: 1, mem: 64, disk: 0 })],
-    labels: {},
-  };
-  return { id, task, environment: environment({ TASK_ID: id, INSTANCE_NO: 1, PORT: port, PORT0: port }) };
-}
-
-export function commandTask(offer: mesos.Offer, value: string): mesos.TaskInfo {
-  const { environment, task } = common(offer, 'worker');
-  return { ...task, command: { value, environment } };
-}
-
 /**
  * Builds a task with a custom executor. `value` is the deploy's `customExecutorCmd`. The executor has no resources
  * unless the deploy specifies them, and its source is the task id.
  */
 export function executorTask(offer: mesos.Offer, value: string): mesos.TaskInfo {
-  const { environment, id, task } = common(offer, 'service');
+  const id = `service-1-1767232800000-1-${offer.hostname.replaceAll('-', '_')}-DEFAULT`;
+  const port = firstPort(offer);
   return {
-    ...task,
+    name: 'service',
+    task_id: { value: id },
+    agent_id: offer.agent_id,
+    // The role is unset, and disk is 0 unless the deploy specifies it.
+    resources: [portResource(port), ...scalars({ cpus: 1, mem: 64, disk: 0 })],
+    labels: {},
     data: Buffer.from(JSON.stringify({ cmd: './serve', successfulExitCodes: [0] })),
     executor: {
       executor_id: { value: 's1' },
       source: id,
       labels: labels({ taskId: id }),
-      command: { value, environment },
+      command: { value, environment: environment({ TASK_ID: id, INSTANCE_NO: 1, PORT: port, PORT0: port }) },
     },
   };
 }

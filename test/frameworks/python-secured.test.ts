@@ -1,0 +1,4 @@
+// @duration 180s
+import { testPythonFrameworks } from './python-scenario.js';
+
+testPythonFrameworks({ isSecured: true, isDisturbed: true });
