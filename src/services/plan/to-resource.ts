@@ -181,6 +181,8 @@ export function toMemberTask(member: Omit<RunMember, 'index'> & Pick<Run, 'index
   const { agentId, containerId, exitStatus, host, index, isAgentLost, message, state, taskId } = member;
   const task = { id: taskId, state: STATE_OF_RUN[state], index, agent_id: agentId, host };
   if (hasTaskEnded(task)) return { ...task, exit_status: exitStatus, message };
+  // An index keeps no earlier tasks, so only this message says why it is retried.
+  if (state === 'waiting' && index !== undefined) return { ...task, message };
   return isAgentLost === true ? { ...task, state: 'unreachable' } : { ...task, container_id: containerId };
 }
 
