@@ -67,6 +67,7 @@ export const SYSTEM_TIERS = [
     ],
     sources: ['clients/', 'examples/', 'src/client/', 'src/cli/context/', 'src/services/http/native/'],
     seconds: 200,
+    hasLongForm: true,
   },
   {
     name: 'containers',

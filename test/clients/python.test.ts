@@ -80,9 +80,11 @@ test("the README's examples run against mesoctl dev, from the wheel and from a g
   const fromGit = await createEnvironment(join(scratch, 'venv'), url);
   const first = write('first.py', EXAMPLES[0] ?? '');
   const framework = write('framework.py', PREAMBLE + EXAMPLES.find((code) => code.includes('client.scheduler(')));
+  const pool = write('functions.py', PREAMBLE + EXAMPLES.find((code) => code.includes('client.pool(')));
   await withDevCluster(async (run) => {
     expect(await run([python, first])).toBe('hello from the cluster');
     expect(await run([fromGit, first])).toBe('hello from the cluster');
     expect(await run([python, framework])).toBe('hello-1 TASK_FINISHED');
+    expect(await run([python, pool])).toBe(`[0, 1, 4, 9]\n${python}`);
   });
 });

@@ -1,4 +1,4 @@
-"""Run apps, jobs and frameworks on a mesoctl cluster. Start with `connect`."""
+"""Run apps, jobs, frameworks and Python functions on a mesoctl cluster. Start with `connect`."""
 
 from . import mesos, types
 from .client import Change, Client, EventStream, Reset, Run, connect
@@ -9,9 +9,11 @@ from .errors import (
     MesoctlError,
     NotFoundError,
     OutcomeUnknownError,
+    RemoteError,
     UnavailableError,
     VerdictError,
     WaitTimeoutError,
+    WorkerLost,
 )
 from .events import (
     Disconnected,
@@ -27,6 +29,7 @@ from .events import (
 )
 from .generated import VERSION
 from .offers import Allocation, RemainingResources, command_task
+from .pool import Pool
 from .scheduler import Scheduler
 
 __version__ = VERSION
@@ -47,7 +50,9 @@ __all__ = [
     "Offer",
     "OperationUpdate",
     "OutcomeUnknownError",
+    "Pool",
     "RemainingResources",
+    "RemoteError",
     "Rescind",
     "Reset",
     "Run",
@@ -58,6 +63,7 @@ __all__ = [
     "Update",
     "VerdictError",
     "WaitTimeoutError",
+    "WorkerLost",
     "command_task",
     "connect",
     "mesos",

@@ -7,12 +7,14 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from types import ModuleType
 from typing import Any, Literal, Self, TypeVar, Unpack, cast
 
 from . import mesos, types
 from .connection import Connection, format_wait, unsupported
 from .errors import InvalidError, NotFoundError, UnavailableError, VerdictError, WaitTimeoutError
 from .generated.api import Api
+from .pool import Pool
 from .scheduler import Scheduler
 from .settings import StrPath, resolve_settings
 
@@ -135,6 +137,26 @@ class Client:
     def volumes(self) -> Iterator[types.Volume]:
         """Yield all persistent volumes."""
         return _paginate(self.api.list_volumes)
+
+    def pool(
+        self,
+        workers: int = 2,
+        *,
+        modules: Iterable[str | ModuleType] = (),
+        python: str | None = None,
+        **job: Unpack[types.RunDocument],
+    ) -> Pool:
+        """Return an executor that runs functions on the cluster. Calls wait for its first worker.
+
+        Args:
+            workers: The number of tasks, at most 256. Each runs one call at a time.
+            modules: The local modules and packages to send to the workers.
+            python: The workers' interpreter, which must have this minor version. The default is the image's `python3`.
+                Without an image, it is the first of `sys.executable`, `python3.N` and `python3` that the agent has.
+            job: The keys of a job, such as `image`, `gpus`, `cpus` (1) and `mem` (512M).
+                `retries` is how often a call is repeated after losing its worker.
+        """
+        return Pool(self, self._connection, workers=workers, modules=modules, python=python, keys=job)
 
     def scheduler(
         self,

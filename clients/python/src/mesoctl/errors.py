@@ -86,3 +86,15 @@ class VerdictError(MesoctlError):
 
     def __reduce__(self) -> tuple[Any, ...]:
         return type(self), (self.verdict,)
+
+
+class WorkerLost(MesoctlError):
+    """A pool's worker crashed or was disconnected during the call, which may have taken effect."""
+
+    code = "CONNECTION_LOST"
+
+
+class RemoteError(MesoctlError):
+    """The traceback of an exception in a pool's worker. It is that exception's cause, or replaces an unpicklable one."""
+
+    code = "TASK_FAILED"

@@ -1,0 +1,101 @@
+"""Runs Python functions on the cluster, in the tasks of an array job."""
+
+import math
+import weakref
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import Executor, Future
+from itertools import islice
+from types import ModuleType
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+
+from .. import types
+from ..connection import Connection
+from ..errors import InvalidError
+from .dispatcher import Call, Dispatcher
+from .launch import define_job, pack_worker
+
+if TYPE_CHECKING:
+    from ..client import Client
+
+_MAX_WORKERS = 256
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
+
+
+class Pool(Executor):
+    """An executor whose workers are tasks of the cluster. Create it with `Client.pool`."""
+
+    def __init__(
+        self,
+        client: "Client",
+        connection: Connection,
+        *,
+        workers: int,
+        modules: Iterable[str | ModuleType],
+        python: str | None,
+        keys: types.RunDocument,
+    ) -> None:
+        retries = keys.get("retries", 0)
+        self._retries = math.inf if retries == "unlimited" else retries
+        if self._retries < 0:
+            raise InvalidError(f"Cannot start a pool with {retries} retries. Pass 0 or more.")
+        if not 1 <= workers <= _MAX_WORKERS:
+            raise InvalidError(f"Cannot start {workers} workers. A pool has 1 to {_MAX_WORKERS}.")
+        setup = pack_worker(modules)
+        job, command = define_job(connection, workers, python, keys)
+        client.require("pools")
+        self.workers = workers
+        """The requested number of workers."""
+        self.run = client.run(job)
+        """The run whose tasks hold the workers."""
+        self._dispatcher = Dispatcher(connection, self.run.id, workers, command, setup)
+        weakref.finalize(self, self._dispatcher.close).atexit = False
+
+    def __repr__(self) -> str:
+        return f"<mesoctl.Pool {self.run.id}>"
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        """Wait for all calls. After Ctrl-C or an asyncio cancellation, kill them instead."""
+        if error is None or isinstance(error, Exception | SystemExit | GeneratorExit):
+            self.shutdown()
+        else:
+            self._dispatcher.abort()
+
+    def submit(self, fn: Callable[_P, _T], /, *args: _P.args, **kwargs: _P.kwargs) -> Future[_T]:
+        """Queue a call. It is pickled when a worker takes it, and can be cancelled until then."""
+        future: Future[_T] = Future()
+        self._dispatcher.submit(Call(future, fn, args, kwargs, self._retries))
+        return future
+
+    def map(
+        self,
+        fn: Callable[..., _T],
+        *iterables: Iterable[Any],
+        timeout: float | None = None,
+        chunksize: int = 1,
+        **options: Any,
+    ) -> Iterator[_T]:
+        """Queue a call for each item, and yield the results in order.
+
+        A worker takes `chunksize` items at a time, which fail and are retried together.
+        `options` are those that later Python versions add, such as `buffersize`.
+        """
+        if chunksize < 1:
+            raise ValueError("chunksize must be >= 1.")
+        if chunksize == 1:
+            return super().map(fn, *iterables, timeout=timeout, **options)
+        items = zip(*iterables, strict=False)
+        chunks = iter(lambda: list(islice(items, chunksize)), [])
+        # A lambda is pickled by value, so workers do not need this package.
+        results = super().map(lambda chunk: [fn(*args) for args in chunk], chunks, timeout=timeout, **options)
+        return (result for chunk in results for result in chunk)
+
+    def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
+        """Refuse further calls, and stop the run once the submitted ones have finished."""
+        self._dispatcher.shutdown(wait=wait, cancel_futures=cancel_futures)
+
+    def joblib_backend(self) -> Any:
+        """Return a backend for `joblib.parallel_config`, and so for scikit-learn."""
+        from .backend import PoolBackend  # joblib is optional.
+
+        return PoolBackend(self, self.workers)
