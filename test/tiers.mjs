@@ -293,13 +293,10 @@ export const SYSTEM_TIERS = [
   },
   {
     name: 'languages',
-    summary: 'the example frameworks in five languages',
-    needs: [
-      ...GO,
-      ...['default-jdk-headless', 'libjackson2-databind-java', 'pkgconf', 'libcpp-httplib-dev', 'nlohmann-json3-dev'],
-    ],
-    sources: ['examples/'],
-    seconds: 45,
+    summary: 'the example frameworks that use the Mesos v1 API without a client library',
+    needs: GO,
+    sources: ['examples/go/', 'examples/javascript/'],
+    seconds: 20,
   },
   {
     name: 'terminal',

@@ -1,6 +1,6 @@
 /**
- * The example frameworks in C++, Go, Java, JavaScript and Python are built, and run concurrently against real clusters.
- * MESOCTL_LANGUAGE selects one of them, for example `MESOCTL_LANGUAGE=java npm run test:system -- languages`.
+ * The example frameworks in Go and JavaScript are built, and run concurrently against real clusters.
+ * MESOCTL_LANGUAGE selects one of them, for example `MESOCTL_LANGUAGE=go npm run test:system -- languages`.
  *
  * @duration 90s
  */
@@ -208,8 +208,10 @@ test('each example authenticates to a secured cluster with a token, and is rejec
   writeFileSync(pemFile, cluster.authorities.join(''));
   const args = [`https://${cluster.master.address}`, '2', 'true'];
   await withEach(examples, async ({ language, program }) => {
-    const trusting = (await language.trusting?.(program, pemFile)) ?? { ...program, env: { SSL_CERT_FILE: pemFile } };
-    const example = { language, program: trusting };
+    const example = {
+      language,
+      program: { ...program, env: { SSL_CERT_FILE: pemFile, NODE_EXTRA_CA_CERTS: pemFile } },
+    };
     assertEnds(await run(example, args, { token: created_token?.secret ?? '' }), 2, 0);
     const { status, stderr } = await run(example, args);
     assert.match(stderr, /^refused: (401|call not authenticated)/);
