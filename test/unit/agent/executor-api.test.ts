@@ -43,7 +43,7 @@ beforeEach(async () => {
   executor_id = { value: `e${launched}` };
   task = `t${launched}`;
   run(task, true);
-  await until('its container runs', () => machine.running.size === launched);
+  await until('its container runs', () => containerOf() !== undefined);
 });
 
 const containerOf = () =>
