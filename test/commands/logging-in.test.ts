@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { SchedulerClient } from '../../src/client/index.js';
 import type { CreateToken } from '../../src/wire/gen/mesoctl-security.js';
 import { CliRun, CommandHost } from '../e2e/cli-process.js';
 import { type Daemon, freePorts, startMaster } from '../harness/cluster.mjs';
@@ -62,6 +63,18 @@ it('context show reports the master and the CA of the admin socket', async () =>
     admin_socket: admin.MESOCTL_ADMIN_SOCKET,
     connection: { masters: [master.address], ca_file: join(master.workDir, 'security/ca.pem'), token_file: null },
   });
+});
+
+it('the URLs of the leader and of an offered agent have the scheme https', async () => {
+  expect(JSON.parse((await cluster.ask(master, '/leader')).text).leader.url).toMatch(/^https:/);
+  const access = await cluster.accessOf({ name: 'offers', level: 'FRAMEWORK' });
+  const framework = { name: 'offers', user: 'nobody' };
+  const scheduler = new SchedulerClient({ masters: master.address, access, framework, waitForMaster: true });
+  for await (const event of scheduler.events()) {
+    if (event.type !== 'OFFERS') continue;
+    await scheduler.teardown();
+    expect(event.offers[0]?.url?.scheme).toBe('https');
+  }
 });
 
 describe('a logged-in user', () => {

@@ -56,6 +56,8 @@ export interface MasterCoreOptions {
   readonly secrets?: Secrets | undefined;
   /** Undefined in an open cluster, where no account is bound to roles. */
   readonly driverVolumes?: DriverVolumeOwners | undefined;
+  /** The scheme of the agents' URLs in offers. The default is `http`. */
+  readonly agentScheme?: 'http' | 'https' | undefined;
   readonly random: Random;
   readonly startedAt: Instant;
   /**

@@ -72,6 +72,7 @@ export function createTerm(owner: MasterShell, deps: TermDeps): MasterTerm {
     approver: deps.approver,
     secrets: deps.secrets,
     driverVolumes: deps.driverVolumes,
+    agentScheme: deps.secured?.cluster?.mode === 'required' ? 'https' : 'http',
     random: createBufferedRandom(),
     startedAt: deps.startedAt,
     ownerOf: owners && ((agentId) => owners.ownerOf(agentId)),

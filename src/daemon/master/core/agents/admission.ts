@@ -36,7 +36,7 @@ export function addAgentRecord(
   report: Report,
 ): AdmittedAgent {
   const { state } = context;
-  const agent = new AgentRecord(agentId, details, context.now.unixMs);
+  const agent = new AgentRecord(agentId, details, context.now.unixMs, context.agentScheme);
   agent.deactivation = state.deactivatedAgents.get(agentId);
   state.agents.set(agentId, agent);
   if (state.recoveredAgents.delete(agentId)) state.lastReregistrationMs = context.now.monotonicMs;

@@ -135,6 +135,8 @@ export class AgentRecord extends AllocationOwner implements AgentView {
     readonly id: string,
     details: AgentDetails,
     readonly registeredAtUnixMs: number,
+    /** The scheme of the agent's URL. */
+    readonly scheme: string,
   ) {
     super();
     this.wireId = { value: id };

@@ -8,6 +8,7 @@ import { PagedItem } from './paged.js';
 import type { AgentView, OfferView } from './view.js';
 
 interface OfferedAgent extends Pick<AgentView, 'info' | 'ip' | 'port'> {
+  readonly scheme: string;
   readonly wireId: mesos.AgentID;
   readonly unavailability: mesos.Unavailability | undefined;
 }
@@ -90,6 +91,6 @@ function attributesOf({ info }: OfferedAgent, claim: OfferDecision['claim']): me
   return [...(info.attributes ?? []), { name: CLAIM_OFFER_ATTRIBUTE, type: 'TEXT', text: { value: claim } }];
 }
 
-export function agentUrl({ info: { hostname }, ip, port }: OfferedAgent): mesos.URL {
-  return { scheme: 'http', address: { hostname, ip, port }, path: '/slave(1)' };
+export function agentUrl({ info: { hostname }, ip, port, scheme }: OfferedAgent): mesos.URL {
+  return { scheme, address: { hostname, ip, port }, path: '/slave(1)' };
 }

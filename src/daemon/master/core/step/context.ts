@@ -25,6 +25,7 @@ import { Watchers } from './watchers.js';
 
 export class Context {
   readonly config: MasterCoreConfig;
+  readonly agentScheme: string;
   readonly masterInfo: mesos.MasterInfo;
   readonly allocator: Allocator;
   readonly approver: Approver;
@@ -50,6 +51,7 @@ export class Context {
 
   constructor(options: MasterCoreOptions) {
     this.config = options.config;
+    this.agentScheme = options.agentScheme ?? 'http';
     this.masterInfo = options.masterInfo;
     this.allocator = options.allocator;
     this.approver = options.approver;
