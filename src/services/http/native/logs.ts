@@ -7,7 +7,7 @@ import { OperatorClient } from '../../../client/operator-client.js';
 import { findAgentAddress } from '../../../client/relocating-agent-client.js';
 import { BodyPart } from '../../../http/body-parts.js';
 import { isTerminal } from '../../../wire/task-state.js';
-import { logHeaders, logQuery } from '../../api/resources.js';
+import type { logHeaders } from '../../api/resources.js';
 import type { ApiRequest } from '../api-request.js';
 import { locateTask, type TaskLocation } from './locate-task.js';
 import { defineRoute } from './route.js';
@@ -30,15 +30,9 @@ interface LogPart {
   readonly sizeBytes: number;
 }
 
-export const LOG_ROUTE = defineRoute({
-  method: 'get',
-  path: 'logs/{task}',
-  operationId: 'readLog',
-  summary: "Reads up to 1 MiB of a task's output.",
-  query: logQuery,
-  response: 'bytes',
-  responseHeaders: logHeaders,
-  async handle(request, { name, query: { offset, stream, wait: waitMs = 0 }, server }) {
+export const LOG_ROUTE = defineRoute(
+  'readLog',
+  async (request, { name, query: { offset, stream, wait: waitMs = 0 }, server }) => {
     const authorization = request.exchange.header('authorization');
     const access = { authorities: server.authorities?.(), authorization: () => authorization };
     // A read without `wait` takes a slot too, because it holds connections and a buffer.
@@ -68,7 +62,7 @@ export const LOG_ROUTE = defineRoute({
       headers: { ...headers, 'Content-Type': BYTES },
     };
   },
-});
+);
 
 /** Reads one task's output for one request, and keeps its connections between polls. */
 class TaskLogReader {

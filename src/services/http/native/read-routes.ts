@@ -1,17 +1,9 @@
 /** The `GET` routes of `/mesoctl/v2` for projects, apps, jobs, runs, volumes and events. They convert the reports of `/mesoctl/v1`. */
 import { MesoError } from '../../../base/error.js';
 import { sh } from '../../../base/text/shell-word.js';
-import {
-  type ProjectResource,
-  projectPage,
-  projectResource,
-  type ReleaseResource,
-  releaseList,
-  releaseResource,
-} from '../../api/projects.js';
+import type { ProjectResource, ReleaseResource } from '../../api/projects.js';
 import type { Run } from '../../api/records/jobs.js';
 import type { Release } from '../../api/records/projects.js';
-import * as schemas from '../../api/resources.js';
 import type { Verdict } from '../../api/verdict.js';
 import { ownerOfRelease } from '../../auth/permissions.js';
 import { projectSummaryOf, releaseResourceOf } from '../../core/read/project-reports.js';
@@ -44,185 +36,87 @@ import { verdictFeedOf } from './verdict-feed.js';
 import { holdRequest } from './waits.js';
 
 export const READ_ROUTES: readonly NativeRoute[] = [
-  defineRoute({
-    method: 'get',
-    path: 'projects',
-    operationId: 'listProjects',
-    summary: 'Returns a page of projects.',
-    query: schemas.pageQuery,
-    response: projectPage,
-    handle: ({ permissions, services: { jobs, view } }, { query }) =>
-      pageReply(query, {
-        items: listProjects(view, jobs),
-        keyOf: ([{ project }]) => project,
-        isVisible: ([latest]) => permissions.maySeeOwner(ownerOfRelease(latest)),
-        toResource: (project) => projectSummaryOf(view, jobs, project, Date.now()),
-      }),
+  defineRoute('listProjects', ({ permissions, services: { jobs, view } }, { query }) =>
+    pageReply(query, {
+      items: listProjects(view, jobs),
+      keyOf: ([{ project }]) => project,
+      isVisible: ([latest]) => permissions.maySeeOwner(ownerOfRelease(latest)),
+      toResource: (project) => projectSummaryOf(view, jobs, project, Date.now()),
+    }),
+  ),
+  defineRoute('getProject', (request, input) =>
+    replyWhenSettled(request, input, { kind: 'project', id: input.name }, () => readProject(request, input.name)),
+  ),
+  defineRoute('getRelease', (request, input) => {
+    const { name, part: version, query } = input;
+    const read = () => readRelease(request, name, version);
+    return replyWhenSettled(request, { ...input, query: { ...query, version } }, { kind: 'project', id: name }, read);
   }),
-  defineRoute({
-    method: 'get',
-    path: 'projects/{name}',
-    operationId: 'getProject',
-    summary: 'Returns a project.',
-    query: schemas.waitQuery,
-    response: projectResource,
-    handle: (request, input) =>
-      replyWhenSettled(request, input, { kind: 'project', id: input.name }, () => readProject(request, input.name)),
+  defineRoute('listReleases', (request, { name }) => {
+    const { jobs, view } = request.services;
+    const releases = visibleReleasesOf(request, name);
+    return jsonReply({ items: releases.map((release) => releaseResourceOf(view, jobs, release, Date.now())) });
   }),
-  defineRoute({
-    method: 'get',
-    path: 'releases/{name}/{number}',
-    operationId: 'getRelease',
-    summary: 'Returns a release of a project.',
-    query: schemas.waitQuery,
-    response: releaseResource,
-    handle(request, input) {
-      const { name, part: version, query } = input;
-      const read = () => readRelease(request, name, version);
-      return replyWhenSettled(request, { ...input, query: { ...query, version } }, { kind: 'project', id: name }, read);
-    },
+  defineRoute('listApps', ({ permissions, services: { view } }, { query }) =>
+    pageReply(query, {
+      items: view.apps.values(),
+      keyOf: ({ spec }) => spec.id.slice(1),
+      isVisible: ({ spec }) => permissions.maySee(spec),
+      toResource: (app) => toAppSummary(buildAppReport(view, app)),
+    }),
+  ),
+  defineRoute('getApp', (request, input) => {
+    const id = absoluteId(input.name);
+    return replyWhenSettled(request, input, { kind: 'app', id }, () => readApp(request, id, input.query.version));
   }),
-  defineRoute({
-    method: 'get',
-    path: 'releases/{name}',
-    operationId: 'listReleases',
-    summary: 'Returns the releases of a project.',
-    response: releaseList,
-    handle(request, { name }) {
-      const { jobs, view } = request.services;
-      const releases = visibleReleasesOf(request, name);
-      return jsonReply({ items: releases.map((release) => releaseResourceOf(view, jobs, release, Date.now())) });
-    },
+  defineRoute('listJobs', (request, { query }) => {
+    const queue = new VisibleQueue(request);
+    return pageReply(query, {
+      items: request.services.jobs.jobs.values(),
+      keyOf: ({ spec }) => spec.id,
+      isVisible: ({ spec }) => request.permissions.maySee(spec.run),
+      toResource: (job) => toJobSummary(buildJobReport(request, job, queue, 0)),
+    });
   }),
-  defineRoute({
-    method: 'get',
-    path: 'apps',
-    operationId: 'listApps',
-    summary: 'Returns a page of apps and pods.',
-    query: schemas.pageQuery,
-    response: schemas.appPage,
-    handle: ({ permissions, services: { view } }, { query }) =>
-      pageReply(query, {
-        items: view.apps.values(),
-        keyOf: ({ spec }) => spec.id.slice(1),
-        isVisible: ({ spec }) => permissions.maySee(spec),
-        toResource: (app) => toAppSummary(buildAppReport(view, app)),
-      }),
+  defineRoute('getJob', (request, input) => {
+    const id = jobIdOfName(input.name);
+    return replyWhenSettled(request, input, { kind: 'job', id }, () => readJob(request, id));
   }),
-  defineRoute({
-    method: 'get',
-    path: 'apps/{name}',
-    operationId: 'getApp',
-    summary: 'Returns an app or pod.',
-    query: schemas.appQuery,
-    response: schemas.appResource,
-    handle(request, input) {
-      const id = absoluteId(input.name);
-      return replyWhenSettled(request, input, { kind: 'app', id }, () => readApp(request, id, input.query.version));
-    },
+  defineRoute('listRuns', (request, { query }) => {
+    const queue = new VisibleQueue(request);
+    return pageReply(query, {
+      items: listRuns(request, query.job),
+      keyOf: ({ id }) => id,
+      isVisible: ({ spec }) => request.permissions.maySee(spec.run),
+      toResource: (run) => toRunSummary(buildRunReport(run, queue)),
+    });
   }),
-  defineRoute({
-    method: 'get',
-    path: 'jobs',
-    operationId: 'listJobs',
-    summary: 'Returns a page of jobs.',
-    query: schemas.pageQuery,
-    response: schemas.jobPage,
-    handle(request, { query }) {
-      const queue = new VisibleQueue(request);
-      return pageReply(query, {
-        items: request.services.jobs.jobs.values(),
-        keyOf: ({ spec }) => spec.id,
-        isVisible: ({ spec }) => request.permissions.maySee(spec.run),
-        toResource: (job) => toJobSummary(buildJobReport(request, job, queue, 0)),
-      });
-    },
+  defineRoute('getRun', (request, input) => {
+    const id = jobIdOfName(input.name);
+    return replyWhenSettled(request, input, { kind: 'run', id }, () => readRun(request, id, input.query));
   }),
-  defineRoute({
-    method: 'get',
-    path: 'jobs/{name}',
-    operationId: 'getJob',
-    summary: 'Returns a job.',
-    query: schemas.waitQuery,
-    response: schemas.jobResource,
-    handle(request, input) {
-      const id = jobIdOfName(input.name);
-      return replyWhenSettled(request, input, { kind: 'job', id }, () => readJob(request, id));
-    },
+  defineRoute('listVolumes', async (request, { query }) =>
+    pageReply(query, {
+      items: await collectVolumes(request),
+      // A copied disk puts the same id on two agents.
+      keyOf: ({ agentId, id }) => `${id} ${agentId}`,
+      isVisible: () => true,
+      toResource: toVolumeResource,
+    }),
+  ),
+  defineRoute('getVolume', async (request, { name }) => {
+    const volume = findVolume(request, await collectVolumes(request), name);
+    if (volume === undefined) throw notFound('volume', name);
+    return jsonReply(toVolumeResource(volume));
   }),
-  defineRoute({
-    method: 'get',
-    path: 'runs',
-    operationId: 'listRuns',
-    summary: 'Returns a page of active and ended runs.',
-    query: schemas.runPageQuery,
-    response: schemas.runPage,
-    handle(request, { query }) {
-      const queue = new VisibleQueue(request);
-      return pageReply(query, {
-        items: listRuns(request, query.job),
-        keyOf: ({ id }) => id,
-        isVisible: ({ spec }) => request.permissions.maySee(spec.run),
-        toResource: (run) => toRunSummary(buildRunReport(run, queue)),
-      });
-    },
-  }),
-  defineRoute({
-    method: 'get',
-    path: 'runs/{id}',
-    operationId: 'getRun',
-    summary: 'Returns a run.',
-    query: schemas.runQuery,
-    response: schemas.runResource,
-    handle(request, input) {
-      const id = jobIdOfName(input.name);
-      return replyWhenSettled(request, input, { kind: 'run', id }, () => readRun(request, id, input.query));
-    },
-  }),
-  defineRoute({
-    method: 'get',
-    path: 'volumes',
-    operationId: 'listVolumes',
-    summary: 'Returns a page of the persistent volumes of apps, pods and projects.',
-    query: schemas.pageQuery,
-    response: schemas.volumePage,
-    handle: async (request, { query }) =>
-      pageReply(query, {
-        items: await collectVolumes(request),
-        // A copied disk puts the same id on two agents.
-        keyOf: ({ agentId, id }) => `${id} ${agentId}`,
-        isVisible: () => true,
-        toResource: toVolumeResource,
-      }),
-  }),
-  defineRoute({
-    method: 'get',
-    path: 'volumes/{id}',
-    operationId: 'getVolume',
-    summary: 'Returns a persistent volume.',
-    response: schemas.volumeResource,
-    async handle(request, { name }) {
-      const volume = findVolume(request, await collectVolumes(request), name);
-      if (volume === undefined) throw notFound('volume', name);
-      return jsonReply(toVolumeResource(volume));
-    },
-  }),
-  defineRoute({
-    method: 'get',
-    path: 'events',
-    operationId: 'listEvents',
-    summary: 'Returns the changes of projects, apps, jobs and runs after a cursor.',
-    query: schemas.eventQuery,
-    response: schemas.eventPage,
-    async handle(request, { query, server }) {
-      const { wait: waitMs = 0 } = query;
-      const feed = verdictFeedOf(request.services);
-      const page = await feed.readEvents(request.permissions, query);
-      if (page.events.length > 0 || page.reset || waitMs === 0) return jsonReply(page);
-      const wait = (signal: AbortSignal) =>
-        feed.readEvents(request.permissions, { ...query, after: page.cursor }, signal);
-      return jsonReply(await holdRequest(request, { server, waitMs }, wait));
-    },
+  defineRoute('listEvents', async (request, { query, server }) => {
+    const { wait: waitMs = 0 } = query;
+    const feed = verdictFeedOf(request.services);
+    const page = await feed.readEvents(request.permissions, query);
+    if (page.events.length > 0 || page.reset || waitMs === 0) return jsonReply(page);
+    const wait = (signal: AbortSignal) =>
+      feed.readEvents(request.permissions, { ...query, after: page.cursor }, signal);
+    return jsonReply(await holdRequest(request, { server, waitMs }, wait));
   }),
 ];
 

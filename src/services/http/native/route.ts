@@ -1,6 +1,6 @@
-/** One row of the route table of `/mesoctl/v2`. Its schemas validate requests and generate the OpenAPI description. */
-import type { z } from 'zod';
+/** Joins an operation of `/mesoctl/v2` with its handler. */
 import type { Address } from '../../../net/address.js';
+import { OPERATIONS, type Operation, type OperationId, type Parsed } from '../../api/operations.js';
 import type { StreamRevocation } from '../../auth/stream-revocation.js';
 import type { ApiRequest } from '../api-request.js';
 import type { Reply } from '../reply.js';
@@ -23,23 +23,17 @@ export interface RouteInput<Query = unknown, Body = unknown> {
   readonly server: ServerContext;
 }
 
-export interface NativeRoute<Query = unknown, Body = unknown> {
-  readonly method: 'get' | 'post' | 'delete';
-  /** The path below `/mesoctl/v2`. Only the value of its last parameter, as in `apps/{name}`, may contain slashes. */
-  readonly path: string;
-  /** The name of the method in generated clients, such as `getApp`. It never changes. */
-  readonly operationId: string;
-  readonly summary: string;
-  readonly query?: z.ZodType<Query>;
-  readonly body?: z.ZodType<Body>;
-  /** The body of the response with status 200. */
-  readonly response: z.ZodType | 'bytes';
-  readonly responseHeaders?: z.ZodObject;
+export interface NativeRoute<Query = unknown, Body = unknown> extends Operation {
+  readonly operationId: OperationId;
   /** Reports an error by throwing a MesoError or by returning an ErrorReply. */
   handle(request: ApiRequest, input: RouteInput<Query, Body>): Reply | Promise<Reply>;
 }
 
-/** Infers the types of a handler's input from the row's schemas. */
-export function defineRoute<Query, Body>(route: NativeRoute<Query, Body>): NativeRoute {
-  return route;
+/** Infers the types of a handler's input from the operation's schemas. */
+export function defineRoute<Id extends OperationId>(
+  operationId: Id,
+  handle: NativeRoute<Parsed<Id, 'query'>, Parsed<Id, 'body'>>['handle'],
+): NativeRoute {
+  const operation: Operation = OPERATIONS[operationId];
+  return { ...operation, operationId, handle };
 }

@@ -1,13 +1,12 @@
-/** The route table of `/mesoctl/v2`, and the two routes that describe it. */
-import { z } from 'zod';
+/** All routes of `/mesoctl/v2`, including the two that describe it. */
 import { readProductVersion } from '../../../base/system/product-version.js';
-import { type InfoResource, infoResource } from '../../api/resources.js';
+import type { InfoResource } from '../../api/resources.js';
 import { jsonReply, type Reply } from '../reply.js';
 import { CHANGE_ROUTES } from './change-routes.js';
 import { LOG_ROUTE } from './logs.js';
 import { buildOpenApi } from './openapi.js';
 import { READ_ROUTES } from './read-routes.js';
-import type { NativeRoute } from './route.js';
+import { defineRoute, type NativeRoute } from './route.js';
 
 const INFO: InfoResource = {
   release: readProductVersion(),
@@ -17,26 +16,13 @@ const INFO: InfoResource = {
 let description: Reply | undefined;
 
 export const NATIVE_ROUTES: readonly NativeRoute[] = [
-  {
-    method: 'get',
-    path: 'info',
-    operationId: 'getInfo',
-    summary: "Returns the scheduler's release and features.",
-    response: infoResource,
-    handle: async ({ services }) =>
-      jsonReply((await services.supportsReleases()) ? { ...INFO, features: [...INFO.features, 'releases'] } : INFO),
-  },
-  {
-    method: 'get',
-    path: 'openapi.json',
-    operationId: 'getOpenApi',
-    summary: 'Returns this description.',
-    response: z.record(z.string(), z.unknown()).meta({ id: 'OpenApi', description: 'An OpenAPI 3.1 document.' }),
-    handle: () => {
-      description ??= jsonReply(buildOpenApi(NATIVE_ROUTES));
-      return description;
-    },
-  },
+  defineRoute('getInfo', async ({ services }) =>
+    jsonReply((await services.supportsReleases()) ? { ...INFO, features: [...INFO.features, 'releases'] } : INFO),
+  ),
+  defineRoute('getOpenApi', () => {
+    description ??= jsonReply(buildOpenApi(NATIVE_ROUTES));
+    return description;
+  }),
   ...READ_ROUTES,
   LOG_ROUTE,
   ...CHANGE_ROUTES,
