@@ -14,6 +14,7 @@ const layers = {
   services: ['base', 'security', 'net', 'wire', 'offers', 'http', 'client'],
   daemon: ['base', 'security', 'net', 'wire', 'raft', 'offers', 'http', 'runtime', 'client', 'views'],
   cli: ['base', 'security', 'net', 'wire', 'offers', 'simulator', 'runtime', 'client', 'daemon', 'views', 'services'],
+  sdk: ['base', 'net', 'wire', 'offers', 'client', 'services', 'cli'],
   commands: ['base', 'security', 'net', 'wire', 'client', 'daemon', 'runtime', 'views', 'services', 'cli'],
 };
 
@@ -139,7 +140,7 @@ module.exports = {
       name: 'clients-use-the-api',
       comment: 'Clients may import only src/services/api. The exception is the file that starts the scheduler.',
       severity: 'error',
-      from: { path: '^src/(cli|commands|views)/', pathNot: '^src/cli/services/run-services\\.ts$' },
+      from: { path: '^src/(cli|commands|sdk|views)/', pathNot: '^src/cli/services/run-services\\.ts$' },
       to: { path: '^src/services/', pathNot: '^src/services/api/' },
     },
     {

@@ -88,7 +88,7 @@ const supervisor = process.platform === 'linux' && existsSync(join(root, 'src/ru
 const parts = await Promise.allSettled([
   buildProgram(),
   buildWeb(),
-  run('types of the SDK', [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'src/client']),
+  run('types of the SDK', [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'src/sdk']),
   supervisor &&
     run('the supervisor (needs a C compiler: apt-get install gcc libc6-dev)', ['src/runtime/supervisor/build.mjs']),
 ]);

@@ -11,7 +11,7 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const src = join(root, 'src');
 
 /** Entry points that stay ES modules, because other code imports them or because they use top-level await. */
-const MODULES = ['client/index.ts', 'views/tui/create-ui.tsx', 'daemon/emulator/heap-worker.ts'];
+const MODULES = ['sdk/index.ts', 'client/index.ts', 'views/tui/create-ui.tsx', 'daemon/emulator/heap-worker.ts'];
 /**
  * The CLI's entry points, which oclif loads by path. They are CommonJS, because only that can use the V8 code cache
  * (src/base/system/cached-code.ts).

@@ -1,5 +1,5 @@
 /**
- * The public TypeScript SDK, `mesoctl/client`, for frameworks and tools that talk to mesoctl or Apache Mesos. `mesoctl
+ * The protocol clients of `mesoctl/client`, for frameworks and tools that talk to mesoctl or Apache Mesos. `mesoctl
  * task launch` is built on it. Errors are `MesoError`s with a code from a fixed set.
  */
 

@@ -12,15 +12,18 @@ const KEEP_MS = 24 * 3600 * 1000;
 /**
  * Resolves with a directory outside the checkout that `build` has filled. `inputs` are files and folders of the project,
  * among them the module that defines `build`. They are copied to `source` in that directory, except for ignored files.
+ * `products` are the contents of the built files that `build` also reads.
  */
 export async function buildOnce(
   name: string,
   inputs: readonly string[],
   build: (directory: string) => Promise<unknown>,
+  products: readonly Buffer[] = [],
 ): Promise<string> {
   const files = await listFiles(inputs);
   const hash = createHash('sha256');
   for (const file of files) hash.update(`\0${file}\0`).update(readFileSync(join(projectRoot, file)));
+  for (const product of products) hash.update(product);
   const parent = join(TEST_CACHE, 'builds', name);
   const directory = join(parent, hash.digest('hex').slice(0, 16));
   const marker = join(directory, '.built');

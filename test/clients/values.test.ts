@@ -108,7 +108,8 @@ describe.for(LIBRARIES)('the %s library', (name) => {
 
   afterAll(() => program?.kill());
 
-  test('keeps unknown fields, unknown enum values and empty values', async () => {
+  test('keeps unknown fields, unknown enum values and empty values', async ({ skip }) => {
+    skip(name === 'typescript', 'its documents are plain objects, which test/unit/sdk/client.test.ts sends back');
     expect(await program.request({ op: 'roundTrip', type: 'AppDocument', value: APP })).toEqual(APP);
     expect(await program.request({ op: 'roundTrip', type: 'Offer', value: OFFER })).toEqual(OFFER);
   });
@@ -126,7 +127,7 @@ describe.for(LIBRARIES)('the %s library', (name) => {
   });
 
   test.for([
-    { role: 'master', issuer: 'cluster', received: ['Bearer the-token'] },
+    { role: 'master', issuer: 'cluster', received: ['Bearer mct_id.secret'] },
     { role: 'agent', issuer: 'cluster', received: [] },
     { role: 'master', issuer: 'other', received: [] },
   ] as const)('sends $received to a certified $role of the $issuer CA', async ({ role, issuer, received }) => {
@@ -147,7 +148,7 @@ describe.for(LIBRARIES)('the %s library', (name) => {
     const folder = mkdtempSync(join(tmpdir(), 'mesoctl-clients-'));
     const files = { MESOCTL_CA_FILE: join(folder, 'ca.pem'), MESOCTL_TOKEN_FILE: join(folder, 'token') };
     writeFileSync(files.MESOCTL_CA_FILE, authorities.cluster.certificate);
-    writeFileSync(files.MESOCTL_TOKEN_FILE, 'the-token\r\n', { mode: 0o600 });
+    writeFileSync(files.MESOCTL_TOKEN_FILE, 'mct_id.secret\r\n', { mode: 0o600 });
     const master = `127.0.0.1:${(server.address() as AddressInfo).port}`;
     const client = new ConformanceProgram(programs.conformance, { ...process.env, ...files, MESOCTL_MASTER: master });
     onTestFinished(() => {

@@ -93,7 +93,8 @@ export function declareNpmTests(
     const script = `console.log(typeof (await import('mesoctl/client')).OperatorClient)`;
     const cwd = dirname(dirname(installed));
     assert.equal((await execa(join(path, 'node'), ['--input-type=module', '-e', script], { cwd })).stdout, 'function');
-    assert.match(readFileSync(join(installed, 'dist/client/index.d.ts'), 'utf8'), /OperatorClient/);
+    assert.match(readFileSync(join(installed, 'dist/sdk/index.d.ts'), 'utf8'), /connect/);
+    for (const name of ['zod', '@types/node']) assert.ok(existsSync(join(installed, 'node_modules', name)), name);
   });
 
   test('asks for a reinstallation when Node 20 runs what a newer Node installed', async () => {

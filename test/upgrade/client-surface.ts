@@ -10,7 +10,8 @@ import ts from 'typescript';
 /** Declaration files without comments, by path relative to dist/. */
 export type Declarations = Readonly<Record<string, string>>;
 
-const ENTRY = 'client/index.d.ts';
+/** The first one exports everything of the second, which is the only one before 0.3.0. */
+const ENTRIES = ['sdk/index.d.ts', 'client/index.d.ts'];
 const WIRE = /^wire\/gen\//;
 /** Virtual directory that holds the released declarations during the comparison. Nothing is written to disk. */
 const RELEASED = 'released-sdk';
@@ -30,7 +31,7 @@ const OPTIONS: ts.CompilerOptions = {
 export function readDeclarations(root: string): Declarations {
   const dist = join(root, 'dist');
   const found: Record<string, string> = {};
-  const waiting = [ENTRY];
+  const waiting = ENTRIES.filter((entry) => existsSync(join(dist, entry)));
   for (let path = waiting.pop(); path !== undefined; path = waiting.pop()) {
     if (path in found || WIRE.test(path)) continue;
     const text = withoutComments(readFileSync(join(dist, path), 'utf8'));
@@ -60,7 +61,9 @@ export function findNarrowedExports(releases: readonly Declarations[], root: str
     for (const [path, text] of Object.entries(declarations))
       files.set(join(dist, folder, path), withNewErrorCodes(text));
     const comparison = join(dist, `sdk-comparison-${index}.ts`);
-    files.set(comparison, comparisonOf(exportsOf(declarations[ENTRY] ?? ''), folder));
+    const entries = ENTRIES.filter((entry) => entry in declarations);
+    const exports = entries.flatMap((entry) => exportsOf(declarations[entry] ?? ''));
+    files.set(comparison, comparisonOf(exports, join(folder, dirname(entries[0] ?? ''))));
     return comparison;
   });
   const program = ts.createProgram(comparisons, OPTIONS, hostWith(files, dist));
@@ -93,7 +96,7 @@ interface Exported {
 }
 
 function exportsOf(entry: string): readonly Exported[] {
-  const file = ts.createSourceFile(ENTRY, entry, ts.ScriptTarget.ES2023);
+  const file = ts.createSourceFile('index.d.ts', entry, ts.ScriptTarget.ES2023);
   return file.statements.filter(ts.isExportDeclaration).flatMap(({ exportClause, isTypeOnly }): readonly Exported[] => {
     if (exportClause === undefined) return [];
     if (ts.isNamespaceExport(exportClause)) return [{ name: exportClause.name.text, kind: 'namespace' }];
@@ -112,8 +115,8 @@ function exportsOf(entry: string): readonly Exported[] {
  */
 function comparisonOf(exports: readonly Exported[], folder: string): string {
   return [
-    `import type * as released from './${folder}/client/index.js';`,
-    `import type * as today from './client/index.js';`,
+    `import type * as released from './${folder}/index.js';`,
+    `import type * as today from './sdk/index.js';`,
     ...['Old', 'New'].flatMap((age) => [
       `type ${age}<T> = T extends new (...args: infer A) => infer I ? { create: (...args: A) => ${age}Members<I> } & ${age}Members<T>`,
       `  : T extends (...args: infer A) => infer R ? (...args: A) => R : T;`,
@@ -123,7 +126,7 @@ function comparisonOf(exports: readonly Exported[], folder: string): string {
     "type Has<A, B> = [Keys<A>] extends [Keys<B>] ? 'fits' : 'a field is gone';",
     'type Keys<T> = T extends unknown ? keyof T : never;',
     ...exports.map(({ name, kind }) => {
-      if (kind === 'namespace') return `import type { ${name} } from './client/index.js'; // ${name}`;
+      if (kind === 'namespace') return `import type { ${name} } from './sdk/index.js'; // ${name}`;
       if (kind === 'type') return `export const ${name}_: Fits<released.${name}, today.${name}> = 'fits'; // ${name}`;
       return `export const ${name}_ = (now: New<typeof today.${name}>): Old<typeof released.${name}> => now; // ${name}`;
     }),

@@ -12,7 +12,7 @@ export async function makeNpmPackage({ out, scratch, unixSeconds }, { program, d
     if (name.endsWith('.d.ts') && !name.startsWith('test/')) copy(join(root, 'dist', name), join(tree, 'dist', name));
   copy(join(root, 'man'), join(tree, 'man'));
   copy(join(root, 'packaging/npm-bin.cjs'), join(tree, 'bin/mesoctl.js'));
-  const { exports, man } = readJson(join(root, 'package.json'));
+  const { dependencies, exports, man } = readJson(join(root, 'package.json'));
   const checkoutSqlite = readJson(join(root, 'package-lock.json')).packages['node_modules/better-sqlite3'].version;
   writeJson(join(tree, 'package.json'), {
     ...readJson(join(program, 'package.json')),
@@ -20,8 +20,13 @@ export async function makeNpmPackage({ out, scratch, unixSeconds }, { program, d
     bin: { mesoctl: 'bin/mesoctl.js' },
     exports,
     man,
-    // npm picks the newest version whose `engines` match. The pinned one is prebuilt, but does not load on Node 20.
-    dependencies: { 'better-sqlite3': `${checkoutSqlite} || ${PINNED['better-sqlite3'].version}` },
+    dependencies: {
+      // npm picks the newest version whose `engines` match. The pinned one is prebuilt, but does not load on Node 20.
+      'better-sqlite3': `${checkoutSqlite} || ${PINNED['better-sqlite3'].version}`,
+      // The declarations of the SDK import these two. A project's own version of the Node types must satisfy the range.
+      '@types/node': '>=20.19',
+      zod: dependencies.zod,
+    },
   });
   normalizeTree(tree, unixSeconds);
   await run('npm', ['pack', '--ignore-scripts', '--pack-destination', out], { cwd: tree });

@@ -5,7 +5,7 @@
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { type Address, parseAddresses } from '../../net/address.js';
-import { HEADER_BAR_COLORS, type HeaderBarColor } from '../../views/tui/ui.js';
+import { HEADER_BAR_COLORS, type HeaderBarColor } from '../../views/tui/bar-colors.js';
 
 export interface ClusterContext {
   readonly name: string;

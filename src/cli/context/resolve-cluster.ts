@@ -61,7 +61,7 @@ export async function resolveClusterAccess(flags: ClusterFlags, env: NodeJS.Proc
   return loadCredentials(await findCredentialSources(await chooseCluster(flags, env), env));
 }
 
-async function loadCredentials(sources: CredentialSources): Promise<ResolvedCluster> {
+export async function loadCredentials(sources: CredentialSources): Promise<ResolvedCluster> {
   const { ca, token } = sources;
   const local = await tryAdminSocket(sources);
   if (ca === undefined && token === undefined) return local;

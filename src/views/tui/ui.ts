@@ -5,6 +5,7 @@
 import type { CommandResultListener, IoCommand } from '../control/ui-commands.js';
 import type { TableName } from '../fields/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
+import type { HeaderBarColor } from './bar-colors.js';
 
 export type ScreenName = 'overview' | TableName | 'events' | 'apps' | 'jobs' | 'queue';
 
@@ -65,9 +66,6 @@ export interface UiOptions {
   /** If set, changes are disabled: their key hints are hidden, and pressing such a key shows this reason. */
   readonly readonlyReason?: string | undefined;
 }
-
-export const HEADER_BAR_COLORS = ['red', 'yellow', 'green', 'blue', 'magenta', 'cyan'] as const;
-export type HeaderBarColor = (typeof HEADER_BAR_COLORS)[number];
 
 export interface Theme {
   /** The colour scheme. `none` (NO_COLOR, TERM=dumb) relies on glyphs, text and reverse video. */

@@ -36,6 +36,8 @@ export interface SchedulerConnectionOptions {
   readonly lookUpAddress?: ((signal: AbortSignal) => Promise<Address | undefined>) | undefined;
   /** Retry while no scheduler can be reached. A change with an unknown outcome is retried in any case. */
   readonly waitsForTakeover?: boolean | undefined;
+  /** The retry budget for a failover. The default is 25 s. */
+  readonly takeoverMs?: number | undefined;
   /** Asks the masters for secrets, with which the client checks a change for a scheduler before 0.3.0. */
   readonly listSecrets?: ((names: string[], signal: AbortSignal) => Promise<readonly SecretInfo[]>) | undefined;
   /** Receives the scheduler's warnings about a change or its dry run. */
@@ -47,6 +49,8 @@ export type SchedulerRequest = Pick<HttpRequest, 'path' | 'method'> & {
   readonly json?: unknown;
   /** True if the request changes nothing although it has a body. */
   readonly isReadOnly?: boolean | undefined;
+  /** Converts the body of a response that is not JSON. */
+  readonly decode?: ((body: Buffer, headers: HttpResponse['headers']) => unknown) | undefined;
   /** How long the scheduler may hold the request on purpose. */
   readonly waitMs?: number | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
@@ -150,11 +154,12 @@ export class SchedulerConnection {
   }
 
   #withRetries<T>(attempts: Pick<RetryableRequest<T>, 'honoursKeys' | 'send' | 'signal' | 'waitMs'>): Promise<T> {
+    const { takeoverMs = TAKEOVER_MS, waitsForTakeover } = this.#options;
     return withRetries({
       ...attempts,
       isFinal: (error) => this.#finalErrors.has(error),
-      unreachableMs: this.#options.waitsForTakeover === true ? TAKEOVER_MS : 0,
-      unknownMs: TAKEOVER_MS,
+      unreachableMs: waitsForTakeover === true ? takeoverMs : 0,
+      unknownMs: takeoverMs,
     });
   }
 
@@ -211,6 +216,7 @@ export class SchedulerConnection {
       throw this.#final(
         outcomeUnknown('the change was applied, but the response was lost in a scheduler failover', request),
       );
+    if (request.decode !== undefined) return request.decode(body, response.headers);
     try {
       return JSON.parse(body.toString('utf8'));
     } catch (cause) {

@@ -2,9 +2,9 @@
 import { Box, type TextProps } from 'ink';
 import type { PropsWithChildren } from 'react';
 import { formatAge, formatCount, formatCountWithNoun, formatTimeOfDay } from '../../../base/text/format.js';
+import type { HeaderBarColor } from '../bar-colors.js';
 import { SCREENS, SERVICES_PAGES, screenIndex } from '../effects.js';
 import { type Top, useTop } from '../hooks/use-top.js';
-import type { HeaderBarColor } from '../ui.js';
 import { Label } from './label.js';
 import { FitRow, Highlight, SplitRow, WIDE_MIN_COLUMNS } from './layout.js';
 

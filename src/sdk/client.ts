@@ -1,0 +1,209 @@
+/** Connects to a cluster as the command line does, and offers its native API, operator API and scheduler API. */
+import { userInfo } from 'node:os';
+import { MesoError } from '../base/error.js';
+import { chooseCluster, type ResolvedCluster } from '../cli/context/choose-cluster.js';
+import { readonlyContextMessage } from '../cli/context/guard-context.js';
+import { findCredentialSources, loadCredentials } from '../cli/context/resolve-cluster.js';
+import { bearer } from '../client/access.js';
+import { isSafeToRetry } from '../client/call-kinds.js';
+import { type CallOptions, OperatorClient } from '../client/operator-client.js';
+import type { ApplyResponse, ChangeResponse, RunRequest } from '../services/api/changes.js';
+import { lookUpSchedulerAddress, waitForSchedulerAddress } from '../services/api/connection/find-services.js';
+import { SchedulerConnection, type SchedulerRequest } from '../services/api/connection/scheduler-connection.js';
+import type { Operation } from '../services/api/operations.js';
+import type { ProjectSummary } from '../services/api/projects.js';
+import type * as native from '../services/api/resources.js';
+import type * as master from '../wire/gen/master.js';
+import type * as mesos from '../wire/gen/mesos.js';
+import { type Api, createApi, type RequestOf, unsupportedError } from './api.js';
+import { Change, LONG_POLL_MS, type LogOptions, Run, readLog } from './handles.js';
+import { Scheduler, type TaskReference } from './scheduler.js';
+
+/** Each option overrides the environment and the context. */
+export interface ConnectOptions {
+  /** Addresses as HOST:PORT. Excludes `context`. */
+  readonly masters?: string | readonly string[] | undefined;
+  readonly context?: string | undefined;
+  readonly caFile?: string | undefined;
+  /** An access token. It overrides `tokenFile`. */
+  readonly token?: string | undefined;
+  readonly tokenFile?: string | undefined;
+  /** How long a request is repeated during a failover. The default is 60 s. */
+  readonly timeoutMs?: number | undefined;
+}
+
+type Document = native.AppDocument | native.PodDocument | native.JobDocument | native.ProjectDocument;
+
+/** Selects the cluster and the login that `mesoctl` would use. The first request connects to it. */
+export async function connect(options: ConnectOptions = {}): Promise<Client> {
+  const { caFile, context, masters, timeoutMs = 60_000, token, tokenFile } = options;
+  const env = { ...process.env };
+  if (caFile !== undefined) env.MESOCTL_CA_FILE = caFile;
+  if (tokenFile !== undefined) env.MESOCTL_TOKEN_FILE = tokenFile;
+  const found = await findCredentialSources(await chooseCluster({ master: masters?.toString(), context }, env), env);
+  const ca = caFile ? { path: caFile, origin: 'caFile' } : found.ca;
+  const file = tokenFile ? { path: tokenFile, origin: 'tokenFile' } : found.token;
+  const cluster = await loadCredentials({ ...found, ca, token: token === undefined ? file : undefined });
+  // The schemas are slow to load, and the protocol clients do not need them.
+  const { OPERATIONS } = await import('../services/api/operations.js');
+  return new Client(token === undefined ? cluster : withToken(cluster, token), OPERATIONS, timeoutMs);
+}
+
+function withToken(cluster: ResolvedCluster, token: string): ResolvedCluster {
+  if (cluster.access?.authorities === undefined)
+    throw new MesoError('BAD_INPUT', 'token is set, but no CA is configured to verify the masters: set caFile');
+  const access = {
+    get authorities() {
+      return cluster.access?.authorities;
+    },
+    authorization: () => bearer(token.trim()),
+  };
+  return { ...cluster, access };
+}
+
+/** A client of one cluster. An idle client does not keep the process alive. */
+export class Client {
+  readonly api: Api;
+  /** The options with which a `Store`, an `OperatorClient` or a `SchedulerClient` reaches this cluster. */
+  readonly connection: Pick<ResolvedCluster, 'access' | 'masters'>;
+  readonly #context: ResolvedCluster['context'];
+  readonly #timeoutMs: number;
+  readonly #operator: OperatorClient;
+  #services: SchedulerConnection | undefined;
+
+  constructor({ access, context, masters }: ResolvedCluster, operations: Record<string, Operation>, timeoutMs: number) {
+    this.connection = { access, masters };
+    this.#context = context;
+    this.#timeoutMs = timeoutMs;
+    this.#operator = new OperatorClient({ access, masters, leaderTimeoutMs: timeoutMs });
+    this.api = createApi(operations, (request, options) => this.#send(request, options));
+  }
+
+  /** Sends a call of the Mesos operator API to the leader. */
+  async call(call: master.Call, options?: CallOptions): Promise<master.Response> {
+    if (!isSafeToRetry(call.type ?? '')) this.#requireWritable();
+    return this.#operator.call(call, options);
+  }
+
+  /** Stores all documents or none. A project must be the only document. */
+  async apply(...documents: Document[]): Promise<Change<ApplyResponse>> {
+    return new Change(this.api, await this.api.apply({ documents }));
+  }
+
+  async scale(name: string, instances: number | 'all'): Promise<Change<ChangeResponse>> {
+    return new Change(this.api, await this.api.performAction({ kind: 'app', action: 'scale', name, instances }));
+  }
+
+  /** Starts a run of a document, or of the stored job with this name. */
+  async run(job: string | Partial<native.JobDocument>, overrides?: Omit<RunRequest, 'document' | 'job'>): Promise<Run> {
+    const subject = typeof job === 'string' ? { job } : { document: { kind: 'job', ...job } };
+    return this.getRun((await this.api.submitRun({ ...overrides, ...subject })).name);
+  }
+
+  getRun(id: string): Run {
+    return new Run(this.api, id);
+  }
+
+  /** Yields the output of a task of an app or run. */
+  log(task: string, options: LogOptions = {}): AsyncGenerator<Uint8Array, void> {
+    return readLog(this.api, task, options);
+  }
+
+  /**
+   * Follows the events, and yields each page that is not empty or has `reset`. Then events are missing, so read the
+   * state again. Pass a page's `cursor` as `after` to resume.
+   */
+  async *events(
+    query: Pick<RequestOf<'listEvents'>, 'after' | 'project'> & CallOptions = {},
+  ): AsyncGenerator<native.EventPage, never> {
+    for (let { after } = query; ; ) {
+      const page = await this.api.listEvents({ after, project: query.project, wait: `${LONG_POLL_MS}ms` }, query);
+      after = page.cursor;
+      if (page.reset || page.events.length > 0) yield page;
+    }
+  }
+
+  apps(): Promise<native.AppSummary[]> {
+    return readAllPages(this.api.listApps);
+  }
+
+  jobs(): Promise<native.JobSummary[]> {
+    return readAllPages(this.api.listJobs);
+  }
+
+  runs(job?: string): Promise<native.RunSummary[]> {
+    return readAllPages((page) => this.api.listRuns({ ...page, job }));
+  }
+
+  projects(): Promise<ProjectSummary[]> {
+    return readAllPages(this.api.listProjects);
+  }
+
+  volumes(): Promise<native.VolumeResource[]> {
+    return readAllPages(this.api.listVolumes);
+  }
+
+  /** Throws REFUSED unless the cluster has a feature, such as `releases`. */
+  async require(feature: string): Promise<void> {
+    const { features, release } = await this.api.getInfo();
+    if (!features.includes(feature)) throw unsupportedError(feature, release);
+  }
+
+  /**
+   * Creates the driver of a framework. The role and the user default to those of the account, and tasks outlive the
+   * driver by an hour. After a restart, pass the framework's `id` and the `tasks` that had not ended.
+   */
+  async scheduler(
+    framework: Partial<mesos.FrameworkInfo> & { name: string },
+    tasks: Iterable<TaskReference> = [],
+  ): Promise<Scheduler> {
+    this.#requireWritable();
+    const { whoami } = this.connection.access ? await this.#operator.callExtension({ type: 'WHOAMI' }) : {};
+    const { capabilities = [], role = whoami?.roles?.[0] ?? '*', ...given } = framework;
+    const info: mesos.FrameworkInfo = {
+      ...given,
+      user: given.user ?? whoami?.run_as?.[0] ?? userInfo().username,
+      roles: given.roles ?? [role],
+      checkpoint: given.checkpoint ?? true,
+      failover_timeout: given.failover_timeout ?? 3600,
+      capabilities: [{ type: 'MULTI_ROLE' }, ...capabilities.filter(({ type }) => type !== 'MULTI_ROLE')],
+    };
+    return new Scheduler({ ...this.connection, framework: info, leaderTimeoutMs: this.#timeoutMs }, tasks);
+  }
+
+  /** Closes the connections to the masters. Schedulers stay open. */
+  close(): void {
+    this.#operator.close();
+  }
+
+  async #send(
+    request: SchedulerRequest,
+    { signal = new AbortController().signal }: CallOptions = {},
+  ): Promise<unknown> {
+    if (request.isReadOnly !== true) this.#requireWritable();
+    this.#services ??= new SchedulerConnection({
+      address: await waitForSchedulerAddress(this.#operator, signal, this.#timeoutMs),
+      access: this.connection.access,
+      lookUpAddress: (again) => lookUpSchedulerAddress(this.#operator, again),
+      waitsForTakeover: true,
+      takeoverMs: this.#timeoutMs,
+    });
+    return this.#services.request(request, signal);
+  }
+
+  #requireWritable(): void {
+    if (this.#context?.readonly) throw new MesoError('REFUSED', readonlyContextMessage(this.#context));
+  }
+}
+
+async function readAllPages<Item>(
+  read: (page: { after: string | undefined }) => Promise<{ items: readonly Item[]; next?: string | undefined }>,
+): Promise<Item[]> {
+  const all: Item[] = [];
+  for (let after: string | undefined; ; ) {
+    const { items, next } = await read({ after });
+    all.push(...items);
+    if (next === undefined) return all;
+    after = next;
+  }
+}

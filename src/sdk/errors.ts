@@ -1,0 +1,18 @@
+/** What the errors of the native API add to `MesoError`. */
+import { MesoError } from '../base/error.js';
+import type { ErrorResponse } from '../services/api/changes.js';
+import type { Verdict } from '../services/api/verdict.js';
+
+/** A change or a run has failed. */
+export class VerdictError extends MesoError {
+  constructor(readonly verdict: Verdict) {
+    super('TASK_FAILED', verdict.message, { suggestions: verdict.try });
+  }
+}
+
+type ErrorDetails = ErrorResponse['error']['details'];
+
+/** Returns the invalid values of a refused request, each with its path. */
+export function invalidFieldsOf({ details }: MesoError): NonNullable<ErrorDetails['fields']> {
+  return (details as ErrorDetails).fields ?? [];
+}

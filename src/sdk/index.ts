@@ -1,0 +1,12 @@
+/** The TypeScript SDK, `mesoctl/client`. Its manual is clients/typescript/README.md. */
+/// <reference types="node" preserve="true" />
+
+export * from '../client/index.js';
+export type { AppDocument, JobDocument, PodDocument, ProjectDocument } from '../services/api/resources.js';
+export type { Verdict } from '../services/api/verdict.js';
+export type { Api, LogPart, RequestOf, ResponseOf } from './api.js';
+export { type Client, type ConnectOptions, connect } from './client.js';
+export { invalidFieldsOf, VerdictError } from './errors.js';
+export type { Change, LogOptions, Run, WaitOptions } from './handles.js';
+export { commandTask, type Needs, type Offer, OfferResources, type Taken } from './offers.js';
+export type { DriverEvent, Scheduler } from './scheduler.js';

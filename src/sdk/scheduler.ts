@@ -1,0 +1,287 @@
+/** The scheduler driver. It adds acknowledgements, responses to offers and reconciliation to `SchedulerClient`. */
+import { BackOff } from '../base/backoff.js';
+import { MesoError } from '../base/error.js';
+import { pause } from '../base/system/pause.js';
+import { systemRandom } from '../base/system/random.js';
+import { isFrameworkRemoved } from '../client/response-error.js';
+import { SchedulerClient, type SchedulerClientOptions } from '../client/scheduler-client.js';
+import type { SchedulerEvent } from '../client/scheduler-events.js';
+import type * as mesos from '../wire/gen/mesos.js';
+import type * as scheduler from '../wire/gen/scheduler.js';
+import { isTerminal } from '../wire/task-state.js';
+import { Offer, type OfferDriver } from './offers.js';
+
+/** A task's id, alone or with its agent. A `TaskInfo` and a `TaskStatus` both qualify. */
+export type TaskReference = string | scheduler.Call_Reconcile_Task;
+
+export type DriverEvent =
+  | Offer
+  | { readonly type: 'INVERSE_OFFER'; readonly inverseOffer: mesos.InverseOffer }
+  | Exclude<SchedulerEvent, { type: 'OFFERS' | 'INVERSE_OFFERS' | 'HEARTBEAT' | 'UNKNOWN' }>;
+
+/**
+ * Iterates over the events of a framework, through failovers. Requesting the next event acknowledges the previous
+ * update, sends the launches, and declines an unused offer. Leaving the loop does none of that.
+ */
+export class Scheduler {
+  readonly #client: SchedulerClient;
+  readonly #timeoutMs: number;
+  readonly #batches: AsyncIterator<readonly SchedulerEvent[], void>;
+  readonly #queue: DriverEvent[] = [];
+  readonly #offers: OfferDriver = { due: new Set(), respond: (...response) => this.#respond(...response) };
+  /** The agents of the tasks that have not ended, by task id. */
+  readonly #tasks = new Map<string, mesos.AgentID | undefined>();
+  readonly #unreconciled = new Set<string>();
+  readonly #killed = new Set<string>();
+  /** Idempotent calls that have not succeeded yet. A later call with the same key replaces an earlier one. */
+  readonly #unconfirmed = new Map<string, () => Promise<void>>();
+  readonly #inFlight = new Set<Promise<unknown>>();
+  readonly #backOff = new BackOff({ firstMs: 2_000, maxMs: 30_000 }, systemRandom);
+  #retryTimer: NodeJS.Timeout | undefined;
+  #current: DriverEvent | undefined;
+  #disconnections = 0;
+  #isReading = false;
+  /** Aborted and replaced to wake `poll`. */
+  #wakeUp = new AbortController();
+  #failure: Error | undefined;
+  #isClosed = false;
+
+  constructor(options: SchedulerClientOptions & { leaderTimeoutMs: number }, tasks: Iterable<TaskReference>) {
+    this.#client = new SchedulerClient({ ...options, backOff: { firstMs: 100, maxMs: 2_000 } });
+    this.#timeoutMs = options.leaderTimeoutMs;
+    this.#batches = this.#client.eventsInBatches();
+    for (const task of tasks) this.#track(task);
+  }
+
+  /** Undefined until a new framework has subscribed. */
+  get frameworkId(): string | undefined {
+    return this.#client.frameworkId?.value;
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<DriverEvent, void> {
+    for (let event = await this.poll(); event !== undefined; event = await this.poll()) yield event;
+  }
+
+  /**
+   * Returns the next event, or undefined after `timeoutMs` or `close()`. Throws if the framework is refused, removed or
+   * taken over, or if an earlier call was invalid.
+   */
+  async poll(timeoutMs = Number.POSITIVE_INFINITY): Promise<DriverEvent | undefined> {
+    this.#finishEvent();
+    await this.#waitUntil(() => this.#queue.length > 0, performance.now() + timeoutMs);
+    this.#current = this.#isClosed ? undefined : this.#queue.shift();
+    if (this.#current?.type === 'OFFER') this.#offers.due.add(this.#current);
+    return this.#current;
+  }
+
+  /** Requests a kill, and repeats it after a failover until the task has ended. */
+  kill(taskId: string): void {
+    // The task's launch may not have been sent yet.
+    for (const offer of this.#offers.due)
+      if (offer.tasks.some(({ task_id }) => task_id.value === taskId)) offer.accept();
+    this.#killed.add(taskId);
+    this.#sendUntilConfirmed(`kill ${taskId}`, () =>
+      this.#client.kill({ value: taskId }, { agentId: this.#tasks.get(taskId) }),
+    );
+  }
+
+  /** Stops offers for `roles`, by default for all. */
+  suppress(...roles: string[]): void {
+    this.#sendUntilConfirmed(`roles ${roles}`, () => this.#client.suppress(roles));
+  }
+
+  /** Resumes offers and clears filters for `roles`, by default for all. */
+  revive(...roles: string[]): void {
+    this.#sendUntilConfirmed(`roles ${roles}`, () => this.#client.revive(roles));
+  }
+
+  /** Requests an update for each of `tasks`, by default for all that the master knows. */
+  reconcile(...tasks: TaskReference[]): void {
+    if (tasks.length === 0) this.#unconfirmed.set('reconcile', () => this.#client.reconcile());
+    for (const task of tasks) this.#unreconciled.add(this.#track(task));
+    this.#retry();
+  }
+
+  /** Sends data to an executor, at most once. */
+  message(agentId: string, executorId: string, data: Uint8Array): void {
+    this.#watch(this.#client.message({ value: agentId }, { value: executorId }, data));
+  }
+
+  /** Sends any other call once. Rejects with CONNECTION_LOST between subscriptions. */
+  call(call: scheduler.Call): Promise<void> {
+    return call.update_framework ? this.#client.updateFramework(call.update_framework) : this.#client.call(call);
+  }
+
+  /** Removes the framework, which kills its tasks, and ends the events. During a failover it waits for a leader. */
+  async teardown(): Promise<void> {
+    this.#finishEvent();
+    let isRemoved = false;
+    this.#sendUntilConfirmed('teardown', async () => {
+      await this.#client.teardown();
+      isRemoved = true;
+    });
+    try {
+      await this.#waitUntil(() => isRemoved, performance.now() + this.#timeoutMs);
+    } catch (error) {
+      if (!isFrameworkRemoved(error)) throw error;
+      isRemoved = true;
+    } finally {
+      await this.close();
+    }
+    if (!isRemoved)
+      throw new MesoError('OUTCOME_UNKNOWN', `no master confirmed the teardown of framework ${this.frameworkId}`, {
+        suggestions: ['mesoctl framework list'],
+      });
+  }
+
+  /** Sends the launches and ends the events, without acknowledging the current update. Tasks run on for `failover_timeout`. */
+  async close(): Promise<void> {
+    this.#respondToOffers();
+    this.#isClosed = true;
+    clearTimeout(this.#retryTimer);
+    this.#wake();
+    await Promise.all(this.#inFlight);
+    this.#client.close();
+    await this.#batches.return?.();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #finishEvent(): void {
+    const event = this.#isClosed ? undefined : this.#current;
+    this.#current = undefined;
+    // An agent repeats an update whose acknowledgement is lost.
+    if (event?.type === 'UPDATE') this.#watch(this.#client.acknowledge(event.status));
+    if (event?.type === 'UPDATE_OPERATION_STATUS') this.#watch(this.#client.acknowledgeOperation(event.status));
+    this.#respondToOffers();
+  }
+
+  #respondToOffers(): void {
+    for (const offer of this.#offers.due) offer.accept();
+  }
+
+  async #waitUntil(isDone: () => boolean, deadlineMs: number): Promise<void> {
+    while (!this.#isClosed && !isDone() && this.#failure === undefined) {
+      if (!this.#isReading) void this.#read();
+      await pause(Math.max(0, deadlineMs - performance.now()), this.#wakeUp.signal);
+      if (performance.now() >= deadlineMs) break;
+    }
+    if (this.#failure === undefined) return;
+    await this.close();
+    throw this.#failure;
+  }
+
+  #wake(): void {
+    this.#wakeUp.abort('woken');
+    this.#wakeUp = new AbortController();
+  }
+
+  async #read(): Promise<void> {
+    this.#isReading = true;
+    try {
+      const { done, value } = await this.#batches.next();
+      if (done) this.#isClosed = true;
+      else for (const event of value) this.#queue.push(...this.#receive(event));
+    } catch (error) {
+      this.#failure ??= error as Error;
+    }
+    this.#isReading = false;
+    this.#wake();
+  }
+
+  #receive(event: SchedulerEvent): readonly DriverEvent[] {
+    switch (event.type) {
+      case 'OFFERS':
+        return event.offers.map((offer) => new Offer(offer, this.#offers));
+      case 'INVERSE_OFFERS':
+        return event.inverseOffers.map((inverseOffer) => ({ type: 'INVERSE_OFFER', inverseOffer }));
+      case 'HEARTBEAT':
+      case 'UNKNOWN':
+        return [];
+      case 'DISCONNECTED':
+        this.#disconnections += 1;
+        return [event];
+      case 'SUBSCRIBED':
+        for (const id of this.#tasks.keys()) this.#unreconciled.add(id);
+        this.#backOff.reset();
+        this.#retry();
+        return [event];
+      case 'UPDATE': {
+        const id = this.#track(event.status);
+        const wasReconciled = this.#unreconciled.delete(id);
+        if (isTerminal(event.status.state) || event.status.state === 'TASK_UNKNOWN') {
+          this.#tasks.delete(id);
+          this.#killed.delete(id);
+        } else if (wasReconciled && this.#killed.has(id)) this.kill(id);
+        return [event];
+      }
+      default:
+        return [event];
+    }
+  }
+
+  /** Returns the task's id. */
+  #track(task: TaskReference): string {
+    const [id, agentId] = typeof task === 'string' ? [task] : [task.task_id.value, task.agent_id];
+    this.#tasks.set(id, agentId ?? this.#tasks.get(id));
+    return id;
+  }
+
+  #respond({ id }: mesos.Offer, operations: readonly mesos.Offer_Operation[], filters?: mesos.Filters): void {
+    const decline = () => this.#sendUntilConfirmed(`decline ${id.value}`, () => this.#client.decline([id], filters));
+    const tasks = operations.flatMap(
+      ({ launch, launch_group }) => launch?.task_infos ?? launch_group?.task_group.tasks ?? [],
+    );
+    const ids = tasks.map((task) => this.#track(task));
+    if (operations.length === 0) decline();
+    else
+      this.#watch(this.#client.accept([id], operations, filters), () => {
+        // Once the offer is declined, a delayed launch cannot follow the result of the reconciliation.
+        decline();
+        for (const taskId of ids) if (this.#tasks.has(taskId)) this.#unreconciled.add(taskId);
+      });
+  }
+
+  #sendUntilConfirmed(key: string, send: () => Promise<void>): void {
+    // Deleting the key first keeps the calls in order.
+    this.#unconfirmed.delete(key);
+    this.#unconfirmed.set(key, send);
+    this.#watch(send().then(() => this.#unconfirmed.get(key) === send && this.#unconfirmed.delete(key)));
+  }
+
+  /** Handles the outcome of a call in the background, because a frozen leader would delay the next subscription. */
+  #watch(call: Promise<unknown>, onLost?: () => void): void {
+    const disconnections = this.#disconnections;
+    const handled = call
+      .catch((error) => {
+        // A master also refuses a valid call that has the stream id of an earlier subscription.
+        if (!(error instanceof MesoError) || (error.code === 'BAD_INPUT' && disconnections === this.#disconnections)) {
+          this.#failure ??= error;
+          this.#wake();
+        } else if (!this.#isClosed) {
+          onLost?.();
+          this.#scheduleRetry();
+        }
+      })
+      .finally(() => this.#inFlight.delete(handled));
+    this.#inFlight.add(handled);
+  }
+
+  #scheduleRetry(): void {
+    this.#retryTimer ??= setTimeout(() => this.#retry(), this.#backOff.nextMs()).unref();
+  }
+
+  /** Repeats the unconfirmed calls and the reconciliation. A new leader ignores tasks whose agents have not returned. */
+  #retry(): void {
+    clearTimeout(this.#retryTimer);
+    this.#retryTimer = undefined;
+    if (this.#isClosed || !this.#client.isSubscribed) return;
+    for (const [key, send] of [...this.#unconfirmed]) this.#sendUntilConfirmed(key, send);
+    if (this.#unreconciled.size === 0) return;
+    const tasks = [...this.#unreconciled].map((value) => ({ task_id: { value }, agent_id: this.#tasks.get(value) }));
+    this.#watch(this.#client.reconcile(tasks));
+    this.#scheduleRetry();
+  }
+}

@@ -1,0 +1,70 @@
+// The conformance program of the TypeScript SDK. See conformance-program.ts.
+import { writeFile } from 'node:fs/promises';
+import { createInterface } from 'node:readline';
+import { setTimeout as pause } from 'node:timers/promises';
+import { commandTask, connect, invalidFieldsOf, isTerminal, MesoError, OfferResources } from 'mesoctl/client';
+
+const WAIT = { timeoutMs: 240_000 };
+const print = (line) =>
+  console.log(JSON.stringify(line, (_, value) => (typeof value === 'bigint' ? Number(value) : value)));
+let client;
+
+async function framework({ cmd, hang, id, name, role, tasks, user }) {
+  const scheduler = await client.scheduler({ name, role, user, id: id && { value: id } });
+  const waiting = id ? [] : Array.from({ length: tasks }, (_, index) => [index, 0]);
+  const [running, finished] = [new Set(), new Set()];
+  for await (const event of scheduler) {
+    if (event.type === 'SUBSCRIBED') print({ subscribed: scheduler.frameworkId });
+    while (event.type === 'OFFER' && waiting.length > 0) {
+      const taken = event.take({ cpus: 0.01, mem: 32 });
+      if (taken === undefined) break;
+      const [index, attempt] = waiting.shift();
+      running.add(`${index}-${attempt}`);
+      event.launch(commandTask(`${index}-${attempt}`, `${cmd} ${index}`, taken));
+    }
+    if (event.type !== 'UPDATE') continue;
+    const { state, task_id, uuid } = event.status;
+    print({ update: task_id.value, state, uuid: uuid ? Buffer.from(uuid).toString('base64') : null });
+    const [index, attempt] = task_id.value.split('-').map(Number);
+    const hasEnded = isTerminal(state) && running.delete(task_id.value);
+    if (state === 'TASK_FINISHED') {
+      if (hang) await pause(2 ** 30);
+      if (finished.add(index).size === tasks) await scheduler.teardown();
+    } else if (hasEnded) waiting.unshift([index, attempt + 1]);
+  }
+}
+
+const OPERATIONS = {
+  apply: async ({ document }) => void (await (await client.apply(document)).wait(WAIT)),
+  scale: async ({ name, instances }) => void (await (await client.scale(name, instances)).wait(WAIT)),
+  app: ({ name }) => client.api.getApp({ name }),
+  delete: ({ name }) => client.api.deleteApp({ name }),
+  run: async ({ document }) => (await client.run(document)).id,
+  wait: async ({ id }) => void (await client.getRun(id).wait(WAIT)),
+  log: ({ path, task }) => writeFile(path, client.log(task, { follow: true })),
+  call: ({ call }) => client.call(call),
+  framework,
+  async events({ after, name }) {
+    const events = [];
+    for await (const page of client.events({ after })) {
+      events.push(...page.events.filter((event) => event.name === name));
+      if (page.reset || events.at(-1)?.deleted) return { events, reset: page.reset };
+    }
+  },
+  take({ needs, resources }) {
+    const offer = new OfferResources(resources);
+    return needs.map((need) => offer.take(need) ?? null);
+  },
+};
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const request = JSON.parse(line);
+  try {
+    if (request.op !== 'take') client ??= await connect();
+    print({ result: (await OPERATIONS[request.op](request)) ?? null });
+  } catch (error) {
+    if (!(error instanceof MesoError)) throw error;
+    const paths = invalidFieldsOf(error).map(({ path }) => path);
+    print({ error: { code: error.code, message: error.message, paths, verdict: error.verdict?.code ?? null } });
+  }
+}

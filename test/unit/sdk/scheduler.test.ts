@@ -1,0 +1,126 @@
+/** The scheduler driver against a scripted master. */
+import type { ServerResponse } from 'node:http';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { commandTask, type Offer } from '../../../src/sdk/offers.js';
+import { Scheduler } from '../../../src/sdk/scheduler.js';
+import type { TaskState } from '../../../src/wire/gen/mesos.js';
+import { until } from '../../harness/process.mjs';
+import { FakeMaster, openStream, schedulerRecord, subscribedRecord } from '../client/fake-master.js';
+
+const agent_id = { value: 'S1' };
+const task = (id: string) => commandTask(id, 'true', { resources: [], ports: [] });
+let master: FakeMaster;
+let scheduler: Scheduler;
+let stream: ServerResponse;
+/** The outcome of the next call of each type: a status, or the loss of all connections. */
+let faults: Record<string, number | 'cut'>;
+
+beforeEach(async () => {
+  faults = {};
+  master = await FakeMaster.start(({ call }, response) => {
+    const fault = faults[String(call.type)];
+    delete faults[String(call.type)];
+    if (fault === 'cut') return master.cutConnections();
+    if (call.type !== 'SUBSCRIBE') return void response.writeHead(fault ?? 202).end();
+    stream = response;
+    openStream(stream);
+    stream.write(subscribedRecord());
+  });
+  const framework = { name: 'test', user: 'me' };
+  scheduler = new Scheduler({ masters: master.address, framework, format: 'json', leaderTimeoutMs: 60_000 }, []);
+  await scheduler.poll();
+});
+afterEach(async () => {
+  await scheduler.close();
+  await master.close();
+});
+
+async function receiveOffer(value: string): Promise<Offer> {
+  const offers = [{ id: { value }, framework_id: { value: 'fw-1' }, agent_id, hostname: 'node' }];
+  stream.write(schedulerRecord({ type: 'OFFERS', offers: { offers } }));
+  return (await scheduler.poll()) as Offer;
+}
+
+function receiveUpdate(value: string, state: TaskState) {
+  const status = { task_id: { value }, state, agent_id, uuid: new Uint8Array(16) };
+  stream.write(schedulerRecord({ type: 'UPDATE', update: { status } }));
+  return scheduler.poll();
+}
+
+async function resubscribe(): Promise<void> {
+  while ((await scheduler.poll())?.type !== 'SUBSCRIBED');
+}
+
+const callsOf = (type: string) =>
+  master.seen.flatMap(({ call }) => (call.type === type ? [call[type.toLowerCase()]] : []));
+
+it('acknowledges an update when the next event is requested, but not at close', async () => {
+  await receiveUpdate('a', 'TASK_RUNNING');
+  expect(await scheduler.poll(0)).toBeUndefined();
+  await receiveUpdate('b', 'TASK_RUNNING');
+  await scheduler.close();
+  expect(callsOf('ACKNOWLEDGE')).toMatchObject([{ task_id: { value: 'a' } }]);
+});
+
+it('declines an unused offer, keeps a held one, and sends its launches in one call', async () => {
+  const held = await receiveOffer('held');
+  held.hold();
+  const unused = await receiveOffer('unused');
+  await scheduler.poll(0);
+  expect(() => unused.launch(task('late'))).toThrow('hold()');
+  held.launch(task('a'));
+  held.launch(task('b'));
+  await scheduler.close();
+  expect(callsOf('DECLINE')).toMatchObject([{ offer_ids: [{ value: 'unused' }] }]);
+  expect(callsOf('ACCEPT')).toMatchObject([
+    { operations: [{ launch: { task_infos: [{ agent_id }, { name: 'b' }] } }] },
+  ]);
+});
+
+it('reconciles a launch that was lost with its leader until each task is reported, and never repeats it', async () => {
+  faults.ACCEPT = 'cut';
+  (await receiveOffer('o')).launch(task('a'), task('b'));
+  await resubscribe();
+  await receiveUpdate('a', 'TASK_LOST');
+  const onlyB = { tasks: [{ task_id: { value: 'b' }, agent_id }] };
+  await expect.poll(() => callsOf('RECONCILE'), { timeout: 60_000 }).toContainEqual(onlyB);
+  expect(callsOf('RECONCILE')[0]).toMatchObject({ tasks: [{}, {}] });
+  expect(callsOf('ACCEPT')).toHaveLength(1);
+});
+
+it('declines and reconciles a launch that fails while the subscription lasts', async () => {
+  faults.ACCEPT = 503;
+  (await receiveOffer('o')).launch(task('a'));
+  await scheduler.poll(0);
+  await until('a reconciliation', () => master.types.includes('RECONCILE'));
+  expect([...new Set(master.types)]).toEqual(['SUBSCRIBE', 'ACCEPT', 'DECLINE', 'RECONCILE']);
+});
+
+it('sends a kill after its launch, and again if the task outlives a failover', async () => {
+  (await receiveOffer('o')).launch(task('a'));
+  scheduler.kill('a');
+  await scheduler.call({ type: 'REVIVE' });
+  expect(master.types).toEqual(['SUBSCRIBE', 'ACCEPT', 'KILL', 'REVIVE']);
+  master.cutConnections();
+  await resubscribe();
+  await receiveUpdate('a', 'TASK_RUNNING');
+  await scheduler.close();
+  expect(callsOf('KILL')).toHaveLength(2);
+});
+
+it('repeats a teardown at the next leader, and ends the events', async () => {
+  faults.TEARDOWN = 'cut';
+  await scheduler.teardown();
+  expect(master.types).toEqual(['SUBSCRIBE', 'TEARDOWN', 'SUBSCRIBE', 'TEARDOWN']);
+  expect(await scheduler.poll()).toBeUndefined();
+});
+
+it('throws the error of an invalid call', async () => {
+  faults.SUPPRESS = 400;
+  scheduler.suppress('other');
+  await expect(scheduler.poll()).rejects.toMatchObject({ code: 'BAD_INPUT' });
+});
+
+it('ends a waiting poll at close', async () => {
+  expect(await Promise.all([scheduler.poll(), scheduler.close()])).toEqual([undefined, undefined]);
+});
