@@ -6,6 +6,7 @@ import { readonlyContextMessage } from '../cli/context/guard-context.js';
 import { findCredentialSources, loadCredentials } from '../cli/context/resolve-cluster.js';
 import { bearer } from '../client/access.js';
 import { isSafeToRetry } from '../client/call-kinds.js';
+import type { LeaderRouteOptions } from '../client/leader-route.js';
 import { type CallOptions, OperatorClient } from '../client/operator-client.js';
 import type { ApplyResponse, ChangeResponse, RunRequest } from '../services/api/changes.js';
 import { lookUpSchedulerAddress, waitForSchedulerAddress } from '../services/api/connection/find-services.js';
@@ -31,6 +32,9 @@ export interface ConnectOptions {
   /** How long a request is repeated during a failover. The default is 60 s. */
   readonly timeoutMs?: number | undefined;
 }
+
+/** The connect timeout for each master. The default suits a person who waits for a command, and fails on a busy machine. */
+const CONNECT_MS = 4_000;
 
 type Document = native.AppDocument | native.PodDocument | native.JobDocument | native.ProjectDocument;
 
@@ -67,15 +71,15 @@ export class Client {
   /** The options with which a `Store`, an `OperatorClient` or a `SchedulerClient` reaches this cluster. */
   readonly connection: Pick<ResolvedCluster, 'access' | 'masters'>;
   readonly #context: ResolvedCluster['context'];
-  readonly #timeoutMs: number;
+  readonly #route: LeaderRouteOptions & { readonly leaderTimeoutMs: number };
   readonly #operator: OperatorClient;
   #services: SchedulerConnection | undefined;
 
   constructor({ access, context, masters }: ResolvedCluster, operations: Record<string, Operation>, timeoutMs: number) {
     this.connection = { access, masters };
     this.#context = context;
-    this.#timeoutMs = timeoutMs;
-    this.#operator = new OperatorClient({ access, masters, leaderTimeoutMs: timeoutMs });
+    this.#route = { access, masters, leaderTimeoutMs: timeoutMs, unreachableTimeoutMs: CONNECT_MS * masters.length };
+    this.#operator = new OperatorClient(this.#route);
     this.api = createApi(operations, (request, options) => this.#send(request, options));
   }
 
@@ -168,7 +172,7 @@ export class Client {
       failover_timeout: given.failover_timeout ?? 3600,
       capabilities: [{ type: 'MULTI_ROLE' }, ...capabilities.filter(({ type }) => type !== 'MULTI_ROLE')],
     };
-    return new Scheduler({ ...this.connection, framework: info, leaderTimeoutMs: this.#timeoutMs }, tasks);
+    return new Scheduler({ ...this.#route, framework: info }, tasks);
   }
 
   /** Closes the connections to the masters. Schedulers stay open. */
@@ -182,11 +186,11 @@ export class Client {
   ): Promise<unknown> {
     if (request.isReadOnly !== true) this.#requireWritable();
     this.#services ??= new SchedulerConnection({
-      address: await waitForSchedulerAddress(this.#operator, signal, this.#timeoutMs),
+      address: await waitForSchedulerAddress(this.#operator, signal, this.#route.leaderTimeoutMs),
       access: this.connection.access,
       lookUpAddress: (again) => lookUpSchedulerAddress(this.#operator, again),
       waitsForTakeover: true,
-      takeoverMs: this.#timeoutMs,
+      takeoverMs: this.#route.leaderTimeoutMs,
     });
     return this.#services.request(request, signal);
   }
