@@ -245,7 +245,11 @@ step('clients keep working after a rotation of the CA', async () => {
   await eventually('the rotation finishes', () => operator.callExtension(finish));
   await until('the old CA is retired', () => !cluster.authorities.join('').includes(old?.trim() ?? ''));
   await each(async ({ program }) => {
-    expect((await program.request({ op: 'call', call: { type: 'GET_AGENTS' } })).get_agents.agents).toHaveLength(2);
+    // After an election, the leader lists no agents until they have reregistered.
+    await until('both agents are listed', async () => {
+      const { get_agents } = await program.request({ op: 'call', call: { type: 'GET_AGENTS' } });
+      return get_agents.agents?.length === 2;
+    });
   });
 });
 
