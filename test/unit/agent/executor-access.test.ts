@@ -16,6 +16,7 @@ import { FakeContainerizer, FakeMachine } from './fake-containerizer.js';
 const KEY = 'the key';
 const acls = parseAcls({
   view_flags: [{ principals: { type: 'NONE' }, flags: { type: 'ANY' } }],
+  view_roles: [{ principals: { type: 'NONE' }, roles: { values: ['hidden'] } }],
   access_sandboxes: [{ principals: { type: 'NONE' }, users: { values: ['db'] } }],
 });
 if (isRejection(acls)) throw new Error(acls.message);
@@ -40,7 +41,14 @@ beforeAll(async () => {
   writeFileSync(httpCredentials ?? '', 'old pw\n', { mode: 0o600 });
   agent = await fixture.start(
     { bootId: BOOT_ID, createContainerizer: async ({ events }) => new FakeContainerizer(machine, events) },
-    { acls, authenticatesExecutors: true, authenticatesOperators: true, jwtSecretKey, httpCredentials },
+    {
+      acls,
+      authenticatesExecutors: true,
+      authenticatesOperators: true,
+      jwtSecretKey,
+      httpCredentials,
+      resources: 'cpus:4;cpus(shown):1;cpus(hidden):1;mem:1024;disk:1024',
+    },
   );
   for (const executor of ['one', 'two']) {
     const info = infoOf(executor);
@@ -160,6 +168,12 @@ describe('an executor', () => {
 it('/flags and /state hide flags from unauthorized callers', async () => {
   expect(await (await fetch(`${agent.url}/flags`)).text()).toBe('403 Forbidden.');
   expect(await (await fetch(`${agent.url}/state`)).json()).toMatchObject({ flags: {}, hostname: expect.any(String) });
+});
+
+it('/state has only the reservations of roles that the caller may view', async () => {
+  const text = await (await fetch(`${agent.url}/state`)).text();
+  expect(Object.keys(JSON.parse(text).reserved_resources_full)).toEqual(['shown']);
+  expect(text).not.toContain('hidden');
 });
 
 it('/files/debug lists only the sandboxes that the caller may read', async () => {

@@ -28,7 +28,11 @@ it('lists each group task under the executor run that holds its sandbox', () => 
     agent.drain();
   }
   const { view } = agent.core;
-  const { completed_frameworks, frameworks } = buildLegacyAgentState(site, view, { view, flags: true });
+  const { completed_frameworks, frameworks } = buildLegacyAgentState(site, view, {
+    view,
+    flags: true,
+    hasRole: () => true,
+  });
   const shown = (frameworks as { executors: object[]; completed_executors: object[] }[]).flatMap((framework) => [
     ...framework.completed_executors,
     ...framework.executors,

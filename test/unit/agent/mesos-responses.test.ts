@@ -55,7 +55,7 @@ describe('/state', () => {
       productVersion: '1.0.0',
       sandboxPath: () => '/',
     } as unknown as AgentHandlerContext;
-    expect(buildLegacyAgentState(site, view, { view, flags: true })).toMatchObject({
+    expect(buildLegacyAgentState(site, view, { view, flags: true, hasRole: () => true })).toMatchObject({
       frameworks: [{ executors: [{ id: 'pod', resources: { cpus: 0.3 } }] }],
     });
   });

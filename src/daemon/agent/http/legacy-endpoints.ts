@@ -29,6 +29,7 @@ export const handleState = recoveredOnly((context, view, exchange) =>
   buildLegacyAgentState(context, view, {
     view: filterViewByPermissions(view, exchange),
     flags: exchange.approves('view_flags'),
+    hasRole: (value) => exchange.approves('view_roles', { value }),
   }),
 );
 

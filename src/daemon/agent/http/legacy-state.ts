@@ -25,9 +25,10 @@ import { isCommandTask, isTaskQueuedForExecutor } from './snapshot.js';
 interface VisibleState {
   readonly view: AgentView;
   readonly flags: boolean;
+  readonly hasRole: (role: string) => boolean;
 }
 
-/** Builds the response. Resource totals are not filtered by permissions. */
+/** Builds the response. Only the totals of all and of unreserved resources are not filtered by permissions. */
 export function buildLegacyAgentState(
   context: AgentHandlerContext,
   view: AgentView,
@@ -45,7 +46,7 @@ export function buildLegacyAgentState(
     capabilities: agentCapabilities().map(({ type }) => type),
     ...(agentInfo.domain === undefined ? {} : { domain: messageToRawJson(mesos.DomainInfo, agentInfo.domain) }),
     ...describeDrain(view),
-    ...describeTotals(view.total, sumAllocatedResources(view)),
+    ...describeTotals(view.total, sumAllocatedResources(view), visible),
     resource_providers: [],
     attributes: attributesToLegacyJson(agentInfo.attributes ?? []),
     ...(masterInfo === undefined ? {} : { master_hostname: masterInfo.hostname ?? '' }),
@@ -79,14 +80,15 @@ function describeDrain({ drain }: AgentView): JsonObject {
   };
 }
 
-function describeTotals(total: Resources, used: Resources): JsonObject {
+function describeTotals(total: Resources, used: Resources, { hasRole }: VisibleState): JsonObject {
+  const visible = (byRole: JsonObject) => Object.fromEntries(Object.entries(byRole).filter(([role]) => hasRole(role)));
   return {
     resources: resourceTotalsToJson(total),
-    reserved_resources: reservedTotalsByRoleToJson(total),
+    reserved_resources: visible(reservedTotalsByRoleToJson(total)),
     unreserved_resources: resourceTotalsToJson(total.unreserved()),
-    reserved_resources_full: fullReservationsByRoleToJson(total),
+    reserved_resources_full: visible(fullReservationsByRoleToJson(total)),
     unreserved_resources_full: fullResourcesToJson(total.unreserved()),
-    reserved_resources_allocated: reservedTotalsByRoleToJson(used),
+    reserved_resources_allocated: visible(reservedTotalsByRoleToJson(used)),
     unreserved_resources_allocated: resourceTotalsToJson(used.unreserved()),
   };
 }
