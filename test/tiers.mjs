@@ -94,8 +94,9 @@ export const SYSTEM_TIERS = [
     name: 'docker',
     summary: 'tasks in a real Docker Engine',
     needs: [...DOCKER, 'nftables', 'curl', 'docker-registry'],
-    sources: ['src/runtime/docker/', 'src/runtime/network/bridge/'],
-    seconds: 45,
+    sources: ['src/runtime/docker/', 'src/runtime/supervisor/', 'src/runtime/network/bridge/'],
+    seconds: 65,
+    hasLongForm: true,
   },
   {
     name: 'images',

@@ -35,13 +35,13 @@ describe('Docker Engine', () => {
     const { client } = engine;
     await run('survivor', 'n=0; while :; do n=$((n+1)); echo $n; sleep 0.05; done');
     const wait = expect(client.waitForExit('survivor', never)).rejects.toMatchObject({ code: 'ENGINE_AWAY' });
-    let written = 0;
-    const read = (async () => {
+    await until('the task has written its data', async () => {
+      let written = 0;
       for await (const _ of client.logs('survivor', { hasTerminal: false }, never)) written += 1;
-    })().catch(() => undefined);
-    await until('the task has written its data', () => written > 3);
+      return written > 3;
+    });
     await engine.end(signal);
-    await Promise.all([wait, read]);
+    await wait;
     await engine.boot('--live-restore');
     expect((await client.findContainer('survivor'))?.State.Running).toBe(true);
     await client.signal('survivor', 9);

@@ -47,7 +47,12 @@ describe('a container across a Docker Engine restart', () => {
     await client.start(id);
     const container = { id, pid: (await client.findContainer(id))?.State.Pid ?? 0 };
     const options = { engine: client, container: id, sandboxDir: directory, logger, ...LIMITS };
-    const output = new ContainerOutput({ ...options, recordPath: join(directory, 'record') });
+    const output = new ContainerOutput({
+      ...options,
+      recordPath: join(directory, 'record'),
+      bootId: '',
+      processPath: '',
+    });
     const path = join(directory, 'stdout');
     // The file is created with the first output.
     const lines = () => (existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1).map(Number) : []);

@@ -17,7 +17,6 @@ export interface FakeLogEntry {
 }
 
 interface ContainerEvents {
-  entry: [entry: FakeLogEntry];
   start: [];
   end: [];
   removed: [];
@@ -149,6 +148,5 @@ export class FakeContainer extends EventEmitter<ContainerEvents> {
     if (data.length === 0) return;
     const entry = { name, data, nanoseconds: BigInt(Date.now()) * 1_000_000n + BigInt(this.log.length % 1_000_000) };
     this.log.push(entry);
-    this.emit('entry', entry);
   }
 }

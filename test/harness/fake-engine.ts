@@ -45,10 +45,7 @@ const ROUTES: readonly (readonly [call: RegExp, Handler])[] = [
     /^GET \/containers\/([^/]+)\/stats$/,
     (engine, _call, reply, name) => engine.find(name) && reply.json(200, engine.stats),
   ],
-  [
-    /^GET \/containers\/([^/]+)\/logs$/,
-    (engine, { query }, reply, name) => sendLog(engine.find(name), query.since, reply),
-  ],
+  [/^GET \/containers\/([^/]+)\/logs$/, (engine, { query }, reply, name) => sendLog(engine.find(name), query, reply)],
   [/^POST \/containers\/([^/]+)\/start$/, (engine, _call, reply, name) => start(engine.find(name), reply)],
   [/^POST \/containers\/([^/]+)\/wait$/, (engine, { query }, reply, name) => wait(engine.find(name), query, reply)],
   [/^POST \/containers\/([^/]+)\/kill$/, (engine, { query }, reply, name) => kill(engine.find(name), query, reply)],
@@ -303,16 +300,15 @@ function join(socket: Reply['socket'], program: FakeProgram, hasTerminal: boolea
   socket.once('end', () => program.endInput()).resume();
 }
 
-function sendLog(container: FakeContainer, since: string | undefined, reply: Reply): void {
+function sendLog(container: FakeContainer, { since, tail }: EngineCall['query'], reply: Reply): void {
   const from = BigInt((since ?? '0.0').replace('.', ''));
   const answer = reply.begin(200, RAW);
   const send = ({ data, name, nanoseconds }: FakeLogEntry) => {
     const entry = Buffer.concat([Buffer.from(`${timeOf(nanoseconds)} `), data]);
     if (nanoseconds >= from) answer.write(container.hasTerminal ? entry : frame(name, entry));
   };
-  container.log.forEach(send);
-  if (!container.isRunning) return void answer.end();
-  container.on('entry', send).once('end', () => answer.end());
+  for (const entry of container.log.slice(-Number(tail) || 0)) send(entry);
+  answer.end();
 }
 
 function timeOf(nanoseconds: bigint): string {

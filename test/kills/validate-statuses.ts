@@ -67,6 +67,8 @@ function validateTerminalStatus(
   const isOfLostAgent = state === 'TASK_LOST' && reason === 'REASON_AGENT_REMOVED';
   if (state === 'TASK_DROPPED' || isOfLostAgent) return claim(taskLog.starts === 0, 'has started');
   if (state !== 'TASK_FAILED') return claim(false, 'that state is never expected');
+  // Docker reports a SIGKILL from outside as this exit status.
+  if (status === '137') return claim(wasProcessKilled, 'was not killed');
   if (status !== undefined) return claim(taskLog.end === Number(status), `did not exit with ${status}`);
   if (reason !== 'REASON_CONTAINER_LAUNCH_FAILED') return claim(wasProcessKilled, 'was not killed');
   if (taskLog.end !== undefined) return claim(false, 'ran to completion');

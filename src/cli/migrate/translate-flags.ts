@@ -96,7 +96,9 @@ function translateFlag(row: Flag<unknown> | undefined, name: string, value: stri
       findUnimplementedMesosFlag(UNIMPLEMENTED_MASTER_FLAGS, name) ??
       findUnimplementedMesosFlag(UNIMPLEMENTED_AGENT_FLAGS, name);
     if (known === undefined) return withRemark('unknown to mesoctl', true);
-    return isMesosDefaultValue(known, value) ? undefined : withRemark(known.reason, known.isUnsupported);
+    return isMesosDefaultValue(known, value)
+      ? undefined
+      : withRemark(known.reason, known.isUnsupported ?? known.needsAction);
   }
   if (Object.hasOwn(MESOS_AUTH_DEFAULTS, name) && MESOS_AUTH_DEFAULTS[name] === value) return undefined;
   if (name === 'isolation') return matchIsolation(value);

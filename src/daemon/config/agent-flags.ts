@@ -293,6 +293,15 @@ export const AGENT_FLAGS = {
     },
     '/var/run/docker.sock',
   ),
+  dockerStopTimeoutMs: flagWithDefault(
+    {
+      name: 'docker-stop-timeout',
+      summary: 'minimum grace period of Docker tasks that have no kill policy',
+      kind: kinds.duration({ min: 0 }),
+      group: 'tasks',
+    },
+    '0ns',
+  ),
   ...AGENT_IMAGE_FLAGS,
   volumeCreationDirs: optionalFlag({
     name: 'host-path-volume-force-creation',

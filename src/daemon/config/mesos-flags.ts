@@ -12,6 +12,8 @@ export interface UnimplementedMesosFlag {
   readonly defaults: readonly string[];
   /** Whether values outside `defaults` are unsupported. Daemons reject them, and `migrate check` reports them. */
   readonly isUnsupported?: boolean;
+  /** Whether ignoring a value outside `defaults` can break a cluster. `migrate check` reports it, but daemons only warn. */
+  readonly needsAction?: boolean;
   /** Equivalent mesoctl flags. Unless one of them is set, daemons reject any value not in `defaults`. */
   readonly replacements?: readonly string[];
 }
@@ -20,6 +22,7 @@ export interface UnimplementedMesosFlag {
 export type UnimplementedMesosFlagTable = Readonly<Record<string, UnimplementedMesosFlag>>;
 
 const ignored = (reason: string, ...defaults: readonly string[]): UnimplementedMesosFlag => ({ reason, defaults });
+const differs = (...args: Parameters<typeof ignored>) => ({ ...ignored(...args), needsAction: true });
 const unsupported = (reason: string, ...defaults: readonly string[]): UnimplementedMesosFlag => ({
   reason,
   defaults,
@@ -38,7 +41,7 @@ const APPC = 'appc images are not supported';
 const PERF = 'perf events are not collected';
 const PROVIDERS = 'resource providers are not supported';
 const NET_CLS = 'net_cls packet classification is not supported';
-const IPV6 = "containers on the host's network have all of its addresses";
+const IPV6 = "the status of a task on the host's network does not report this IPv6 address";
 const SYSTEMD = 'tasks outlive their agent without help from systemd';
 const EXECUTOR_TCP = 'executors connect to their agent by TCP';
 const SUBSYSTEMS = "limit the agent's own resources in its systemd unit";
@@ -68,7 +71,10 @@ const SHARED: UnimplementedMesosFlagTable = {
   firewall_rules: unsupported('endpoints cannot be disabled; use a reverse proxy to block them'),
   help: ignored('run "mesoctl help" instead', 'false'),
   hooks: unsupported(MODULES),
-  hostname_lookup: ignored('hostnames are never looked up in DNS; set --hostname', 'true'),
+  hostname_lookup: ignored(
+    'machines are named by their address, not by DNS; set --hostname to keep their names',
+    'false',
+  ),
   initialize_driver_logging: ignored(LOGS, 'true'),
   ip_discovery_command: {
     ...ignored('--ip 0.0.0.0 advertises the first externally reachable address'),
@@ -88,7 +94,10 @@ export const UNIMPLEMENTED_MASTER_FLAGS: UnimplementedMesosFlagTable = {
   ...SHARED,
   allocator: unsupported(MODULES, 'hierarchical', 'HierarchicalDRF'),
   authentication_v0_timeout: ignored('the driver authentication timeout is fixed', '15secs'),
-  log_auto_initialize: ignored(REGISTRY, 'true'),
+  log_auto_initialize: differs(
+    'masters with empty work directories create a new cluster; use --join to prevent that',
+    'true',
+  ),
   master_contender: unsupported(ELECTION),
   max_executors_per_agent: unsupported(PORT_MAPPING),
   max_executors_per_slave: unsupported(PORT_MAPPING),
@@ -112,7 +121,7 @@ export const UNIMPLEMENTED_AGENT_FLAGS: UnimplementedMesosFlagTable = {
   authentication_backoff_factor: ignored(AUTHENTICATION, '1secs'),
   authentication_timeout_max: ignored(AUTHENTICATION, '1mins'),
   authentication_timeout_min: ignored(AUTHENTICATION, '5secs'),
-  cgroups_cpu_enable_pids_and_tids_count: ignored(ALWAYS_ON, 'false'),
+  cgroups_cpu_enable_pids_and_tids_count: ignored(ALWAYS_ON, 'false', 'true'),
   cgroups_destroy_timeout: ignored('the agent retries until a cgroup is removed', '1mins'),
   cgroups_hierarchy: ignored('the agent finds the cgroup v2 mount', '/sys/fs/cgroup'),
   cgroups_limit_swap: unsupported('swap limits are not supported', 'false'),
@@ -129,31 +138,30 @@ export const UNIMPLEMENTED_AGENT_FLAGS: UnimplementedMesosFlagTable = {
   default_container_dns: unsupported('containers use the name servers of their network or of the machine'),
   default_container_info: unsupported('each task must describe its own container'),
   disk_profile_adaptor: unsupported(PROVIDERS),
-  docker: ignored('the agent uses the Docker Engine socket: --docker-socket', 'docker'),
+  docker: differs('the agent runs no Docker command or wrapper; it uses --docker-socket', 'docker', '/usr/bin/docker'),
   docker_ignore_runtime: unsupported(
     "an image's command and environment apply unless the task overrides them",
     'false',
   ),
   docker_kill_orphans: ignored('an agent removes only its own containers', 'true'),
-  docker_mesos_image: ignored('the executor of Docker containers is part of the agent'),
+  docker_mesos_image: differs('executors are not moved into containers of their own; run the agent on the host'),
   docker_remove_delay: ignored('containers are removed when their task terminates', '6hrs'),
-  docker_stop_timeout: ignored("the task's kill_policy sets the grace period", '0ns'),
   docker_volume_checkpoint_dir: ignored(
     'Docker volume state is stored in the work directory',
     '/var/run/mesos/isolators/docker/volume',
   ),
-  docker_volume_chown: ignored("an empty root-owned volume is chowned to the task's user", 'false'),
+  docker_volume_chown: differs("only an empty root-owned volume is chowned to the task's user", 'false'),
   domain_socket_location: ignored(EXECUTOR_TCP, '/var/run/mesos/agent.sock'),
   executor_reregistration_retry_interval: ignored('the agent reconnects to executors automatically'),
-  gc_non_executor_container_sandboxes: ignored(ALWAYS_ON, 'false'),
-  hadoop_home: ignored('--fetcher-commands names a command for each scheme, such as hdfs'),
+  gc_non_executor_container_sandboxes: ignored(ALWAYS_ON, 'false', 'true'),
+  hadoop_home: differs('hdfs and s3 URIs fail unless --fetcher-commands names a command for their scheme'),
   http_command_executor: ignored('command tasks need no executor', 'false'),
   http_executor_domain_sockets: unsupported(EXECUTOR_TCP, 'false'),
   http_heartbeat_interval: ignored('the heartbeat interval is always 30 seconds', '30secs'),
-  image_providers: ignored('every agent runs Docker and OCI images', 'DOCKER'),
+  image_providers: differs('every agent runs Docker and OCI images, and no appc images', 'DOCKER', 'docker'),
   image_provisioner_backend: ignored('the agent chooses the backend', 'overlay', 'copy', 'aufs', 'bind'),
-  ip6: ignored(IPV6),
-  ip6_discovery_command: ignored(IPV6),
+  ip6: differs(IPV6),
+  ip6_discovery_command: differs(IPV6),
   launcher: ignored('there is only one launcher', 'linux', 'posix'),
   launcher_dir: ignored(
     'mesoctl does not use the Mesos helper binaries',
@@ -162,7 +170,7 @@ export const UNIMPLEMENTED_AGENT_FLAGS: UnimplementedMesosFlagTable = {
   ),
   max_completed_executors_per_framework: ignored('the number of completed executors has a fixed limit', '150'),
   network_cni_metrics: ignored(ALWAYS_ON, 'true'),
-  network_cni_root_dir_persist: ignored(ALWAYS_ON, 'false'),
+  network_cni_root_dir_persist: ignored(ALWAYS_ON, 'false', 'true'),
   perf_duration: ignored(PERF, '10secs'),
   perf_events: unsupported(PERF),
   perf_interval: ignored(PERF, '1mins'),

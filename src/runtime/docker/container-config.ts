@@ -23,10 +23,7 @@ const NAME_PREFIX = 'mesos-';
 /** The OOM score adjustment that makes the kernel kill a container first. */
 const MAX_OOM_SCORE_ADJ = 1000;
 
-/**
- * Docker's log only buffers output until the agent copies it to the sandbox. The driver is fixed because some drivers
- * cannot be read.
- */
+/** Limits Docker's default driver, whose log otherwise grows until the disk is full. The daemon's other options still apply. */
 const LOG_CONFIG = { Type: 'json-file', Config: { 'max-size': '64m', 'max-file': '2' } };
 
 export interface ContainerConfigOptions {
@@ -36,6 +33,8 @@ export interface ContainerConfigOptions {
   readonly enableCfs: boolean;
   /** Maximum number of processes and threads in the container. */
   readonly pidsLimit: number;
+  /** The Docker daemon's default log driver. */
+  readonly logDriver?: string | undefined;
   /** The file of each secret volume. The files must exist until the container has started. */
   readonly secretFiles?: ReadonlyMap<mesos.Volume, string> | undefined;
 }
@@ -90,7 +89,7 @@ export function buildContainerConfig(spec: ContainerSpec, options: ContainerConf
         PidsLimit: options.pidsLimit,
         OomScoreAdj: spec.requests.revocable?.includes('mem') === true ? MAX_OOM_SCORE_ADJ : undefined,
         Ulimits: rlimitsToDockerUlimits(containerInfo.rlimit_info),
-        LogConfig: parameters.some(isLogParameter) ? undefined : LOG_CONFIG,
+        LogConfig: options.logDriver === LOG_CONFIG.Type && !parameters.some(isLogParameter) ? LOG_CONFIG : undefined,
       },
       // Only user-defined networks support aliases.
       ...(isUserNetwork(network) ? { Endpoint: { Aliases: filterValidHostNames(spec.names ?? []) } } : {}),

@@ -24,11 +24,14 @@ import {
   loadInitProcess,
   saveInitProcess,
 } from './init-process.js';
-import { ContainerOutput } from './output/container-output.js';
-import { flagIncompleteOutput, hasAttachedClient } from './output/streamed-output.js';
+import {
+  attachCopier,
+  ContainerOutput,
+  type ContainerOutputOptions,
+  flagIncompleteOutput,
+} from './output/container-output.js';
 import { type DockerReconnector, dockerTimeoutSignal, isDockerUnavailable } from './reconnect.js';
 import { signalNumberOf } from './signal-number.js';
-import { ProgramStdioConnection } from './streams/program-connection.js';
 import { buildDockerTermination } from './termination.js';
 
 export interface DockerContainerDeps {
@@ -86,7 +89,6 @@ export class DockerContainer {
   #process: InitProcessIdentity | undefined;
   #exitedAtMs: number | undefined;
   #isOnOtherDaemon = false;
-  #isLaunching = false;
 
   constructor(
     { containerId, containerInfo, sandboxDir, secretVariables }: Known,
@@ -110,7 +112,6 @@ export class DockerContainer {
 
   async create(config: EngineContainerConfig): Promise<void> {
     const { engine, logger, warnings } = this.#deps;
-    this.#isLaunching = true;
     const { Warnings } = await engine.create(this.name, config);
     for (const warning of Warnings) {
       if (!warnings.has(warning))
@@ -120,9 +121,12 @@ export class DockerContainer {
         );
       warnings.add(warning);
     }
-    if (!(await hasAttachedClient(this.sandboxDir))) return;
-    const socket = await engine.attach(this.name, { hasInput: false });
-    await this.#beginOutput(new ProgramStdioConnection(socket, config.Tty === true));
+    await attachCopier(this.#outputOptions, config.Tty === true).catch((error: unknown) =>
+      logger.warn(
+        { containerId: this.containerId, reason: getErrorMessage(error) },
+        "cannot attach to a Docker container; copying its output from Docker's log instead",
+      ),
+    );
   }
 
   /**
@@ -181,7 +185,6 @@ export class DockerContainer {
    */
   async end(): Promise<ContainerTermination> {
     const { clock, closing } = this.#deps;
-    this.#isLaunching = false;
     await this.#beginOutput();
     const hasExitStatus = await this.#awaitExit();
     if (hasExitStatus) await this.#awaitOutput();
@@ -207,13 +210,12 @@ export class DockerContainer {
 
   /** Removes the container and its state files, once its output is copied and Docker is available. */
   async remove(): Promise<void> {
-    // After a failed launch, an attach connection stays open until the container is removed.
-    await (this.#isLaunching ? this.#output?.close() : this.#output?.finished);
+    await this.#output?.finished;
     await removeContainer(this.#reference, this.#deps);
     await Promise.all([this.#recordPath, this.#processPath].map((path) => rm(path, { force: true })));
   }
 
-  /** Stops copying output. The container keeps running. */
+  /** Stops watching the output. The container keeps running. */
   async close(): Promise<void> {
     await this.#output?.close();
   }
@@ -248,7 +250,7 @@ export class DockerContainer {
   async #awaitOutput(): Promise<void> {
     const { closing } = this.#deps;
     const killed = this.#killing.signal;
-    this.#output?.onExited();
+    await this.#output?.onExited();
     const finished = this.#output?.finished.then(() => true);
     const wait = (ms: number, signal: AbortSignal) =>
       Promise.race([finished, delay(ms, false, { signal, ref: false }).catch(() => false)]);
@@ -279,23 +281,15 @@ export class DockerContainer {
     await saveInitProcess(this.#processPath, process);
   }
 
-  async #beginOutput(connection?: ProgramStdioConnection): Promise<void> {
-    const { bootId, closing, engine, logger, maxLogFiles, maxLogSizeBytes } = this.#deps;
+  async #beginOutput(): Promise<void> {
     const owner = await stat(this.sandboxDir).catch(() => undefined);
-    if (closing.aborted) return connection?.close();
-    this.#output ??= new ContainerOutput({
-      engine,
-      container: this.#reference,
-      sandboxDir: this.sandboxDir,
-      owner,
-      maxBytes: maxLogSizeBytes,
-      oldFiles: maxLogFiles,
-      recordPath: this.#recordPath,
-      logger,
-      connection,
-      // Docker discards undelivered output two seconds after the container exits.
-      mustDrain: async () => this.#process === undefined || !(await isRunning(this.#process, bootId)),
-    });
+    if (!this.#deps.closing.aborted) this.#output ??= new ContainerOutput({ ...this.#outputOptions, owner });
+  }
+
+  get #outputOptions(): ContainerOutputOptions {
+    const { bootId, engine, logger, maxLogFiles: oldFiles, maxLogSizeBytes: maxBytes } = this.#deps;
+    const paths = { sandboxDir: this.sandboxDir, recordPath: this.#recordPath, processPath: this.#processPath };
+    return { ...paths, bootId, container: this.#reference, engine, logger, maxBytes, oldFiles };
   }
 
   /** Waits for the container to exit. Returns false if Docker never came back to report the exit status. */

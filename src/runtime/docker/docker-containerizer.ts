@@ -42,7 +42,7 @@ import { AGENT_LABEL, buildContainerConfig, parseContainerIdFromName } from './c
 import { buildLowerMemoryLimitUpdate, buildResourceUpdate } from './container-resources.js';
 import { directoriesToCreate } from './container-volumes.js';
 import { DockerContainer, type DockerContainerDeps, removeContainer } from './docker-container.js';
-import type { EngineContainer } from './engine/engine.js';
+import type { EngineContainer, EngineInfo } from './engine/engine.js';
 import { buildDockerContainerCheckpoint } from './engine-checkpoint.js';
 import { toMesosNetworkInfos } from './network-infos.js';
 import { populateVolumes } from './populate-volumes.js';
@@ -248,9 +248,16 @@ export class DockerContainerizer implements NonMesosContainerizer {
     starting: (checkpoint: ContainerCheckpoint) => Promise<void>,
   ): Promise<void> {
     const { agentDir, enableCfs, pidsLimit } = this.#options;
-    await this.#requireLimits(spec);
+    const info = await this.#options.engine.info();
+    this.#requireLimits(spec, info);
     const secretFiles = await createLaunchFiles(spec, this.#secrets);
-    const config = buildContainerConfig(spec, { runtimeDir: agentDir, enableCfs, pidsLimit, secretFiles });
+    const config = buildContainerConfig(spec, {
+      runtimeDir: agentDir,
+      enableCfs,
+      pidsLimit,
+      secretFiles,
+      logDriver: info.LoggingDriver,
+    });
     await chownToContainerUser(this.#options.engine, spec.containerId, config, [...secretFiles.values()]);
     if (spec.docker !== undefined) {
       // The mode that a volume takes from the image may admit any user of the host.
@@ -269,9 +276,7 @@ export class DockerContainerizer implements NonMesosContainerizer {
   }
 
   /** Fails the launch if Docker cannot enforce an explicit CPU or memory limit. */
-  async #requireLimits({ limits: { cpus, memMb } }: ContainerSpec): Promise<void> {
-    if (!Number.isFinite(cpus) && !Number.isFinite(memMb)) return;
-    const { CpuCfsQuota, MemoryLimit } = await this.#options.engine.info();
+  #requireLimits({ limits: { cpus, memMb } }: ContainerSpec, { CpuCfsQuota, MemoryLimit }: EngineInfo): void {
     const unsupported = [
       ...(Number.isFinite(cpus) && CpuCfsQuota === false ? ['limits.cpus'] : []),
       ...(Number.isFinite(memMb) && MemoryLimit === false ? ['limits.mem'] : []),

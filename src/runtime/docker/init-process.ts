@@ -22,9 +22,11 @@ export async function findInitProcess(
   return stat && { pid, startTicks: stat.startTicks, bootId };
 }
 
-/** Persists the init process. Errors are ignored: the record only matters if both the agent and Docker go down. */
+/** Persists the init process, and ignores errors. supervisor/docker-output.c depends on the order of the keys. */
 export async function saveInitProcess(path: string, process: InitProcessIdentity): Promise<void> {
-  await writeFile(path, JSON.stringify(process), { mode: 0o600 }).catch(() => undefined);
+  await writeFile(path, JSON.stringify(process, ['pid', 'startTicks', 'bootId']), { mode: 0o600 }).catch(
+    () => undefined,
+  );
 }
 
 export async function loadInitProcess(path: string): Promise<InitProcessIdentity | undefined> {

@@ -10,6 +10,7 @@
  * - `--disk`: measures disk usage (disk-usage.c)
  * - `--listeners`: lists listening TCP sockets (listeners.c)
  * - `--reach PID CONTAINER DIR`: proxies to the ports of a container without a supervisor (docker-ports.c)
+ * - `--output SANDBOX ...`: copies the output of a Docker container to its sandbox (docker-output.c)
  * - `--mount PID TICKS SOURCE ...`: mounts a volume in a running container (live-mount.c)
  * - `--tied PID NICE PROGRAM ARG...`: executes a program that dies with its parent (parent-death.c)
  */
@@ -17,6 +18,7 @@
 #include <string.h>
 
 #include "filesystem/disk-usage.h"
+#include "docker-output.h"
 #include "network/docker-ports.h"
 #include "launcher.h"
 #include "filesystem/layer-nodes.h"
@@ -45,6 +47,7 @@ int main(int argc, char *argv[]) {
   if (argc >= 2 && strcmp(argv[1], "--listeners") == 0) return serve_listeners();
   if (argc == 3 && strcmp(argv[1], "--networks") == 0) return serve_networks(argv[2]);
   if (argc == 5 && strcmp(argv[1], "--reach") == 0) return serve_docker_ports(argv[2], argv[3], argv[4]);
+  if (argc == 2 + DOCKER_OUTPUT_ARGS && strcmp(argv[1], "--output") == 0) return copy_docker_output(argv + 2);
   if (argc == 2 + LIVE_MOUNT_ARGS && strcmp(argv[1], "--mount") == 0) return live_mount(argv + 2);
   fprintf(stderr, "mesoctl-supervisor, protocol %d: internal helper; do not run it directly\n", PROTOCOL_VERSION);
   return 2;

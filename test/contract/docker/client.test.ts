@@ -63,6 +63,7 @@ describe('an unavailable Docker daemon', () => {
     const attached = await client.attach('name');
     const cut = new Promise((resolve) => attached.once('close', resolve));
     attached.resume();
+    engine.misbehave = ({ path }) => (path.endsWith('/logs') ? 'hang' : undefined);
     const waits = [
       client.waitForExit('name', never),
       client.logs('name', { hasTerminal: false }, never)[Symbol.asyncIterator]().next(),

@@ -114,8 +114,9 @@ export function describeEngine(start: () => Promise<EngineUnderTest>): void {
 
   test('forwards signals and ignores those for an exited container', async () => {
     const name = await run('trap "exit 7" TERM; echo ready; while :; do sleep 0.1; done');
-    for await (const { data } of engine.logs(name, { hasTerminal: false }, never))
-      if (String(data) === 'ready\n') break;
+    await expect
+      .poll(() => collect(engine.logs(name, { hasTerminal: false }, never)), { timeout: 60_000 })
+      .toHaveLength(1);
     await engine.signal(name, 15);
     await engine.waitForExit(name, never);
     expect((await engine.findContainer(name))?.State.ExitCode).toBe(7);

@@ -207,7 +207,16 @@ export function describeStreams(start: () => Promise<EngineUnderTest>): void {
   test('the sandbox receives the complete output across agent restarts', async () => {
     const sandboxDir = mkdtempSync(join(directory, 'sandbox-'));
     const { id } = await run('for i in $(seq 3000); do echo $i; [ $((i % 500)) != 0 ] || sleep 0.1; done');
-    const options = { engine, container: id, sandboxDir, recordPath: `${sandboxDir}.record`, logger, ...LIMITS };
+    const options = {
+      engine,
+      container: id,
+      sandboxDir,
+      recordPath: `${sandboxDir}.record`,
+      logger,
+      ...LIMITS,
+      bootId: '',
+      processPath: '',
+    };
     for (let agent = 0; agent < 3; agent++) {
       const output = new ContainerOutput(options);
       await until('the file exists', () => existsSync(join(sandboxDir, 'stdout')));

@@ -169,9 +169,10 @@ describe('flags of Mesos', () => {
     expect(named.filter((name) => !known.has(toMesosFlagName(name)))).toEqual([]);
   });
 
-  it('are omitted when they have their Mesos default', () => {
-    expect(translateMesosFlags(MASTER_FLAGS, MASTER_DEFAULTS as Record<string, string>)).toEqual([]);
-    expect(translateMesosFlags(AGENT_FLAGS, AGENT_DEFAULTS as Record<string, string>)).toEqual([]);
+  it('are omitted when they have their Mesos default, unless mesoctl behaves differently', () => {
+    const remarks = [{ name: 'hostname_lookup', isLost: false }];
+    expect(translateMesosFlags(MASTER_FLAGS, MASTER_DEFAULTS as Record<string, string>)).toMatchObject(remarks);
+    expect(translateMesosFlags(AGENT_FLAGS, AGENT_DEFAULTS as Record<string, string>)).toMatchObject(remarks);
   });
 
   it.each([
@@ -227,6 +228,14 @@ describe('flags of Mesos', () => {
       { words: ['--zk-session-timeout', '20secs'] },
     ]);
     expect(translateMesosFlags(AGENT_FLAGS, { zk_session_timeout: '20secs' })).toEqual([]);
+  });
+
+  it.each([
+    ['docker_stop_timeout', '30secs', ['--docker-stop-timeout', '30secs'], false],
+    ['hadoop_home', '/opt/hadoop', [], true],
+    ['docker_volume_chown', 'true', [], true],
+  ])('that tasks depend on are passed on or reported as lost: %s', (name, value, words, isLost) => {
+    expect(translateMesosFlags(AGENT_FLAGS, { [name]: value })).toMatchObject([{ words, isLost }]);
   });
 
   it('that are unknown are reported as lost', () => {

@@ -86,11 +86,17 @@ test('accepts deprecated names and values of flags that exist here', () => {
   expect(loadMasterConfig({ flags: { whitelist: '*' }, env: {} }).config.whitelist).toBeUndefined();
 });
 
-test.each(['master', 'agent'] as const)('migrate check reports as lost exactly what the %s refuses', (daemon) => {
-  const { table, mesosTable } = DAEMONS[daemon];
-  for (const name of Object.keys(mesosTable)) {
-    const run = () => start(daemon, `--${name}=x`, { ip: '127.0.0.1', join: 'm1:5060' });
-    if (translateMesosFlags(table, { [name]: 'x' })[0]?.isLost === true) expect(run, name).toThrow('is not supported');
-    else expect(run, name).not.toThrow();
-  }
-});
+test.each(['master', 'agent'] as const)(
+  'migrate check reports as lost exactly what the %s refuses or marks as needing action',
+  (daemon) => {
+    const { table, mesosTable } = DAEMONS[daemon];
+    for (const name of Object.keys(mesosTable)) {
+      const run = () => start(daemon, `--${name}=x`, { ip: '127.0.0.1', join: 'm1:5060' });
+      const isLost = translateMesosFlags(table, { [name]: 'x' })[0]?.isLost === true;
+      const needsAction = mesosTable[name]?.needsAction === true;
+      if (needsAction) expect(isLost, name).toBe(true);
+      if (isLost && !needsAction) expect(run, name).toThrow('is not supported');
+      else expect(run, name).not.toThrow();
+    }
+  },
+);

@@ -22,7 +22,7 @@ import { parseUnreclaimableMemoryBytes } from '../../../src/runtime/docker/stati
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 
 const MB = 1024 * 1024;
-const OPTIONS = { runtimeDir: '/run/agent', enableCfs: false, pidsLimit: 4096 };
+const OPTIONS = { runtimeDir: '/run/agent', enableCfs: false, pidsLimit: 4096, logDriver: 'json-file' };
 
 type Docker = Partial<mesos.ContainerInfo_DockerInfo>;
 

@@ -354,7 +354,7 @@ describe('a Docker daemon outage', () => {
     await engine.stop();
     expect(await recover(checkpoint)).toEqual(['running']);
     await engine.listen();
-    expect(await agent.end(containerId)).toMatchObject({ waitStatus: 9 });
+    expect(await agent.end(containerId)).toMatchObject({ waitStatus: 137 << 8 });
   });
 
   it('lets the agent recover and learn container pids later', async () => {

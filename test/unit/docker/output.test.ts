@@ -8,7 +8,7 @@ import type { DockerEngine, EngineContainer, EngineLogEntry } from '../../../src
 import { ContainerOutput } from '../../../src/runtime/docker/output/container-output.js';
 import { createCursors } from '../../../src/runtime/sandbox/output-cursor.js';
 
-type LogEngine = Pick<DockerEngine, 'findContainer' | 'logs'>;
+type LogEngine = Pick<DockerEngine, 'attach' | 'findContainer' | 'logs'>;
 
 const logger: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => logger };
 let sandboxDir: string;
@@ -23,29 +23,34 @@ function entry(second: number, text: string, name: EngineLogEntry['name'] = 'std
   return { name, time: `2026-01-01T00:00:${String(second).padStart(2, '0')}.000000001Z`, data: Buffer.from(text) };
 }
 
-/** Returns a fake Docker daemon that serves one of `answers` per log request. The container runs until the last one. */
+/** Returns a fake Docker daemon that serves one of `answers` per poll. The container runs until the last one. */
 function engineWith(answers: readonly (readonly EngineLogEntry[] | MesoError)[]): LogEngine & { starts: unknown[] } {
   const left = [...answers];
   const starts: unknown[] = [];
+  let answer = left[0];
   return {
     starts,
-    findContainer: () =>
-      Promise.resolve({
+    attach: () => Promise.reject(new Error('unexpected attach')),
+    async findContainer() {
+      answer = left.shift() ?? answer;
+      const LogConfig: EngineContainer['HostConfig']['LogConfig'] = { Config: { 'max-size': '3k', 'max-file': '2' } };
+      return {
+        HostConfig: { LogConfig },
         Config: { Tty: false },
-        State: { Status: left.length > 1 ? 'running' : 'exited' },
-      } as EngineContainer),
-    async *logs(_container, { since }) {
+        State: { Status: left.length > 0 ? 'running' : 'exited' },
+      } as EngineContainer;
+    },
+    async *logs(_container, { since, tail = Infinity }) {
       starts.push(since);
-      const answer = left.length > 1 ? left.shift() : left[0];
       if (answer instanceof MesoError) throw answer;
-      for (const one of answer ?? []) if (since === undefined || one.time >= since) yield one;
+      for (const one of answer?.slice(-tail) ?? []) if (since === undefined || one.time >= since) yield one;
     },
   };
 }
 
 async function outputOf(engine: LogEngine, options = {}): Promise<string> {
   const recordPath = join(sandboxDir, 'record');
-  const limits = { maxBytes: 1_000, oldFiles: 2 };
+  const limits = { maxBytes: 1_000, oldFiles: 2, bootId: '', processPath: '' };
   await new ContainerOutput({ engine, container: 'c', sandboxDir, recordPath, logger, ...limits, ...options }).finished;
   return readFile(join(sandboxDir, 'stdout'), 'utf8');
 }
@@ -67,11 +72,27 @@ describe('the output of a Docker container', () => {
     async (_, text, flag) => {
       await createCursors(sandboxDir);
       const log = [entry(1, 'one\n'), entry(2, text)];
-      const connection = { read: () => [entry(1, 'one\nt')], close() {} };
-      expect(await outputOf(engineWith([log, log]), { connection })).toBe(`one\n${text}`);
+      await writeFile(join(sandboxDir, 'stdout'), 'one\nt');
+      await writeFile(join(sandboxDir, 'record'), '{"stdout":{"isStreamed":true},"stderr":{"isStreamed":true}}');
+      expect(await outputOf(engineWith([log]))).toBe(`one\n${text}`);
       expect((await readFile(join(sandboxDir, '.stdout.cursor'), 'utf8')).at(-2)).toBe(flag);
     },
   );
+
+  it.each([
+    ['nothing if the log has only grown', 0, /^$/],
+    ['a gap if the log has rotated between two polls', 10, /^mesoctl: some output may be missing/],
+  ])('reports %s', async (_, dropped, stderr) => {
+    const log = Array.from({ length: 50 }, (_, i) => entry(i >> 1, `${i}\n`));
+    const expected = [...log.slice(0, 5), ...log.slice(Math.max(5, dropped))].map(({ data }) => data).join('');
+    expect(await outputOf(engineWith([log.slice(0, 5), log.slice(dropped)]))).toBe(expected);
+    expect(await readFile(join(sandboxDir, 'stderr'), 'utf8')).toMatch(stderr);
+  });
+
+  it('reports a gap if the log may have rotated before its first read', async () => {
+    await outputOf(engineWith([Array.from({ length: 30 }, (_, i) => entry(i, 'line\n'))]));
+    expect(await readFile(join(sandboxDir, 'stderr'), 'utf8')).toContain('some output may be missing');
+  });
 
   it('is not written through a symlink that the task created', async () => {
     const victim = join(sandboxDir, 'victim');

@@ -12,6 +12,7 @@ export interface AgentCoreOptions {
         AgentConfig,
         | 'enableCfs'
         | 'dockerRegistry'
+        | 'dockerStopTimeoutMs'
         | 'containerizers'
         | 'executorRegistrationTimeoutMs'
         | 'executorReregistrationTimeoutMs'

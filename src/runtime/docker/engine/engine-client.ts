@@ -171,11 +171,11 @@ export class DockerEngineClient implements DockerEngine {
 
   async *logs(
     container: string,
-    { hasTerminal, since }: Parameters<DockerEngine['logs']>[1],
+    { hasTerminal, since, tail }: Parameters<DockerEngine['logs']>[1],
     signal: AbortSignal,
   ): AsyncGenerator<EngineLogEntry> {
     const from = since === undefined ? {} : { since: formatUnixSecondsWithNanos(since) };
-    const query = { follow: 'true', stdout: 'true', stderr: 'true', timestamps: 'true', ...from };
+    const query = { tail: String(tail ?? 'all'), stdout: 'true', stderr: 'true', timestamps: 'true', ...from };
     const call = await this.#begin(
       { method: 'GET', path: pathOf(container, '/logs'), query, signal },
       this.#timeouts.responseMs,

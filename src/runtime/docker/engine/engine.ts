@@ -14,6 +14,8 @@ export interface EngineVersion {
 export interface EngineInfo {
   /** The cgroup version: "1" or "2". */
   readonly CgroupVersion?: string | undefined;
+  /** The default log driver. */
+  readonly LoggingDriver?: string | undefined;
   /** Whether Docker can enforce memory limits on this host. */
   readonly MemoryLimit?: boolean | undefined;
   readonly CpuCfsQuota?: boolean | undefined;
@@ -73,6 +75,9 @@ export interface EngineContainerConfig {
 
 export interface EngineHostConfig extends EngineResources {
   readonly NetworkMode: string;
+  readonly LogConfig?:
+    | { readonly Type?: string; readonly Config?: Readonly<Record<string, string>> | null }
+    | undefined;
   readonly Binds?: readonly string[] | undefined;
   readonly Mounts?: readonly EngineMount[] | undefined;
   readonly PortBindings?: Readonly<Record<string, readonly PortBinding[]>> | undefined;
@@ -110,7 +115,7 @@ export interface EngineContainer {
     /** Signal that `docker stop` sends, by name or number. Defaults to SIGTERM. */
     readonly StopSignal?: string | undefined;
   };
-  readonly HostConfig: { readonly NetworkMode: string; readonly Memory: number };
+  readonly HostConfig: Pick<EngineHostConfig, 'LogConfig' | 'Mounts' | 'NetworkMode'> & { readonly Memory: number };
   readonly NetworkSettings: EngineNetworkAddresses & {
     readonly Networks: Readonly<Record<string, EngineNetworkAddresses>> | null;
   };
@@ -200,13 +205,10 @@ export interface DockerEngine {
   /** Returns one sample of /containers/ID/stats. */
   stats(container: string, signal?: AbortSignal): Promise<unknown>;
 
-  /**
-   * Follows the log from `since` (inclusive) until the container exits. Docker may close the stream early; only a read
-   * after the exit is certainly complete.
-   */
+  /** Reads the log as it is now, from `since` (inclusive) or only its last `tail` entries. */
   logs(
     container: string,
-    of: { readonly hasTerminal: boolean; readonly since?: string | undefined },
+    of: { readonly hasTerminal: boolean; readonly since?: string | undefined; readonly tail?: number },
     signal: AbortSignal,
   ): AsyncIterable<EngineLogEntry>;
   /**

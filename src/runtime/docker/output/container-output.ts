@@ -1,42 +1,63 @@
 /**
- * Copies a container's output from Docker's log to the sandbox. Copying resumes at the same position after the agent or
- * Docker restarts.
+ * Gets a container's output into its sandbox. A copier process does that from an attach connection, also while the agent
+ * is down. If the container has no copier, as after a restart of Docker, the agent continues from Docker's log.
  */
+import { lstat } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { nextBackoffMs } from '../../../base/backoff.js';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
-import { deferred } from '../../../base/system/deferred.js';
 import type { Logger } from '../../../base/system/logger.js';
-import type { DockerEngine } from '../engine/engine.js';
-import type { ProgramStdioConnection } from '../streams/program-connection.js';
-import { OutputFiles, type OutputFilesOptions } from './output-files.js';
-import { flagIncompleteOutput, streamOutput } from './streamed-output.js';
+import { LOG_NAMES } from '../../sandbox/continuous-log.js';
+import { markCursorDataLoss } from '../../sandbox/output-cursor.js';
+import type { DockerEngine, EngineContainer } from '../engine/engine.js';
+import { isRunning } from '../init-process.js';
+import { openSandboxDirectory } from './log-file.js';
+import { LogPoller } from './log-poller.js';
+import { type CopierOptions, MAX_EXCESS_BYTES, readCopierEnd, startCopier } from './output-copier.js';
+import { OutputFiles } from './output-files.js';
+import { readOutputProgress } from './output-record.js';
 
-export interface ContainerOutputOptions extends OutputFilesOptions {
-  readonly engine: Pick<DockerEngine, 'findContainer' | 'logs'>;
+export interface ContainerOutputOptions extends CopierOptions {
+  readonly engine: Pick<DockerEngine, 'attach' | 'findContainer' | 'logs'>;
   /** The Docker id or name of the container. */
   readonly container: string;
   readonly logger: Logger;
-  /** An attach connection that was opened before the container started. Docker's log is then read only if the connection breaks. */
-  readonly connection?: ProgramStdioConnection | undefined;
 }
 
+const POLL_INTERVAL_MS = 1_000;
 const INITIAL_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 5_000;
 /** Consecutive rejected log requests before giving up. Docker rejects every request for an unreadable log. */
 const MAX_FAILURES = 5;
+
+/** Attaches to the container and starts its copier. Throws Docker's errors and system errors. */
+export async function attachCopier(options: ContainerOutputOptions, hasTerminal: boolean): Promise<void> {
+  const connection = await options.engine.attach(options.container, { hasInput: false });
+  await startCopier(connection, hasTerminal, options).finally(() => connection.destroy());
+}
+
+/** Reports to the attached client, if there is one, that output may be missing. Never rejects. */
+export async function flagIncompleteOutput(sandboxDir: string): Promise<void> {
+  const sandbox = await openSandboxDirectory(sandboxDir).catch(() => undefined);
+  if (sandbox === undefined) return;
+  await Promise.allSettled(LOG_NAMES.map((name) => markCursorDataLoss(sandbox, name)));
+  await sandbox.close();
+}
 
 export class ContainerOutput {
   /** Resolves when all output of the exited container is copied or known to be unavailable. Never rejects. */
   readonly finished: Promise<void>;
   readonly #options: ContainerOutputOptions;
   readonly #closing = new AbortController();
-  readonly #exited = deferred<void>();
+  /** Aborted when the container exits or the agent stops, which ends the pause between two polls. */
+  readonly #ending = new AbortController();
   #wasDisconnected = false;
 
   constructor(options: ContainerOutputOptions) {
     const { container, logger } = options;
-    this.#options = { ...options, signal: this.#closing.signal };
+    const onGap = (reason: string) =>
+      logger.warn({ container, reason }, 'container output may be missing from the sandbox');
+    this.#options = { ...options, onGap, signal: this.#closing.signal };
     this.finished = this.#run().catch((error: unknown) => {
       logger.warn({ container, reason: getErrorMessage(error) }, 'failed to write container output to the sandbox');
       return flagIncompleteOutput(options.sandboxDir);
@@ -44,8 +65,12 @@ export class ContainerOutput {
   }
 
   /** Records the container's exit. Must be called when Docker reports it. */
-  onExited(): void {
-    this.#exited.resolve();
+  async onExited(): Promise<void> {
+    const { maxBytes, sandboxDir } = this.#options;
+    this.#ending.abort();
+    // Docker has discarded the rest of the output if the copier is still waiting for a client.
+    const files = await Promise.all(LOG_NAMES.map((name) => lstat(`${sandboxDir}/${name}`).catch(() => undefined)));
+    if (files.some((file) => (file?.size ?? 0) >= maxBytes + MAX_EXCESS_BYTES)) await flagIncompleteOutput(sandboxDir);
   }
 
   /**
@@ -56,68 +81,80 @@ export class ContainerOutput {
     this.#wasDisconnected = true;
   }
 
-  /** Stops copying. The container keeps running, and the agent resumes after its restart. */
+  /** Stops the agent's part. The container and its copier keep running, and the agent resumes after its restart. */
   async close(): Promise<void> {
     this.#closing.abort();
-    this.#options.connection?.close();
+    this.#ending.abort();
     await this.finished;
   }
 
   async #run(): Promise<void> {
-    const { connection } = this.#options;
-    if (connection !== undefined && (await this.#stream(connection))) return;
-    const files = await OutputFiles.open(this.#options);
-    try {
-      await this.#follow(files);
-    } finally {
-      await files.close();
+    const { bootId, recordPath } = this.#options;
+    const { signal } = this.#closing;
+    for (;;) {
+      const copier = (await readOutputProgress(recordPath))?.copier;
+      while (copier !== undefined && !signal.aborted && (await isRunning(copier, bootId))) await this.#pause();
+      const endedAtMs = await readCopierEnd(recordPath);
+      if ((endedAtMs !== undefined && (await this.#hadExitedBy(endedAtMs))) || signal.aborted) return;
+      const files = await OutputFiles.open(this.#options, endedAtMs);
+      if (await this.#copyLog(files).finally(() => files.close())) return;
+      const found = await this.#inspect();
+      if (found === undefined || hasExited(found)) return;
+      this.#wasDisconnected = false;
+      await attachCopier(this.#options, found.Config.Tty);
     }
   }
 
-  /**
-   * Copies output from the attach connection. Returns false if the connection closed before the container exited, as
-   * happens when Docker restarts.
-   */
-  async #stream(connection: ProgramStdioConnection): Promise<boolean> {
-    const { container, engine } = this.#options;
-    const { signal } = this.#closing;
-    await streamOutput(connection, this.#exited.promise, this.#options).finally(() => connection.close());
-    const found = await engine.findContainer(container, signal).catch(() => undefined);
-    return signal.aborted || (!this.#wasDisconnected && found?.State.Status === 'exited');
+  /** A stopping daemon closes the attach connection as if the container had exited. */
+  async #hadExitedBy(atMs: number): Promise<boolean> {
+    const found = await this.#inspect().catch(() => undefined);
+    return (
+      !this.#wasDisconnected && found !== undefined && hasExited(found) && Date.parse(found.State.FinishedAt) <= atMs
+    );
   }
 
-  async #follow(files: OutputFiles): Promise<void> {
+  /** Copies Docker's log until the container has exited. Returns false, after reporting the gap, if it cannot be read. */
+  async #copyLog(files: OutputFiles): Promise<boolean> {
+    const { container, engine } = this.#options;
     const { signal } = this.#closing;
+    const poller = new LogPoller(files);
     let delayMs = INITIAL_BACKOFF_MS;
     for (let failures = 0; !signal.aborted; ) {
       try {
-        if (await this.#readLog(files)) return;
+        // Only a read that begins after the exit is complete.
+        const found = await this.#inspect();
+        if (found === undefined) break;
+        await poller.poll(found, (part) => engine.logs(container, { ...part, hasTerminal: found.Config.Tty }, signal));
+        if (hasExited(found)) break;
         delayMs = INITIAL_BACKOFF_MS;
         failures = 0;
+        await this.#pause();
       } catch (error) {
-        const isRefused = error instanceof MesoError && error.code === 'ENGINE_REFUSED';
-        failures = isRefused ? failures + 1 : 0;
-        if (failures === MAX_FAILURES) throw error;
-        delayMs = nextBackoffMs(delayMs, MAX_BACKOFF_MS);
+        failures = error instanceof MesoError && error.code === 'ENGINE_REFUSED' ? failures + 1 : 0;
+        if (failures === MAX_FAILURES) {
+          await files.reportGap(
+            `the connection to the container was lost, and its log cannot be read: ${getErrorMessage(error)}`,
+          );
+          return false;
+        }
+        delayMs = failures > 0 ? INITIAL_BACKOFF_MS * 2 ** failures : nextBackoffMs(delayMs, MAX_BACKOFF_MS);
+        await delay(delayMs, undefined, { signal, ref: false }).catch(() => undefined);
       }
-      await delay(delayMs, undefined, { signal, ref: false }).catch(() => undefined);
     }
+    return true;
   }
 
-  /** Copies the log from the saved position. Returns true if no more output can follow. */
-  async #readLog(files: OutputFiles): Promise<boolean> {
-    const { container, engine } = this.#options;
-    // Inspect first: a stopping daemon closes the log stream as if the container had exited.
-    const { signal } = this.#closing;
-    const found = await engine.findContainer(container, signal);
-    if (found === undefined) return true;
-    const { Config, State } = found;
-    try {
-      const log = engine.logs(container, { hasTerminal: Config.Tty, since: files.begin() }, signal);
-      for await (const entry of log) await files.add(entry);
-    } finally {
-      await files.settle();
-    }
-    return State.Status === 'exited' || State.Status === 'dead';
+  #inspect(): Promise<EngineContainer | undefined> {
+    return this.#options.engine.findContainer(this.#options.container, this.#closing.signal);
   }
+
+  async #pause(): Promise<void> {
+    const { signal } = this.#ending;
+    if (signal.aborted) await delay(INITIAL_BACKOFF_MS);
+    else await delay(POLL_INTERVAL_MS, undefined, { signal, ref: false }).catch(() => undefined);
+  }
+}
+
+function hasExited({ State }: EngineContainer): boolean {
+  return State.Status === 'exited' || State.Status === 'dead';
 }

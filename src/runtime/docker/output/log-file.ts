@@ -15,8 +15,6 @@ const APPEND = O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK;
 const MODE = 0o644;
 const NEWLINE = 0x0a;
 const CURSOR_POLL_MS = 20;
-/** Maximum amount by which a file may exceed its limit while draining Docker's buffer for an exited container. */
-const MAX_EXCESS_BYTES = 8 * 1024 * 1024;
 
 export interface LogFileOptions {
   readonly maxBytes: number;
@@ -24,8 +22,6 @@ export interface LogFileOptions {
   readonly oldFiles: number;
   /** Owner of the files. Defaults to the agent's user. */
   readonly owner?: { readonly uid: number; readonly gid: number } | undefined;
-  /** Returns true if `append` should exceed the size limit instead of waiting for an attached client. */
-  readonly mustDrain?: (() => Promise<boolean>) | undefined;
   /** Stops any wait for an attached client. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -46,18 +42,12 @@ export class LogFile {
   #size = 0;
   /** Offset of the live file's first byte in the whole output. */
   #start = 0;
-  #isOverfull = false;
 
   constructor(
     private readonly sandbox: FileHandle,
     private readonly name: string,
     private readonly options: LogFileOptions,
   ) {}
-
-  /** Whether `append` is blocked even though the output must be drained. */
-  get isOverfull(): boolean {
-    return this.#isOverfull;
-  }
 
   /** Returns the size of the whole output, including deleted files. */
   async totalBytes(): Promise<number> {
@@ -180,19 +170,12 @@ export class LogFile {
 
   /** Waits until the attached client has read what a rotation would delete. Returns false if the file must exceed its limit instead. */
   async #mayRotate(): Promise<boolean> {
-    const { maxBytes, mustDrain, oldFiles, signal } = this.options;
+    const { oldFiles, signal } = this.options;
     const needed = oldFiles > 0 ? this.#start : this.#start + this.#size;
-    try {
-      for (; ; await delay(CURSOR_POLL_MS)) {
-        const cursor = await readCursor(this.sandbox, this.name);
-        if (cursor === undefined || cursor.offset >= needed || cursor.expiresAtMs <= Date.now()) return true;
-        if (signal?.aborted === true) return false;
-        if ((await mustDrain?.()) !== true) continue;
-        if (this.#size < maxBytes + MAX_EXCESS_BYTES) return false;
-        this.#isOverfull = true;
-      }
-    } finally {
-      this.#isOverfull = false;
+    for (; ; await delay(CURSOR_POLL_MS)) {
+      const cursor = await readCursor(this.sandbox, this.name);
+      if (cursor === undefined || cursor.offset >= needed || cursor.expiresAtMs <= Date.now()) return true;
+      if (signal?.aborted === true) return false;
     }
   }
 

@@ -49,6 +49,12 @@ export class LogEntryDeduplicator {
     return hasGap;
   }
 
+  /** Ends the skipping at the end of the log. */
+  end(): void {
+    if (this.#known !== undefined && this.#seen === 0) this.#hasGap = true;
+    this.#known = undefined;
+  }
+
   /** Advances past an entry and returns whether it is new. */
   take(time: string): boolean {
     if (this.#known !== undefined && this.#isKnown(time, this.#known)) return false;

@@ -19,6 +19,8 @@ export interface OutputFilesOptions extends LogFileOptions {
   readonly sandboxDir: string;
   /** Path of the position record. It survives agent restarts and is deleted with the container. */
   readonly recordPath: string;
+  /** Called whenever a possible gap is reported in the sandbox. */
+  readonly onGap?: ((cause: string) => void) | undefined;
 }
 
 /** Amount of buffered output at which reading pauses until the disk catches up. */
@@ -26,8 +28,6 @@ const MAX_WAITING_BYTES = 256 * 1024;
 const RECORD_INTERVAL_MS = 2_000;
 /** The character that Docker's log substitutes for invalid UTF-8. */
 const REPLACEMENT = Buffer.from('\ufffd');
-/** Minimum amount of log that Docker retains (`LOG_CONFIG`). A smaller log is therefore complete. */
-const RETAINED_LOG_BYTES = 64_000_000;
 /** Worst-case sizes for estimating an entry in Docker's JSON log. */
 const ENTRY_OVERHEAD_BYTES = 100;
 const ESCAPED_BYTES = 6;
@@ -37,10 +37,14 @@ export class OutputFiles {
   readonly #streams: Readonly<Record<EngineLogEntry['name'], OutputStream>>;
   readonly #recordPath: string;
   #waitingBytes = 0;
-  /** An upper limit for the size of the log entries that have been read. */
-  #logBytes = 0;
-  /** Set once an attached client has been warned that the log may differ from the output. */
-  #flagging: Promise<unknown> | undefined;
+  readonly #onGap: OutputFilesOptions['onGap'];
+  /** An upper limit for the size of the entries, during a read in which nothing shows whether the log's start is missing. */
+  #unanchoredBytes: number | undefined;
+  /** Whether a copier wrote the files up to a known time, so that their sizes show what the log must contain. */
+  #isCounted = false;
+  #hasReplacement = false;
+  /** The cause of a gap that has yet to be reported. */
+  #gap: string | undefined;
   #writing: Promise<void> | undefined;
   #recordedAtMs = performance.now();
 
@@ -49,14 +53,22 @@ export class OutputFiles {
     this.#sandbox = sandbox;
     this.#streams = { stdout: stream('stdout'), stderr: stream('stderr') };
     this.#recordPath = options.recordPath;
+    this.#onGap = options.onGap;
   }
 
-  /** Opens the files and resumes from the position record, if any. Throws if the sandbox cannot be opened. */
-  static async open(options: OutputFilesOptions): Promise<OutputFiles> {
+  /**
+   * Opens the files and resumes from the position record, if any. `copierEndMs` is when the attach connection
+   * ended, if that is known. Throws if the sandbox cannot be opened.
+   */
+  static async open(options: OutputFilesOptions, copierEndMs?: number): Promise<OutputFiles> {
+    const streamedUntilMs = copierEndMs ?? Date.now();
     const files = new OutputFiles(await openSandboxDirectory(options.sandboxDir), options);
     const { stderr, stdout } = files.#streams;
     const record = await readOutputProgress(options.recordPath);
-    if (record !== undefined) await Promise.all([stdout.resume(record.stdout), stderr.resume(record.stderr)]);
+    if (record !== undefined)
+      await Promise.all([stdout.resume(record.stdout, streamedUntilMs), stderr.resume(record.stderr, streamedUntilMs)]);
+    files.#isCounted =
+      copierEndMs !== undefined && (await stdout.file.totalBytes()) + (await stderr.file.totalBytes()) > 0;
     await files.#record();
     return files;
   }
@@ -66,22 +78,50 @@ export class OutputFiles {
     const { stderr, stdout } = this.#streams;
     const start = resumeTimestampOf([stdout.position, stderr.position]);
     for (const stream of [stdout, stderr]) stream.begin(start);
+    this.#unanchoredBytes = start === undefined && !this.#isCounted ? 0 : undefined;
     return start;
+  }
+
+  /** Records that the read since `begin` has reached the end of the log, which is whole up to `retainedBytes`. */
+  async end(retainedBytes: number): Promise<void> {
+    await this.#writing;
+    const gaps = Object.values(this.#streams).map((stream) => stream.end());
+    if (gaps.includes(true) || (this.#unanchoredBytes ?? 0) > retainedBytes)
+      this.#gap = "the last copied byte was not found in Docker's log";
+    if (this.#gap === undefined && (this.#isCounted || this.#unanchoredBytes)) await this.#record();
+    this.#unanchoredBytes = undefined;
+    this.#isCounted = false;
+  }
+
+  /** Reports a possible gap in `stderr`, with the marker files and to an attached client. */
+  async reportGap(cause: string): Promise<void> {
+    const streams = Object.values(this.#streams);
+    await Promise.all(streams.flatMap(({ file }) => [file.markLoss(), file.flagCursor()]));
+    await this.#streams.stderr.file.append(Buffer.from(`mesoctl: some output may be missing or repeated: ${cause}\n`));
+    await this.#record();
+    this.#onGap?.(cause);
   }
 
   /** Queues an entry. Returns a promise to await if the buffer is full. */
   add({ data, name, time }: EngineLogEntry): Promise<void> | undefined {
-    this.#logBytes += ENTRY_OVERHEAD_BYTES + ESCAPED_BYTES * data.length;
-    if (this.#flagging === undefined && (this.#logBytes >= RETAINED_LOG_BYTES || data.includes(REPLACEMENT)))
-      this.#flagging = Promise.all(Object.values(this.#streams).map(({ file }) => file.flagCursor()));
-    this.#waitingBytes += this.#streams[name].add(data, time);
+    const length = this.#streams[name].add(data, time);
+    if (length > 0 && !this.#hasReplacement && data.includes(REPLACEMENT)) {
+      this.#hasReplacement = true;
+      this.#gap ??= "Docker's log replaces bytes that are not UTF-8";
+    }
+    if (this.#unanchoredBytes !== undefined)
+      this.#unanchoredBytes += ENTRY_OVERHEAD_BYTES + ESCAPED_BYTES * data.length;
+    this.#waitingBytes += length;
     if (this.#waitingBytes > 0) this.#writing ??= this.#write();
     return this.#waitingBytes < MAX_WAITING_BYTES ? undefined : this.#writing;
   }
 
-  /** Resolves when all queued entries are written. */
+  /** Resolves when all queued entries are written and any gap is reported. */
   async settle(): Promise<void> {
-    await Promise.all([this.#writing, this.#flagging]);
+    await this.#writing;
+    const gap = this.#gap;
+    this.#gap = undefined;
+    if (gap !== undefined) await this.reportGap(gap);
   }
 
   async close(): Promise<void> {
@@ -127,6 +167,7 @@ class OutputStream {
   #streamedUntilMs = Number.POSITIVE_INFINITY;
   /** The recovered record, which stays valid until the replay reaches the end of the file. */
   #inherited: StreamProgressRecord | undefined;
+  #hasGap = false;
 
   constructor(readonly file: LogFile) {}
 
@@ -134,25 +175,42 @@ class OutputStream {
     return this.#reader.position;
   }
 
-  async resume(record: StreamProgressRecord): Promise<void> {
+  async resume(record: StreamProgressRecord, streamedUntilMs: number): Promise<void> {
     this.#written = record.position;
     this.#reader = new LogEntryDeduplicator(record.position, undefined);
     if (record.mark !== undefined) this.#surplus = await this.file.writtenSince(record.mark);
     if (record.isStreamed === true) {
       this.#surplus = await this.file.totalBytes();
-      this.#streamedUntilMs = Date.now();
+      this.#streamedUntilMs = streamedUntilMs;
     }
     if (this.#surplus > 0) this.#inherited = record;
   }
 
+  /** Returns whether the log, which has been read to its end, lacked any of the bytes that the file has. */
+  end(): boolean {
+    this.#reader.end();
+    const hasGap = this.#reader.takeGap() || this.#hasGap || this.#surplus > 0;
+    if (this.#surplus > 0) this.#settle(this.position);
+    this.#surplus = 0;
+    this.#hasGap = false;
+    return hasGap;
+  }
+
   begin(start: string | undefined): void {
+    this.#hasGap ||= this.#reader.takeGap();
     this.#reader = new LogEntryDeduplicator(this.position, start);
   }
 
   /** Queues the new part of an entry and returns its length in bytes. */
   add(data: Buffer, time: string): number {
     if (!this.#reader.take(time)) return 0;
-    if (this.#surplus > 0 && Date.parse(time) > this.#streamedUntilMs) this.#surplus = 0;
+    if (this.#surplus > 0 && Date.parse(time) > this.#streamedUntilMs) {
+      this.#surplus = 0;
+      this.#hasGap = true;
+    }
+    // Replaced bytes make the count meaningless, so only the cutoff time remains.
+    if (this.#inherited?.isStreamed === true && data.subarray(0, this.#surplus).includes(REPLACEMENT))
+      this.#surplus = Number.POSITIVE_INFINITY;
     const fresh = data.subarray(this.#surplus);
     this.#surplus -= data.length - fresh.length;
     if (fresh.length > 0) this.#waiting.push(fresh);
@@ -165,7 +223,6 @@ class OutputStream {
     const { position } = this;
     const data = Buffer.concat(this.#waiting);
     this.#waiting = [];
-    if (this.#reader.takeGap()) await Promise.all([this.file.markLoss(), this.file.flagCursor()]);
     if (data.length === 0) return false;
     const hasRotated = await this.file.append(data);
     this.#settle(position);

@@ -1,5 +1,6 @@
 /** Persists how much of Docker's log was copied to each output file, so that a restarted agent can resume. */
 import { readFile, rename, writeFile } from 'node:fs/promises';
+import type { InitProcessIdentity } from '../init-process.js';
 import type { LogFileInodeAndSize } from './log-file.js';
 import type { LogPosition } from './log-position.js';
 
@@ -14,13 +15,16 @@ export interface StreamProgressRecord {
   readonly isStreamed?: boolean | undefined;
 }
 
-export type OutputProgressRecord = Readonly<Record<'stdout' | 'stderr', StreamProgressRecord>>;
+export type OutputProgressRecord = Readonly<Record<'stdout' | 'stderr', StreamProgressRecord>> & {
+  /** The process that writes the files from an attach connection. */
+  readonly copier?: InitProcessIdentity | undefined;
+};
 
 /** Reads the record. Returns undefined if it is missing or was truncated by a power failure. */
 export async function readOutputProgress(path: string): Promise<OutputProgressRecord | undefined> {
   try {
-    const { stderr, stdout } = JSON.parse(await readFile(path, 'utf8')) as Partial<OutputProgressRecord>;
-    return stdout === undefined || stderr === undefined ? undefined : { stdout, stderr };
+    const { copier, stderr, stdout } = JSON.parse(await readFile(path, 'utf8')) as Partial<OutputProgressRecord>;
+    return stdout === undefined || stderr === undefined ? undefined : { stdout, stderr, copier };
   } catch {
     return undefined;
   }

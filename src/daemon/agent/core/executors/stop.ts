@@ -117,11 +117,13 @@ export function isExecutorNeverUsed(executor: ExecutorRun, program: CustomExecut
 
 /**
  * Returns a KILL call's grace period: the call's policy, then the task's, then 3 s. Docker containers default to the
- * executor shutdown grace period.
+ * executor shutdown grace period or `--docker-stop-timeout`, whichever is longer.
  */
 export function killGraceMs({ options }: TaskContext, { info }: TaskRun, policy: mesos.KillPolicy | undefined): number {
-  const { executorShutdownGracePeriodMs } = options.config;
-  const defaultMs = usesDockerDaemon(info.container) ? executorShutdownGracePeriodMs : DEFAULT_KILL_GRACE_MS;
+  const { dockerStopTimeoutMs = 0, executorShutdownGracePeriodMs } = options.config;
+  const defaultMs = usesDockerDaemon(info.container)
+    ? Math.max(dockerStopTimeoutMs, executorShutdownGracePeriodMs)
+    : DEFAULT_KILL_GRACE_MS;
   return durationMs(policy?.grace_period) ?? durationMs(info.kill_policy?.grace_period) ?? defaultMs;
 }
 
@@ -169,5 +171,6 @@ export function shutdownGraceMs({ options }: TaskContext, executor: ExecutorRun)
   const flagMs = options.config.executorShutdownGracePeriodMs;
   if (executor.info !== undefined) return durationMs(executor.info.shutdown_grace_period) ?? flagMs;
   const task = listLiveExecutorTasks(executor)[0];
-  return durationMs(task?.info.kill_policy?.grace_period) ?? Math.max(0, flagMs - SHUTDOWN_GRACE_MARGIN_MS);
+  const minMs = usesDockerDaemon(task?.info.container) ? (options.config.dockerStopTimeoutMs ?? 0) : 0;
+  return durationMs(task?.info.kill_policy?.grace_period) ?? Math.max(minMs, flagMs - SHUTDOWN_GRACE_MARGIN_MS);
 }
