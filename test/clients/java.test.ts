@@ -29,7 +29,9 @@ beforeAll(async () => {
 
 test('the formatter, Checkstyle and the unit tests pass', async () => {
   const goals = ['spotless:check', 'checkstyle:check', 'compiler:testCompile', 'surefire:test'];
-  const output = await maven(built.library, ...goals, `-DargLine=${JVM_FLAGS.join(' ')}`);
+  // With two processors, Java 17 bypasses the common pool, which one test occupies.
+  const flags = [...JVM_FLAGS, '-XX:ActiveProcessorCount=3'];
+  const output = await maven(built.library, ...goals, `-DargLine=${flags.join(' ')}`);
   expect(output).toMatch(/Spotless\.Java is keeping [1-9]\d+ files clean/);
   expect(output).toMatch(/Tests run: [1-9]\d+, Failures: 0, Errors: 0, Skipped: 0$/m);
 });
@@ -72,7 +74,7 @@ test("a client rereads its CA and token, and sends the cluster's server name to 
     return program.reply(program.send({ op: 'call', call: { type: 'WHOAMI' } }));
   };
 
-  expect((await callWith(newAuthority().certificate, 'old')).error.code).toBe('TLS_UNKNOWN_CA');
+  expect((await callWith(newAuthority().certificate, 'old')).error?.code).toBe('TLS_UNKNOWN_CA');
   expect((await callWith(authority.certificate, 'new')).result).toEqual({
     token: 'Bearer new',
     name: 'master.mesoctl.internal',

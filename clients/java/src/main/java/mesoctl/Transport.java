@@ -20,6 +20,8 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -30,6 +32,12 @@ import java.util.regex.Pattern;
 final class Transport {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(3);
     private static final Pattern TOKEN = Pattern.compile("[!-~]+");
+    /** Runs the requests. {@code sendAsync} would complete on the common pool, which the application may occupy. */
+    private static final ExecutorService SENDERS = Executors.newCachedThreadPool(task -> {
+        var thread = new Thread(task, "mesoctl-request");
+        thread.setDaemon(true);
+        return thread;
+    });
 
     private final Settings settings;
     private HttpClient http;
@@ -76,7 +84,7 @@ final class Transport {
         for (var ip : InetAddress.getAllByName(server.host())) {
             try {
                 var request = toRequest(ip, server.port(), message);
-                return await(client.sendAsync(request, message.reader()), deadline, isReplaced);
+                return await(SENDERS.submit(() -> client.send(request, message.reader())), deadline, isReplaced);
             } catch (ConnectException | HttpConnectTimeoutException e) {
                 failure = e;
             }

@@ -11,6 +11,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.Semaphore;
 import mesoctl.generated.Mesos.FrameworkInfo;
 import mesoctl.generated.Types.AppDocument;
 import mesoctl.generated.Types.AppSummary;
@@ -142,6 +144,21 @@ class ClientTest {
         server.expect("apps");
         thread.get().interrupt();
         assertTrue(status.get());
+    }
+
+    @Test
+    void worksWhileTheCommonPoolIsOccupied() {
+        server.fixed.put("apps", "{'items':[]}");
+        var gate = new Semaphore(0);
+        int threads = ForkJoinPool.getCommonPoolParallelism();
+        for (int i = 0; i < threads; i++) {
+            ForkJoinPool.commonPool().execute(gate::acquireUninterruptibly);
+        }
+        try {
+            assertEquals(List.of(), client.apps());
+        } finally {
+            gate.release(threads);
+        }
     }
 
     @Test
