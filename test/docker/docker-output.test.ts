@@ -95,7 +95,7 @@ describe('a task in a Docker container', { timeout: 900_000 }, () => {
   });
 
   it('has --docker_stop_timeout to handle SIGTERM', async () => {
-    const task = await launch('trap "sleep 3; echo clean; exit" TERM; echo ready; await never');
+    const task = await launch('trap "sleep 15; echo clean; exit" TERM; echo ready; await never');
     await task.printed('ready');
     await docker.run('task', 'kill', task.id);
     await task.ended();
