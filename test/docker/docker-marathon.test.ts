@@ -4,7 +4,7 @@
  */
 
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
@@ -37,7 +37,8 @@ describe('a Marathon Docker task', () => {
     data = mkdtempSync(join(tmpdir(), 'mesoctl-marathon-'));
     docker = await startDocker();
     const socket = docker.docker.socketPath;
-    cluster = await startAgentCluster(['--containerizers', 'mesos,docker', '--docker-socket', socket]);
+    const flags = ['--containerizers', 'mesos,docker', '--docker-socket', socket];
+    cluster = await startAgentCluster([...flags, '--docker_stop_timeout=30secs']);
     framework = await Framework.subscribe(cluster);
   });
   afterAll(async () => {
@@ -69,6 +70,18 @@ describe('a Marathon Docker task', () => {
     });
     await task.kill(1);
     expect(await task.ended()).toMatchObject({ state: 'TASK_KILLED' });
+  });
+
+  it('has --docker_stop_timeout to handle SIGTERM if it has no kill policy', async () => {
+    const volumes = [{ host_path: data, container_path: '/data', mode: 'RW' }];
+    const info = { container: { type: 'DOCKER', docker: { image: docker.image }, volumes } };
+    const value = 'trap "sleep 10; touch /data/clean; exit" TERM; touch /data/ready; sleep 1000 & wait';
+    const task = await framework.start({ shell: true, value }, { info });
+    await task.reaches('TASK_RUNNING');
+    await until('the trap is set', () => existsSync(join(data, 'ready')));
+    await task.kill();
+    expect(await task.ended()).toMatchObject({ state: 'TASK_KILLED' });
+    expect(existsSync(join(data, 'clean'))).toBe(true);
   });
 
   it("runs the image's default command", async () => {

@@ -1,4 +1,4 @@
-/** The output, exit status and stop timeout of tasks on a real Docker Engine whose default log driver is syslog. */
+/** The output and exit status of tasks on a real Docker Engine whose default log driver is syslog. */
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -28,7 +28,7 @@ describe('a task in a Docker container', { timeout: 900_000 }, () => {
     await once(server.listen(`${directory}/log`), 'listening');
     daemonFlags = ['--live-restore', '--log-driver=syslog', `--log-opt=syslog-address=unix://${directory}/log`];
     docker = await DockerCluster.start(...daemonFlags);
-    const flags = ['--docker_stop_timeout=2mins', '--executor-shutdown-grace-period=1secs', '--max-log-size=30MB'];
+    const flags = ['--max-log-size=30MB'];
     await docker.addAgent('docker', 'cpus:8;mem:4096', flags);
   }, 600_000);
   afterAll(async () => {
@@ -92,14 +92,6 @@ describe('a task in a Docker container', { timeout: 900_000 }, () => {
     await task.printed('central\ncaf\xe9');
     task.release('go');
     expect((await task.ended()).message).toContain('exited with status 137');
-  });
-
-  it('has --docker_stop_timeout to handle SIGTERM', async () => {
-    const task = await launch('trap "sleep 15; echo clean; exit" TERM; echo ready; await never');
-    await task.printed('ready');
-    await docker.run('task', 'kill', task.id);
-    await task.ended();
-    expect(task.read()).toBe('ready\nclean\n');
   });
 
   it('fills the sandbox without a log driver, also while the agent is down', async () => {
