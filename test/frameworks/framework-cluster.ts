@@ -14,7 +14,7 @@ import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 
 export const AGENT_CPUS = 4;
-const DEADLINE_MS = 180_000;
+const DEADLINE_MS = 300_000;
 
 export interface FrameworkClusterOptions {
   readonly isSecured?: boolean;
@@ -45,7 +45,8 @@ export class FrameworkCluster {
     const secured = options.isSecured
       ? await SecuredCluster.start({ masters: 3, agents: 0, masterArgs: args })
       : undefined;
-    const daemons = secured?.daemons ?? (await startCluster({ masters: 3, agents: 0, master: { args } }));
+    const daemons =
+      secured?.daemons ?? (await startCluster({ masters: 3, agents: 0, master: { args, deadlineMs: DEADLINE_MS } }));
     try {
       const cluster = new FrameworkCluster(daemons, secured, secured && (await createAdministrator(secured)));
       for (let i = 0; i < (options.agents ?? 2); i++) await cluster.addAgent(options.agentArgs);
@@ -79,6 +80,7 @@ export class FrameworkCluster {
     const token = this.secured === undefined ? [] : ['--token-file', this.secured.tokenFile];
     return this.daemons.addAgent({
       port: 5051,
+      deadlineMs: DEADLINE_MS,
       resources: `cpus:${AGENT_CPUS};mem:4096;disk:8192;ports:[${firstPort}-${firstPort + 99}]`,
       args: ['--ip', `127.0.0.${11 + index}`, ...token, ...args],
     });
