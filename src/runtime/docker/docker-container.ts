@@ -248,6 +248,8 @@ export class DockerContainer {
   }
 
   async #awaitOutput(): Promise<void> {
+    // A container that never started has no output, and Docker keeps its attach connection open until its removal.
+    if (this.inspected?.State.Status === 'created') return this.close();
     const { closing } = this.#deps;
     const killed = this.#killing.signal;
     await this.#output?.onExited();

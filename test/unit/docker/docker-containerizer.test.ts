@@ -278,6 +278,18 @@ describe('Docker recovery after an agent restart', () => {
     await until('the container is removed', () => engine.containers.length === 0);
   });
 
+  it('reports a container that never started once Docker responds again', async () => {
+    const known = await new Promise<ContainerToRecover>((resolve) => {
+      const stall = (checkpoint: ContainerToRecover) => new Promise<void>(() => resolve(checkpoint));
+      agent.containers.launch(specOf('true'), stall).catch(() => undefined);
+    });
+    await engine.die();
+    agent = new Agent();
+    expect(await agent.containers.recover([known])).toMatchObject([{ state: 'running' }]);
+    await engine.listen();
+    expect(await agent.end(known.containerId)).not.toHaveProperty('waitStatus');
+  });
+
   it('removes orphaned containers but keeps those of other agents', async () => {
     await agent.launch('sleep 60');
     const Labels = { 'mesoctl.agent': '/another' };
