@@ -85,7 +85,12 @@ module.exports = {
       from: { path: '^src' },
       to: { circular: true },
     },
-    { name: 'no-unresolved', severity: 'error', from: { path: '^src' }, to: { couldNotResolve: true } },
+    {
+      name: 'no-unresolved',
+      severity: 'error',
+      from: { path: '^src' },
+      to: { couldNotResolve: true, dependencyTypesNot: ['triple-slash-type-reference'] },
+    },
     ...Object.entries(layers).map(([layer, allowed]) => ({
       name: `direction-${layer}`,
       comment: `src/${layer} may import ${allowed.join(', ') || 'nothing else'}`,
