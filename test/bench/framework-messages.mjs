@@ -1,16 +1,18 @@
 // Measures the master's CPU time for each MiB of framework messages, in each format and direction. This process is both
 // the scheduler and the executor. Usage: node test/bench/framework-messages.mjs [KIB_PER_MESSAGE...]
+// MASTER_BIN names the bin/run.js of another build.
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
+import { execa } from 'execa';
 import { SchedulerClient, takeScalars } from 'mesoctl/client';
 import { startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
 const TOTAL_MIB = 64;
 const sizes = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [128, 1024];
-const cluster = await startCluster();
+const cluster = await startCluster({ master: { binPath: process.env.MASTER_BIN } });
 
 /** Returns the CPU time of the master's main thread and of all its threads, in ms. */
 function readCpuMs() {
@@ -21,12 +23,24 @@ function readCpuMs() {
   });
 }
 
+/** Resolves with the longest response time of /health during `work`, in ms. */
+async function watchHealth(work) {
+  const args = ['--silent', '--rate', '50/s', '--write-out', '%{stderr}%{time_total}\\n'];
+  const curl = execa('curl', [...args, `${cluster.master.url}/health?[1-100000]`], { reject: false, lines: true });
+  await work();
+  curl.kill();
+  return Math.round(1000 * Math.max(...(await curl).stderr.map(Number)));
+}
+
 async function measure(name, kib, transfer) {
   for (let i = 0; i < 3; i++) await transfer();
   const before = readCpuMs();
   for (let sent = 0; sent < TOTAL_MIB * 1024; sent += kib) await transfer();
   const [main, all] = readCpuMs().map((ms, i) => ((ms - before[i]) / TOTAL_MIB).toFixed(1));
-  console.log(`${name}, ${kib} KiB: ${all} ms/MiB, ${main} on the main thread`);
+  const healthMs = await watchHealth(async () => {
+    for (let sent = 0; sent < (TOTAL_MIB / 2) * 1024; sent += kib) await transfer();
+  });
+  console.log(`${name}, ${kib} KiB: ${all} ms/MiB, ${main} on the main thread; /health within ${healthMs} ms`);
 }
 
 async function run(format) {
