@@ -1,12 +1,13 @@
 // Generates the types and route methods of the libraries in clients/. `--check` only compares.
 // Run by: npm run clients
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { generate as cpp } from './clients/cpp.mjs';
 import { generate as java } from './clients/java.mjs';
 import { buildModel } from './clients/model.mjs';
 import { generate as python } from './clients/python.mjs';
 
 /** Each one takes the model, and returns the text of its files by path. */
-const GENERATORS = [python, java];
+const GENERATORS = [python, java, cpp];
 
 const model = buildModel();
 for (const [path, text] of GENERATORS.flatMap((generate) => Object.entries(generate(model)))) {

@@ -1,0 +1,131 @@
+// Serves the requests of test/clients/conformance-program.ts: one JSON value per line, on stdin and stdout.
+#include <unistd.h>
+
+#include <fstream>
+#include <iostream>
+#include <mesoctl/mesoctl.hpp>
+
+namespace conformance {
+
+using mesoctl::Json;
+namespace mesos = mesoctl::mesos;
+
+constexpr std::chrono::seconds kWait(240);
+
+const mesoctl::Client& client() {
+  static const auto instance = mesoctl::connect();
+  return instance;
+}
+
+void print(const Json& line) { std::cout << line << '\n' << std::flush; }
+
+template <class T>
+Json to_array(const std::vector<T>& items) {
+  auto array = Json::array();
+  for (const auto& item : items) array.push_back(item);
+  return array;
+}
+
+Json read_events(const Json& request) {
+  auto events = Json::array();
+  for (const auto& event : client().events({.after = request["after"].string()})) {
+    if (event.reset) return {{"events", events}, {"reset", true}};
+    if (event.name != request["name"].string()) continue;
+    events.push_back(event);
+    if (event.deleted) break;
+  }
+  return {{"events", events}, {"reset", false}};
+}
+
+Json take(const Json& request) {
+  mesoctl::RemainingResources remaining(mesos::Offer::from_json(request).resources);
+  auto results = Json::array();
+  for (const auto& need : request["needs"].items()) {
+    mesoctl::Needs needs{need["cpus"].number(), need["mem"].number(), need["disk"].number(), need["gpus"].number()};
+    for (const auto& port : need["ports"].items()) needs.ports.push_back(static_cast<int>(port.integer()));
+    const auto taken = remaining.take(needs);
+    results.push_back(taken ? Json{{"resources", to_array(taken->resources)}, {"ports", to_array(taken->ports)}}
+                            : Json());
+  }
+  return results;
+}
+
+void run_framework(const Json& request) {
+  struct Index {
+    int attempts = 0;
+    std::string active_id;
+    bool is_finished = false;
+  };
+  std::vector<Index> indexes(request["tasks"].integer());
+  std::size_t finished = 0;
+  mesos::FrameworkInfo info{
+      .user = request["user"].string(), .name = request["name"].string(), .roles = {request["role"].string()}};
+  if (request.contains("id")) info.id = mesos::FrameworkID{request["id"].string()};
+  auto scheduler = client().scheduler(info);
+  for (const auto& event : scheduler) {
+    if (std::holds_alternative<mesoctl::Subscribed>(event)) {
+      print({{"subscribed", scheduler.framework_id()}});
+    } else if (const auto* offer = std::get_if<mesoctl::Offer>(&event)) {
+      for (std::size_t i = 0; i < indexes.size() && !info.id; ++i) {
+        auto& index = indexes[i];
+        if (index.is_finished || !index.active_id.empty()) continue;
+        const auto taken = offer->take({.cpus = 0.01, .mem = 32});
+        if (!taken) break;
+        index.active_id = std::to_string(i) + "-" + std::to_string(index.attempts++);
+        offer->launch(command_task(index.active_id, request["cmd"].string() + " " + std::to_string(i), *taken));
+      }
+    } else if (const auto* update = std::get_if<mesoctl::Update>(&event)) {
+      const auto& id = update->task_id.value;
+      print({{"update", id}, {"state", update->state}, {"uuid", update->to_json()["uuid"]}});
+      auto& index = indexes.at(std::stoul(id));
+      if (update->is_terminal() && id == index.active_id) index.active_id.clear();
+      if (update->state != mesos::TaskState::kTaskFinished) continue;
+      while (request["hang"].boolean()) pause();
+      if (!std::exchange(index.is_finished, true) && ++finished == indexes.size()) scheduler.teardown();
+    }
+  }
+}
+
+Json handle(const Json& request) {
+  const auto& op = request["op"].string();
+  const auto& name = request["name"].string();
+  if (op == "app") return client().api().get_app(name);
+  if (op == "delete") return client().api().delete_app(name);
+  if (op == "events") return read_events(request);
+  if (op == "run") return client().run(mesoctl::Job::from_json(request["document"])).id();
+  if (op == "call") return client().call(request["call"]);
+  if (op == "take") return take(request);
+  if (op == "roundTrip" && request["type"] == "Offer") return mesos::Offer::from_json(request["value"]);
+  if (op == "roundTrip") return mesoctl::App::from_json(request["value"]);
+  if (op == "apply") {
+    client().apply(mesoctl::App::from_json(request["document"])).wait(kWait);
+  } else if (op == "scale") {
+    client().scale(name, request["instances"].integer()).wait(kWait);
+  } else if (op == "wait") {
+    client().get_run(request["id"].string()).wait(kWait);
+  } else if (op == "log") {
+    std::ofstream file(request["path"].string(), std::ios::binary);
+    for (const auto& chunk : client().log(request["task"].string(), {.follow = true})) file << chunk.data << std::flush;
+  } else if (op == "framework") {
+    run_framework(request);
+  } else {
+    throw std::invalid_argument("unknown op " + op);
+  }
+  return nullptr;
+}
+
+Json respond(const Json& request) try { return {{"result", handle(request)}}; } catch (const mesoctl::Error& error) {
+  auto paths = Json::array();
+  for (const auto& field : error.fields()) paths.push_back(field.path);
+  const auto* failed = dynamic_cast<const mesoctl::VerdictError*>(&error);
+  const auto verdict = failed == nullptr ? Json() : Json(failed->verdict().code);
+  return {{"error", {{"code", error.code()}, {"message", error.what()}, {"paths", paths}, {"verdict", verdict}}}};
+}
+
+}  // namespace conformance
+
+int main() {
+  for (std::string line; std::getline(std::cin, line);) {
+    conformance::print(conformance::respond(mesoctl::Json::parse(line)));
+  }
+}
