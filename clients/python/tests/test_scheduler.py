@@ -218,3 +218,42 @@ def test_a_command_task_takes_arguments_and_further_fields():
         "n",
         {"shell": False, "value": "ls", "arguments": ["ls", "-l"], "user": "ann"},
     )
+
+
+@pytest.mark.parametrize("is_held", [False, True])
+@pytest.mark.parametrize("call", ["kill", "reconcile"])
+def test_a_call_does_not_overtake_the_launch_of_its_task(server, scheduler, offer, call, is_held):
+    if is_held:
+        offer.hold()
+        scheduler.poll()
+    launch(offer)
+    getattr(scheduler, call)("t")
+    assert [request.name for request in server.requests[-2:]] == ["ACCEPT", call.upper()]
+
+
+@pytest.mark.parametrize("trigger", ["poll", "close"])
+def test_sends_the_launches_of_a_held_offer_without_a_filter(server, scheduler, offer, trigger):
+    offer.hold()
+    scheduler.poll()
+    launch(offer)
+    getattr(scheduler, trigger)()
+    assert [call["filters"] for call in server.calls("ACCEPT")] == [{"refuse_seconds": 0}]
+
+
+def test_a_decline_after_a_launch_filters_the_rest(server, offer):
+    launch(offer)
+    offer.decline(9)
+    assert [call["filters"] for call in server.calls("ACCEPT")] == [{"refuse_seconds": 9}]
+
+
+def test_an_unknown_task_is_terminal(server, scheduler):
+    assert not update(server, scheduler, "TASK_UNREACHABLE").is_terminal
+    assert update(server, scheduler, "TASK_UNKNOWN").is_terminal
+
+
+def test_prefers_the_current_user_if_the_account_allows_it(server, client, monkeypatch):
+    monkeypatch.setenv("LOGNAME", "bob")
+    server.script("WHOAMI", {"whoami": {"run_as": ["ann", "bob"]}})
+    with client.scheduler("n") as scheduler:
+        expect(scheduler, mesoctl.Subscribed)
+    assert server.calls("SUBSCRIBE")[0]["framework_info"]["user"] == "bob"

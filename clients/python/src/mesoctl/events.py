@@ -10,7 +10,8 @@ from .errors import ConflictError
 from .offers import RemainingResources
 
 _TERMINAL_STATES = {
-    f"TASK_{name}" for name in ("FINISHED", "FAILED", "KILLED", "ERROR", "LOST", "DROPPED", "GONE", "GONE_BY_OPERATOR")
+    f"TASK_{name}"
+    for name in ("FINISHED", "FAILED", "KILLED", "ERROR", "LOST", "DROPPED", "GONE", "GONE_BY_OPERATOR", "UNKNOWN")
 }
 
 
@@ -29,18 +30,18 @@ class Disconnected:
 
 
 class Offer(RemainingResources):
-    """Resources of one agent. Unless it is held, requesting the next event answers it.
+    """Resources of one agent. Requesting the next event answers it, unless it is held and has no launches.
 
     Only one thread at a time may `take` from an offer.
     """
 
-    def __init__(self, info: mesos.Offer, send: Callable[[mesos.Call], object]) -> None:
+    def __init__(self, info: mesos.Offer, send: Callable[[mesos.Call], object], launching: list["Offer"]) -> None:
         super().__init__(info.get("resources", []))
         self.info = info
         self.id = info["id"]["value"]
         self.agent_id = info["agent_id"]["value"]
         self.hostname = info["hostname"]
-        self._send = send
+        self._send, self._launching = send, launching
         self._lock = threading.RLock()
         self._tasks: list[mesos.TaskInfo] = []
         self._is_held = self._is_answered = False
@@ -53,19 +54,23 @@ class Offer(RemainingResources):
         agent = {"agent_id": self.info["agent_id"]}
         with self._lock:
             self._require_open()
+            if not self._tasks:
+                self._launching.append(self)
             self._tasks += [cast(mesos.TaskInfo, {**task, **agent}) for task in tasks]
 
     def hold(self) -> None:
-        """Keep the offer until `accept` or `decline`. No other framework can use it meanwhile."""
+        """Keep the offer until `launch`, `accept` or `decline`. No other framework can use it meanwhile."""
         self._is_held = True
 
-    def accept(self, *operations: mesos.OfferOperation, refuse_seconds: float = 5) -> None:
-        """Send `operations` and then the launches now, and decline the rest."""
+    def accept(self, *operations: mesos.OfferOperation, refuse_seconds: float | None = None) -> None:
+        """Send `operations` and then the launches now. By default, the rest is offered again without delay."""
         with self._lock:
             self._require_open()
             self._is_answered = True
         if self._tasks:
             operations += ({"type": "LAUNCH", "launch": {"task_infos": self._tasks}},)
+        if refuse_seconds is None:
+            refuse_seconds = 0 if operations else 5
         answer: mesos.CallDecline = {"offer_ids": [self.info["id"]], "filters": {"refuse_seconds": refuse_seconds}}
         if operations:
             self._send({"type": "ACCEPT", "accept": {**answer, "operations": list(operations)}})
@@ -85,9 +90,9 @@ class Offer(RemainingResources):
     def _launches(self, task_id: str) -> bool:
         return any(task.get("task_id") == {"value": task_id} for task in self._tasks)
 
-    def _answer_unless_held(self) -> None:
+    def _answer_if_due(self) -> None:
         with self._lock:
-            if not (self._is_held or self._is_answered):
+            if not self._is_answered and (self._tasks or not self._is_held):
                 self.accept()
 
 
@@ -101,7 +106,7 @@ class Update:
 
     @property
     def is_terminal(self) -> bool:
-        """Whether the task has terminated. An unreachable or unknown task may still return."""
+        """Whether the task has terminated or is unknown to the cluster. An unreachable task may still return."""
         return self.state in _TERMINAL_STATES
 
 

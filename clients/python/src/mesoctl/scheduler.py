@@ -53,6 +53,7 @@ class Scheduler(Iterator[SchedulerEvent]):
         self._failure: Exception | None = None
         self._subscription: Subscription | None = None
         self._current: SchedulerEvent | None = None
+        self._launching: list[events.Offer] = []
         # None wakes the reader of the queue.
         self._queue = queue.SimpleQueue[tuple[Subscription, SchedulerEvent] | None]()
         threading.Thread(target=self._run, name="mesoctl-scheduler", daemon=True).start()
@@ -80,6 +81,7 @@ class Scheduler(Iterator[SchedulerEvent]):
         with closing(self), self._lock:
             if error_type:
                 self._current = None
+                self._launching.clear()
             self._finish_event()
 
     def __next__(self) -> SchedulerEvent:
@@ -109,9 +111,7 @@ class Scheduler(Iterator[SchedulerEvent]):
     def kill(self, task_id: str, *, grace_seconds: float | None = None) -> None:
         """Kill a task, also across a failover. Its terminal state arrives as an update."""
         with self._lock:
-            offer = self._current
-            if isinstance(offer, events.Offer) and offer._launches(task_id):
-                offer._answer_unless_held()
+            self._send_launch_of(task_id)
             self._tasks.setdefault(task_id, None)
             kill = cast(mesos.CallKill, self._identify(task_id))
             if grace_seconds is not None:
@@ -153,6 +153,8 @@ class Scheduler(Iterator[SchedulerEvent]):
         deadline = time.monotonic() + self._connection.settings.timeout
         lost: OutcomeUnknownError | None = None
         with self._lock:
+            for task in [call["kill"]] if "kill" in call else call.get("reconcile", {}).get("tasks", []):
+                self._send_launch_of(task["task_id"]["value"])
             while not (self.closed or self._failure):
                 try:
                     return self._send_once(call)
@@ -171,6 +173,7 @@ class Scheduler(Iterator[SchedulerEvent]):
         with self._lock:
             if isinstance(self._current, events.Offer):
                 self._current = None
+            self._launching.clear()
             self._finish_event()
             self.call({"type": "TEARDOWN"})
             self.close()
@@ -182,8 +185,9 @@ class Scheduler(Iterator[SchedulerEvent]):
         """
         with self._lock:
             try:
-                if isinstance(self._current, events.Offer):
-                    self._finish_event()
+                if not isinstance(self._current, events.Offer):
+                    self._current = None
+                self._finish_event()
             finally:
                 self._closed.set()
                 if self._subscription:
@@ -202,6 +206,12 @@ class Scheduler(Iterator[SchedulerEvent]):
         if agent_id := self._tasks.get(task_id):
             task["agent_id"] = {"value": agent_id}
         return task
+
+    def _send_launch_of(self, task_id: str) -> None:
+        """Send a queued launch now. The master would report the task as lost if a call overtook it."""
+        for offer in self._launching:
+            if offer._launches(task_id):
+                offer._answer_if_due()
 
     def _send(self, call: mesos.Call) -> None:
         """Send a call whose loss the next subscription repairs."""
@@ -239,8 +249,8 @@ class Scheduler(Iterator[SchedulerEvent]):
                 case events.Subscribed():
                     self._unconfirmed = set(self._tasks)
                     self._reconcile_at, self._reconcile_seconds = 0, _MIN_RECONCILE_SECONDS
-                case events.Update(task_id, state, status):
-                    if event.is_terminal or state == "TASK_UNKNOWN":
+                case events.Update(task_id, _, status):
+                    if event.is_terminal:
                         self._tasks.pop(task_id, None)
                         self._kills.pop(task_id, None)
                     elif "agent_id" in status:
@@ -258,9 +268,13 @@ class Scheduler(Iterator[SchedulerEvent]):
             if self.closed:
                 return
             if isinstance(event, events.Offer):
-                event._answer_unless_held()
-            elif acknowledgement := _acknowledgement(event):
-                self._send(acknowledgement)
+                event._answer_if_due()
+            try:
+                while self._launching:
+                    self._launching.pop(0)._answer_if_due()
+            finally:
+                if acknowledgement := _acknowledgement(event):
+                    self._send(acknowledgement)
 
     def _reconcile_if_due(self) -> None:
         with self._lock:
@@ -332,7 +346,7 @@ class Scheduler(Iterator[SchedulerEvent]):
             case "SUBSCRIBED":
                 yield events.Subscribed(ids["framework_id"])
             case "OFFERS":
-                yield from (events.Offer(offer, self._send) for offer in body.get("offers", []))
+                yield from (events.Offer(offer, self._send, self._launching) for offer in body.get("offers", []))
             case "INVERSE_OFFERS":
                 yield from map(events.InverseOffer, body.get("inverse_offers", []))
             case "RESCIND":
@@ -358,13 +372,23 @@ def _with_defaults(framework: Mapping[str, Any], connection: Connection) -> meso
         info.setdefault("roles", [info.pop("role")])
     if "roles" not in info or "user" not in info:
         account = connection.call({"type": "WHOAMI"})["whoami"]
-        roles = [role for role in account.get("roles", []) if "%" not in role]
-        info.setdefault("roles", roles[:1] or ["*"])
+        info.setdefault("roles", [_choose_allowed("*", account.get("roles", []))])
         if "user" not in info:
-            info["user"] = account["run_as"][0] if account.get("run_as") else getpass.getuser()
+            info["user"] = _choose_allowed(_current_user(), account.get("run_as", []))
     if {"type": "MULTI_ROLE"} not in (capabilities := info.get("capabilities", [])):
         info["capabilities"] = [*capabilities, {"type": "MULTI_ROLE"}]
     return cast(mesos.FrameworkInfo, info)
+
+
+def _choose_allowed(preferred: str, allowed: list[str]) -> str:
+    """Return `preferred` if the account allows it, and otherwise its first name that is not a pattern."""
+    return preferred if preferred in allowed else next((name for name in allowed if "%" not in name), preferred)
+
+
+def _current_user() -> str:
+    with suppress(KeyError, OSError):  # A container's uid may have no name.
+        return getpass.getuser()
+    return "nobody"
 
 
 def _launches(call: Mapping[str, Any]) -> Iterator[tuple[str, str]]:

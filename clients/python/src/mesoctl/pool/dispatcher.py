@@ -278,7 +278,7 @@ class Dispatcher:
             self._needs_check.set()
 
     def _start_worker(self, session: Session) -> str | None:
-        """Return the cause of a failure that may be temporary, and raise any other."""
+        """Return the cause of a failure that may be temporary or limited to this worker, and raise any other."""
         try:
             session.start(self._command)
             session.write(self._setup)
@@ -292,7 +292,7 @@ class Dispatcher:
             output = session.stderr.decode(errors="replace")
             problem = f"Cannot start a worker. {cause} {output}".strip()
             # Docker Engine reports a signal as an exit code above 128.
-            if code is not None and 0 < code < 128:
+            if code is not None and 0 < code < 128 and not self._was_ready:
                 raise BrokenExecutor(problem) from None
             return problem
         session.stdout.clear()
