@@ -1,5 +1,5 @@
 // Runs 100 tasks with the SDK. It survives a failover, and relaunches each task that does not finish.
-import { commandTask, connect, isTerminal } from 'mesoctl/client';
+import { commandTask, connect } from 'mesoctl/client';
 
 const COUNT = 100;
 const client = await connect();
@@ -16,7 +16,7 @@ for await (const event of scheduler) {
     event.launch(commandTask(id, 'echo hello', taken));
   }
   // An update may be delivered twice.
-  if (event.type === 'UPDATE' && isTerminal(event.status.state) && running.delete(event.status.task_id.value)) {
+  if (event.type === 'UPDATE' && event.isTerminal && running.delete(event.status.task_id.value)) {
     if (event.status.state === 'TASK_FINISHED') finished++;
     else console.error(event.status.state, event.status.message);
     if (finished === COUNT) await scheduler.teardown();

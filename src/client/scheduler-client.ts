@@ -134,6 +134,10 @@ export class SchedulerClient {
     return this.#framework.id;
   }
 
+  get roles(): readonly string[] {
+    return rolesOf(this.#framework);
+  }
+
   get isSubscribed(): boolean {
     return this.#stream !== undefined;
   }

@@ -1,6 +1,6 @@
 /** Connects to a cluster as the command line does, and offers its native API, operator API and scheduler API. */
 import { userInfo } from 'node:os';
-import { MesoError } from '../base/error.js';
+import { MesoError, type MesoErrorCode } from '../base/error.js';
 import { chooseCluster, type ResolvedCluster } from '../cli/context/choose-cluster.js';
 import { readonlyContextMessage } from '../cli/context/guard-context.js';
 import { findCredentialSources, loadCredentials } from '../cli/context/resolve-cluster.js';
@@ -10,6 +10,7 @@ import type { LeaderRouteOptions } from '../client/leader-route.js';
 import { type CallOptions, OperatorClient } from '../client/operator-client.js';
 import type { ApplyResponse, ChangeResponse, RunRequest } from '../services/api/changes.js';
 import { lookUpSchedulerAddress, waitForSchedulerAddress } from '../services/api/connection/find-services.js';
+import { withRetries } from '../services/api/connection/retries.js';
 import { SchedulerConnection, type SchedulerRequest } from '../services/api/connection/scheduler-connection.js';
 import type { Operation } from '../services/api/operations.js';
 import type { ProjectSummary } from '../services/api/projects.js';
@@ -74,6 +75,7 @@ export class Client {
   readonly #route: LeaderRouteOptions & { readonly leaderTimeoutMs: number };
   readonly #operator: OperatorClient;
   #services: SchedulerConnection | undefined;
+  #wasReached = false;
 
   constructor({ access, context, masters }: ResolvedCluster, operations: Record<string, Operation>, timeoutMs: number) {
     this.connection = { access, masters };
@@ -86,7 +88,7 @@ export class Client {
   /** Sends a call of the Mesos operator API to the leader. */
   async call(call: master.Call, options?: CallOptions): Promise<master.Response> {
     if (!isSafeToRetry(call.type ?? '')) this.#requireWritable();
-    return this.#operator.call(call, options);
+    return this.#callMaster(() => this.#operator.call(call, options), options?.signal);
   }
 
   /** Stores all documents or none. A project must be the only document. */
@@ -154,19 +156,20 @@ export class Client {
   }
 
   /**
-   * Creates the driver of a framework. The role and the user default to those of the account, and tasks outlive the
-   * driver by an hour. After a restart, pass the framework's `id` and the `tasks` that had not ended.
+   * Creates the driver of a framework. It defaults to the role `*` and the current user, or else the first that the
+   * account allows. Tasks outlive the driver by an hour.
+   * After a restart, pass the framework's `id` and the `tasks` that had not ended.
    */
   async scheduler(
     framework: Partial<mesos.FrameworkInfo> & { name: string },
     tasks: Iterable<TaskReference> = [],
   ): Promise<Scheduler> {
     this.#requireWritable();
-    const { whoami } = this.connection.access ? await this.#operator.callExtension({ type: 'WHOAMI' }) : {};
-    const { capabilities = [], role = whoami?.roles?.[0] ?? '*', ...given } = framework;
+    const { whoami } = await this.#callMaster(() => this.#operator.callExtension({ type: 'WHOAMI' }));
+    const { capabilities = [], role = chooseAllowed('*', whoami?.roles), ...given } = framework;
     const info: mesos.FrameworkInfo = {
       ...given,
-      user: given.user ?? whoami?.run_as?.[0] ?? userInfo().username,
+      user: given.user ?? chooseAllowed(currentUser(), whoami?.run_as),
       roles: given.roles ?? [role],
       checkpoint: given.checkpoint ?? true,
       failover_timeout: given.failover_timeout ?? 3600,
@@ -185,18 +188,44 @@ export class Client {
     { signal = new AbortController().signal }: CallOptions = {},
   ): Promise<unknown> {
     if (request.isReadOnly !== true) this.#requireWritable();
+    const findAddress = () => waitForSchedulerAddress(this.#operator, signal, this.#route.leaderTimeoutMs);
     this.#services ??= new SchedulerConnection({
-      address: await waitForSchedulerAddress(this.#operator, signal, this.#route.leaderTimeoutMs),
+      address: await this.#callMaster(findAddress, signal),
       access: this.connection.access,
       lookUpAddress: (again) => lookUpSchedulerAddress(this.#operator, again),
       waitsForTakeover: true,
+      retriedCodes: ['OVERLOADED'],
       takeoverMs: this.#route.leaderTimeoutMs,
     });
     return this.#services.request(request, signal);
   }
 
+  /** Repeats a call that has changed nothing. If no master has ever responded, the addresses are probably wrong. */
+  async #callMaster<T>(send: () => Promise<T>, signal = new AbortController().signal): Promise<T> {
+    const retriedCodes: MesoErrorCode[] = this.#wasReached
+      ? ['OVERLOADED', 'NO_MASTER', 'CONNECTION_LOST']
+      : ['OVERLOADED'];
+    const budgets = { unreachableMs: this.#route.leaderTimeoutMs, unknownMs: 0 };
+    const response = await withRetries({ ...budgets, isFinal: () => false, retriedCodes, send, signal });
+    this.#wasReached = true;
+    return response;
+  }
+
   #requireWritable(): void {
     if (this.#context?.readonly) throw new MesoError('REFUSED', readonlyContextMessage(this.#context));
+  }
+}
+
+/** Returns `preferred` if the account allows it, and otherwise its first name that is not a pattern. */
+function chooseAllowed(preferred: string, allowed: readonly string[] = []): string {
+  return allowed.includes(preferred) ? preferred : (allowed.find((name) => !name.endsWith('%')) ?? preferred);
+}
+
+function currentUser(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    return 'nobody'; // A container's uid may have no name.
   }
 }
 

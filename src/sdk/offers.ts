@@ -77,9 +77,9 @@ export class Offer extends OfferResources {
     this.#driver.due.add(this);
   }
 
-  /** Keeps the offer beyond the next event. It is invalid after its RESCIND or a DISCONNECTED event. */
+  /** Keeps an unused offer beyond the next event. It is invalid after its RESCIND or a DISCONNECTED event. */
   hold(): void {
-    this.#driver.due.delete(this);
+    if (this.#tasks.length === 0) this.#driver.due.delete(this);
   }
 
   /** Sends `operations` and then the launch now. With neither, it declines the offer. */

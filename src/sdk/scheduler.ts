@@ -17,7 +17,9 @@ export type TaskReference = string | scheduler.Call_Reconcile_Task;
 export type DriverEvent =
   | Offer
   | { readonly type: 'INVERSE_OFFER'; readonly inverseOffer: mesos.InverseOffer }
-  | Exclude<SchedulerEvent, { type: 'OFFERS' | 'INVERSE_OFFERS' | 'HEARTBEAT' | 'UNKNOWN' }>;
+  // `isTerminal` is true if the task has ended or is unknown to the cluster.
+  | { readonly type: 'UPDATE'; readonly status: mesos.TaskStatus; readonly isTerminal: boolean }
+  | Exclude<SchedulerEvent, { type: 'UPDATE' | 'OFFERS' | 'INVERSE_OFFERS' | 'HEARTBEAT' | 'UNKNOWN' }>;
 
 /**
  * Iterates over the events of a framework, through failovers. Requesting the next event acknowledges the previous
@@ -76,9 +78,7 @@ export class Scheduler {
 
   /** Requests a kill, and repeats it after a failover until the task has ended. */
   kill(taskId: string): void {
-    // The task's launch may not have been sent yet.
-    for (const offer of this.#offers.due)
-      if (offer.tasks.some(({ task_id }) => task_id.value === taskId)) offer.accept();
+    this.#sendLaunchOf(taskId);
     this.#killed.add(taskId);
     this.#sendUntilConfirmed(`kill ${taskId}`, () =>
       this.#client.kill({ value: taskId }, { agentId: this.#tasks.get(taskId) }),
@@ -87,11 +87,13 @@ export class Scheduler {
 
   /** Stops offers for `roles`, by default for all. */
   suppress(...roles: string[]): void {
+    this.#requireRoles(roles);
     this.#sendUntilConfirmed(`roles ${roles}`, () => this.#client.suppress(roles));
   }
 
   /** Resumes offers and clears filters for `roles`, by default for all. */
   revive(...roles: string[]): void {
+    this.#requireRoles(roles);
     this.#sendUntilConfirmed(`roles ${roles}`, () => this.#client.revive(roles));
   }
 
@@ -109,6 +111,8 @@ export class Scheduler {
 
   /** Sends any other call once. Rejects with CONNECTION_LOST between subscriptions. */
   call(call: scheduler.Call): Promise<void> {
+    for (const { task_id } of call.kill ? [call.kill] : (call.reconcile?.tasks ?? []))
+      this.#sendLaunchOf(task_id.value);
     return call.update_framework ? this.#client.updateFramework(call.update_framework) : this.#client.call(call);
   }
 
@@ -147,6 +151,18 @@ export class Scheduler {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #requireRoles(roles: readonly string[]): void {
+    const unknown = roles.find((role) => !this.#client.roles.includes(role));
+    if (unknown !== undefined)
+      throw new MesoError('BAD_INPUT', `the framework has no role "${unknown}": use ${this.#client.roles.join(', ')}`);
+  }
+
+  /** Sends a queued launch now. The master would report the task as lost if a call overtook it. */
+  #sendLaunchOf(taskId: string): void {
+    for (const offer of this.#offers.due)
+      if (offer.tasks.some(({ task_id }) => task_id.value === taskId)) offer.accept();
   }
 
   #finishEvent(): void {
@@ -211,11 +227,12 @@ export class Scheduler {
       case 'UPDATE': {
         const id = this.#track(event.status);
         const wasReconciled = this.#unreconciled.delete(id);
-        if (isTerminal(event.status.state) || event.status.state === 'TASK_UNKNOWN') {
+        const hasEnded = isTerminal(event.status.state) || event.status.state === 'TASK_UNKNOWN';
+        if (hasEnded) {
           this.#tasks.delete(id);
           this.#killed.delete(id);
         } else if (wasReconciled && this.#killed.has(id)) this.kill(id);
-        return [event];
+        return [{ ...event, isTerminal: hasEnded }];
       }
       default:
         return [event];
@@ -280,6 +297,7 @@ export class Scheduler {
     if (this.#isClosed || !this.#client.isSubscribed) return;
     for (const [key, send] of [...this.#unconfirmed]) this.#sendUntilConfirmed(key, send);
     if (this.#unreconciled.size === 0) return;
+    for (const id of this.#unreconciled) this.#sendLaunchOf(id);
     const tasks = [...this.#unreconciled].map((value) => ({ task_id: { value }, agent_id: this.#tasks.get(value) }));
     this.#watch(this.#client.reconcile(tasks));
     this.#scheduleRetry();

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
-import { commandTask, connect, invalidFieldsOf, isTerminal, MesoError, OfferResources } from 'mesoctl/client';
+import { commandTask, connect, invalidFieldsOf, MesoError, OfferResources } from 'mesoctl/client';
 
 const WAIT = { timeoutMs: 240_000 };
 const print = (line) =>
@@ -26,7 +26,7 @@ async function framework({ cmd, hang, id, name, role, tasks, user }) {
     const { state, task_id, uuid } = event.status;
     print({ update: task_id.value, state, uuid: uuid ? Buffer.from(uuid).toString('base64') : null });
     const [index, attempt] = task_id.value.split('-').map(Number);
-    const hasEnded = isTerminal(state) && running.delete(task_id.value);
+    const hasEnded = event.isTerminal && running.delete(task_id.value);
     if (state === 'TASK_FINISHED') {
       if (hang) await pause(2 ** 30);
       if (finished.add(index).size === tasks) await scheduler.teardown();

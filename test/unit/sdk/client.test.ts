@@ -1,7 +1,7 @@
 /** The SDK's client against one scripted server, which is both the master and the services scheduler. */
 import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import type { ServerResponse } from 'node:http';
-import { tmpdir } from 'node:os';
+import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
@@ -20,7 +20,8 @@ let script: (object | ((response: ServerResponse) => unknown))[];
 beforeEach(async () => {
   server = await FakeMaster.start(({ call, path }, response) => {
     const lease = { holder: 'm1', token: 1, ttl_ms: 1, value: server.address };
-    if (call.type === 'LEASE_GET') return void response.end(encodeProtobuf(extension.Response, { type: call.type, lease }));
+    if (call.type === 'LEASE_GET')
+      return void response.end(encodeProtobuf(extension.Response, { type: call.type, lease }));
     response.setHeader('Mesoctl-Idempotency', 'supported');
     const next = path === '/v2/leader' ? {} : script.shift();
     if (typeof next === 'function') next(response);
@@ -126,4 +127,33 @@ it('needs a CA for a token, never prints the token, and rereads a changed CA fil
   writeFileSync(caFile, certificate);
   utimesSync(caFile, 1, 1);
   expect(secured.connection.access?.authorities?.join().trim()).toBe(certificate.trim());
+});
+
+it('repeats a change with its key after a 429', async () => {
+  script = [failure(429, 'OVERLOADED'), { name: 'r' }];
+  await client.run('report');
+  expect(requests()[1]).toEqual(requests()[0]);
+});
+
+it('repeats an operator call during an election or overload, but not a change with an unknown outcome', async () => {
+  const status = (code: number) => (response: ServerResponse) => response.writeHead(code).end();
+  const cut = () => server.cutConnections();
+  script = [status(503), status(429), status(202), cut, cut, cut, status(202), status(504)];
+  await client.call({ type: 'TEARDOWN' });
+  await client.call({ type: 'GET_AGENTS' });
+  await expect(client.call({ type: 'TEARDOWN' })).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+  expect(server.seen).toHaveLength(8);
+});
+
+it.each([
+  [['team-a', 'team-b'], 'team-a'],
+  [['team-a', userInfo().username], userInfo().username],
+])('subscribes with a role that is no pattern, and of the users %j with %s', async (run_as, user) => {
+  const account = encodeProtobuf(extension.Response, {
+    type: 'WHOAMI',
+    whoami: { security: 'required', roles: ['web/%', 'web'], run_as },
+  });
+  script = [(response: ServerResponse) => response.end(account), failure(403, 'NOT_ALLOWED')];
+  await expect((await client.scheduler({ name: 'a' })).poll()).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
+  expect(server.seen.at(-1)?.call).toMatchObject({ subscribe: { framework_info: { roles: ['web'], user } } });
 });

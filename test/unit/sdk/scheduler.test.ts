@@ -117,10 +117,41 @@ it('repeats a teardown at the next leader, and ends the events', async () => {
 
 it('throws the error of an invalid call', async () => {
   faults.SUPPRESS = 400;
-  scheduler.suppress('other');
+  scheduler.suppress();
   await expect(scheduler.poll()).rejects.toMatchObject({ code: 'BAD_INPUT' });
 });
 
 it('ends a waiting poll at close', async () => {
   expect(await Promise.all([scheduler.poll(), scheduler.close()])).toEqual([undefined, undefined]);
+});
+
+it.each(['kill', 'reconcile'] as const)('sends the launch on a held offer before a %s', async (call) => {
+  const offer = await receiveOffer('o');
+  offer.launch(task('a'));
+  offer.hold();
+  scheduler[call]('a');
+  await scheduler.close();
+  expect(master.types).toEqual(['SUBSCRIBE', 'ACCEPT', call.toUpperCase()]);
+});
+
+it('filters what a launch leaves only after a decline', async () => {
+  (await receiveOffer('o')).launch(task('a'));
+  const offer = await receiveOffer('p');
+  offer.launch(task('b'));
+  offer.decline(9);
+  await scheduler.close();
+  expect(callsOf('ACCEPT')).toMatchObject([{ filters: { refuse_seconds: 0 } }, { filters: { refuse_seconds: 9 } }]);
+});
+
+it('refuses to suppress a role that the framework lacks, and resubscribes without it', async () => {
+  expect(() => scheduler.suppress('typo')).toThrow('no role "typo"');
+  scheduler.suppress('*');
+  master.cutConnections();
+  await resubscribe();
+  expect(callsOf('SUBSCRIBE').at(-1)).toMatchObject({ suppressed_roles: ['*'] });
+});
+
+it('reports an unknown task as terminal', async () => {
+  expect(await receiveUpdate('a', 'TASK_UNREACHABLE')).toMatchObject({ isTerminal: false });
+  expect(await receiveUpdate('a', 'TASK_UNKNOWN')).toMatchObject({ isTerminal: true });
 });

@@ -3,7 +3,7 @@
  * the original and the current scheduler honour idempotency keys. OUTCOME_UNKNOWN is superseded only by a response for
  * which the scheduler looked up the key.
  */
-import { MesoError } from '../../../base/error.js';
+import { MesoError, type MesoErrorCode } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
 import { pause } from '../../../base/system/pause.js';
 
@@ -13,6 +13,8 @@ export interface RetryableRequest<T> {
   honoursKeys?: (() => Promise<boolean>) | undefined;
   /** Whether the error is definitive, because the scheduler looked up the idempotency key before responding. */
   isFinal(error: MesoError): boolean;
+  /** Further codes that are retried like NO_LEADER. They must mean that nothing was changed. */
+  readonly retriedCodes?: readonly MesoErrorCode[] | undefined;
   /**
    * Retry budgets: `unreachableMs` applies while no scheduler is reachable, `unknownMs` once the outcome is unknown.
    */
@@ -38,9 +40,10 @@ export async function withRetries<T>(attempts: RetryableRequest<T>): Promise<T> 
       return await send();
     } catch (error) {
       if (!(error instanceof MesoError)) throw (isTimeout(error) && unknown) || error;
-      if (isFinal(error)) throw error;
+      const isRetried = attempts.retriedCodes?.includes(error.code) === true;
+      if (isFinal(error) && !isRetried) throw error;
       if (error.code === 'OUTCOME_UNKNOWN') unknown ??= error;
-      else if (error.code !== 'NO_LEADER') throw unknown ?? error;
+      else if (error.code !== 'NO_LEADER' && !isRetried) throw unknown ?? error;
       const elapsedMs = systemClock.now().monotonicMs - startedMs;
       heldMs ??= Math.min(elapsedMs, waitMs);
       const waitedMs = elapsedMs - heldMs;

@@ -24,7 +24,7 @@ import {
 import { isOutcomeUnknown, readServicesError } from '../services-error.js';
 import { isTimeout, type RetryableRequest, withRetries } from './retries.js';
 
-export interface SchedulerConnectionOptions {
+export interface SchedulerConnectionOptions extends Pick<RetryableRequest<unknown>, 'retriedCodes'> {
   readonly address: Address;
   readonly access?: Access | undefined;
   /** Reason for the changes, recorded in each app's history. */
@@ -154,9 +154,10 @@ export class SchedulerConnection {
   }
 
   #withRetries<T>(attempts: Pick<RetryableRequest<T>, 'honoursKeys' | 'send' | 'signal' | 'waitMs'>): Promise<T> {
-    const { takeoverMs = TAKEOVER_MS, waitsForTakeover } = this.#options;
+    const { retriedCodes, takeoverMs = TAKEOVER_MS, waitsForTakeover } = this.#options;
     return withRetries({
       ...attempts,
+      retriedCodes,
       isFinal: (error) => this.#finalErrors.has(error),
       unreachableMs: waitsForTakeover === true ? takeoverMs : 0,
       unknownMs: takeoverMs,
