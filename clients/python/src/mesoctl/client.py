@@ -204,7 +204,7 @@ class Change:
             if change["kind"] == "app"
         ]
         if project := self.project:
-            reads.append(partial(Api.get_release, name=project["name"], number=str(project["release"])))
+            reads.append(partial(Api.get_release, name=project["name"], number=project["release"]))
         deadline = _deadline(timeout)
         return [_wait(self._connection, read, deadline)["verdict"] for read in reads]
 

@@ -69,7 +69,7 @@ function describeOperation(route: NativeRoute, components: SchemaComponents): ob
     in: 'path',
     required: true,
     description: PATH_PARAMETERS[name],
-    schema: { type: 'string', minLength: 1 },
+    schema: name === 'number' ? { type: 'integer', format: 'int64', minimum: 1 } : { type: 'string', minLength: 1 },
   }));
   const inQuery = components.fieldsOf(query).map(([name, field]) => ({ name, in: 'query', ...field }));
   const inHeader = method === 'get' ? [] : [{ $ref: '#/components/parameters/IdempotencyKey' }];

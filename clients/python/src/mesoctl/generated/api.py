@@ -55,7 +55,7 @@ class Api:
         _route = Route("delete_project", "DELETE", "/mesoctl/v2/projects/{name}", is_change=True)
         return cast(types.ChangeResponse, self._request(_route, {"name": name}, {"if_version": if_version, "volumes": volumes}, None).json())
 
-    def get_release(self, name: str, number: str, *, wait: str | None = None) -> types.Release:
+    def get_release(self, name: str, number: int, *, wait: str | None = None) -> types.Release:
         """Returns a release of a project.
 
         Args:

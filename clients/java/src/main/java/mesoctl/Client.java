@@ -103,7 +103,7 @@ public final class Client implements AutoCloseable {
         }
         var project = response.project();
         if (project != null) {
-            var number = Long.toString(project.release());
+            long number = project.release();
             verdicts.add((api, wait) -> api.getRelease(project.name(), number, new GetReleaseQuery().waitFor(wait))
                     .verdict());
         }
@@ -287,7 +287,7 @@ public final class Client implements AutoCloseable {
 
         /** Reads the access token from a file for each request. */
         public Builder tokenFile(Path file) {
-            token = Settings.tokenIn(Objects.requireNonNull(file, "tokenFile"));
+            token = Settings.contentsOf(Objects.requireNonNull(file, "tokenFile"));
             return this;
         }
 

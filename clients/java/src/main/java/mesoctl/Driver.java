@@ -24,6 +24,7 @@ import mesoctl.SchedulerEvent.Subscribed;
 import mesoctl.SchedulerEvent.Update;
 import mesoctl.generated.Mesos;
 import mesoctl.generated.Mesos.Call;
+import mesoctl.generated.Mesos.CallKill;
 import mesoctl.generated.Mesos.CallReconcile;
 import mesoctl.generated.Mesos.CallReconcileTask;
 import mesoctl.generated.Mesos.CallSubscribe;
@@ -122,6 +123,17 @@ final class Driver {
     /** Sends a task's launch now if it is still queued. */
     void acceptOfferOf(String taskId) {
         unanswered.stream().filter(offer -> offer.hasTask(taskId)).forEach(offer -> offer.flush(false));
+    }
+
+    void kill(String taskId) {
+        // The KILL must not overtake the task's launch.
+        acceptOfferOf(taskId);
+        reconciler.onKill(taskId);
+        call(killCall(taskId));
+    }
+
+    private static Call killCall(String taskId) {
+        return new Call().type(CallType.KILL).kill(new CallKill().taskId(taskId));
     }
 
     /** Sends a call on the current or next subscription, and repeats it after a failover if that is safe. */
@@ -331,7 +343,7 @@ final class Driver {
                 publish(new Rescind(event.rescindInverseOffer().inverseOfferId().value()));
             case UPDATE -> {
                 var update = new Update(event.update().status());
-                reconciler.onUpdate(update);
+                if (reconciler.onUpdate(update)) sendOn(current, killCall(update.taskId()));
                 publish(update);
             }
             case UPDATE_OPERATION_STATUS ->

@@ -72,8 +72,13 @@ public final class Offer implements SchedulerEvent {
         isHeld = true;
     }
 
-    /** Accepts the offer now, with these operations followed by the queued launches. */
+    /** Accepts the offer now, with these operations followed by the queued launches. The rest is not filtered. */
     public synchronized void accept(OfferOperation... operations) {
+        // Without a filter, an unused offer would return in a busy loop.
+        respond(tasks.isEmpty() && operations.length == 0 ? null : new Filters().refuseSeconds(0), operations);
+    }
+
+    private void respond(Filters filters, OfferOperation... operations) {
         requireUnanswered();
         var accept = new CallAccept().addOfferIds(info.id()).operations(List.of(operations));
         if (!tasks.isEmpty()) {
@@ -82,7 +87,7 @@ public final class Offer implements SchedulerEvent {
                     new OfferOperation().type(OfferOperationType.LAUNCH).launch(launch));
         }
         try {
-            answer(new Call().type(CallType.ACCEPT).accept(accept));
+            answer(new Call().type(CallType.ACCEPT).accept(accept.filters(filters)));
         } catch (MesoctlException.Invalid e) {
             // The master has not consumed the offer.
             sendDecline(null);
@@ -90,11 +95,12 @@ public final class Offer implements SchedulerEvent {
         }
     }
 
-    /** Declines the offer now. The master does not offer these resources again for the given time. */
+    /** Sends the queued launches now, and declines the remaining resources for the given time. */
     public synchronized void decline(Duration refuseFor) {
         requireUnanswered();
-        if (!tasks.isEmpty()) throw new IllegalStateException("cannot decline offer " + id() + ": it has launches");
-        sendDecline(new Filters().refuseSeconds(refuseFor.getSeconds() + refuseFor.getNano() / 1e9));
+        var filters = new Filters().refuseSeconds(refuseFor.getSeconds() + refuseFor.getNano() / 1e9);
+        if (tasks.isEmpty()) sendDecline(filters);
+        else respond(filters);
     }
 
     @Override

@@ -9,7 +9,6 @@ import java.util.Set;
 import mesoctl.generated.Mesos.AgentID;
 import mesoctl.generated.Mesos.CallReconcileTask;
 import mesoctl.generated.Mesos.TaskID;
-import mesoctl.generated.Mesos.TaskState;
 
 /** Tracks a framework's active tasks, and decides which of them to reconcile and when. It is thread-safe. */
 final class Reconciler {
@@ -18,6 +17,7 @@ final class Reconciler {
 
     private final Map<String, CallReconcileTask> active = new LinkedHashMap<>();
     private final Set<String> unconfirmed = new LinkedHashSet<>();
+    private final Set<String> killed = new LinkedHashSet<>();
     private Duration delay = FIRST_DELAY;
     private Deadline next = Deadline.after(Duration.ZERO);
 
@@ -25,11 +25,18 @@ final class Reconciler {
         active.put(task.value(), new CallReconcileTask().taskId(task).agentId(agent));
     }
 
-    synchronized void onUpdate(SchedulerEvent.Update update) {
+    synchronized void onKill(String task) {
+        active.putIfAbsent(task, new CallReconcileTask().taskId(task));
+        killed.add(task);
+    }
+
+    /** Returns whether the task's KILL must be repeated, because a new leader drops it until it knows the task. */
+    synchronized boolean onUpdate(SchedulerEvent.Update update) {
         var status = update.status();
         active.remove(update.taskId());
-        unconfirmed.remove(update.taskId());
-        if (!update.isTerminal() && update.state() != TaskState.TASK_UNKNOWN) track(status.taskId(), status.agentId());
+        if (update.isTerminal()) killed.remove(update.taskId());
+        else track(status.taskId(), status.agentId());
+        return unconfirmed.remove(update.taskId()) && killed.contains(update.taskId());
     }
 
     /** Reconciles a task until an update for it arrives. */

@@ -8,7 +8,6 @@ import java.util.function.Consumer;
 import mesoctl.generated.Mesos.Call;
 import mesoctl.generated.Mesos.CallAcknowledge;
 import mesoctl.generated.Mesos.CallAcknowledgeOperationStatus;
-import mesoctl.generated.Mesos.CallKill;
 import mesoctl.generated.Mesos.CallMessage;
 import mesoctl.generated.Mesos.CallReconcile;
 import mesoctl.generated.Mesos.CallReconcileTask;
@@ -59,11 +58,9 @@ public final class Scheduler implements Iterable<SchedulerEvent>, AutoCloseable 
         return driver.isClosed();
     }
 
-    /** Requests a kill. The terminal state arrives as an update. */
+    /** Requests a kill, also across a failover. The terminal state arrives as an update. */
     public void kill(String taskId) {
-        // The KILL must not overtake the task's launch.
-        driver.acceptOfferOf(taskId);
-        call(new Call().type(CallType.KILL).kill(new CallKill().taskId(taskId)));
+        driver.kill(taskId);
     }
 
     /** Stops offers for these roles, by default all. This persists across failovers. */

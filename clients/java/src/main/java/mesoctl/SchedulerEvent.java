@@ -38,11 +38,11 @@ public sealed interface SchedulerEvent
             return state() == TaskState.TASK_FINISHED;
         }
 
-        /** Returns whether the task has terminated, successfully or not. */
+        /** Returns whether the task has terminated, successfully or not, or is unknown to the cluster. */
         public boolean isTerminal() {
             return switch (state()) {
                 case TASK_FINISHED, TASK_FAILED, TASK_KILLED, TASK_ERROR -> true;
-                case TASK_LOST, TASK_DROPPED, TASK_GONE, TASK_GONE_BY_OPERATOR -> true;
+                case TASK_LOST, TASK_DROPPED, TASK_GONE, TASK_GONE_BY_OPERATOR, TASK_UNKNOWN -> true;
                 default -> false;
             };
         }

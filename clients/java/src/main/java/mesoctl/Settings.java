@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -22,13 +23,17 @@ record Settings(String masters, Path caFile, Supplier<String> token, boolean isR
     Settings resolve(String context, Map<String, String> environment, Duration timeout) {
         var variables = new HashMap<>(environment);
         variables.values().removeIf(String::isEmpty);
+        if (masters != null) {
+            variables.put("MESOCTL_MASTER", masters);
+            variables.remove("MESOCTL_CONTEXT");
+        }
         if (context != null) variables.remove("MESOCTL_MASTER");
         var known = or(of(
                 variables.get("MESOCTL_MASTER"),
                 variables.get("MESOCTL_CA_FILE"),
                 variables.get("MESOCTL_TOKEN_FILE"),
                 false));
-        boolean isComplete = masters != null || known.masters != null && known.caFile != null;
+        boolean isComplete = known.masters != null && known.caFile != null;
         if (isComplete && context == null) return known;
 
         var command = Stream.of(variables.getOrDefault("PATH", "").split(File.pathSeparator))
@@ -47,11 +52,13 @@ record Settings(String masters, Path caFile, Supplier<String> token, boolean isR
         return or(showContext(builder, timeout)).or(known);
     }
 
-    static Supplier<String> tokenIn(Path file) {
-        return () -> read(file);
+    /** Rereads a file at each use. While a rewrite leaves it empty, its earlier contents apply. */
+    static Supplier<String> contentsOf(Path file) {
+        var last = new AtomicReference<>("");
+        return () -> last.accumulateAndGet(read(file), (before, now) -> now.isBlank() ? before : now);
     }
 
-    static String read(Path file) {
+    private static String read(Path file) {
         try {
             return Files.readString(file);
         } catch (IOException e) {
@@ -60,7 +67,7 @@ record Settings(String masters, Path caFile, Supplier<String> token, boolean isR
     }
 
     private static Settings of(String masters, String caFile, String tokenFile, boolean isReadOnly) {
-        var token = tokenFile == null ? null : tokenIn(Path.of(tokenFile));
+        var token = tokenFile == null ? null : contentsOf(Path.of(tokenFile));
         return new Settings(masters, caFile == null ? null : Path.of(caFile), token, isReadOnly);
     }
 

@@ -26,6 +26,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 
 /** Sends single HTTP requests with the current credentials. */
@@ -40,6 +41,7 @@ final class Transport {
     });
 
     private final Settings settings;
+    private final Supplier<String> ca;
     private HttpClient http;
     private String trustedPem;
     private volatile boolean isClosed;
@@ -53,6 +55,7 @@ final class Transport {
 
     Transport(Settings settings) {
         this.settings = settings;
+        ca = settings.caFile() == null ? () -> null : Settings.contentsOf(settings.caFile());
         if (settings.caFile() == null
                 && (settings.token() != null || settings.masters().contains("https://"))) {
             throw MesoctlException.of(
@@ -155,7 +158,7 @@ final class Transport {
     /** Replaces the client when the CA file changes, so that no connection or TLS session outlives its trust. */
     private synchronized HttpClient currentClient() {
         requireOpen();
-        var pem = settings.caFile() == null ? null : Settings.read(settings.caFile());
+        var pem = ca.get();
         if (http != null && Objects.equals(pem, trustedPem)) return http;
         var builder = HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)

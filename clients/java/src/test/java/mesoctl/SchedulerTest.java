@@ -146,12 +146,46 @@ class SchedulerTest {
 
     @Test
     void repeatsAKillAtTheSuccessorOfAFrozenLeader() throws Exception {
+        other.fixed.put("RECONCILE", "");
         var killed = CompletableFuture.runAsync(() -> scheduler.kill("a"));
         master.expect("KILL");
         other.fixed.put("/leader", "{'self':true,'leader':{'id':'successor'}}");
         acceptSubscription(other, 600);
         other.expect("KILL").reply(202, "");
         killed.get();
+    }
+
+    @Test
+    void repeatsAKillOnceTheNewLeaderKnowsTheTask() throws Exception {
+        master.fixed.put("RECONCILE", "");
+        master.fixed.put("KILL", "");
+        scheduler.kill("ended");
+        scheduler.kill("a");
+        master.fixed.remove("KILL");
+        stream.drop();
+        acceptSubscription(master, 600);
+        emitUpdate("ended", "'state':'TASK_KILLED'");
+        emitUpdate("a", "'state':'TASK_RUNNING'");
+        assertEquals("a", master.expect("KILL").at("/kill/task_id/value"));
+    }
+
+    @Test
+    void filtersWhatALaunchLeavesOnlyAfterADecline() throws Exception {
+        var seconds = "/accept/filters/refuse_seconds";
+        launch(offer("first"), "a");
+        assertEquals(0, Double.parseDouble(pollSends("ACCEPT").at(seconds)));
+        var offer = offer("second");
+        launch(offer, "b");
+        var declined = CompletableFuture.runAsync(() -> offer.decline(Duration.ofSeconds(9)));
+        var call = master.expect("ACCEPT").reply(202, "");
+        declined.get();
+        assertEquals(9, Double.parseDouble(call.at(seconds)));
+    }
+
+    @Test
+    void anUnknownTaskIsTerminal() throws Exception {
+        emitUpdate("a", "'state':'TASK_UNKNOWN'");
+        assertTrue(next(Update.class).isTerminal());
     }
 
     @Test

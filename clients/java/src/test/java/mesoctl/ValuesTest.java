@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -63,6 +64,16 @@ class ValuesTest {
     }
 
     @Test
+    void keepsACredentialWhileItsFileIsRewritten(@TempDir Path folder) throws IOException {
+        var file = folder.resolve("token");
+        var contents = Settings.contentsOf(file);
+        for (var text : List.of("one", "", "two")) {
+            Files.writeString(file, text);
+            assertEquals(text.isEmpty() ? "one" : text, contents.get());
+        }
+    }
+
+    @Test
     void parsesAddresses() {
         assertEquals(new Address("[::1]", 80), Address.parse("//[::1]:80/api/v1"));
         assertEquals(new Address("master_1", 5050), Address.parse(" master_1"));
@@ -84,6 +95,10 @@ class ValuesTest {
         assertTrue(command.toFile().setExecutable(true));
         environment.put("MESOCTL_MASTER", "env");
         assertEquals(new Settings("env,b", Path.of("/ca"), null, true), none.resolve(null, environment, timeout));
+        Files.writeString(command, "\n[ \"$MESOCTL_MASTER\" = given ]", StandardOpenOption.APPEND);
+        var alone = new Settings("given", null, null, false).resolve(null, environment, timeout);
+        assertEquals(Path.of("/ca"), alone.caFile());
+        Files.writeString(command, "\ntrue", StandardOpenOption.APPEND);
         environment.put("MESOCTL_CA_FILE", "/env");
         assertEquals(new Settings("env", Path.of("/env"), null, false), none.resolve(null, environment, timeout));
         assertEquals("prod,b", none.resolve("prod", environment, timeout).masters());

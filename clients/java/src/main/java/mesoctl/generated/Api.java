@@ -69,11 +69,11 @@ public abstract class Api extends Routes {
   }
 
   /** Returns a release of a project. */
-  public Release getRelease(String name, String number) {
+  public Release getRelease(String name, long number) {
     return new Release(requestJson(new Request("getRelease", "GET", "/mesoctl/v2/releases/" + encode(name) + "/" + encode(number), new JsonObject(), null, false)));
   }
   /** Returns a release of a project. */
-  public Release getRelease(String name, String number, GetReleaseQuery query) {
+  public Release getRelease(String name, long number, GetReleaseQuery query) {
     return new Release(requestJson(new Request("getRelease", "GET", "/mesoctl/v2/releases/" + encode(name) + "/" + encode(number), query, null, false)));
   }
   /** The optional parameters of <code>getRelease</code>. */
