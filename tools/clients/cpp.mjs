@@ -140,14 +140,18 @@ function emitRoute(operation, api) {
   const { body, description, isChange, method, path, pathParameters, response } = operation;
   const name = toIdentifier(operation.name);
   const query = queryOf(operation);
+  const isInteger = (one) => one.type.kind === 'integer';
+  const toText = (one) => (isInteger(one) ? `std::to_string(${toIdentifier(one.name)})` : toIdentifier(one.name));
   const parameters = [
-    ...pathParameters.map((one) => `const std::string& ${toIdentifier(one.name)}`),
+    ...pathParameters.map(
+      (one) => `${isInteger(one) ? 'std::int64_t' : 'const std::string&'} ${toIdentifier(one.name)}`,
+    ),
     ...(body ? [`const ${api.typeOf(body)}& body`] : []),
     ...(query ? [`const ${query.name}& query`] : []),
   ].join(', ');
   const request = [
     `.name = "${name}", .method = "${method}", .path = "${path}", .is_change = ${isChange}`,
-    `.arguments = {${pathParameters.map((one) => toIdentifier(one.name)).join(', ')}}`,
+    `.arguments = {${pathParameters.map(toText).join(', ')}}`,
     ...(query ? ['.query = query.to_json()'] : []),
     ...(body ? ['.body = detail::write(body)'] : []),
   ].join(', ');

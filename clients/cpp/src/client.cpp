@@ -146,7 +146,7 @@ std::vector<api::Verdict> Change::wait(std::chrono::milliseconds timeout) const 
   std::vector<api::Verdict> verdicts;
   if (const auto& project = response_.project) {
     verdicts.push_back(detail::await_verdict(connection_, deadline, [&](const api::Routes& api, auto wait) {
-      return api.get_release(project->name, std::to_string(project->release), {.wait = wait}).verdict;
+      return api.get_release(project->name, project->release, {.wait = wait}).verdict;
     }));
   }
   for (const auto& change : response_.changes) {

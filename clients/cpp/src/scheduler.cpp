@@ -110,9 +110,14 @@ class Driver : public std::enable_shared_from_this<Driver> {
     for (const auto deadline = after(timeout_); subscription_.await_stream(type, deadline);) {
       const std::lock_guard lock(mutex_);
       // The master would report a task as lost if these calls overtook its launch.
-      if (type == "KILL") flush_launch(call["kill"]["task_id"]);
+      const auto& killed = call["kill"]["task_id"];
+      if (type == "KILL") flush_launch(killed);
       for (const auto& task : call["reconcile"]["tasks"].items()) flush_launch(task["task_id"]);
       const auto outcome = send(call);
+      if (type == "KILL") {
+        tasks_.try_emplace(killed["value"].string());
+        kills_[killed["value"].string()] = call;
+      }
       if (outcome == Subscription::Outcome::kConfirmed || type == "ACCEPT") break;
       if (outcome == Subscription::Outcome::kUnknown && type == "MESSAGE") break;
     }
@@ -169,6 +174,8 @@ class Driver : public std::enable_shared_from_this<Driver> {
       send(decline, offer.stream_id);
       return;
     }
+    // What a launch leaves is offered again without delay. An unused offer is filtered, which prevents a busy loop.
+    if (filters.is_null()) body.set("filters", Json{{"refuse_seconds", 0}});
     try {
       send(make_call("ACCEPT", body.set("operations", operations)), offer.stream_id);
     } catch (const InvalidError&) {
@@ -265,11 +272,14 @@ class Driver : public std::enable_shared_from_this<Driver> {
 
   Update deliver_update(const Json& status) {
     Update update{mesos::TaskStatus::from_json(status)};
-    unreconciled_.erase(update.task_id.value);
+    const bool was_unreconciled = unreconciled_.erase(update.task_id.value) > 0;
     if (update.is_terminal()) {
       tasks_.erase(update.task_id.value);
+      kills_.erase(update.task_id.value);
     } else {
       tasks_[update.task_id.value] = status["agent_id"]["value"].string();
+      // A new leader drops a KILL until it knows the task.
+      if (was_unreconciled && kills_.contains(update.task_id.value)) send(kills_[update.task_id.value]);
     }
     if (!status["uuid"].string().empty() && update.agent_id) {
       acknowledgement_ = make_call(
@@ -293,6 +303,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
   std::mutex mutex_;
   /// The agent id of each unfinished task.
   std::map<std::string, std::string> tasks_;
+  std::map<std::string, Json> kills_;
   std::set<std::string> unreconciled_;
   Time next_reconciliation_;
   Duration backoff_{};

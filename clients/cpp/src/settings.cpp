@@ -51,8 +51,21 @@ class Pipe {
   std::string text_;
 };
 
-/// Returns the `connection` of `mesoctl context show`, or null if the command is not installed.
-Json show_context(const std::string& context, Time deadline) {
+/// Returns the `connection` of `mesoctl context show`, or null if the command is neither installed nor needed.
+Json show_context(const ConnectOptions& options, Time deadline) {
+  const auto& context = options.context;
+  // The masters of the options replace the cluster of the environment, so that the command reports their login.
+  const bool has_masters = context.empty() && !options.masters.empty();
+  std::string masters;
+  for (const auto& master : options.masters) masters.append(masters.empty() ? "MESOCTL_MASTER=" : ",").append(master);
+  std::vector<char*> variables;
+  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
+    const std::string_view text = *entry;
+    if (has_masters && (text.starts_with("MESOCTL_MASTER=") || text.starts_with("MESOCTL_CONTEXT="))) continue;
+    variables.push_back(*entry);
+  }
+  if (has_masters) variables.push_back(masters.data());
+  variables.push_back(nullptr);
   std::vector<const char*> arguments{"mesoctl", "context", "show"};
   if (!context.empty()) arguments.push_back(context.c_str());
   arguments.push_back("--json");
@@ -65,12 +78,14 @@ Json show_context(const std::string& context, Time deadline) {
   posix_spawn_file_actions_adddup2(&actions, err.writer(), STDERR_FILENO);
   posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   pid_t pid = 0;
-  const int error = posix_spawnp(&pid, "mesoctl", &actions, nullptr, const_cast<char**>(arguments.data()), environ);
+  const int error =
+      posix_spawnp(&pid, "mesoctl", &actions, nullptr, const_cast<char**>(arguments.data()), variables.data());
   posix_spawn_file_actions_destroy(&actions);
+  const bool needs_command = !context.empty() || (!has_masters && !environment("MESOCTL_CONTEXT").empty());
   // EACCES also results from an unreadable directory in PATH.
-  if ((error == ENOENT || error == EACCES) && context.empty()) return nullptr;
+  if ((error == ENOENT || error == EACCES) && !needs_command) return nullptr;
   const std::string failure = "cannot find the cluster with 'mesoctl context show': ";
-  const std::string fix = "install mesoctl 0.3.0 or later, or pass the masters to connect()";
+  const std::string fix = "install mesoctl 0.3.0 or later, or pass masters and ca_file to connect()";
   if (error != 0) fail("BAD_INPUT", failure + std::generic_category().message(error), fix);
   for (; waitpid(pid, nullptr, WNOHANG) == 0; out.drain(), err.drain()) {
     if (!has_passed(deadline)) continue;
@@ -119,8 +134,8 @@ Settings resolve_settings(const ConnectOptions& options) {
   if (options.context.empty()) {
     fill_credentials(settings, environment("MESOCTL_CA_FILE"), environment("MESOCTL_TOKEN_FILE"));
   }
-  if (!options.context.empty() || (masters.empty() && (variable.empty() || settings.ca_file.empty()))) {
-    const auto found = show_context(options.context, after(std::max<Duration>(options.timeout, 30s)));
+  if (!options.context.empty() || (masters.empty() && variable.empty()) || settings.ca_file.empty()) {
+    const auto found = show_context(options, after(std::max<Duration>(options.timeout, 30s)));
     if (masters.empty()) {
       for (const auto& master : found["masters"].items()) masters.push_back(master.string());
     }

@@ -131,6 +131,22 @@ TEST_F(ClientTest, RejectsInvalidOptions) {
   EXPECT_NO_THROW(Client({.masters = {"[::1]:5050"}}));
 }
 
+TEST_F(ClientTest, NeedsTheCommandForAContextAndAsksItForTheLoginOfGivenMasters) {
+  auto directory = testing::TempDir() + "mesoctl-XXXXXX";
+  const auto command = std::string(mkdtemp(directory.data())) + "/mesoctl";
+  setenv("PATH", directory.c_str(), 1);
+  setenv("MESOCTL_CONTEXT", "prod", 1);
+  EXPECT_THROW(client = connect(), InvalidError);
+  std::ofstream(command) << "#!/bin/sh\n[ $MESOCTL_CONTEXT$MESOCTL_MASTER = " << master.address << " ] && echo '"
+                         << json("{'connection': {'readonly': true}}") << "'";
+  chmod(command.c_str(), S_IRWXU);
+  client = connect({.masters = {master.address}});
+  unsetenv("MESOCTL_CONTEXT");
+  unlink(command.c_str());
+  rmdir(directory.c_str());
+  thrown_by<DeniedError>([&] { client.call({{"type", "TEARDOWN"}}); });
+}
+
 TEST_F(ClientTest, UsesAReadOnlyContextOnlyForReads) {
   auto directory = testing::TempDir() + "mesoctl-XXXXXX";
   const auto command = std::string(mkdtemp(directory.data())) + "/mesoctl";

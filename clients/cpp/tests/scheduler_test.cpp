@@ -119,6 +119,28 @@ TEST_F(SchedulerTest, SendsAPendingLaunchBeforeItsKill) {
   EXPECT_EQ(master.count("ACCEPT"), 1);
 }
 
+TEST_F(SchedulerTest, RepeatsAKillOnceTheNewLeaderKnowsTheTask) {
+  auto scheduler = subscribe();
+  scheduler.kill("t");
+  master.emit(kHangUp);
+  expect_resubscription(scheduler);
+  for (const auto* state : {"TASK_RUNNING", "TASK_KILLING"}) {
+    other.emit(update_record(state));
+    receive<Update>(scheduler);
+    EXPECT_EQ(other.count("KILL"), 1);
+  }
+}
+
+TEST_F(SchedulerTest, FiltersWhatALaunchLeavesOnlyAfterADecline) {
+  auto scheduler = subscribe();
+  receive_offer(scheduler).launch(command_task("t", "true", {}));
+  const auto offer = receive_offer(scheduler);
+  offer.launch(command_task("u", "true", {}));
+  offer.decline(9s);
+  EXPECT_EQ(master.request("ACCEPT", 0).body["accept"]["filters"], json("{'refuse_seconds': 0}"));
+  EXPECT_EQ(master.request("ACCEPT", 1).body["accept"]["filters"]["refuse_seconds"].number(), 9);
+}
+
 TEST_F(SchedulerTest, ReconcilesALostLaunchInsteadOfRepeatingIt) {
   auto scheduler = subscribe();
   scheduler.suppress();

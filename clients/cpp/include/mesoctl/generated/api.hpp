@@ -2102,7 +2102,7 @@ class Routes : public detail::RoutesBase {
   /// Deletes a project with its services and releases. Its volumes stay unless `volumes` is true.
   ChangeResponse delete_project(const std::string& name, const DeleteProjectQuery& query = {}) const;
   /// Returns a release of a project.
-  Release get_release(const std::string& name, const std::string& number, const GetReleaseQuery& query = {}) const;
+  Release get_release(const std::string& name, std::int64_t number, const GetReleaseQuery& query = {}) const;
   /// Returns the releases of a project.
   ReleaseList list_releases(const std::string& name) const;
   /// Returns a page of apps and pods.
