@@ -17,6 +17,7 @@ import { buildEnvironment } from './pool/environment.js';
 const TIMEOUT_MS = 300_000;
 const ACCOUNTS = {
   owner: { level: 'OPERATE', roles: { names: ['ml'] }, run_as: { names: ['root'] } },
+  colleague: { level: 'OPERATE', roles: { names: ['ml'] }, run_as: { names: ['root'] } },
   outsider: { level: 'OPERATE', roles: { names: ['web'] }, run_as: { names: ['root'] } },
   viewer: { level: 'VIEW', roles: { names: ['ml'] } },
 } as const;
@@ -134,6 +135,11 @@ describe('the Python pool', { timeout: TIMEOUT_MS }, () => {
       if (fault === 'kill') await owner.killTask({ task_id: { value } });
       else await (await agentOf(value)).restart();
     }
+  });
+
+  it('restarts a worker between calls when the token file changes', async () => {
+    await runCase(['new_token', scratch('colleague')]);
+    expect(await liveTasks()).toEqual([]);
   });
 
   it('cannot be entered or started by another role or by level view', async () => {

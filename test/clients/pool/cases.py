@@ -97,12 +97,23 @@ def other_version():
 
 
 def cannot_start():
-    for options in [{"workers": 0}, {"workers": 257}, {"retries": -1}, {"cmd": "true"}]:
+    for options in [
+        {"workers": 0},
+        {"workers": 257},
+        {"workers": None},
+        {"workers": 2.0},
+        {"retries": -1},
+        {"cmd": "true"},
+    ]:
         check.assertRaises(ValueError, client.pool, **options)
     check.assertRaises(ModuleNotFoundError, client.pool, modules=["no_such_module"])
     check.assertRaisesRegex(mesoctl.MesoctlError, "memory", client.pool, memory="1G")
-    with client.pool(1, image="missing:1") as pool:
+    with client.pool(1, image="missing:1", name="named") as pool:
         check.assertRaisesRegex(BrokenExecutor, "missing:1", pool.submit(int).result)
+    client.pool(1, cpus=500, name="named").shutdown()
+    client.apply({"kind": "job", "name": "nightly", "cmd": "true"})
+    check.assertRaisesRegex(mesoctl.ConflictError, "nightly", client.pool, name="nightly")
+    assert client.api.get_job("nightly")["definition"]["cmd"] == "true"
 
 
 def unplaced():
@@ -308,6 +319,20 @@ def search():
     assert len(agents) == 2
     assert remote.best_params_ == local.best_params_
     assert list(remote.cv_results_["mean_test_score"]) == list(local.cv_results_["mean_test_score"])
+
+
+def new_token(other_file):
+    token = Path("token")
+    token.write_text(Path(os.environ["MESOCTL_TOKEN_FILE"]).read_text())
+    with mesoctl.connect(token_file=token).pool(1) as pool:
+        pool.submit(lambda: os.environ.update(WORKER="old")).result()
+        assert pool.submit(os.getenv, "WORKER").result() == "old"
+        gate = Gate("gate")
+        running = gate.occupy(pool)
+        token.write_text(Path(other_file).read_text())
+        queued = pool.submit(os.getenv, "WORKER")
+        gate.open()
+        assert (running.result(), queued.result()) == ("passed", None)
 
 
 def denied():

@@ -216,11 +216,15 @@ class Transport:
                 del self._idle[oldest]
                 oldest.close()
 
+    def read_token(self) -> str:
+        """Return the current token, or an empty string."""
+        path = self._settings.token_file
+        return (self._read_file(path, "token") if path else self._settings.token or "").strip()
+
     def _headers(self) -> dict[str, str]:
         headers = dict.fromkeys(("Accept", "Content-Type"), "application/json")
         headers["User-Agent"] = f"mesoctl-python/{VERSION}"
-        path = self._settings.token_file
-        token = (self._read_file(path, "token") if path else self._settings.token or "").strip()
+        token = self.read_token()
         # The error of http.client for an invalid header would contain the token.
         if not (token.isascii() and token.isprintable()):
             raise errors.InvalidError("Cannot send the token: it must be one line of ASCII text.")

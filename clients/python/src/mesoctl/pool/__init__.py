@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Executor, Future
 from itertools import islice
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Any, ParamSpec, SupportsIndex, TypeVar
 
 from .. import types
 from ..connection import Connection
@@ -39,8 +39,8 @@ class Pool(Executor):
         self._retries = math.inf if retries == "unlimited" else retries
         if self._retries < 0:
             raise InvalidError(f"Cannot start a pool with {retries} retries. Pass 0 or more.")
-        if not 1 <= workers <= _MAX_WORKERS:
-            raise InvalidError(f"Cannot start {workers} workers. A pool has 1 to {_MAX_WORKERS}.")
+        if not isinstance(workers, SupportsIndex) or not 1 <= workers <= _MAX_WORKERS:
+            raise InvalidError(f"Cannot start {workers!r} workers. Pass an integer from 1 to {_MAX_WORKERS}.")
         setup = pack_worker(modules)
         job, command = define_job(connection, workers, python, keys)
         client.require("pools")

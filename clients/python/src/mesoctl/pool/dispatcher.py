@@ -3,7 +3,6 @@
 import atexit
 import logging
 import os
-import pickle
 import sys
 import threading
 import time
@@ -21,6 +20,7 @@ from .. import types
 from ..connection import Connection
 from ..errors import ConflictError, DeniedError, MesoctlError, NotFoundError, RemoteError, VerdictError, WorkerLost
 from ..generated.api import Api
+from .results import load_result
 from .session import SESSION_ERRORS, Session
 from .worker import FAST, LENGTH, READY, RETURNED, frame
 
@@ -56,7 +56,7 @@ class Call:
     def complete(self, reply: bytearray) -> None:
         """Resolve the future with a worker's reply."""
         try:
-            value, trace = pickle.loads(reply)
+            value, trace = load_result(reply)
         except BaseException as error:
             self.future.set_exception(error)
             return
@@ -65,11 +65,19 @@ class Call:
             return
         remote = RemoteError(f"The call failed in its worker:\n{trace.rstrip()}")
         try:
-            original = pickle.loads(value)
+            original = load_result(value)
             original.__cause__ = remote
         except BaseException:
             original = remote
         self.future.set_exception(original)
+
+
+def _exits_by_interrupt() -> bool:
+    """Whether Ctrl-C ended the program. A REPL or an embedded console also records one that it has survived."""
+    error = getattr(sys, "last_value", None)
+    if hasattr(sys, "ps1") or not isinstance(error, KeyboardInterrupt):
+        return False
+    return error.__traceback__ is not None and error.__traceback__.tb_frame.f_back is None
 
 
 class Dispatcher:
@@ -105,14 +113,14 @@ class Dispatcher:
             thread.start()
 
     def submit(self, call: Call) -> None:
+        if self._is_forked():
+            raise RuntimeError("Cannot use a pool in a forked process. Create one there.")
         call.future.add_done_callback(self._on_resolved)
         with self._lock:
             if self._is_closed:
                 raise RuntimeError("cannot schedule new futures after shutdown")
             if self._failure:
                 raise BrokenExecutor(str(self._failure)) from self._failure
-            if os.getpid() != self._pid:
-                raise RuntimeError("Cannot use a pool in a forked process. Create one there.")
             self._unresolved += 1
             self._queue.append(call)
             self._has_calls.notify()
@@ -122,6 +130,8 @@ class Dispatcher:
         self._is_closed = True
 
     def shutdown(self, *, wait: bool, cancel_futures: bool = False) -> None:
+        if self._is_forked():
+            return
         with self._lock:
             self._is_closed = True
             self._cancels_queued |= cancel_futures
@@ -139,14 +149,18 @@ class Dispatcher:
 
     def abort(self) -> None:
         """Cancel the queued calls, kill the running ones, and stop the run."""
+        if self._is_forked():
+            return
         self.shutdown(wait=False, cancel_futures=True)
         self._fail(WorkerLost("The pool was interrupted."))
         self._finished.wait(_ABORT_SECONDS)
 
+    def _is_forked(self) -> bool:
+        """A forked child lacks the threads, shares the parent's sockets, and may have inherited a held lock."""
+        return os.getpid() != self._pid
+
     def _at_exit(self) -> None:
-        if os.getpid() != self._pid:
-            return
-        if isinstance(getattr(sys, "last_value", None), KeyboardInterrupt):
+        if _exits_by_interrupt():
             self.abort()
         elif not isinstance(self._failure, WorkerLost):  # `abort` has already waited.
             self.shutdown(wait=True)
@@ -309,6 +323,9 @@ class Dispatcher:
                 while not self._is_over():
                     self._await_call(session)
                     batch, messages = self._take_batch(function, 2 * fast)
+                    if session.has_old_token():
+                        self._return_unstarted(batch, len(batch))
+                        break
                     if batch:
                         function = batch[0].function
                         fast = self._run_batch(session, batch, messages)

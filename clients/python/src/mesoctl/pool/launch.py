@@ -8,16 +8,19 @@ import pickle
 import shlex
 import sys
 from collections.abc import Iterable
+from contextlib import suppress
 from ipaddress import ip_address
 from pathlib import Path
 from types import ModuleType
 
 from .. import types
 from ..connection import Connection
-from ..errors import InvalidError
+from ..errors import ConflictError, InvalidError, NotFoundError
+from ..generated.api import Api
 from . import worker
 
 _VERSION = f"{sys.version_info.major}.{sys.version_info.minor}"
+_LABEL = "python-pool"
 _RESERVED_KEYS = {"cmd", "args", "entrypoint", "array", "nodes", "schedule", "after"}
 
 # Both programs must run in any Python, so that a wrong version gets a clear error.
@@ -54,7 +57,11 @@ def define_job(
     """Return the array job with the user's `keys`, and the command of a worker."""
     if reserved := sorted(keys.keys() & _RESERVED_KEYS):
         raise InvalidError(f"Cannot start a pool with {reserved[0]}=, which only other jobs take.")
+    with suppress(NotFoundError):
+        if (name := keys.get("name")) and _LABEL not in Api(connection.request).get_job(name)["labels"]:
+            raise ConflictError(f"Cannot start a pool: it would replace job {name!r}. Pass another name.")
     job: types.RunDocument = {"cpus": 1, "mem": "512M", **keys}
+    job["labels"] = {**job.get("labels", {}), _LABEL: "true"}
     job["array"], job["retries"] = f"0-{workers - 1}", "unlimited"
     # Numerical libraries would start a thread for each CPU of the machine.
     job["env"] = {"OMP_NUM_THREADS": str(math.ceil(job["cpus"])), **job.get("env", {})}

@@ -40,6 +40,7 @@ class Session:
     def __init__(self, connection: Connection, task: types.Task) -> None:
         self._connection = connection
         self._task = task
+        self._token = connection.transport.read_token()
         self._decoder: codecs.IncrementalDecoder | None = None
         self._name = str(uuid.uuid4())
         self._id = {"value": self._name, "parent": {"value": task["container_id"]}}
@@ -66,6 +67,10 @@ class Session:
         http.request("POST", "/api/v1", None, {**authorization, **headers, "Transfer-Encoding": "chunked"})
         parent = _field(1, self._task["container_id"].encode())
         self._send(_union(_CONTAINER_ID, 2, _field(1, self._name.encode()) + _field(2, parent)))
+
+    def has_old_token(self) -> bool:
+        """Whether the token was replaced. The agent kills the process when the one that started it expires."""
+        return self._token != self._connection.transport.read_token()
 
     def write(self, data: bytes) -> None:
         """Write to the process's stdin. Empty data closes it."""
