@@ -41,6 +41,7 @@ type Document = native.AppDocument | native.PodDocument | native.JobDocument | n
 
 /** Selects the cluster and the login that `mesoctl` would use. The first request connects to it. */
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
+  validateOptions(options);
   const { caFile, context, masters, timeoutMs = 60_000, token, tokenFile } = options;
   const env = { ...process.env };
   if (caFile !== undefined) env.MESOCTL_CA_FILE = caFile;
@@ -52,6 +53,17 @@ export async function connect(options: ConnectOptions = {}): Promise<Client> {
   // The schemas are slow to load, and the protocol clients do not need them.
   const { OPERATIONS } = await import('../services/api/operations.js');
   return new Client(token === undefined ? cluster : withToken(cluster, token), OPERATIONS, timeoutMs);
+}
+
+/** Rejects a mistake that would otherwise select the current context or its login. */
+function validateOptions(options: ConnectOptions): void {
+  const known = ['masters', 'context', 'caFile', 'token', 'tokenFile', 'timeoutMs'];
+  const invalid = (problem: string) => new MesoError('BAD_INPUT', `cannot connect: ${problem}`);
+  if (typeof options !== 'object' || Array.isArray(options)) throw invalid('pass an object, such as { masters }');
+  for (const [name, value] of Object.entries(options)) {
+    if (!known.includes(name)) throw invalid(`unknown option "${name}". Use ${known.join(', ')}`);
+    if (String(value).trim() === '') throw invalid(`${name} is empty. Omit it for the default`);
+  }
 }
 
 function withToken(cluster: ResolvedCluster, token: string): ResolvedCluster {

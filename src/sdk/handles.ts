@@ -129,6 +129,9 @@ export async function* readLog(api: Api, task: string, options: LogOptions): Asy
   const { follow = false, stream } = options;
   for (let { offset } = options; ; ) {
     const part = await api.readLog({ task, stream, offset, wait: `${follow ? LONG_POLL_MS : 0}ms` }, options);
+    const gap = part.offset - (offset ?? 0);
+    if (gap > 0)
+      process.emitWarning(`log rotation has deleted ${gap} bytes of task ${task}`, { code: 'MESOCTL_LOG_GAP' });
     if (part.data.length > 0) yield part.data;
     if (part.isEnd || (part.data.length === 0 && !follow)) return;
     offset = part.nextOffset;

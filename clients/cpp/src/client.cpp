@@ -1,6 +1,7 @@
 #include "mesoctl/client.hpp"
 
 #include <cstdlib>
+#include <iostream>
 #include <set>
 #include <thread>
 
@@ -53,6 +54,7 @@ struct LogReader {
   std::string task;
   LogOptions options;
   bool has_ended = false;
+  LogGapHandler on_gap{};
 
   std::optional<LogChunk> operator()() {
     while (!has_ended) {
@@ -61,12 +63,17 @@ struct LogReader {
       has_ended = response.headers["mesoctl-end"] == "true" || (response.body.empty() && !options.follow);
       const std::int64_t offset = std::strtoll(response.headers["mesoctl-offset"].c_str(), nullptr, 10);
       const bool reset = offset > options.offset;
+      if (reset && on_gap) on_gap(task, offset - options.offset);
       options.offset = offset + std::ssize(response.body);
       if (reset || !response.body.empty()) return LogChunk{std::move(response.body), offset, reset};
     }
     return std::nullopt;
   }
 };
+
+void warn_of_gap(const std::string& task, std::int64_t bytes) {
+  std::cerr << "mesoctl: log rotation has deleted " << bytes << " bytes of task " << task << '\n';
+}
 
 class RunLineReader {
  public:
@@ -181,10 +188,14 @@ api::Run Run::wait(std::chrono::milliseconds timeout) const {
   return report();
 }
 
-Stream<std::string> Run::logs(const std::string& stream) const {
+Stream<std::string> Run::logs(const std::string& stream, LogGapHandler on_gap) const {
+  if (!on_gap) on_gap = detail::warn_of_gap;
   const LogOptions options{.stream = stream, .follow = true};
-  return Stream<std::string>(detail::RunLineReader(
-      *this, {.api = detail::routes(connection_), .task = "", .options = options, .has_ended = true}));
+  return Stream<std::string>(detail::RunLineReader(*this, {.api = detail::routes(connection_),
+                                                           .task = "",
+                                                           .options = options,
+                                                           .has_ended = true,
+                                                           .on_gap = std::move(on_gap)}));
 }
 
 void Run::stop() const { detail::routes(connection_).perform_action({.kind = "run", .name = id_, .action = "stop"}); }

@@ -172,7 +172,8 @@ std::string Connection::services_address(bool may_be_cached, Time deadline) {
 
 /// Abandons the request after a takeover, because a frozen scheduler does not close its connections.
 HttpResult Connection::try_services(const std::string& address, HttpRequest request) {
-  if (address.empty()) return {.failure = "none is running. Start the masters with --services"};
+  if (address.empty())
+    return {.failure = "none is running. Start the masters with --services, or use mesoctl dev --services"};
   auto next_check = after(kTakeoverPoll);
   request.is_cancelled = [&] {
     if (!has_passed(next_check)) return false;

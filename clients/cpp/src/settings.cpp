@@ -85,7 +85,7 @@ Json show_context(const ConnectOptions& options, Time deadline) {
   // EACCES also results from an unreadable directory in PATH.
   if ((error == ENOENT || error == EACCES) && !needs_command) return nullptr;
   const std::string failure = "cannot find the cluster with 'mesoctl context show': ";
-  const std::string fix = "install mesoctl 0.3.0 or later, or pass masters and ca_file to connect()";
+  const std::string fix = "install mesoctl 0.3.0 or later, or pass masters, ca_file and a token to connect()";
   if (error != 0) fail("BAD_INPUT", failure + std::generic_category().message(error), fix);
   for (; waitpid(pid, nullptr, WNOHANG) == 0; out.drain(), err.drain()) {
     if (!has_passed(deadline)) continue;
@@ -134,7 +134,8 @@ Settings resolve_settings(const ConnectOptions& options) {
   if (options.context.empty()) {
     fill_credentials(settings, environment("MESOCTL_CA_FILE"), environment("MESOCTL_TOKEN_FILE"));
   }
-  if (!options.context.empty() || (masters.empty() && variable.empty()) || settings.ca_file.empty()) {
+  const bool has_token = !settings.token.empty() || !settings.token_file.empty();
+  if (!options.context.empty() || (masters.empty() && variable.empty()) || settings.ca_file.empty() || !has_token) {
     const auto found = show_context(options, after(std::max<Duration>(options.timeout, 30s)));
     if (masters.empty()) {
       for (const auto& master : found["masters"].items()) masters.push_back(master.string());

@@ -105,6 +105,15 @@ TEST_F(ClientTest, FollowsTheLinesOfEveryAttempt) {
   EXPECT_EQ(master.request("logs/1", 2).target, "/mesoctl/v2/logs/1?offset=4&stream=stdout&wait=60000ms");
 }
 
+TEST_F(ClientTest, ReportsAGapInTheLinesOfARun) {
+  master.script("runs/r", {ok("{'ended_at': 'now', 'tasks': [{'id': 't'}]}")});
+  master.script("logs/t", {log_part("x\n", 9, "true")});
+  std::string seen;
+  const auto on_gap = [&](const std::string& task, std::int64_t bytes) { seen += task + std::to_string(bytes); };
+  for (const auto& line : client.get_run("r").logs("stdout", on_gap)) seen += line;
+  EXPECT_EQ(seen, "t9x");
+}
+
 TEST_F(ClientTest, ReportsOutputThatRotationHasDeleted) {
   master.script("logs/t", {log_part("x", 9, "false"), log_part("", 10, "false")});
   auto log = client.log("t");
@@ -141,6 +150,8 @@ TEST_F(ClientTest, NeedsTheCommandForAContextAndAsksItForTheLoginOfGivenMasters)
                          << json("{'connection': {'readonly': true}}") << "'";
   chmod(command.c_str(), S_IRWXU);
   client = connect({.masters = {master.address}});
+  // The command, which fails for other masters, is asked for the token even if the CA is given.
+  EXPECT_THROW(client = connect({.masters = {other.address}, .ca_file = command}), InvalidError);
   unsetenv("MESOCTL_CONTEXT");
   unlink(command.c_str());
   rmdir(directory.c_str());

@@ -16,7 +16,7 @@ def report(verdict, **fields):
 
 
 def log_part(data, offset, end="false"):
-    return 200, data, {"Mesoctl-Next-Offset": offset, "Mesoctl-End": end}
+    return 200, data, {"Mesoctl-Offset": offset - len(data), "Mesoctl-Next-Offset": offset, "Mesoctl-End": end}
 
 
 def test_waits_for_an_election_and_remembers_the_leader(server, start_server, client):
@@ -158,3 +158,29 @@ def test_the_cursor_skips_no_event_and_a_reset_is_reported(server, client):
     events = client.events("a")
     assert [(next(events), events.cursor) for _ in range(3)] == [(1, "a"), (2, "b"), (mesoctl.Reset(), "c")]
     assert [request.query["after"] for request in server.received("events")] == ["a", "b", "b"]
+
+
+def test_warns_of_output_that_rotation_has_deleted(server, client):
+    server.script("logs/t", log_part(b"a", 1), log_part(b"b", 10, "true"))
+    with pytest.warns(RuntimeWarning, match="8 bytes at offset 1"):
+        assert list(client.log("t")) == [b"a", b"b"]
+
+
+def test_logs_says_once_why_a_run_has_not_started(server, client, caplog, monkeypatch):
+    monkeypatch.setattr("mesoctl.client._PLACEMENT_WARNING_SECONDS", 0)
+    waiting = report("pending", state="waiting", tasks=[])
+    server.script("runs/r", *[waiting] * 6, report("failed", state="failed", tasks=[]))
+    assert list(client.get_run("r").logs()) == []
+    assert caplog.messages == ["Run r has not started: cause"]
+
+
+def test_apply_rejects_a_list(client):
+    with pytest.raises(mesoctl.InvalidError, match="Cannot apply a list"):
+        client.apply([{"kind": "app"}])
+
+
+@pytest.mark.parametrize(("status", "fix"), [(400, "mesoctl login"), (401, "mesoctl login"), (404, "master's port")])
+def test_suggests_a_fix_for_wrong_settings(server, client, status, fix):
+    server.script("LEASE_GET", failure(status, "CODE"))
+    with pytest.raises(mesoctl.MesoctlError, match=fix):
+        client.run("j")

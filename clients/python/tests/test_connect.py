@@ -104,3 +104,24 @@ def test_the_token_reaches_neither_an_agent_nor_an_error(start_secured, token, c
         mesoctl.connect(server.address, ca_file=ca, token=token).call(READ)
     assert (raised.value.code, server.requests) == (code, [])
     assert "secret" not in str(vars(raised.value))
+
+
+@pytest.mark.parametrize("arguments", [*({"masters": m} for m in ("", " ,", [], [""])), {"context": ""}, {"token": ""}])
+def test_rejects_an_empty_setting(arguments):
+    with pytest.raises(mesoctl.InvalidError, match="is empty"):
+        mesoctl.connect(**arguments)
+
+
+def test_uses_the_saved_token_with_a_given_ca(start_secured, command, tmp_path):
+    server, ca = start_secured()
+    (tmp_path / "token").write_text("saved")
+    shown = json.dumps({"connection": {"ca_file": "/other", "token_file": str(tmp_path / "token")}})
+    command(f"[ $MESOCTL_MASTER = {server.address} ] && echo '{shown}'")
+    mesoctl.connect(server.address, ca_file=ca).call(READ)
+    assert server.requests[0].headers["Authorization"] == "Bearer saved"
+
+
+def test_reports_the_message_of_the_commands_error(command):
+    command("""echo '{"error": {"message": "no context", "try": ["fix"]}}'; exit 3""")
+    with pytest.raises(mesoctl.InvalidError, match="show`: no context\nTry: fix"):
+        mesoctl.connect()

@@ -157,3 +157,18 @@ it.each([
   await expect((await client.scheduler({ name: 'a' })).poll()).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
   expect(server.seen.at(-1)?.call).toMatchObject({ subscribe: { framework_info: { roles: ['web'], user } } });
 });
+
+it.each([[''], [[]], [{ master: 'm' }], [{ masters: [] }], [{ caFile: '' }]])(
+  'rejects the options %j',
+  async (options) => {
+    await expect(connect(options as never)).rejects.toMatchObject({ code: 'BAD_INPUT' });
+  },
+);
+
+it('warns of output that rotation has deleted', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValueOnce();
+  script = [(response: ServerResponse) => response.writeHead(200, { 'Mesoctl-Offset': 9 }).end('x')];
+  await client.log('t', { offset: 2 }).next();
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('7 bytes'), { code: 'MESOCTL_LOG_GAP' });
+  warn.mockRestore();
+});

@@ -40,6 +40,8 @@ class Change {
   api::ApplyResponse response_;
 };
 
+using LogGapHandler = std::function<void(const std::string& task, std::int64_t bytes)>;
+
 /// A handle to one execution of a job. Destroying the handle does not stop the run.
 class Run {
  public:
@@ -49,7 +51,8 @@ class Run {
   /// Waits until the run has ended, and returns its report. Throws VerdictError or TimeoutError.
   api::Run wait(std::chrono::milliseconds timeout) const;
   /// Follows `stdout` or `stderr` until the run has ended, one task after another. Lines have no newline.
-  [[nodiscard]] Stream<std::string> logs(const std::string& stream = "stdout") const;
+  /// Calls `on_gap` if rotation has deleted unread output. The default writes a warning to stderr.
+  [[nodiscard]] Stream<std::string> logs(const std::string& stream = "stdout", LogGapHandler on_gap = {}) const;
   void stop() const;
 
  private:

@@ -1,6 +1,7 @@
 """The client of apps, jobs and projects."""
 
 import codecs
+import logging
 import math
 import time
 from collections import deque
@@ -9,6 +10,7 @@ from dataclasses import dataclass
 from functools import partial
 from types import ModuleType
 from typing import Any, Literal, Self, TypeVar, Unpack, cast
+from warnings import warn
 
 from . import mesos, types
 from .connection import Connection, format_wait, unsupported
@@ -21,6 +23,8 @@ from .settings import StrPath, resolve_settings
 LogStream = Literal["stdout", "stderr"]
 _Report = TypeVar("_Report", bound=Mapping[str, Any])
 _WAIT_GRACE_SECONDS = 2
+_PLACEMENT_WARNING_SECONDS = 5
+_log = logging.getLogger("mesoctl")
 
 
 def connect(
@@ -84,6 +88,8 @@ class Client:
     ) -> "Change":
         """Store all documents or none. `message` is recorded in the history of changed apps."""
         for index, document in enumerate(documents):
+            if not isinstance(document, Mapping):
+                raise InvalidError(f"Cannot apply a {type(document).__name__}. Pass dicts, as in apply(*documents).")
             # The API would read it in Marathon's format, and report errors in those terms.
             if not document.keys() & {"kind", "id"}:
                 problem = "is required: app, pod, job or project"
@@ -239,6 +245,7 @@ class Run:
         """Yield each task's lines in turn, without line endings, until the run has ended."""
         seen: set[str] = set()
         report = self.report()
+        warn_at = _deadline(_PLACEMENT_WARNING_SECONDS)
         while True:
             for task in self.tasks():
                 if task["id"] in seen or "agent_id" not in task:
@@ -252,6 +259,9 @@ class Run:
                         raise
             if report["state"] not in ("waiting", "starting", "running"):
                 return
+            if not seen and time.monotonic() >= warn_at:
+                warn_at = math.inf
+                _log.warning("Run %s has not started: %s", self.id, report["verdict"]["message"])
             if report["verdict"]["state"] != "pending":
                 time.sleep(0.5)  # The scheduler would not hold the request.
             report = self._api.get_run(self.id, wait="500ms", limit=1)
@@ -329,6 +339,9 @@ def _paginate(read: Callable[..., Mapping[str, Any]], key: str = "items") -> Ite
 def _read_log(api: Api, task: str, stream: LogStream, offset: int, *, follow: bool) -> Iterator[bytes]:
     while True:
         part = api.read_log(task, stream=stream, offset=offset, wait="60s" if follow else None)
+        if (start := int(part.headers["Mesoctl-Offset"])) > offset:
+            gap = f"{start - offset} bytes at offset {offset}"
+            warn(f"Log rotation has deleted {gap} of the {stream} of task {task}", RuntimeWarning, stacklevel=2)
         if part.body:
             yield part.body
         if part.headers["Mesoctl-End"] == "true" or not (follow or part.body):

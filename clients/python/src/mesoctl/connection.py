@@ -176,11 +176,20 @@ class Connection:
                 query = {**query, "wait": format_wait(wait_until - time.monotonic())}
 
     def _find_services(self, timeout: float) -> str:
-        value = self.call(_LEASE_GET, timeout).get("lease", {}).get("value")
+        try:
+            value = self.call(_LEASE_GET, timeout).get("lease", {}).get("value")
+        except MesoctlError as error:
+            # This call is always valid, so these statuses indicate wrong settings.
+            status = error.details.get("status")
+            if status == 404:
+                raise InvalidError(f"{error}. Use the master's port, not the services port.") from error
+            if status == 400 and not self.settings.ca_file:
+                raise InvalidError(error.message, details=error.details, suggestions=["mesoctl login"]) from error
+            raise
         if not value:
             raise UnavailableError(
                 "Cannot manage apps and jobs: no services scheduler is running in this cluster.",
-                suggestions=["mesoctl master start --services"],
+                suggestions=["mesoctl master start --services", "mesoctl dev --services"],
             )
         return parse_address(value.split(",")[0])
 

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -51,14 +52,20 @@ def resolve_settings(
     """Complete the arguments of `connect` from the environment, and then from the context."""
     if token and token_file:
         raise InvalidError("Cannot connect with both token and token_file. Pass only one.")
+    given = {"masters": masters, "ca_file": ca_file, "token": token, "token_file": token_file, "context": context}
+    for name, value in given.items():
+        if value is not None and _is_empty(value):
+            raise InvalidError(f"Cannot connect: {name} is empty. Pass a value, or None for the default.")
     if not masters and not context:
         masters = os.environ.get("MESOCTL_MASTER")
     addresses = masters.replace(",", " ").split() if isinstance(masters, str) else masters or []
     ca_file = ca_file or os.environ.get("MESOCTL_CA_FILE")
-    saved = _show_context(context, addresses) if context or not (addresses and ca_file) else {}
+    token_file = None if token else token_file or os.environ.get("MESOCTL_TOKEN_FILE")
+    is_complete = addresses and ca_file and (token or token_file)
+    saved = _show_context(context, addresses) if context or not is_complete else {}
     ca_file = ca_file or saved.get("ca_file")
     if not token:
-        token_file = token_file or os.environ.get("MESOCTL_TOKEN_FILE") or saved.get("token_file")
+        token_file = token_file or saved.get("token_file")
     if not ca_file and (token or token_file or any(a.startswith("https:") for a in addresses)):
         raise InvalidError(
             "Cannot connect: a token or an https address needs the cluster's CA certificate. "
@@ -71,10 +78,14 @@ def resolve_settings(
         masters=[parse_address(address) for address in addresses],
         ca_file=Path(ca_file).expanduser().absolute() if ca_file else None,
         token_file=Path(token_file).expanduser().absolute() if token_file else None,
-        token=token or None,
+        token=token,
         readonly=saved.get("readonly", False),
         timeout=timeout,
     )
+
+
+def _is_empty(value: object) -> bool:
+    return isinstance(value, Sequence) and not "".join(value).replace(",", "").strip()
 
 
 def _show_context(context: str | None, masters: Sequence[str]) -> dict[str, Any]:
@@ -91,13 +102,17 @@ def _show_context(context: str | None, masters: Sequence[str]) -> dict[str, Any]
             raise InvalidError(f"Cannot read context {name!r}: add the mesoctl command to PATH.")
         return {}
     command = [program, "context", "show", "--json"]
+    suggestions: list[str] = []
     try:
         done = subprocess.run(command, env=env, input="", capture_output=True, text=True, timeout=60)
         if done.returncode == 0:
             return dict(json.loads(done.stdout)["connection"])
         cause = (done.stderr or done.stdout).strip()
+        with suppress(KeyError, TypeError, ValueError):
+            error = json.loads(cause)["error"]
+            cause, suggestions = error["message"], error.get("try", [])
     except (OSError, subprocess.TimeoutExpired) as error:
         cause = str(error)
     except (KeyError, ValueError):
         cause = "it reports no connection. Upgrade the command to 0.3.0 or later."
-    raise InvalidError(f"Cannot find the cluster with `mesoctl context show`: {cause}")
+    raise InvalidError(f"Cannot find the cluster with `mesoctl context show`: {cause}", suggestions=suggestions)

@@ -112,17 +112,18 @@ class Response:
         """Convert an error response, which is JSON in the native API and otherwise text."""
         kind = _ERROR_OF_STATUS.get(self.status, errors.MesoctlError)
         details = {"status": self.status, "address": self.address}
+        login = ["mesoctl login"] if self.status == 401 else []
         try:
             error = json.loads(self.body)["error"]
             details |= error["details"]
-            return kind(error["message"], code=error["code"], details=details, suggestions=error["try"])
+            return kind(error["message"], code=error["code"], details=details, suggestions=error["try"] or login)
         except (ValueError, KeyError, TypeError):
             reason = self.body[:1000].decode(errors="replace").strip() or f"HTTP {self.status}"
             return kind(
                 f"{operation} failed at {self.address}: {reason}",
                 code=_CODE_OF_STATUS.get(self.status),
                 details=details,
-                suggestions=["mesoctl login"] if self.status == 401 else [],
+                suggestions=login,
             )
 
 

@@ -1,7 +1,9 @@
 package mesoctl;
 
+import com.fasterxml.jackson.core.json.JsonReadFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -14,7 +16,11 @@ import java.util.Map;
 
 /** Converts bytes and Java values to JSON trees. */
 final class Json {
-    private static final ObjectMapper MAPPER = new ObjectMapper();
+    /** The v1 API writes bare Infinity and NaN. It also accepts the quoted Infinity that Jackson writes. */
+    private static final ObjectMapper MAPPER = JsonMapper.builder()
+            .enable(JsonReadFeature.ALLOW_NON_NUMERIC_NUMBERS)
+            .build();
+
     private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
 
     private Json() {}

@@ -13,6 +13,8 @@ public final class LogStream extends InputStream {
         STDERR
     }
 
+    private static final System.Logger LOG = System.getLogger("mesoctl");
+
     private final Api api;
     private final String task;
     private final ReadLogQuery query;
@@ -65,7 +67,11 @@ public final class LogStream extends InputStream {
     private ByteArrayInputStream fill() {
         while (available() == 0 && !isEnd) {
             var part = api.readLog(task, query.offset(nextOffset));
-            missedBytes += Math.max(0, part.offset() - nextOffset);
+            long gap = part.offset() - nextOffset;
+            if (gap > 0) {
+                missedBytes += gap;
+                LOG.log(System.Logger.Level.WARNING, "log rotation has deleted " + gap + " bytes of task " + task);
+            }
             nextOffset = part.nextOffset();
             buffer = new ByteArrayInputStream(part.data());
             if (part.isEnd() || !follows && available() == 0) isEnd = true;

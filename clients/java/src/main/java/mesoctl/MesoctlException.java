@@ -69,8 +69,13 @@ public class MesoctlException extends RuntimeException {
 
     /** Converts an error response, which is JSON from the services port and text from a master. */
     static MesoctlException fromResponse(String operation, HttpResponse<byte[]> response) {
-        if (Json.readOrMissing(response.body()).path("error") instanceof ObjectNode error) return of(error);
         int status = response.statusCode();
+        if (Json.readOrMissing(response.body()).path("error") instanceof ObjectNode error) {
+            if (status == 401 && error.path("try").isEmpty()) {
+                error.putArray("try").add("mesoctl login");
+            }
+            return of(error);
+        }
         var code = switch (status) {
             case 400, 413, 422 -> "BAD_INPUT";
             case 401 -> "NOT_AUTHENTICATED";

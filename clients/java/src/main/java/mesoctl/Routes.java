@@ -17,7 +17,7 @@ public abstract class Routes {
         String target() {
             var target = new StringJoiner("&", path + "?", "").setEmptyValue(path);
             var parameters = JsonObject.mapOf(JsonObject.STRING).apply(query.json());
-            parameters.forEach((key, value) -> target.add(key + "=" + encode(value)));
+            parameters.forEach((key, value) -> target.add(key + "=" + percentEncode(value)));
             return target.toString();
         }
 
@@ -48,7 +48,13 @@ public abstract class Routes {
                 Boolean.parseBoolean(header.apply("Mesoctl-End")));
     }
 
+    /** Encodes a path parameter. An empty one would select another route. */
     protected static String encode(Object value) {
+        if ("".equals(value)) throw MesoctlException.of("BAD_INPUT", "cannot send a request with an empty name or id");
+        return percentEncode(value);
+    }
+
+    private static String percentEncode(Object value) {
         return URLEncoder.encode(value.toString(), UTF_8).replace("+", "%20");
     }
 }

@@ -2,12 +2,10 @@ package mesoctl;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.BufferedReader;
-import java.io.InputStreamReader;
+import java.io.ByteArrayOutputStream;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.HashSet;
-import java.util.Iterator;
 import java.util.Queue;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -85,7 +83,8 @@ public final class RunHandle {
         private final LogStream.Source source;
         private final Set<String> seen = new HashSet<>();
         private final Queue<Task> unread = new ArrayDeque<>();
-        private Iterator<String> lines;
+        private final ByteArrayOutputStream line = new ByteArrayOutputStream();
+        private LogStream bytes;
 
         Lines(LogStream.Source source) {
             this.source = source;
@@ -95,22 +94,28 @@ public final class RunHandle {
         public String get() {
             while (awaitTask()) {
                 var task = unread.element();
-                if (lines == null) {
-                    var bytes = new LogStream(services, task.id(), source, 0, true);
-                    lines = new BufferedReader(new InputStreamReader(bytes, UTF_8))
-                            .lines()
-                            .iterator();
-                }
+                if (bytes == null) bytes = new LogStream(services, task.id(), source, 0, true);
                 try {
-                    if (lines.hasNext()) return lines.next();
+                    var text = readLine();
+                    if (text != null) return text;
                 } catch (MesoctlException.NotFound e) {
                     // A task that never started has no log.
                     if (task.startedAt() != null) throw e;
                 }
-                lines = null;
+                bytes = null;
                 unread.remove();
             }
             return null;
+        }
+
+        /** Returns null at the end. Unlike BufferedReader, this keeps the carriage returns of a progress bar. */
+        private String readLine() {
+            int next;
+            while ((next = bytes.read()) >= 0 && next != '\n') line.write(next);
+            var text = line.toString(UTF_8);
+            line.reset();
+            if (next < 0) return text.isEmpty() ? null : text;
+            return text.endsWith("\r") ? text.substring(0, text.length() - 1) : text;
         }
 
         private boolean awaitTask() {

@@ -115,7 +115,8 @@ final class Services extends Api {
             throws IOException {
         var server = Optional.ofNullable(active)
                 .or(() -> lookUp(deadline))
-                .orElseThrow(() -> new ConnectException("none is running; start the masters with --services"));
+                .orElseThrow(() -> new ConnectException(
+                        "none is running; start the masters with --services, or use mesoctl dev --services"));
         active = server;
         try {
             var check = new OverdueCheck(Deadline.min(holdTime, LOOKUP_TIMEOUT), () -> isReplaced(server, deadline));
@@ -129,8 +130,13 @@ final class Services extends Api {
     }
 
     private Optional<Address> lookUp(Deadline deadline) {
-        var lease = masters.call(LEASE_GET.json(), deadline).path("lease");
-        return Optional.ofNullable(lease.path("value").textValue()).map(Address::parse);
+        try {
+            var lease = masters.call(LEASE_GET.json(), deadline).path("lease");
+            return Optional.ofNullable(lease.path("value").textValue()).map(Address::parse);
+        } catch (MesoctlException.NotFound e) {
+            throw MesoctlException.of(
+                    "BAD_INPUT", e.getMessage() + ". Use the master's port, not the services port", e);
+        }
     }
 
     private boolean isReplaced(Address server, Deadline deadline) {

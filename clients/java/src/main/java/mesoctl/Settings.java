@@ -21,6 +21,8 @@ record Settings(String masters, Path caFile, Supplier<String> token, boolean isR
 
     /** Completes the caller's settings from the environment, and then from the mesoctl command. */
     Settings resolve(String context, Map<String, String> environment, Duration timeout) {
+        requireNonEmpty("masters", masters);
+        requireNonEmpty("context", context);
         var variables = new HashMap<>(environment);
         variables.values().removeIf(String::isEmpty);
         if (masters != null) {
@@ -33,7 +35,7 @@ record Settings(String masters, Path caFile, Supplier<String> token, boolean isR
                 variables.get("MESOCTL_CA_FILE"),
                 variables.get("MESOCTL_TOKEN_FILE"),
                 false));
-        boolean isComplete = known.masters != null && known.caFile != null;
+        boolean isComplete = known.masters != null && known.caFile != null && known.token != null;
         if (isComplete && context == null) return known;
 
         var command = Stream.of(variables.getOrDefault("PATH", "").split(File.pathSeparator))
@@ -56,6 +58,12 @@ record Settings(String masters, Path caFile, Supplier<String> token, boolean isR
     static Supplier<String> contentsOf(Path file) {
         var last = new AtomicReference<>("");
         return () -> last.accumulateAndGet(read(file), (before, now) -> now.isBlank() ? before : now);
+    }
+
+    private static void requireNonEmpty(String name, String value) {
+        if (value != null && value.isBlank()) {
+            throw MesoctlException.of("BAD_INPUT", "cannot connect: " + name + " is empty. Omit it for the default");
+        }
     }
 
     private static String read(Path file) {

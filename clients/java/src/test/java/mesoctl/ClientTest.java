@@ -9,10 +9,12 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.Semaphore;
+import java.util.logging.Logger;
 import mesoctl.generated.Mesos.FrameworkInfo;
 import mesoctl.generated.Types.AppDocument;
 import mesoctl.generated.Types.AppSummary;
@@ -129,8 +131,28 @@ class ClientTest {
         replyWithLog("a", 0, "one\ntw", false);
         server.expect("logs/a?stream=stdout&wait&offset=6").reply(503, "");
         replyWithLog("a", 6, "o", true);
-        replyWithLog("b", 0, "three\n", true);
-        assertEquals(List.of("one", "two", "three"), lines.get());
+        replyWithLog("b", 0, "1%\r2%\r\n\n", true);
+        assertEquals(List.of("one", "two", "1%\r2%", ""), lines.get());
+    }
+
+    @Test
+    void warnsOfOutputThatRotationHasDeleted() throws Exception {
+        var warnings = new ArrayList<String>();
+        var logger = Logger.getLogger("mesoctl");
+        logger.setFilter(entry -> warnings.add(entry.getMessage()));
+        var first = start(() -> client.log("t").read());
+        server.expect("logs/t?stream=stdout&wait&offset=0")
+                .reply(200, "x", "Mesoctl-Offset", "9", "Mesoctl-Next-Offset", "10", "Mesoctl-End", "true");
+        assertEquals('x', (int) first.get());
+        logger.setFilter(null);
+        assertEquals(List.of("log rotation has deleted 9 bytes of task t"), warnings);
+    }
+
+    @Test
+    void rejectsEmptyNamesAndSettings() {
+        assertThrows(MesoctlException.Invalid.class, () -> client.api().getApp(""));
+        assertThrows(MesoctlException.Invalid.class, Client.builder().masters()::connect);
+        assertThrows(MesoctlException.Invalid.class, Client.builder().context("")::connect);
     }
 
     @Test

@@ -74,6 +74,28 @@ class ValuesTest {
     }
 
     @Test
+    void readsBareInfinityAndWritesItAsAString() {
+        var parsed = json("{'a':Infinity,'b':-Infinity,'c':NaN}");
+        assertEquals(Double.POSITIVE_INFINITY, parsed.get("a").doubleValue());
+        var edited = new JsonObject(parsed).set("d", Double.POSITIVE_INFINITY);
+        assertEquals(json("{'a':'Infinity','b':'-Infinity','c':'NaN','d':'Infinity'}"), json(edited.toString()));
+    }
+
+    @Test
+    void usesTheSavedTokenWithAGivenCa(@TempDir Path bin) throws IOException {
+        var token = Files.writeString(bin.resolve("token"), "saved");
+        var output = json("{'connection':{'masters':['m'],'ca_file':'/ca','token_file':'" + token + "'}}");
+        var command = Files.writeString(bin.resolve("mesoctl"), "#!/bin/sh\necho '" + output + "'");
+        assertTrue(command.toFile().setExecutable(true));
+        var given = new Settings("m", Path.of("/given"), null, false);
+        var found = given.resolve(null, Map.of("PATH", bin.toString()), Duration.ofSeconds(30));
+        assertEquals("saved", found.token().get());
+        assertEquals(given.caFile(), found.caFile());
+        var variables = Map.of("MESOCTL_MASTER", "m", "MESOCTL_CA_FILE", "/given");
+        assertEquals(given, new Settings(null, null, null, false).resolve(null, variables, Duration.ZERO));
+    }
+
+    @Test
     void parsesAddresses() {
         assertEquals(new Address("[::1]", 80), Address.parse("//[::1]:80/api/v1"));
         assertEquals(new Address("master_1", 5050), Address.parse(" master_1"));
@@ -100,9 +122,9 @@ class ValuesTest {
         assertEquals(Path.of("/ca"), alone.caFile());
         Files.writeString(command, "\ntrue", StandardOpenOption.APPEND);
         environment.put("MESOCTL_CA_FILE", "/env");
-        assertEquals(new Settings("env", Path.of("/env"), null, false), none.resolve(null, environment, timeout));
+        assertEquals("env,b", none.resolve(null, environment, timeout).masters());
         assertEquals("prod,b", none.resolve("prod", environment, timeout).masters());
-        var given = new Settings("given", Path.of("/given"), null, false);
+        var given = new Settings("given", Path.of("/given"), () -> "token", false);
         assertEquals(given, given.resolve(null, environment, timeout));
     }
 }
