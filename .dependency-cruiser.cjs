@@ -89,7 +89,8 @@ module.exports = {
       name: 'no-unresolved',
       severity: 'error',
       from: { path: '^src' },
-      to: { couldNotResolve: true, dependencyTypesNot: ['triple-slash-type-reference'] },
+      // The SDK refers to the types of `node` with a triple-slash directive.
+      to: { couldNotResolve: true, pathNot: '^node$' },
     },
     ...Object.entries(layers).map(([layer, allowed]) => ({
       name: `direction-${layer}`,
