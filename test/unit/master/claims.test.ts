@@ -16,7 +16,7 @@ const limitedTo = (seconds: number) => ({ max_completion_time: { nanoseconds: se
 function holdHalf(cluster = new ClaimCluster(1)): ClaimCluster {
   cluster.run('b', 0, 'b1 b2');
   cluster.scheduler('b').call({ type: 'REVIVE' });
-  cluster.harness.settle();
+  cluster.harness.advance(3000);
   expect(offeredCpus(cluster, 'b')).toBe(2);
   expect(cluster.claim('a', 4).state).toBe('HOLDING');
   cluster.scheduler('a').decline(cluster.scheduler('a').takeOffers(), 3600);
@@ -24,6 +24,16 @@ function holdHalf(cluster = new ClaimCluster(1)): ClaimCluster {
   expect(offeredCpus(cluster, 'b')).toBe(0);
   return cluster;
 }
+
+it('gives a framework two seconds to use an offer that a claim needs', () => {
+  const cluster = new ClaimCluster(1);
+  cluster.scheduler('b').call({ type: 'REVIVE' });
+  cluster.harness.settle();
+  cluster.claim('a', 4);
+  expect([offeredCpus(cluster, 'a'), offeredCpus(cluster, 'b')]).toEqual([0, 4]);
+  cluster.harness.advance(1500);
+  expect([offeredCpus(cluster, 'a'), offeredCpus(cluster, 'b')]).toEqual([4, 0]);
+});
 
 it('rescinds and holds what a claim needs, and offers the whole agent despite a filter once its tasks terminate', () => {
   const cluster = holdHalf();
@@ -98,7 +108,7 @@ it.each([
 it('offers all pieces of a large gang in one event', () => {
   const cluster = new ClaimCluster(600);
   cluster.scheduler('b').call({ type: 'REVIVE' });
-  cluster.harness.settle();
+  cluster.harness.advance(3000);
   cluster.claim('a', 4, { count: 600, together: true });
   const ready = cluster
     .scheduler('a')

@@ -15,6 +15,9 @@ import { watchHeldOffer } from './held-offers.js';
 import { sendInverseOffers } from './inverse-offers.js';
 import { makeOffer, rescindOffer } from './outstanding-offers.js';
 
+/** How long a new offer is safe from claims. */
+const OFFER_ANSWER_MS = 2000;
+
 /**
  * Runs one allocation slice, with a smaller budget if the step handled many events. Returns whether more work is due
  * now.
@@ -49,10 +52,25 @@ export function requestQuotaAllocation(context: Context): void {
   if (context.state.quotas.size > 0) context.allocation.requestAtInterval(context.now.monotonicMs);
 }
 
+/**
+ * Rescinds an agent's offers together, once the frameworks without claims have had time to answer theirs. A launch on a
+ * rescinded offer is lost, and not every framework repeats it.
+ */
 function rescindForClaim(context: Context, { agentId, except }: ClaimRescind): void {
-  for (const offer of context.state.agents.get(agentId)?.offers.values() ?? [])
-    if (offer.frameworkId !== except?.frameworkId || offer.role !== except.role) rescindOffer(context, offer);
-  context.allocation.requestNow(context.now.monotonicMs, agentId);
+  const { agents, frameworks } = context.state;
+  const offers = [...(agents.get(agentId)?.offers.values() ?? [])].filter(
+    ({ frameworkId, role }) => frameworkId !== except?.frameworkId || role !== except.role,
+  );
+  const rescind = () => {
+    for (const offer of offers) if (agents.get(agentId)?.offers.get(offer.id) === offer) rescindOffer(context, offer);
+    context.allocation.requestNow(context.now.monotonicMs, agentId);
+  };
+  const ages = offers
+    .filter(({ frameworkId }) => frameworks.get(frameworkId)?.claims.size === 0)
+    .map(({ madeAtUnixMs }) => Math.max(0, context.now.unixMs - madeAtUnixMs));
+  const waitMs = OFFER_ANSWER_MS - Math.min(...ages);
+  if (waitMs > 0) context.after(waitMs, rescind);
+  else rescind();
 }
 
 function sendOffers(context: Context, decisions: readonly OfferDecision[], maxPerEvent: number): void {
