@@ -62,7 +62,7 @@ export const SYSTEM_TIERS = [
     name: 'clients',
     summary: 'the Python, Java and C++ libraries are linted, tested, installed and run against a secured cluster',
     needs: [
-      ...['root', 'iproute2', 'python3-venv', 'default-jdk-headless', 'maven'],
+      ...['root', 'iproute2', 'openssl', 'python3-venv', 'default-jdk-headless', 'maven'],
       ...['cmake', 'libcurl4-openssl-dev', 'nlohmann-json3-dev', 'libgtest-dev', 'clang-tidy', 'clang-format'],
     ],
     sources: [
