@@ -109,7 +109,7 @@ describe.for(LIBRARIES)('the %s library', (name) => {
   afterAll(() => program?.kill());
 
   test('keeps unknown fields, unknown enum values and empty values', async ({ skip }) => {
-    skip(name === 'typescript', 'its documents are plain objects, which test/unit/sdk/client.test.ts sends back');
+    skip(name === 'typescript', 'it drops unknown fields of offers; test/unit/sdk/client.test.ts covers documents');
     expect(await program.request({ op: 'roundTrip', type: 'AppDocument', value: APP })).toEqual(APP);
     expect(await program.request({ op: 'roundTrip', type: 'Offer', value: OFFER })).toEqual(OFFER);
   });
