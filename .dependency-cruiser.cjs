@@ -1,7 +1,7 @@
 // Import direction (see docs/architecture.md). Each top-level module of src may import only the modules listed for it.
 const layers = {
   base: [],
-  security: ['base'],
+  security: ['base', 'wire'],
   net: ['base', 'security'],
   wire: ['base'],
   raft: ['base', 'security', 'net', 'wire'],

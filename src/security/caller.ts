@@ -40,6 +40,8 @@ export interface Caller {
   /** The roles and (in `runAs`) task users that the account is restricted to. Undefined means unrestricted. */
   readonly roles?: readonly string[] | undefined;
   readonly runAs?: readonly string[] | undefined;
+  /** Further roles that the account may only view. `ALL_ROLES` stands for every role. */
+  readonly viewRoles?: readonly string[] | undefined;
   /** The token's id, for the audit log. Never the secret. */
   readonly credential?: string | undefined;
   readonly claims?: ExecutorClaims | undefined;
@@ -47,6 +49,21 @@ export interface Caller {
   readonly isRoot?: true | undefined;
   /** When the credential expires, in Unix ms. Undefined if never or unknown. */
   readonly expiresAtMs?: number | undefined;
+}
+
+export type AccountRights = Pick<Caller, 'roles' | 'runAs' | 'viewRoles'> & { readonly level: AccessLevel };
+
+export const ALL_ROLES = '%';
+
+/** Returns the roles that the account may view. Undefined means all. */
+export function visibleRoles({ roles, viewRoles }: Caller): readonly string[] | undefined {
+  if (roles === undefined || viewRoles === undefined) return roles;
+  return viewRoles.includes(ALL_ROLES) ? undefined : [...roles, ...viewRoles];
+}
+
+/** Returns a string that is equal for callers with the same principal and rights. */
+export function rightsKey({ level, principal, roles, runAs, viewRoles }: Caller): string {
+  return JSON.stringify([principal, level, roles, runAs, viewRoles]);
 }
 
 export const ANONYMOUS_CALLER: Caller = { proof: 'none' };

@@ -36,7 +36,8 @@ const ACCOUNTS = {
   bob: ['--level', 'operate', '--role', 'b'],
 } as const;
 
-export type User = keyof typeof ACCOUNTS;
+/** A key of ACCOUNTS, or a name that was passed to `logIn`. */
+export type User = string;
 
 export class MultihostCluster {
   readonly network = Network.createAroundTest([...MASTERS, ...AGENTS]);
@@ -53,7 +54,8 @@ export class MultihostCluster {
     this.#startResolvers();
     await this.#startMasters();
     await this.#startAgents(agentArgs);
-    for (const user of Object.keys(ACCOUNTS) as User[]) await this.#createUser(user);
+    for (const [user, flags] of Object.entries(ACCOUNTS))
+      await this.logIn(user, (await this.#asRoot('user', 'create', user, ...flags)).stdout.trim());
     await this.until('all agents are active', async () => (await this.activeAgents()) === AGENTS.length);
     await this.scheduler();
   }
@@ -226,8 +228,7 @@ export class MultihostCluster {
     return this.path('images');
   }
 
-  async #createUser(user: User): Promise<void> {
-    const token = (await this.#asRoot('user', 'create', user, ...ACCOUNTS[user])).stdout.trim();
+  async logIn(user: User, token: string): Promise<void> {
     this.#tokens.set(user, token);
     mkdirSync(this.path(user), { recursive: true });
     writeFileSync(this.path(user, 'token'), token);

@@ -127,6 +127,8 @@ const extensionCalls: Payloads = ({ agentId, member, role, spareFrameworkId, tas
     SET_PREEMPTIBLE: { role, preemptible: true, dry_run: true },
     OWN_DRIVER_VOLUMES: { volumes: [{ name: `volume-${role}`, role }], dry_run: true },
     RESOLVE_IMAGE: { name: 'not an image', role },
+    SET_TEAM: { team: { name: 'none', policy: { networks: ['bridge'] } }, dry_run: true },
+    DELETE_TEAM: { name: 'none' },
     SET_SECRET: { name: `secret-${role}`, value: '', dry_run: true },
     READ_SECRET: { name: `secret-${role}` },
     DELETE_SECRET: { name: `secret-${role}`, dry_run: true },

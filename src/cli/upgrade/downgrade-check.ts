@@ -47,14 +47,15 @@ const CONTENT_LABELS: Readonly<Record<api.Response_Releases_Content, string>> = 
   PREEMPTIBLE_ROLES: 'preemptible roles',
   STORE: 'the store',
   SECRETS: 'secrets',
+  TEAMS: 'teams',
 };
 /** The data that a release cannot read, by its newest registry format. */
 const UNREADABLE_CONTENTS: Readonly<Partial<Record<number, string>>> = {
   3: 'accounts, apps, drivers, secrets or a store',
   4: 'secrets, or apps or jobs with new keys such as files',
+  5: 'teams, single sign-on, a Compose file, a project or a new key',
 };
 const SAME_FORMAT = 'the storage format is unchanged';
-const UNTIL_NEW_FEATURES = 'until you deploy a Compose file, a project or a new key';
 const TOO_NEW = 'this client is older than the cluster';
 
 /**
@@ -105,10 +106,7 @@ function checkMasterDowngrade(
   const reasons = typeof definitions === 'object' ? [...describeUnsupportedUses(definitions, to, level)] : [];
   if (reasons.length > 0) return { to, isPossible: false, isPermanent: false, reason: reasons.join('; ') };
   const writes = storageFormatsForVersion(target, own)?.registry;
-  if (writes !== undefined && writes <= reads) {
-    const isPermanent = featureLevelOfVersion(target, own) <= level;
-    return { to, isPossible: true, isPermanent, reason: isPermanent ? SAME_FORMAT : UNTIL_NEW_FEATURES };
-  }
+  if (writes !== undefined && writes <= reads) return { to, isPossible: true, isPermanent: true, reason: SAME_FORMAT };
   const what = (writes === undefined ? undefined : UNREADABLE_CONTENTS[reads]) ?? 'data in a newer format';
   return { to, isPossible: true, isPermanent: false, reason: `until the registry contains ${what}` };
 }

@@ -10,7 +10,7 @@ export interface StorageFormatVersions {
   readonly checkpoint: number;
 }
 
-export const CURRENT_STORAGE_FORMATS: StorageFormatVersions = { registry: 5, checkpoint: 3 };
+export const CURRENT_STORAGE_FORMATS: StorageFormatVersions = { registry: 6, checkpoint: 3 };
 
 /** The last release without secrets. The next one has the same version number, so only the commit tells them apart. */
 const BEFORE_SECRETS = { release: '0.2.0+3091195', commit: '3091195', registry: 4, checkpoint: 3 } as const;

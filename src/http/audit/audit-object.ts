@@ -14,6 +14,7 @@ const NAMES = [
   'path',
   'role',
   'name',
+  'team',
   'user',
   'id',
   'node',

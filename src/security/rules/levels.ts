@@ -2,7 +2,7 @@
  * Authorization by account level, within the roles and users that the account is restricted to. Pure; docs/security.md
  * has the table. A restricted account is denied if the object's role or user is unknown.
  */
-import type { AccessLevel, Caller } from '../caller.js';
+import { type AccessLevel, type Caller, visibleRoles } from '../caller.js';
 import { type Action, isMesosAction, MESOS_ACTIONS } from './actions.js';
 import type { ActionObject } from './approver.js';
 import { matchesRolePattern } from './matching.js';
@@ -92,7 +92,7 @@ export function levelAllows(account: AccountCaller, action: Action, object: Acti
 export function levelAllowsAll(account: AccountCaller, action: Action): boolean {
   if (account.level === 'framework' && OWNER_ACTIONS.has(action)) return false;
   if (account.runAs !== undefined && USER_ACTIONS.has(action)) return false;
-  return (account.roles === undefined || !belongsToRoles(action)) && levelAllows(account, action);
+  return (rolesFor(account, action) === undefined || !belongsToRoles(action)) && levelAllows(account, action);
 }
 
 function isOfLevel({ level, principal }: AccountCaller, action: Action, { owner, value }: ActionObject): boolean {
@@ -122,15 +122,20 @@ function onlyReads(action: Action, path: string | undefined): boolean {
  * Checks the account's role restriction. A restricted account may read but not change objects without a role (machines,
  * logs, images).
  */
-function isWithinRoles({ roles, principal }: AccountCaller, action: Action, object: ActionObject): boolean {
+function isWithinRoles(account: AccountCaller, action: Action, object: ActionObject): boolean {
+  const roles = rolesFor(account, action);
   if (roles === undefined || !isMesosAction(action)) return true;
   if (!belongsToRoles(action)) return onlyReads(action, object.value);
   if (DIVIDES_CLUSTER.has(action)) return false;
   // The owner's roles were checked when it registered the framework.
-  if (OWNER_ACTIONS.has(action) && object.owner !== undefined && object.owner === principal) return true;
+  if (OWNER_ACTIONS.has(action) && object.owner !== undefined && object.owner === account.principal) return true;
   const ofRule = MESOS_ACTIONS[action].object === 'roles' && object.value !== undefined ? [object.value] : undefined;
   const requested = object.roles ?? ofRule ?? [];
   return requested.length > 0 && requested.every((role) => roles.some((bound) => matchesRolePattern(bound, role)));
+}
+
+function rolesFor(account: AccountCaller, action: Action): readonly string[] | undefined {
+  return account.viewRoles !== undefined && onlyReads(action, undefined) ? visibleRoles(account) : account.roles;
 }
 
 function isWithinUsers({ runAs }: AccountCaller, action: Action, { users, value }: ActionObject): boolean {

@@ -5,8 +5,8 @@ export const TICKET_REVIEW_PATH = '/api/mesoctl/v1/review';
 export const MAX_REVIEWED_TICKETS = 256;
 
 /** Returns the claims to review. Omits the ticket's expiry, because a session may outlive the ticket that opened it. */
-function claimsOf({ credential, level, principal, roles, runAs }: Caller): Caller {
-  return { proof: 'ticket', credential, level, principal, roles, runAs };
+function claimsOf({ credential, level, principal, roles, runAs, viewRoles }: Caller): Caller {
+  return { proof: 'ticket', credential, level, principal, roles, runAs, viewRoles };
 }
 
 export function encodeTicketReview(callers: readonly Caller[]): string {

@@ -58,8 +58,8 @@ export async function issueTicket(
   },
 ): Promise<Ticket> {
   const expiresAt = Math.floor((nowMs + TICKET_LIFE_MS) / 1000);
-  const { credential, isRoot: root, level, roles, runAs: run_as } = caller;
-  const token = new SignJWT({ credential, level, roles, root, run_as })
+  const { credential, isRoot: root, level, roles, runAs: run_as, viewRoles: view_roles } = caller;
+  const token = new SignJWT({ credential, level, roles, root, run_as, view_roles })
     .setProtectedHeader({ alg: ALGORITHM, x5c: [derOf(identity.certificate)] })
     .setAudience(audience)
     .setExpirationTime(expiresAt);
@@ -98,7 +98,7 @@ export async function verifyTicket(text: string, options: TicketVerifyOptions): 
 }
 
 function callerOf(claims: Readonly<Record<string, unknown>>): Caller {
-  const { credential, exp, level, roles, root, run_as: runAs, sub } = claims;
+  const { credential, exp, level, roles, root, run_as: runAs, sub, view_roles: viewRoles } = claims;
   return {
     proof: 'ticket',
     principal: textOf(sub),
@@ -106,6 +106,7 @@ function callerOf(claims: Readonly<Record<string, unknown>>): Caller {
     level: level === undefined ? undefined : known(level),
     roles: namesOf(roles),
     runAs: namesOf(runAs),
+    viewRoles: namesOf(viewRoles),
     credential: textOf(credential),
     isRoot: root === true ? true : undefined,
     expiresAtMs: Number(exp) * 1000,

@@ -82,5 +82,6 @@ function callerOf(whoami: WhoAmI | undefined): AuthenticationOutcome {
     level: ACCESS_LEVELS.find((name) => name === level?.toLowerCase()),
     roles: roles.length === 0 ? undefined : roles,
     runAs: runAs.length === 0 ? undefined : runAs,
+    viewRoles: whoami?.view_roles?.length ? whoami.view_roles : undefined,
   };
 }

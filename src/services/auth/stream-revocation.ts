@@ -2,10 +2,11 @@
  * Closes streams whose caller's permissions were revoked or changed. Credentials are revalidated whenever the master
  * reports an account change, and once a second to detect expired tokens.
  */
+
 import { AuthenticationFailure, type AuthenticationOutcome } from '../../http/auth/authenticator.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { StreamWriter } from '../../http/stream-writer.js';
-import { type Caller, isServicesCaller } from '../../security/caller.js';
+import { type Caller, isServicesCaller, rightsKey } from '../../security/caller.js';
 import type { AccessControl, RequestCredentials } from './access-control.js';
 
 const REVIEW_MS = 1_000;
@@ -60,7 +61,5 @@ export class StreamRevocation {
 }
 
 function hasSamePermissions(before: Caller, now: AuthenticationOutcome): boolean {
-  const permissionsOf = ({ level, principal, roles, runAs }: Caller) =>
-    JSON.stringify([principal, level, roles, runAs]);
-  return !(now instanceof AuthenticationFailure) && permissionsOf(before) === permissionsOf(now);
+  return !(now instanceof AuthenticationFailure) && rightsKey(before) === rightsKey(now);
 }

@@ -8,6 +8,7 @@ import * as mesoctl_scopes from './mesoctl-scopes.js';
 import * as mesoctl_secrets from './mesoctl-secrets.js';
 import * as mesoctl_security from './mesoctl-security.js';
 import * as mesoctl_store from './mesoctl-store.js';
+import * as mesoctl_teams from './mesoctl-teams.js';
 import * as mesos from './mesos.js';
 import * as scheduler from './scheduler.js';
 
@@ -53,6 +54,8 @@ export interface Call {
   list?: Call_List | undefined;
   own_driver_volumes?: Call_OwnDriverVolumes | undefined;
   resolve_image?: mesoctl_images.ResolveImage | undefined;
+  set_team?: mesoctl_teams.SetTeam | undefined;
+  delete_team?: mesoctl_teams.DeleteTeam | undefined;
 }
 export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -91,10 +94,12 @@ export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => 
   { no: 34, name: "list", label: 'optional', kind: 'message', message: Call_List },
   { no: 35, name: "own_driver_volumes", label: 'optional', kind: 'message', message: Call_OwnDriverVolumes },
   { no: 36, name: "resolve_image", label: 'optional', kind: 'message', message: mesoctl_images.ResolveImage },
+  { no: 37, name: "set_team", label: 'optional', kind: 'message', message: mesoctl_teams.SetTeam },
+  { no: 38, name: "delete_team", label: 'optional', kind: 'message', message: mesoctl_teams.DeleteTeam },
 ]);
 
-export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE' | 'CLAIM' | 'RELEASE_CLAIM' | 'LIST_CLAIMS' | 'SET_PREEMPTIBLE' | 'LIST' | 'OWN_DRIVER_VOLUMES' | 'RESOLVE_IMAGE';
-export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35, CLAIM: 36, RELEASE_CLAIM: 37, LIST_CLAIMS: 38, SET_PREEMPTIBLE: 39, LIST: 40, OWN_DRIVER_VOLUMES: 41, RESOLVE_IMAGE: 42 }, 'UNKNOWN');
+export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE' | 'CLAIM' | 'RELEASE_CLAIM' | 'LIST_CLAIMS' | 'SET_PREEMPTIBLE' | 'LIST' | 'OWN_DRIVER_VOLUMES' | 'RESOLVE_IMAGE' | 'SET_TEAM' | 'DELETE_TEAM' | 'LIST_TEAMS';
+export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35, CLAIM: 36, RELEASE_CLAIM: 37, LIST_CLAIMS: 38, SET_PREEMPTIBLE: 39, LIST: 40, OWN_DRIVER_VOLUMES: 41, RESOLVE_IMAGE: 42, SET_TEAM: 43, DELETE_TEAM: 44, LIST_TEAMS: 45 }, 'UNKNOWN');
 
 /** Makes roles owners of driver volumes, as the launch of a task does. */
 export interface Call_OwnDriverVolumes {
@@ -203,7 +208,7 @@ export const Call_Why: MessageType<Call_Why> = messageType('mesoctl.api.v1.Call.
 ]);
 
 export interface Call_Subscribe {
-  /** The kinds of objects to stream; empty means all except SECRETS. COUNTED is sent only to subscribers of all those. */
+  /** The kinds of objects to stream; empty means all except SECRETS and TEAMS. COUNTED is sent only to subscribers of all those. */
   kinds?: Kind[] | undefined;
   /** the stream ends after SNAPSHOT_END */
   snapshot_only?: boolean | undefined;
@@ -281,8 +286,8 @@ export const Call_Find: MessageType<Call_Find> = messageType('mesoctl.api.v1.Cal
 ]);
 
 /** The kinds of cluster objects. */
-export type Kind = 'UNKNOWN_KIND' | 'AGENTS' | 'FRAMEWORKS' | 'TASKS' | 'OFFERS' | 'ROLES' | 'SECRETS';
-export const Kind: EnumType<Kind> = enumType('mesoctl.api.v1.Kind', { UNKNOWN_KIND: 0, AGENTS: 1, FRAMEWORKS: 2, TASKS: 3, OFFERS: 4, ROLES: 5, SECRETS: 6 }, 'UNKNOWN_KIND');
+export type Kind = 'UNKNOWN_KIND' | 'AGENTS' | 'FRAMEWORKS' | 'TASKS' | 'OFFERS' | 'ROLES' | 'SECRETS' | 'TEAMS';
+export const Kind: EnumType<Kind> = enumType('mesoctl.api.v1.Kind', { UNKNOWN_KIND: 0, AGENTS: 1, FRAMEWORKS: 2, TASKS: 3, OFFERS: 4, ROLES: 5, SECRETS: 6, TEAMS: 7 }, 'UNKNOWN_KIND');
 
 export interface Response {
   type: Call_Type;
@@ -295,7 +300,7 @@ export interface Response {
   resize_task?: Response_ResizeTask | undefined;
   whoami?: mesoctl_security.WhoAmI | undefined;
   ticket?: mesoctl_security.Ticket | undefined;
-  /** LIST_USERS: all users; SET_USER: the changed user */
+  /** LIST_USERS: all users; SET_USER: the changed user; SET_TEAM: new member accounts */
   users?: mesoctl_security.User[] | undefined;
   tokens?: mesoctl_security.Token[] | undefined;
   created_token?: mesoctl_security.CreatedToken | undefined;
@@ -318,6 +323,8 @@ export interface Response {
   /** LIST, which also sets `info` */
   list?: Response_List | undefined;
   resolve_image?: mesoctl_images.ResolvedImage | undefined;
+  /** LIST_TEAMS: sorted by name; SET_TEAM: the stored team */
+  teams?: mesoctl_teams.Team[] | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -346,6 +353,7 @@ export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Respo
   { no: 24, name: "preemptible_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 25, name: "list", label: 'optional', kind: 'message', message: Response_List },
   { no: 26, name: "resolve_image", label: 'optional', kind: 'message', message: mesoctl_images.ResolvedImage },
+  { no: 27, name: "teams", label: 'repeated', kind: 'message', message: mesoctl_teams.Team },
 ]);
 
 export interface Response_List {
@@ -388,8 +396,8 @@ export const Response_Releases: MessageType<Response_Releases> = messageType('me
   { no: 5, name: "unreachable_agents", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
-export type Response_Releases_Content = 'UNKNOWN' | 'ACCOUNTS' | 'CERTIFICATES' | 'DRIVERS' | 'STORE' | 'SECRETS' | 'PREEMPTIBLE_ROLES';
-export const Response_Releases_Content: EnumType<Response_Releases_Content> = enumType('mesoctl.api.v1.Response.Releases.Content', { UNKNOWN: 0, ACCOUNTS: 1, CERTIFICATES: 2, DRIVERS: 3, STORE: 4, SECRETS: 5, PREEMPTIBLE_ROLES: 6 }, 'UNKNOWN');
+export type Response_Releases_Content = 'UNKNOWN' | 'ACCOUNTS' | 'CERTIFICATES' | 'DRIVERS' | 'STORE' | 'SECRETS' | 'PREEMPTIBLE_ROLES' | 'TEAMS';
+export const Response_Releases_Content: EnumType<Response_Releases_Content> = enumType('mesoctl.api.v1.Response.Releases.Content', { UNKNOWN: 0, ACCOUNTS: 1, CERTIFICATES: 2, DRIVERS: 3, STORE: 4, SECRETS: 5, PREEMPTIBLE_ROLES: 6, TEAMS: 7 }, 'UNKNOWN');
 
 export interface Response_AgentRelease {
   version: string;
@@ -1209,6 +1217,7 @@ export interface Event {
   roles_updated?: Event_RolesUpdated | undefined;
   counted?: Counts | undefined;
   secrets_updated?: mesoctl_secrets.SecretsUpdated | undefined;
+  teams_updated?: mesoctl_teams.TeamsUpdated | undefined;
 }
 export const Event: MessageType<Event> = messageType('mesoctl.api.v1.Event', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Event_Type },
@@ -1228,10 +1237,11 @@ export const Event: MessageType<Event> = messageType('mesoctl.api.v1.Event', () 
   { no: 15, name: "roles_updated", label: 'optional', kind: 'message', message: Event_RolesUpdated },
   { no: 16, name: "counted", label: 'optional', kind: 'message', message: Counts },
   { no: 17, name: "secrets_updated", label: 'optional', kind: 'message', message: mesoctl_secrets.SecretsUpdated },
+  { no: 18, name: "teams_updated", label: 'optional', kind: 'message', message: mesoctl_teams.TeamsUpdated },
 ]);
 
-export type Event_Type = 'UNKNOWN' | 'SUBSCRIBED' | 'SNAPSHOT' | 'SNAPSHOT_END' | 'HEARTBEAT' | 'AGENTS_UPDATED' | 'AGENT_REMOVED' | 'AGENTS_USED' | 'FRAMEWORKS_UPDATED' | 'FRAMEWORK_REMOVED' | 'FRAMEWORKS_USED' | 'TASKS_UPDATED' | 'TASKS_REMOVED' | 'OFFERS_MADE' | 'OFFERS_ENDED' | 'ROLES_UPDATED' | 'COUNTED' | 'SECRETS_UPDATED';
-export const Event_Type: EnumType<Event_Type> = enumType('mesoctl.api.v1.Event.Type', { UNKNOWN: 0, SUBSCRIBED: 1, SNAPSHOT: 2, SNAPSHOT_END: 3, HEARTBEAT: 4, AGENTS_UPDATED: 5, AGENT_REMOVED: 6, AGENTS_USED: 7, FRAMEWORKS_UPDATED: 8, FRAMEWORK_REMOVED: 9, FRAMEWORKS_USED: 10, TASKS_UPDATED: 11, TASKS_REMOVED: 12, OFFERS_MADE: 13, OFFERS_ENDED: 14, ROLES_UPDATED: 15, COUNTED: 16, SECRETS_UPDATED: 17 }, 'UNKNOWN');
+export type Event_Type = 'UNKNOWN' | 'SUBSCRIBED' | 'SNAPSHOT' | 'SNAPSHOT_END' | 'HEARTBEAT' | 'AGENTS_UPDATED' | 'AGENT_REMOVED' | 'AGENTS_USED' | 'FRAMEWORKS_UPDATED' | 'FRAMEWORK_REMOVED' | 'FRAMEWORKS_USED' | 'TASKS_UPDATED' | 'TASKS_REMOVED' | 'OFFERS_MADE' | 'OFFERS_ENDED' | 'ROLES_UPDATED' | 'COUNTED' | 'SECRETS_UPDATED' | 'TEAMS_UPDATED';
+export const Event_Type: EnumType<Event_Type> = enumType('mesoctl.api.v1.Event.Type', { UNKNOWN: 0, SUBSCRIBED: 1, SNAPSHOT: 2, SNAPSHOT_END: 3, HEARTBEAT: 4, AGENTS_UPDATED: 5, AGENT_REMOVED: 6, AGENTS_USED: 7, FRAMEWORKS_UPDATED: 8, FRAMEWORK_REMOVED: 9, FRAMEWORKS_USED: 10, TASKS_UPDATED: 11, TASKS_REMOVED: 12, OFFERS_MADE: 13, OFFERS_ENDED: 14, ROLES_UPDATED: 15, COUNTED: 16, SECRETS_UPDATED: 17, TEAMS_UPDATED: 18 }, 'UNKNOWN');
 
 export interface Event_Subscribed {
   info: Response_Info;
@@ -1266,6 +1276,7 @@ export interface Event_Snapshot {
   counts?: Counts | undefined;
   secrets?: mesoctl_secrets.SecretInfo[] | undefined;
   omitted?: Event_Omitted | undefined;
+  teams?: mesoctl_teams.Team[] | undefined;
 }
 export const Event_Snapshot: MessageType<Event_Snapshot> = messageType('mesoctl.api.v1.Event.Snapshot', () => [
   { no: 1, name: "agents", label: 'repeated', kind: 'message', message: Agent },
@@ -1276,6 +1287,7 @@ export const Event_Snapshot: MessageType<Event_Snapshot> = messageType('mesoctl.
   { no: 6, name: "counts", label: 'optional', kind: 'message', message: Counts },
   { no: 7, name: "secrets", label: 'repeated', kind: 'message', message: mesoctl_secrets.SecretInfo },
   { no: 8, name: "omitted", label: 'optional', kind: 'message', message: Event_Omitted },
+  { no: 9, name: "teams", label: 'repeated', kind: 'message', message: mesoctl_teams.Team },
 ]);
 
 /** The sums of the healthy objects beyond Subscribe.max_healthy. */

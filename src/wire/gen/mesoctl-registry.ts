@@ -63,6 +63,8 @@ export interface Operation {
   end_lease?: EndLease | undefined;
   /** changes records of the secret store; since feature level 5 */
   change_secrets?: ChangeRecords | undefined;
+  /** since feature level 6 */
+  change_teams?: ChangeTeams | undefined;
 }
 export const Operation: MessageType<Operation> = messageType('mesoctl.registry.v1.Operation', () => [
   { no: 1, name: "set_master", label: 'optional', kind: 'message', message: SetMaster, oneof: "body" },
@@ -91,8 +93,10 @@ export const Operation: MessageType<Operation> = messageType('mesoctl.registry.v
   { no: 25, name: "take_lease", label: 'optional', kind: 'message', message: TakeLease, oneof: "body" },
   { no: 26, name: "end_lease", label: 'optional', kind: 'message', message: EndLease, oneof: "body" },
   { no: 27, name: "change_secrets", label: 'optional', kind: 'message', message: ChangeRecords, oneof: "body" },
+  { no: 28, name: "change_teams", label: 'optional', kind: 'message', message: ChangeTeams, oneof: "body" },
 ], {
   write(w, m, f) {
+    if (m.change_teams !== undefined) f[28](w, m.change_teams);
     if (m.change_secrets !== undefined) f[27](w, m.change_secrets);
     if (m.end_lease !== undefined) f[26](w, m.end_lease);
     if (m.take_lease !== undefined) f[25](w, m.take_lease);
@@ -151,6 +155,7 @@ export const Operation: MessageType<Operation> = messageType('mesoctl.registry.v
         case 202: if (has_body) other(r, m, tag); else m.take_lease = f[25](r, m.take_lease); has_body = true; break;
         case 210: if (has_body) other(r, m, tag); else m.end_lease = f[26](r, m.end_lease); has_body = true; break;
         case 218: if (has_body) other(r, m, tag); else m.change_secrets = f[27](r, m.change_secrets); has_body = true; break;
+        case 226: if (has_body) other(r, m, tag); else m.change_teams = f[28](r, m.change_teams); has_body = true; break;
         default: other(r, m, tag);
       }
     }
@@ -339,6 +344,16 @@ export interface ChangeRecords {
 export const ChangeRecords: MessageType<ChangeRecords> = messageType('mesoctl.registry.v1.ChangeRecords', () => [
   { no: 1, name: "changes", label: 'repeated', kind: 'message', message: StoredRecord },
   { no: 2, name: "expected", label: 'repeated', kind: 'message', message: StoredRecord },
+]);
+
+/** Atomically changes quotas, and records that an older leader must not ignore. */
+export interface ChangeTeams {
+  records: ChangeRecords;
+  quota?: UpdateQuota | undefined;
+}
+export const ChangeTeams: MessageType<ChangeTeams> = messageType('mesoctl.registry.v1.ChangeTeams', () => [
+  { no: 1, name: "records", label: 'required', kind: 'message', message: ChangeRecords },
+  { no: 2, name: "quota", label: 'optional', kind: 'message', message: UpdateQuota },
 ]);
 
 export interface StoredRecord {

@@ -27,6 +27,13 @@ export interface User {
   has_password?: boolean | undefined;
   created_at?: number | undefined;
   created_by?: string | undefined;
+  /**
+   * The account has only the rights that teams give it. Responses show those rights. Its level is UNKNOWN_LEVEL if it
+   * is in no team, and always in the registry.
+   */
+  member?: boolean | undefined;
+  /** further roles that a member may only view; "%" means all */
+  view_roles?: string[] | undefined;
 }
 export const User: MessageType<User> = messageType('mesoctl.security.v1.User', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -36,6 +43,8 @@ export const User: MessageType<User> = messageType('mesoctl.security.v1.User', (
   { no: 5, name: "has_password", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 6, name: "created_at", label: 'optional', kind: 'scalar', scalar: 'double' },
   { no: 7, name: "created_by", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 8, name: "member", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 9, name: "view_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface Token {
@@ -244,6 +253,8 @@ export interface WhoAmI {
    * behalf.
    */
   ruled?: boolean | undefined;
+  /** as in User */
+  view_roles?: string[] | undefined;
 }
 export const WhoAmI: MessageType<WhoAmI> = messageType('mesoctl.security.v1.WhoAmI', () => [
   { no: 1, name: "principal", label: 'optional', kind: 'scalar', scalar: 'string' },
@@ -253,6 +264,7 @@ export const WhoAmI: MessageType<WhoAmI> = messageType('mesoctl.security.v1.WhoA
   { no: 5, name: "expires_at", label: 'optional', kind: 'scalar', scalar: 'double' },
   { no: 6, name: "security", label: 'required', kind: 'scalar', scalar: 'string' },
   { no: 7, name: "ruled", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 8, name: "view_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 /** Requests a ticket that authenticates the caller at one agent. */
@@ -276,12 +288,14 @@ export interface SetUser {
   name: string;
   /** if true, the user must not exist; otherwise it must */
   create?: boolean | undefined;
-  /** required for a new user */
+  /** required for a new user that is not a member */
   level?: Level | undefined;
   roles?: Names | undefined;
   run_as?: Names | undefined;
   /** an empty string removes the password */
   password?: string | undefined;
+  /** true replaces the level, roles and users by the rights that teams give */
+  member?: boolean | undefined;
 }
 export const SetUser: MessageType<SetUser> = messageType('mesoctl.security.v1.SetUser', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -290,6 +304,7 @@ export const SetUser: MessageType<SetUser> = messageType('mesoctl.security.v1.Se
   { no: 4, name: "roles", label: 'optional', kind: 'message', message: Names },
   { no: 5, name: "run_as", label: 'optional', kind: 'message', message: Names },
   { no: 6, name: "password", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 7, name: "member", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export interface DeleteUser {

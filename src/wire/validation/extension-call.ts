@@ -21,6 +21,7 @@ import { validateSetScope } from './scope-call.js';
 import { validateSecurityCall } from './security-call.js';
 import { validateStoreCall } from './store-call.js';
 import { validateKillPolicy } from './task.js';
+import { validateTeam } from './team-call.js';
 
 export const MAX_ENTITY_REFERENCE_CHARS = 512;
 export const MAX_FIND_LIMIT = 100;
@@ -79,6 +80,9 @@ const PAYLOADS: PayloadFieldByCallType<api.Call_Type, api.Call> = {
   SET_PREEMPTIBLE: 'set_preemptible',
   OWN_DRIVER_VOLUMES: 'own_driver_volumes',
   RESOLVE_IMAGE: 'resolve_image',
+  SET_TEAM: 'set_team',
+  DELETE_TEAM: 'delete_team',
+  LIST_TEAMS: null,
 };
 
 /**
@@ -92,7 +96,7 @@ export function validateExtensionCall(call: api.Call): Rejection | undefined {
 function validatePayload(call: api.Call): Rejection | undefined {
   if (call.type === 'SUBSCRIBE')
     return call.subscribe?.kinds?.includes('UNKNOWN_KIND')
-      ? unknownKind('subscribe.kinds', 'AGENTS, FRAMEWORKS, TASKS, OFFERS, ROLES or SECRETS')
+      ? unknownKind('subscribe.kinds', 'AGENTS, FRAMEWORKS, TASKS, OFFERS, ROLES, SECRETS or TEAMS')
       : undefined;
   if (call.type === 'KILL_TASK' && call.kill_task !== undefined) return validateKill(call.kill_task);
   if (call.type === 'RESIZE_TASK' && call.resize_task !== undefined) return validateResize(call.resize_task);
@@ -106,7 +110,12 @@ function validatePayload(call: api.Call): Rejection | undefined {
   if (call.type === 'SET_SCOPE' && call.set_scope !== undefined) return validateSetScope(call.set_scope);
   if (call.type === 'OWN_DRIVER_VOLUMES') return validateDriverVolumes(call.own_driver_volumes ?? {});
   if (call.type === 'RESOLVE_IMAGE' && call.resolve_image !== undefined) return validateImageLookup(call.resolve_image);
-  return validateSecurityCall(call) ?? validateStoreCall(call) ?? validateClaimCall(call);
+  return (
+    validateSecurityCall(call) ??
+    validateStoreCall(call) ??
+    validateClaimCall(call) ??
+    (call.set_team && validateTeam(call.set_team.team))
+  );
 }
 
 function validateImageLookup({ agent_ids = [], name, pull, role, timeout_ms }: ResolveImage): Rejection | undefined {
@@ -183,7 +192,7 @@ function validateResize({ cpus, mem_mb, task_id }: api.Call_ResizeTask): Rejecti
 }
 
 function validateFind({ kind, reference, limit, framework_id }: api.Call_Find): Rejection | undefined {
-  if (kind === 'UNKNOWN_KIND' || kind === 'SECRETS')
+  if (kind === 'UNKNOWN_KIND' || kind === 'SECRETS' || kind === 'TEAMS')
     return unknownKind('find.kind', 'AGENTS, FRAMEWORKS, TASKS, OFFERS or ROLES');
   if (reference.length > MAX_ENTITY_REFERENCE_CHARS)
     return reject('invalid', `Expecting 'find.reference' to have at most ${MAX_ENTITY_REFERENCE_CHARS} characters`);

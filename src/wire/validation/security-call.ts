@@ -7,9 +7,9 @@ import { missingFieldError } from './call-shape.js';
 import { validateRolePattern } from './roles.js';
 
 /** Account names are principals. Basic authentication rules out colons, and Mesos frameworks need slashes. */
-const USER_NAME = /^[A-Za-z0-9][A-Za-z0-9._@+/-]{0,127}$/;
+export const USER_NAME = /^[A-Za-z0-9][A-Za-z0-9._@+/-]{0,127}$/;
 /** Matches Unix user names on agents. */
-const SYSTEM_USER = /^[^\s:,/]{1,64}$/;
+export const SYSTEM_USER = /^[^\s:,/]{1,64}$/;
 /** Maximum total size of an account's allowed roles and users, which are embedded in its tickets. */
 const MAX_RESTRICTION_BYTES = 1_024;
 const MIN_PASSWORD_BYTES = 12;
@@ -28,11 +28,21 @@ export function validateSecurityCall(call: api.Call): Rejection | undefined {
   return undefined;
 }
 
-function validateUser({ create, level, name, password, roles, run_as }: security.SetUser): Rejection | undefined {
+function validateUser({
+  create,
+  level,
+  member,
+  name,
+  password,
+  roles,
+  run_as,
+}: security.SetUser): Rejection | undefined {
   if (!USER_NAME.test(name))
     return invalid('set_user.name', 'to be 1 to 128 letters, digits and . _ @ + / -, starting with a letter or digit');
   if (level === 'UNKNOWN_LEVEL') return invalid('set_user.level', 'to be VIEW, OPERATE, ADMIN or FRAMEWORK');
-  if (create === true && level === undefined) return missingFieldError('set_user.level');
+  if (member === true && (level ?? roles ?? run_as) !== undefined)
+    return reject('invalid', 'A member gets its level, roles and users from teams: omit them');
+  if (create === true && member !== true && level === undefined) return missingFieldError('set_user.level');
   const bytes = Buffer.byteLength(password ?? '');
   if (bytes > 0 && (bytes < MIN_PASSWORD_BYTES || bytes > MAX_PASSWORD_BYTES))
     return invalid('set_user.password', `to have ${MIN_PASSWORD_BYTES} to ${MAX_PASSWORD_BYTES} bytes`);

@@ -1,10 +1,12 @@
 /** Tests accounts on an in-memory record store: authentication, expiry and join tokens. */
+
 import { createHmac } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { accountToCaller } from '../../../src/daemon/master/accounts/account-records.js';
 import { MAX_TOKENS, MAX_USERS, MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import { deleteOutdatedTokens, startTokenCleanup } from '../../../src/daemon/master/accounts/token-cleanup.js';
+import { RecordCache } from '../../../src/daemon/master/registry/record-store.js';
 import type { NodeRole } from '../../../src/security/identity.js';
 import { type CramResponse, createChallenge, parseCramResponse } from '../../../src/security/tokens/cram-md5.js';
 import type { CreatedToken, CreateToken, SetUser } from '../../../src/wire/gen/mesoctl-security.js';
@@ -419,6 +421,6 @@ describe('reserved combinations', () => {
 
   test('treats a restricted admin from an earlier version as level operate', () => {
     const stored = { user: { name: 'old', level: 'ADMIN' as const, roles: ['a'] }, account: 'x' };
-    expect(accountToCaller(stored, 'token')).toMatchObject({ level: 'operate', roles: ['a'] });
+    expect(accountToCaller(new RecordCache(), stored, 'token')).toMatchObject({ level: 'operate', roles: ['a'] });
   });
 });

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { afterEach, describe, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
+import { TEAM_RECORD_TABLE } from '../../../src/daemon/master/accounts/account-records.js';
 import type { RegistryState } from '../../../src/daemon/master/core/protocol.js';
 import {
   decodeRegistryState,
@@ -370,6 +371,36 @@ describe('registry directory formats', () => {
       version: 1,
       value: Buffer.from('test'),
     });
+  });
+
+  const SHOP = { name: 'shop', policy: { host_user: '2001020000', networks: ['bridge'] } };
+  const setShop = (expected: registry.StoredRecord[] = []): registry.Operation => ({
+    change_teams: {
+      records: { changes: [TEAM_RECORD_TABLE.record('shop', SHOP)], expected },
+      quota: { quota_configs: [{ role: 'shop', limits: { cpus: { value: 2 } } }] },
+    },
+  });
+
+  test.each([5, 4])(
+    'the first team raises format %i to format 6, and is stored with its quota or not at all',
+    (format) => {
+      const workDir = copyOf(format);
+      const { store, machine } = openStore(workDir);
+      apply(machine, setShop([{ kind: 'user', id: 'ann', value: Buffer.from('outdated') }]));
+      store.commit();
+      expect(schemaOf(workDir)).toEqual(schemaOf(copyOf(format)));
+      expect(machine.readState().quotas.has('shop')).toBe(false);
+      apply(machine, setShop());
+      store.commit();
+      expect(schemaOf(workDir)).toEqual(schemaOf(copyOf(6)));
+      expect(machine.readState().quotas.has('shop')).toBe(true);
+    },
+  );
+
+  test('format 6 has a team', () => {
+    const records = new ReplicatedRecords(() => Promise.reject(new Error('unexpected write')));
+    records.onShared(openStore(copyOf(6)).store.shared ?? new Uint8Array(0));
+    expect(TEAM_RECORD_TABLE.all(records)).toEqual([SHOP]);
   });
 
   test.each([1, 2])('the pre-release format %i is rejected', (format) => {

@@ -1,14 +1,18 @@
 /** Encodes and decodes the account and token records of the registry, and derives a `Caller` from them. */
+
 import { formatAge } from '../../../base/text/format.js';
 import {
   type AccessLevel,
+  type AccountRights,
   type AuthenticationMethod,
   type Caller,
   SERVICES_PRINCIPAL,
 } from '../../../security/caller.js';
+import { rightsOfMember, type Teams } from '../../../security/rules/teams.js';
 import * as security from '../../../wire/gen/mesoctl-security.js';
+import { Team } from '../../../wire/gen/mesoctl-teams.js';
 import { TypedRecords } from '../registry/decoded-records.js';
-import type { RecordStore } from '../registry/record-store.js';
+import { isTeamKind, type RecordKey, type RecordStore } from '../registry/record-store.js';
 
 const LEVEL_OF: Readonly<Record<security.Level, AccessLevel | undefined>> = {
   UNKNOWN_LEVEL: undefined,
@@ -31,6 +35,11 @@ export function toWireAccessLevel(level: AccessLevel | undefined): security.Leve
 
 export const USER_RECORD_TABLE = new TypedRecords('user', security.StoredUser);
 export const TOKEN_RECORD_TABLE = new TypedRecords('token', security.StoredToken);
+export const TEAM_RECORD_TABLE = new TypedRecords('team', Team);
+
+export function readTeams(records: Pick<RecordStore, 'all'>): Teams {
+  return new Map(TEAM_RECORD_TABLE.entries(records));
+}
 
 /** Returns whether the account for which the token was issued has been deleted. */
 export function isOrphanedToken(records: Pick<RecordStore, 'get'>, { account, token }: security.StoredToken): boolean {
@@ -50,25 +59,56 @@ export function isRestrictedUser({ roles = [], run_as: runAs = [] }: security.Us
   return roles.length > 0 || runAs.length > 0;
 }
 
+/** Whether a change of this record can change the rights of a caller. */
+export function affectsRights({ kind }: RecordKey): boolean {
+  return kind === 'user' || kind === 'token' || isTeamKind(kind);
+}
+
+type Records = Pick<RecordStore, 'all' | 'get'>;
+
 /**
- * Converts an account to a caller. Returns undefined if it cannot log in: its level is from a later version, or an
- * earlier version let it take the services principal's name.
+ * Converts an account to a caller. Returns undefined if it cannot log in: it is a member without a team, its level is
+ * from a later version, or an earlier version let it take the services principal's name.
  */
 export function accountToCaller(
-  { user }: security.StoredUser,
+  records: Records,
+  stored: security.StoredUser,
   proof: AuthenticationMethod,
   token?: security.Token,
 ): Caller | undefined {
-  const level = LEVEL_OF[user.level];
-  if (level === undefined || user.name === SERVICES_PRINCIPAL) return undefined;
+  const rights = rightsOf(records, stored);
+  if (rights === undefined || stored.user.name === SERVICES_PRINCIPAL) return undefined;
   return {
     proof,
-    principal: user.name,
+    principal: stored.user.name,
+    ...rights,
+    credential: token?.id,
+    expiresAtMs: token?.expires_at === undefined ? undefined : token.expires_at * 1000,
+  };
+}
+
+function rightsOf(records: Records, { user }: security.StoredUser): AccountRights | undefined {
+  if (user.member === true) return rightsOfMember(TEAM_RECORD_TABLE.all(records), user.name);
+  const level = LEVEL_OF[user.level];
+  if (level === undefined) return undefined;
+  return {
     // Earlier versions stored admins with restrictions. Demote them, because an admin could lift its own restrictions.
     level: level === 'admin' && isRestrictedUser(user) ? 'operate' : level,
     roles: user.roles?.length ? user.roles : undefined,
     runAs: user.run_as?.length ? user.run_as : undefined,
-    credential: token?.id,
-    expiresAtMs: token?.expires_at === undefined ? undefined : token.expires_at * 1000,
   };
+}
+
+/** Returns an account as the API shows it. A member has the rights that its teams give it now. */
+export function publicUser(records: Records, stored: security.StoredUser): security.User {
+  const user = { ...stored.user, has_password: stored.password !== undefined };
+  const rights = user.member === true ? rightsOf(records, stored) : undefined;
+  if (rights === undefined) return user;
+  const { level, roles = [], runAs = [], viewRoles = [] } = rights;
+  return { ...user, level: WIRE_LEVEL_OF[level], roles: [...roles], run_as: [...runAs], view_roles: [...viewRoles] };
+}
+
+/** Removes an account's own rights. A release without teams lets no account with this level log in. */
+export function asMember(user: Omit<security.User, 'level'>): security.User {
+  return { ...user, member: true, level: 'UNKNOWN_LEVEL', roles: [], run_as: [] };
 }

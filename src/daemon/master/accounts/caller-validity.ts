@@ -1,5 +1,5 @@
 /** Revalidates the caller of a long-lived stream or connection against the current accounts. */
-import { type Caller, isServicesCaller } from '../../../security/caller.js';
+import { type Caller, isServicesCaller, rightsKey } from '../../../security/caller.js';
 import type { RecordStore } from '../registry/record-store.js';
 import {
   accountToCaller,
@@ -10,8 +10,8 @@ import {
 } from './account-records.js';
 
 /** Returns whether the caller's account and credential still exist, have not expired, and grant the same rights. */
-export function isCallerStillValid(records: Pick<RecordStore, 'get'>, caller: Caller, nowMs: number): boolean {
-  const { credential, expiresAtMs, isRoot, level, principal, proof, roles, runAs } = caller;
+export function isCallerStillValid(records: Pick<RecordStore, 'all' | 'get'>, caller: Caller, nowMs: number): boolean {
+  const { credential, expiresAtMs, isRoot, level, principal, proof } = caller;
   if (expiresAtMs !== undefined && nowMs >= expiresAtMs) return false;
   // Root, the services process and --credentials principals have no account.
   if (level === undefined || isRoot === true || isServicesCaller(caller)) return true;
@@ -21,10 +21,6 @@ export function isCallerStillValid(records: Pick<RecordStore, 'get'>, caller: Ca
     return false;
   // A ticket may outlive the token that it was issued for.
   if (token !== undefined && isTokenExpired(token.token, nowMs)) return false;
-  const now = accountToCaller(user, proof);
-  return now?.level === level && areEqual(now.roles, roles) && areEqual(now.runAs, runAs);
-}
-
-function areEqual(one: readonly string[] | undefined, other: readonly string[] | undefined): boolean {
-  return JSON.stringify(one) === JSON.stringify(other);
+  const now = accountToCaller(records, user, proof);
+  return now !== undefined && rightsKey(now) === rightsKey(caller);
 }

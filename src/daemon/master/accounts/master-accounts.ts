@@ -28,10 +28,12 @@ import type * as security from '../../../wire/gen/mesoctl-security.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
 import {
   accountToCaller,
+  asMember,
   formatTimeSinceExpiry,
   isOrphanedToken,
   isRestrictedUser,
   isTokenExpired,
+  publicUser,
   TOKEN_RECORD_TABLE,
   USER_RECORD_TABLE,
 } from './account-records.js';
@@ -107,11 +109,10 @@ export class MasterAccounts implements Accounts {
     const user = USER_RECORD_TABLE.find(this.#records, name);
     const isRight = await this.#passwords.verifyPassword(password, user?.password);
     if (isRejection(isRight)) return isRight;
-    const caller = user && accountToCaller(user, 'session');
     // The account may have changed while the password was being hashed.
     const isSame = user !== undefined && USER_RECORD_TABLE.find(this.#records, name) === user;
-    return isRight && isSame && caller !== undefined
-      ? caller
+    return isRight && isSame
+      ? this.#callerOf(user, 'session')
       : reject('unauthenticated', 'Incorrect user name or password');
   }
 
@@ -132,8 +133,17 @@ export class MasterAccounts implements Accounts {
       return reject('unauthenticated', `The ${what} belongs to a deleted user`);
     if (isTokenExpired(token, nowMs))
       return reject('unauthenticated', `The ${what} expired ${formatTimeSinceExpiry(token, nowMs)}`);
+    return this.#callerOf(user, proof, token);
+  }
+
+  #callerOf(user: security.StoredUser, proof: 'token' | 'session', token?: security.Token): Caller | Rejection {
     if (user.user.name === SERVICES_PRINCIPAL) return reject('unauthenticated', reservedName(SERVICES_PRINCIPAL));
-    const caller = accountToCaller(user, proof, token);
+    const caller = accountToCaller(this.#records, user, proof, token);
+    if (caller === undefined && user.user.member === true)
+      return reject(
+        'unauthenticated',
+        `${user.user.name} is in no team: ask an administrator to add the account to one`,
+      );
     return (
       caller ?? reject('unauthenticated', "This master does not support the user's access level: upgrade the master")
     );
@@ -197,13 +207,13 @@ export class MasterAccounts implements Accounts {
 
   users(): readonly security.User[] {
     return USER_RECORD_TABLE.all(this.#records)
-      .map(publicUser)
+      .map((user) => publicUser(this.#records, user))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   /** Creates or updates a user on behalf of the principal `by`. May return `invalid`, `not-found` or `conflict`. */
   async setUser(wanted: security.SetUser, by: string | undefined): Promise<security.User | Rejection> {
-    const { name, create = false, level, roles, run_as, password } = wanted;
+    const { name, create = false, password } = wanted;
     if (create && (name === SERVICES_PRINCIPAL || name === ROOT_PRINCIPAL))
       return reject('invalid', reservedName(name));
     const stored = password === undefined || password === '' ? undefined : await this.#passwords.hashPassword(password);
@@ -214,18 +224,8 @@ export class MasterAccounts implements Accounts {
       if (!create && before === undefined) return reject('not-found', `User ${name} not found`);
       if (before === undefined && this.#records.all('user').size >= MAX_USERS)
         return reject('conflict', `Cannot create the user: the limit of ${MAX_USERS} users is reached`);
-      const user: security.User = {
-        ...(before?.user ?? { name, created_at: this.#now, created_by: by }),
-        name,
-        level: level ?? before?.user.level ?? 'VIEW',
-        roles: roles === undefined ? before?.user.roles : (roles.names ?? []),
-        run_as: run_as === undefined ? before?.user.run_as : (run_as.names ?? []),
-      };
-      if (user.level === 'ADMIN' && isRestrictedUser(user))
-        return reject(
-          'invalid',
-          `Cannot bind the admin ${name} to roles or users, because an admin can change its own account. Use level operate, or leave the account unbound`,
-        );
+      const user = changeRights(before?.user ?? { name, level: 'VIEW', created_at: this.#now, created_by: by }, wanted);
+      if (isRejection(user)) return user;
       const after = {
         user,
         account: before?.account ?? createTokenId(),
@@ -239,7 +239,7 @@ export class MasterAccounts implements Accounts {
           ...sessions.map(({ id }) => TOKEN_RECORD_TABLE.record(id, undefined)),
         ],
         expected: [USER_RECORD_TABLE.now(this.#records, name)],
-        answer: publicUser(after),
+        answer: publicUser(this.#records, after),
       };
     });
   }
@@ -383,8 +383,28 @@ export class MasterAccounts implements Accounts {
   }
 }
 
-function publicUser({ password, user }: security.StoredUser): security.User {
-  return { ...user, has_password: password !== undefined };
+function changeRights(before: security.User, wanted: security.SetUser): security.User | Rejection {
+  const { level, member, name, roles, run_as } = wanted;
+  if (member === true) return asMember(before);
+  const user: security.User = {
+    ...before,
+    level: level ?? before.level,
+    member: level === undefined ? before.member : undefined,
+    roles: roles === undefined ? before.roles : (roles.names ?? []),
+    run_as: run_as === undefined ? before.run_as : (run_as.names ?? []),
+  };
+  // Without its roles, a level would give a former member the whole cluster.
+  if (before.member === true && (level ?? roles ?? run_as) !== undefined && level !== 'ADMIN' && !(level && roles))
+    return reject(
+      'invalid',
+      `Cannot change the rights of ${name}, which come from teams. Change the team files, or set both a level and roles`,
+    );
+  if (user.level === 'ADMIN' && isRestrictedUser(user))
+    return reject(
+      'invalid',
+      `Cannot bind the admin ${name} to roles or users, because an admin can change its own account. Use level operate, or leave the account unbound`,
+    );
+  return user;
 }
 
 function reservedName(name: string): string {

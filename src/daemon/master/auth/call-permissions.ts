@@ -134,4 +134,7 @@ export const MASTER_EXTENSION_CALL_PERMISSIONS: CallPermissions<api.Call_Type> =
   SET_PREEMPTIBLE: authorizedPerObject('update_quotas'),
   OWN_DRIVER_VOLUMES: authorizedPerObject('register_frameworks'),
   RESOLVE_IMAGE: authorizedPerObject('register_frameworks'),
+  SET_TEAM: requiresAction('administer'),
+  DELETE_TEAM: requiresAction('administer'),
+  LIST_TEAMS: 'filtered',
 };

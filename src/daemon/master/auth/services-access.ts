@@ -2,6 +2,7 @@
  * Master-side access control for the services process. Uses the same authenticator, rules and audit log as the master's
  * own port.
  */
+
 import type {
   AccessMessageFromServices,
   AccessMessageToServices,
@@ -11,6 +12,7 @@ import type { Auditor } from '../../../http/audit/auditor.js';
 import { AuthenticationFailure } from '../../../http/auth/authenticator.js';
 import type { MasterConfig } from '../../config/master-config.js';
 import type { SecurityMode } from '../../config/security-modes.js';
+import { affectsRights } from '../accounts/account-records.js';
 import type { RecordStore } from '../registry/record-store.js';
 import { buildApproverOptions } from './approver-options.js';
 import type { MasterAuthenticator } from './master-authenticator.js';
@@ -54,7 +56,7 @@ export function createServicesAccessHandler(
     },
     onAccountsChanged: (listener) =>
       records.onChange((changed) => {
-        if (changed.some(({ kind }) => kind === 'user' || kind === 'token')) listener();
+        if (changed.some(affectsRights)) listener();
       }),
   };
 }

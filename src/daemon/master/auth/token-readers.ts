@@ -39,5 +39,5 @@ function withCurrentAccount(
   const current = accounts.recognize(caller.credential, nowMs);
   return isRejection(current)
     ? current
-    : { ...caller, level: current.level, roles: current.roles, runAs: current.runAs };
+    : { ...caller, level: current.level, roles: current.roles, runAs: current.runAs, viewRoles: current.viewRoles };
 }

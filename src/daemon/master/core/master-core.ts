@@ -3,6 +3,7 @@
  * timers, then runs incremental work and the allocator within a budget. If work remains, it requests another step. The
  * core does no I/O, and time and randomness are injected (docs/architecture.md#cores-and-shells).
  */
+
 import { assert, unreachable } from '../../../base/assert.js';
 import type { Instant } from '../../../base/clock.js';
 import type { Core } from '../../../base/core.js';
@@ -17,6 +18,7 @@ import type { MasterView } from './model/view.js';
 import { allocateSlice } from './offers/allocate.js';
 import { handleExtensionCall, handleOperatorCall } from './operators/calls.js';
 import { handleOperatorClosed, handleOperatorSubscribe, sendOperatorSnapshots } from './operators/subscribers.js';
+import { setTeams } from './operators/team-calls.js';
 import type { MasterCoreOptions } from './options.js';
 import type { MasterEffect, MasterEvent } from './protocol.js';
 import { createMasterView } from './read/create-view.js';
@@ -32,6 +34,7 @@ const BEFORE_ELECTION: ReadonlySet<MasterEvent['kind']> = new Set<MasterEvent['k
   'elected',
   'whitelist',
   'preemptible-roles',
+  'teams',
   'tick',
 ]);
 
@@ -150,6 +153,9 @@ class MasterSteps implements MasterCore {
         break;
       case 'preemptible-roles':
         setPreemptibleRoles(context, event.roles);
+        break;
+      case 'teams':
+        setTeams(context, event.teams);
         break;
       case 'whitelist':
         context.allocator.updateWhitelist(event.hostnames);

@@ -8,6 +8,7 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import type { MasterConfig } from '../../config/master-config.js';
 import type { DriverVolumeOwners } from './driver-volumes.js';
 import type { Secrets } from './secrets.js';
+import type { TeamPlanner } from './teams.js';
 
 /** The subset of `MasterConfig` that the core uses. */
 export type MasterCoreConfig = Pick<
@@ -56,6 +57,8 @@ export interface MasterCoreOptions {
   readonly secrets?: Secrets | undefined;
   /** Undefined in an open cluster, where no account is bound to roles. */
   readonly driverVolumes?: DriverVolumeOwners | undefined;
+  /** Undefined in an open cluster. */
+  readonly teamPlanner?: TeamPlanner | undefined;
   /** The scheme of the agents' URLs in offers. The default is `http`. */
   readonly agentScheme?: 'http' | 'https' | undefined;
   readonly random: Random;

@@ -6,6 +6,7 @@
 
 import type { Rejection } from '../../../base/rejection.js';
 import type { Caller } from '../../../security/caller.js';
+import type { Teams } from '../../../security/rules/teams.js';
 import type { ExtendedCall } from '../../../wire/acknowledgement-batches.js';
 import type * as maintenance from '../../../wire/gen/maintenance.js';
 import type * as master from '../../../wire/gen/master.js';
@@ -126,6 +127,8 @@ export type MasterEvent =
   | { readonly kind: 'registry-applied'; readonly changeId: number; readonly results: readonly RegistryResult[] }
   /** The complete set of roles that the registry marks as preemptible. */
   | { readonly kind: 'preemptible-roles'; readonly roles: ReadonlySet<string> }
+  /** All teams in the registry. */
+  | { readonly kind: 'teams'; readonly teams: Teams }
   /** The agent whitelist changed. Hostnames are lowercase, and null means no whitelist. */
   | { readonly kind: 'whitelist'; readonly hostnames: ReadonlySet<string> | null }
   /** The secret store has committed these changes. */

@@ -14,6 +14,21 @@ export function isSecretKind(kind: string): boolean {
   return (SECRET_KINDS as readonly string[]).includes(kind);
 }
 
+/**
+ * The kinds that an older leader must not ignore. They have their own table and log operation, so writing one needs
+ * `TEAMS_FEATURE_LEVEL` on every master and raises the registry format.
+ */
+const TEAM_KINDS = [
+  /** Teams, by name. */
+  'team',
+  /** The allocated users that a team has or had, by number. The value is the team's name. */
+  'team-user',
+] as const;
+
+export function isTeamKind(kind: string): boolean {
+  return (TEAM_KINDS as readonly string[]).includes(kind);
+}
+
 /** The kinds of record. Each has its own key space. */
 export type RecordKind =
   /** User accounts, by name. */
@@ -34,6 +49,7 @@ export type RecordKind =
   | 'preemptible-role'
   /** The roles that own each driver volume, by its name. */
   | 'driver-volume'
+  | (typeof TEAM_KINDS)[number]
   | (typeof SECRET_KINDS)[number];
 
 export interface RecordKey {

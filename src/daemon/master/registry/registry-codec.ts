@@ -16,14 +16,19 @@ import { type EncodedAgents, packAgentColumns, StoredAgents } from './stored-age
 
 /** The entry format version, written to `Entry.version`. */
 export const ENTRY_VERSION = 1;
-/** The feature level of this build; see `FEATURES`. Level 6 adds no operation, only features of the services scheduler. */
+/** The feature level of this build; see `FEATURES`. */
 export const REGISTRY_FEATURE_LEVEL = 6;
 /** The feature level that added secrets. */
 export const SECRETS_FEATURE_LEVEL = 5;
 export const PREEMPTION_FEATURE_LEVEL = 5;
+export const TEAMS_FEATURE_LEVEL = 6;
 export const FIRST_RELEASE_FEATURE_LEVEL = 2;
 /** The feature level of the first release that can open each later database format. */
-export const FEATURE_LEVEL_OF_FORMAT: Readonly<Record<number, number>> = { 4: 4, 5: SECRETS_FEATURE_LEVEL };
+export const FEATURE_LEVEL_OF_FORMAT: Readonly<Record<number, number>> = {
+  4: 4,
+  5: SECRETS_FEATURE_LEVEL,
+  6: TEAMS_FEATURE_LEVEL,
+};
 /**
  * Maximum number of operations per entry. Even with large operations, an entry stays far below the log's 4 MiB limit.
  */
@@ -48,6 +53,7 @@ const FEATURES: Partial<Record<keyof registry.Operation, number>> = {
   take_lease: 4,
   end_lease: 4,
   change_secrets: SECRETS_FEATURE_LEVEL,
+  change_teams: TEAMS_FEATURE_LEVEL,
 };
 
 /** Names a master that is not known to support a feature, and the fix. Returns undefined if all of them support it. */

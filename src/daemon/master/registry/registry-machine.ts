@@ -49,6 +49,7 @@ const KINDS: ReadonlySet<string> = new Set<keyof registry.Operation>([
   'update_quota',
   'change_records',
   'change_secrets',
+  'change_teams',
   'write_store',
   'take_lease',
   'end_lease',
@@ -82,6 +83,7 @@ export function applyOperation(tables: RegistryTables, operation: registry.Opera
   if (operation.update_quota !== undefined) return updateQuota(tables, operation.update_quota);
   if (operation.change_records !== undefined) return changeRecords(tables.records, operation.change_records);
   if (operation.change_secrets !== undefined) return changeRecords(tables.records, operation.change_secrets);
+  if (operation.change_teams !== undefined) return changeTeams(tables, operation.change_teams);
   if (operation.write_store !== undefined) return writeStore(tables.store, operation.write_store);
   if (operation.take_lease !== undefined) return takeLease(tables.store, operation.take_lease);
   if (operation.end_lease !== undefined) return endLease(tables.store, operation.end_lease);
@@ -235,9 +237,19 @@ function updateWeights(tables: RegistryTables, { weight_infos: infos = [] }: reg
   return OK;
 }
 
-function updateQuota(tables: RegistryTables, { quota_configs: configs = [] }: registry.UpdateQuota): RegistryResult {
+function changeTeams(tables: RegistryTables, { quota: update = {}, records }: registry.ChangeTeams): RegistryResult {
+  const result = validateQuotas(update.quota_configs ?? []) ?? changeRecords(tables.records, records);
+  return result.ok ? updateQuota(tables, update) : result;
+}
+
+function validateQuotas(configs: readonly quota.QuotaConfig[]): RegistryResult | undefined {
   const invalid = configs.find((config) => config.role === '' || !quantitiesOf(config).every(isQuantity));
-  if (invalid !== undefined) return failedRegistryResult(`Role ${invalid.role} has an invalid quota`);
+  return invalid && failedRegistryResult(`Role ${invalid.role} has an invalid quota`);
+}
+
+function updateQuota(tables: RegistryTables, { quota_configs: configs = [] }: registry.UpdateQuota): RegistryResult {
+  const error = validateQuotas(configs);
+  if (error !== undefined) return error;
   for (const config of configs) {
     if (quantitiesOf(config).length > 0) tables.putQuota(config.role, config);
     else tables.delete('quotas', config.role);

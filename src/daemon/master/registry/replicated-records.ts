@@ -7,7 +7,14 @@ import { isRejection } from '../../../base/rejection.js';
 import { decodeProtobuf } from '../../../wire/codec.js';
 import * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type { RegistryResult } from '../core/protocol.js';
-import { isSecretKind, RecordCache, type RecordKind, type RecordStore, type RecordValue } from './record-store.js';
+import {
+  isSecretKind,
+  isTeamKind,
+  RecordCache,
+  type RecordKind,
+  type RecordStore,
+  type RecordValue,
+} from './record-store.js';
 import type { Registry } from './registry.js';
 
 export class ReplicatedRecords extends RecordCache implements RecordStore {
@@ -32,9 +39,15 @@ export class ReplicatedRecords extends RecordCache implements RecordStore {
 
   async change(changes: readonly RecordValue[], expected: readonly RecordValue[] = []): Promise<RegistryResult> {
     const body = { changes: [...changes], expected: [...expected] };
-    const hasSecrets = changes.some(({ kind }) => isSecretKind(kind));
-    const [result] = await this.#propose([hasSecrets ? { change_secrets: body } : { change_records: body }]);
+    const [result] = await this.#propose([toOperation(body)]);
     if (result === undefined) throw new MesoError('INTERNAL', 'the registry returned no result for an operation');
     return result;
   }
+}
+
+/** Returns the oldest operation that can store all the changed kinds. */
+function toOperation(records: registry.ChangeRecords): registry.Operation {
+  const kinds = records.changes?.map(({ kind }) => kind) ?? [];
+  if (kinds.some(isTeamKind)) return { change_teams: { records } };
+  return kinds.some(isSecretKind) ? { change_secrets: records } : { change_records: records };
 }

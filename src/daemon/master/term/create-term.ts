@@ -18,6 +18,7 @@ import type { MasterSecurityComponents } from '../ca/secured-master.js';
 import type { DriverVolumeOwners } from '../core/driver-volumes.js';
 import { createMasterCore, type MasterCore } from '../core/master-core.js';
 import type { Secrets } from '../core/secrets.js';
+import type { TeamPlanner } from '../core/teams.js';
 import { DriverAuthentication } from '../drivers/authentication.js';
 import type { DriverDeps } from '../drivers/drivers.js';
 import type { MasterStartOptions } from '../master-handle.js';
@@ -41,6 +42,7 @@ export interface TermDeps {
   readonly auditor: Auditor | undefined;
   readonly secrets: Secrets;
   readonly driverVolumes: DriverVolumeOwners | undefined;
+  readonly teamPlanner: TeamPlanner | undefined;
   readonly masterAuthenticator: MasterAuthenticator;
   readonly responseCache: ResponseCache;
   readonly visibilityFilters: VisibilityFilterCache;
@@ -72,6 +74,7 @@ export function createTerm(owner: MasterShell, deps: TermDeps): MasterTerm {
     approver: deps.approver,
     secrets: deps.secrets,
     driverVolumes: deps.driverVolumes,
+    teamPlanner: deps.teamPlanner,
     agentScheme: deps.secured?.cluster?.mode === 'required' ? 'https' : 'http',
     random: createBufferedRandom(),
     startedAt: deps.startedAt,

@@ -1,4 +1,5 @@
 /** Gives the web UI backend access to the cluster through tickets, which this master issues for each signed-in user. */
+
 import type { Clock } from '../../../base/clock.js';
 import { bearer } from '../../../client/access.js';
 import type { ExpiringAuthorization } from '../../../client/renewed-access.js';
@@ -6,6 +7,7 @@ import type { KeyRing } from '../../../net/key-ring.js';
 import type { Caller } from '../../../security/caller.js';
 import type { Approver } from '../../../security/rules/approver.js';
 import { issueTicket, MASTERS_AUDIENCE } from '../../../security/tickets/tickets.js';
+import { affectsRights } from '../accounts/account-records.js';
 import { isCallerStillValid } from '../accounts/caller-validity.js';
 import { callerVisibilityKey } from '../core/validation/authorization.js';
 import type { RecordStore } from '../registry/record-store.js';
@@ -14,7 +16,7 @@ import type { WebUiAccess } from './web-ui-access.js';
 export interface WebUiAccessDeps {
   readonly approver: Approver;
   readonly keys: Pick<KeyRing, 'identity'>;
-  readonly records: Pick<RecordStore, 'get' | 'onChange'>;
+  readonly records: Pick<RecordStore, 'all' | 'get' | 'onChange'>;
   readonly clock: Clock;
 }
 
@@ -33,7 +35,7 @@ export function createWebUiAccess({ approver, clock, keys, records }: WebUiAcces
     isStillValid: (caller) => isCallerStillValid(records, caller, clock.now().unixMs),
     onChange: (listener) =>
       records.onChange((changed) => {
-        if (changed.some(({ kind }) => kind === 'user' || kind === 'token')) listener();
+        if (changed.some(affectsRights)) listener();
       }),
   };
 }

@@ -7,6 +7,8 @@ import type { Auditor } from '../../../http/audit/auditor.js';
 import { buildListenerTlsSettings } from '../../auth/nodes/operator-tls.js';
 import { LogVerbosityController } from '../../http/verbosity.js';
 import type { LibprocessTransport } from '../../libprocess/transport.js';
+import { readTeams } from '../accounts/account-records.js';
+import { TeamRecords } from '../accounts/team-records.js';
 import type { MasterView } from '../core/model/view.js';
 import type { MasterEvent } from '../core/protocol.js';
 import type { MetricSources } from '../metrics/master-metrics.js';
@@ -73,6 +75,7 @@ export function createShell(
     approver: master.approver,
     secrets: secrets.reader,
     driverVolumes,
+    teamPlanner: secured && new TeamRecords(registry.records),
     responseCache: master.responseCache,
     visibilityFilters: master.visibilityFilters,
     startedAt: master.startedAt,
@@ -110,7 +113,11 @@ export function createShell(
       if (master.relay !== undefined) addRelayMetrics(into, master.relay.counts());
       return metrics.expose(metricSourcesOf(term, registry, secrets, visible), into);
     },
-    electionEvents: () => [{ kind: 'whitelist', hostnames: master.whitelist }, preemptibleRolesEvent(registry)],
+    electionEvents: () => [
+      { kind: 'whitelist', hostnames: master.whitelist },
+      preemptibleRolesEvent(registry),
+      teamsEvent(registry),
+    ],
     onLeadership: (leadership) => {
       master.announcer?.onLeadership(leadership, shell.masterInfo);
       master.relay?.onLeadership(leadership.kind);
@@ -129,8 +136,13 @@ export function createShell(
   registry.records.onChange((changed) => {
     if (changed.some(({ kind }) => kind === 'preemptible-role'))
       shell.handlerContext.post(preemptibleRolesEvent(registry));
+    if (changed.some(({ kind }) => kind === 'team')) shell.handlerContext.post(teamsEvent(registry));
   });
   return shell;
+}
+
+function teamsEvent({ records }: RaftRegistry): MasterEvent {
+  return { kind: 'teams', teams: readTeams(records) };
 }
 
 function preemptibleRolesEvent({ records }: RaftRegistry): MasterEvent {

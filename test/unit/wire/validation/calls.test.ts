@@ -297,7 +297,7 @@ describe('validateExtensionCall', () => {
     ],
     [
       { type: 'SUBSCRIBE', subscribe: { kinds: ['TASKS', 'UNKNOWN_KIND'] } },
-      "Expecting 'subscribe.kinds' to be AGENTS, FRAMEWORKS, TASKS, OFFERS, ROLES or SECRETS",
+      "Expecting 'subscribe.kinds' to be AGENTS, FRAMEWORKS, TASKS, OFFERS, ROLES, SECRETS or TEAMS",
     ],
     [
       { type: 'FIND', find: { kind: 'UNKNOWN_KIND', reference: '' } },

@@ -21,6 +21,7 @@ import { handleResizeTask } from './resize-task.js';
 import { handleResolveImage } from './resolve-image.js';
 import { handleResourceCall, parseResourceCall } from './resource-calls.js';
 import { handleSetScope } from './set-scope.js';
+import { changeTeam, listTeams } from './team-calls.js';
 
 type CallEvent = Extract<MasterEvent, { kind: 'operator-call' }>;
 type Handler = () => void;
@@ -108,6 +109,8 @@ export function handleExtensionCall(context: Context, event: Extract<MasterEvent
   else if (call.type === 'LIST_CLAIMS') context.work.add(listClaims(context, event));
   else if (call.type === 'RESOLVE_IMAGE' && call.resolve_image !== undefined)
     handleResolveImage(context, event, call.resolve_image);
+  else if (call.type === 'LIST_TEAMS') listTeams(context, event);
+  else if (call.type === 'SET_TEAM' || call.type === 'DELETE_TEAM') changeTeam(context, event);
   else if (call.check !== undefined) dryRunOperatorCall(context, requestId, caller, call.check);
   else if (call.kill_task !== undefined) killTask(context, event, call.kill_task);
   else if (call.resize_task !== undefined) handleResizeTask(context, event, call.resize_task);

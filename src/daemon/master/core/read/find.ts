@@ -60,6 +60,7 @@ export function findEntities(view: MasterView, find: api.Call_Find): api.Respons
         if (search.matches(role.name, undefined, 0, 0)) search.add(() => ({ role: toApiRole(role) }));
       break;
     case 'SECRETS':
+    case 'TEAMS':
     case 'UNKNOWN_KIND':
       break;
   }

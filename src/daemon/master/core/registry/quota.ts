@@ -20,7 +20,7 @@ import type { Context } from '../step/context.js';
 import { validateRolesListed } from '../validation/listed-roles.js';
 import { type CallError, enqueueRegistryChange } from './queued-change.js';
 
-const QUEUE_KEY = 'quota';
+export const QUOTA_QUEUE_KEY = 'quota';
 
 type Quotas = ReadonlyMap<string, quota.QuotaConfig>;
 /** Amounts in natural units, keyed by resource name. */
@@ -85,22 +85,25 @@ interface QuotaChange {
 
 function change(context: Context, requestId: RequestId, wanted: QuotaChange): void {
   const { configs } = wanted;
-  if (configs.length === 0 && !context.changeQueue.isFull(QUEUE_KEY)) {
+  if (configs.length === 0 && !context.changeQueue.isFull(QUOTA_QUEUE_KEY)) {
     context.outbox.respond(requestId, 200);
     return;
   }
   enqueueRegistryChange(context, requestId, {
-    queueKey: QUEUE_KEY,
+    queueKey: QUOTA_QUEUE_KEY,
     of: 'quota',
     operation: { update_quota: { quota_configs: [...configs] } },
     validate: () => validateChange(context, wanted),
-    apply: () => {
-      for (const config of configs) apply(context, config);
-      context.outbox.log('info', 'quota changed', { roles: configs.length });
-      context.work.add(rescindConflictingOffers(context, configs));
-      context.allocation.requestAtInterval(context.now.monotonicMs);
-    },
+    apply: () => applyQuotas(context, configs),
   });
+}
+
+/** Applies committed quotas, and rescinds the offers that conflict with them. */
+export function applyQuotas(context: Context, configs: readonly quota.QuotaConfig[]): void {
+  for (const config of configs) apply(context, config);
+  context.outbox.log('info', 'quota changed', { roles: configs.length });
+  context.work.add(rescindConflictingOffers(context, configs));
+  context.allocation.requestAtInterval(context.now.monotonicMs);
 }
 
 /** Applies a committed quota to the state and the allocator. */

@@ -2,12 +2,14 @@
  * The state and services that all functions of the core share. There is one per core, and `now` is the time of the
  * current step.
  */
+
 import type { Instant } from '../../../../base/clock.js';
 import type { Random } from '../../../../base/random.js';
 import { type TimerHandle, Timers } from '../../../../base/timers.js';
 import { AllocationSchedule } from '../../../../offers/allocator/allocation-schedule.js';
 import type { Allocator } from '../../../../offers/allocator/allocator.js';
 import type { Approver } from '../../../../security/rules/approver.js';
+import { NO_TEAMS } from '../../../../security/rules/teams.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { MAX_DECODED_TASKS } from '../limits.js';
 import { Counters } from '../metrics/counters.js';
@@ -31,6 +33,7 @@ export class Context {
   readonly approver: Approver;
   readonly secrets: Secrets;
   readonly driverVolumes: MasterCoreOptions['driverVolumes'];
+  readonly teamPlanner: MasterCoreOptions['teamPlanner'];
   readonly random: Random;
   readonly maxDecodedTasks: number;
   readonly state: MasterState;
@@ -48,6 +51,7 @@ export class Context {
   readonly removals: AgentRemovalRateLimiter;
   readonly #ownerOf: MasterCoreOptions['ownerOf'];
   now: Instant;
+  teams = NO_TEAMS;
 
   constructor(options: MasterCoreOptions) {
     this.config = options.config;
@@ -57,6 +61,7 @@ export class Context {
     this.approver = options.approver;
     this.secrets = options.secrets ?? NO_SECRETS;
     this.driverVolumes = options.driverVolumes;
+    this.teamPlanner = options.teamPlanner;
     this.random = options.random;
     this.maxDecodedTasks = options.maxDecodedTasks ?? MAX_DECODED_TASKS;
     this.now = options.startedAt;

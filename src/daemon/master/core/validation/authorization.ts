@@ -3,7 +3,7 @@
  * src/master/authorization.cpp). Callers decide how to report a denial. See docs/security.md.
  */
 
-import { type Caller, isServicesCaller, SERVICES_PRINCIPAL } from '../../../../security/caller.js';
+import { type Caller, isServicesCaller, rightsKey, SERVICES_PRINCIPAL } from '../../../../security/caller.js';
 import { FULL_VISIBILITY_ACTIONS, type MesosActionName } from '../../../../security/rules/actions.js';
 import { type ActionObject, ALLOW_ALL_APPROVER, type Approver } from '../../../../security/rules/approver.js';
 import { mayActAsRoot } from '../../../../security/rules/root-user.js';
@@ -37,8 +37,7 @@ export function canViewWholeCluster(approver: Approver, caller: Caller): boolean
 export function callerVisibilityKey(approver: Approver, caller: Caller): string {
   if (canViewWholeCluster(approver, caller)) return '';
   // These are all the caller fields on which authorization depends.
-  const { claims, isRoot, level, principal, roles, runAs } = caller;
-  return JSON.stringify([principal, level, roles, runAs, isRoot, claims]);
+  return rightsKey(caller) + JSON.stringify([caller.isRoot, caller.claims]);
 }
 
 /** Returns the identity to authorize. An unauthenticated scheduler acts as the principal in its FrameworkInfo. */

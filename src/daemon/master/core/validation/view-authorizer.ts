@@ -5,7 +5,7 @@
 
 import type { ResourceEntry } from '../../../../offers/resources/resource-kind.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
-import type { Caller } from '../../../../security/caller.js';
+import { type Caller, visibleRoles } from '../../../../security/caller.js';
 import type { Action } from '../../../../security/rules/actions.js';
 import { type ActionObject, type Approver, canViewFramework } from '../../../../security/rules/approver.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -54,8 +54,8 @@ export class ViewAuthorizer {
    * apply.
    */
   get boundTo(): string[] | undefined {
-    const { level, roles } = this.#caller;
-    return roles === undefined || level === 'framework' ? undefined : [...roles];
+    const roles = visibleRoles(this.#caller);
+    return roles === undefined || this.#caller.level === 'framework' ? undefined : [...roles];
   }
 
   /** Authorizes a read that does not refer to a specific object. */

@@ -7,6 +7,7 @@
 
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type { SecretInfo } from '../../../../wire/gen/mesoctl-secrets.js';
+import type { Team } from '../../../../wire/gen/mesoctl-teams.js';
 import { addToBatch, type EventBatchTopic, publishEvent } from '../events/broadcast.js';
 import { groupSeesSecret } from '../events/secrets.js';
 import { buildCountsForGroup, publishChangedRoles } from '../events/usage.js';
@@ -46,6 +47,7 @@ export function* generateSnapshot(context: Context, watcher: Watcher, onEnd: () 
   if (interests.has('OFFERS')) yield* offers(cluster, (offer) => add({ offer }));
   if (interests.has('TASKS')) yield* tasks(cluster, filter, (task) => add({ task }));
   if (interests.has('SECRETS')) yield* secrets(context, watcher, (secret) => add({ secret }));
+  if (interests.has('TEAMS')) yield* teams(context, watcher, (team) => add({ team }));
   if (filter !== undefined)
     publishEvent(context, group, watcher, { type: 'SNAPSHOT', snapshot: { omitted: filter.omitted } });
   publishEvent(context, group, watcher, { type: 'SNAPSHOT_END' });
@@ -104,6 +106,15 @@ function* secrets(context: Context, { group }: Watcher, add: (secret: SecretInfo
   }
 }
 
+function* teams(context: Context, { group }: Watcher, add: (team: Team) => void): Generator<void, void> {
+  for (const name of context.teams.keys()) {
+    // The map may have been replaced since the previous unit.
+    const team = context.teams.get(name);
+    if (team !== undefined && group.authorizer?.seesRole(name) !== false) add(team);
+    yield;
+  }
+}
+
 function* tasks(
   cluster: MasterView,
   filter: HealthyFilter | undefined,
@@ -128,6 +139,7 @@ type Part =
   | { readonly framework: api.Framework }
   | { readonly offer: api.Offer }
   | { readonly secret: SecretInfo }
+  | { readonly team: Team }
   | { readonly task: api.Task };
 
 function partsFor(watcher: Watcher): EventBatchTopic<Part> {
@@ -142,6 +154,7 @@ function partsFor(watcher: Watcher): EventBatchTopic<Part> {
         offers: listed(parts, (part) => ('offer' in part ? part.offer : undefined)),
         tasks: listed(parts, (part) => ('task' in part ? part.task : undefined)),
         secrets: listed(parts, (part) => ('secret' in part ? part.secret : undefined)),
+        teams: listed(parts, (part) => ('team' in part ? part.team : undefined)),
       },
     }),
   };

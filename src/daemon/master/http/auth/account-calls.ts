@@ -34,7 +34,7 @@ export function isAccountCall(call: api.Call): call is AccountCall {
 
 /** Handles WHOAMI. Any master can answer it. */
 export function whoAmI(context: MasterHandlerContext, caller: Caller): api.Response {
-  const { expiresAtMs, level, principal, roles = [], runAs = [] } = caller;
+  const { expiresAtMs, level, principal, roles = [], runAs = [], viewRoles } = caller;
   return {
     type: 'WHOAMI',
     whoami: {
@@ -42,6 +42,7 @@ export function whoAmI(context: MasterHandlerContext, caller: Caller): api.Respo
       level: toWireAccessLevel(level),
       roles: [...roles],
       run_as: [...runAs],
+      view_roles: viewRoles && [...viewRoles],
       expires_at: expiresAtMs === undefined ? undefined : expiresAtMs / 1000,
       security: context.accountServices?.mode ?? 'off',
       ruled: isRestrictedByAcls(caller, context.config.acls) ? true : undefined,

@@ -11,6 +11,7 @@ import type { CallApiDefinition, CallApiResult, ReceivedCall } from '../../../ht
 import { MASTER_EXTENSION_CALL_PERMISSIONS } from '../../auth/call-permissions.js';
 import { findEntities } from '../../core/read/find.js';
 import { describeFrameworkCallLog } from '../../core/read/framework-calls.js';
+import { describeOlderMaster, TEAMS_FEATURE_LEVEL } from '../../registry/registry-codec.js';
 import { handleAccountCall, isAccountCall, whoAmI } from '../auth/account-calls.js';
 import { handleNodeCall, isNodeCall } from '../auth/node-calls.js';
 import { filterContextForCaller, type MasterHandlerContext } from '../handler-context.js';
@@ -35,6 +36,9 @@ const CORE_CALLS: ReadonlySet<api.Call_Type> = new Set([
   'RELEASE_CLAIM',
   'LIST_CLAIMS',
   'RESOLVE_IMAGE',
+  'SET_TEAM',
+  'DELETE_TEAM',
+  'LIST_TEAMS',
 ]);
 /** The core calls that a client can safely retry on the next leader. */
 const REPEATABLE_CALLS: ReadonlySet<api.Call_Type> = new Set([
@@ -43,6 +47,7 @@ const REPEATABLE_CALLS: ReadonlySet<api.Call_Type> = new Set([
   'RELEASE_CLAIM',
   'LIST_CLAIMS',
   'RESOLVE_IMAGE',
+  'LIST_TEAMS',
 ]);
 
 export function createExtensionApi(context: MasterHandlerContext): CallApiDefinition<api.Call, api.Response> {
@@ -68,8 +73,10 @@ async function answer(
   if (call.type === 'MEMBERS') return listMembers(context);
   if (call.type === 'WHOAMI') return whoAmI(context, caller);
   if (call.type === 'LEASE_GET') return getLeaseHolder(context, call);
+  const tooOld = call.type === 'SET_TEAM' ? await requireTeamSupport(context) : undefined;
   // Check leadership only now, because it may have changed while the body was read.
   if (!requireLeader(context, exchange)) return undefined;
+  if (tooOld !== undefined) return tooOld;
   if (isMembershipCall(call)) return changeMembers(context, call);
   if (call.type === 'GET_RELEASES') return describeClusterVersions(context);
   if (isNodeCall(call)) return handleNodeCall(context, call);
@@ -106,6 +113,13 @@ async function answer(
     context.post({ kind: 'extension-call', requestId, caller, call });
   } else return read(context, call);
   return undefined;
+}
+
+/** After the first team, the registry admits no older master, so a master that is down does not block changes. */
+async function requireTeamSupport({ registry }: MasterHandlerContext): Promise<Rejection | undefined> {
+  if (registry.records.all('team').size > 0) return undefined;
+  const older = describeOlderMaster(await registry.members(), TEAMS_FEATURE_LEVEL, 'teams');
+  return older === undefined ? undefined : reject('conflict', `cannot create a team: ${older}`);
 }
 
 /** Handles the read-only calls. */

@@ -19,6 +19,8 @@ const CONTENT_OF_RECORD: Readonly<Record<RecordKind, api.Response_Releases_Conte
   cluster: 'CERTIFICATES',
   driver: 'DRIVERS',
   'preemptible-role': 'PREEMPTIBLE_ROLES',
+  team: 'TEAMS',
+  'team-user': 'TEAMS',
   secret: 'SECRETS',
   'secret-key': 'SECRETS',
   'secret-state': 'SECRETS',

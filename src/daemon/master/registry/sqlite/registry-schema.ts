@@ -117,10 +117,10 @@ function createDocuments(database: Database): void {
   `);
 }
 
-/** Creates the table for the records of the secret store. */
-function createSecrets(database: Database): void {
+/** Creates a further table of records. */
+function createRecordTable(database: Database, table: string): void {
   database.exec(`
-    CREATE TABLE secrets (
+    CREATE TABLE ${table} (
       kind  TEXT NOT NULL,
       id    TEXT NOT NULL,
       value BLOB NOT NULL,
@@ -140,7 +140,8 @@ export const MIGRATIONS: readonly Migration[] = [
   refuseUnreleased,
   refuseUnreleased,
   Object.assign(createDocuments, { isOnDemand: true }),
-  Object.assign(createSecrets, { isOnDemand: true }),
+  Object.assign((database: Database) => createRecordTable(database, 'secrets'), { isOnDemand: true }),
+  Object.assign((database: Database) => createRecordTable(database, 'teams'), { isOnDemand: true }),
 ];
 /**
  * The format adopted on the first record or store write. Until then the registry stays at format 3, which the first
@@ -149,3 +150,5 @@ export const MIGRATIONS: readonly Migration[] = [
 export const FORMAT_WITH_RECORDS_AND_STORE = 4;
 /** The format adopted with the first secret. */
 export const FORMAT_WITH_SECRETS = 5;
+/** The format adopted with the first record for which `isTeamKind` is true. */
+export const FORMAT_WITH_TEAMS = 6;

@@ -8,11 +8,12 @@ import type { StateMachineOptions } from '../../../../raft/sqlite/protocol.js';
 import { encodeProtobuf } from '../../../../wire/codec.js';
 import * as registry from '../../../../wire/gen/mesoctl-registry.js';
 import type { RecordTable } from '../record-operations.js';
-import { isSecretKind } from '../record-store.js';
-import { FORMAT_WITH_RECORDS_AND_STORE, FORMAT_WITH_SECRETS } from './registry-schema.js';
+import { isSecretKind, isTeamKind } from '../record-store.js';
+import { FORMAT_WITH_RECORDS_AND_STORE, FORMAT_WITH_SECRETS, FORMAT_WITH_TEAMS } from './registry-schema.js';
 import { recordCrc } from './row-checksums.js';
 
-const TABLES = ['records', 'secrets'] as const;
+const TABLES = ['records', 'secrets', 'teams'] as const;
+const FORMAT_OF = { records: FORMAT_WITH_RECORDS_AND_STORE, secrets: FORMAT_WITH_SECRETS, teams: FORMAT_WITH_TEAMS };
 type TableName = (typeof TABLES)[number];
 type Statements = ReturnType<typeof prepare>;
 
@@ -68,7 +69,7 @@ export class SqliteRecords implements RecordTable {
     const known = this.#statements[table];
     if (known !== undefined) return known;
     const { database, raiseFormat } = this.#options;
-    raiseFormat(table === 'secrets' ? FORMAT_WITH_SECRETS : FORMAT_WITH_RECORDS_AND_STORE);
+    raiseFormat(FORMAT_OF[table]);
     const statements = prepare(database, table);
     this.#statements[table] = statements;
     return statements;
@@ -86,6 +87,7 @@ export class SqliteRecords implements RecordTable {
 }
 
 function tableOf(kind: string): TableName {
+  if (isTeamKind(kind)) return 'teams';
   return isSecretKind(kind) ? 'secrets' : 'records';
 }
 

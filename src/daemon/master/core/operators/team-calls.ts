@@ -1,0 +1,100 @@
+/** SET_TEAM, DELETE_TEAM and LIST_TEAMS. A team and its quota change in one operation, in the queue of quota changes. */
+import { assertPresent } from '../../../../base/assert.js';
+import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
+import type { Teams } from '../../../../security/rules/teams.js';
+import type { QuotaConfig } from '../../../../wire/gen/quota.js';
+import { publishEvent } from '../events/broadcast.js';
+import type { MasterEvent } from '../protocol.js';
+import { applyQuotas, QUOTA_QUEUE_KEY, validateQuotaUpdate } from '../registry/quota.js';
+import type { Context } from '../step/context.js';
+import type { TeamChange } from '../teams.js';
+import { validateRolesListed } from '../validation/listed-roles.js';
+
+type CallEvent = Extract<MasterEvent, { kind: 'extension-call' }>;
+type Plan = TeamChange & { readonly quotas: QuotaConfig[]; readonly isDryRun: boolean };
+
+/** Replaces the core's teams, and publishes the differences. An unchanged team is the same object. */
+export function setTeams(context: Context, teams: Teams): void {
+  const changed = [...teams.values()].filter((team) => context.teams.get(team.name) !== team);
+  const removed = [...context.teams.keys()].filter((name) => !teams.has(name));
+  context.teams = teams;
+  for (const group of context.watchers.activeGroups) {
+    const sees = (name: string) => group.authorizer?.seesRole(name) !== false;
+    const teams_updated = { teams: changed.filter(({ name }) => sees(name)), removed: removed.filter(sees) };
+    if (group.watches('TEAMS') && teams_updated.teams.length + teams_updated.removed.length > 0)
+      publishEvent(context, group, 'TEAMS', { type: 'TEAMS_UPDATED', teams_updated });
+  }
+}
+
+export function listTeams({ approver, outbox, state, teams }: Context, { caller, requestId }: CallEvent): void {
+  const visible = [...teams.values()]
+    .filter(({ name }) => approver.approves(caller, 'view_roles', { value: name }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .map((team) => {
+      const quota = approver.approves(caller, 'get_quotas', { value: team.name })
+        ? state.quotas.get(team.name)
+        : undefined;
+      return { ...team, quota: quota && { guarantees: quota.guarantees, limits: quota.limits } };
+    });
+  outbox.respondExtension(requestId, { type: 'LIST_TEAMS', teams: visible });
+}
+
+export function changeTeam(context: Context, event: CallEvent): void {
+  const { changeQueue, outbox } = context;
+  const { call, requestId } = event;
+  if (changeQueue.isFull(QUOTA_QUEUE_KEY)) {
+    outbox.refuseUnavailable(requestId, 'too many pending changes to teams and quotas: try again later');
+    return;
+  }
+  changeQueue.take(QUOTA_QUEUE_KEY, (done) => {
+    const finish = (result: Plan | Rejection) => {
+      if (isRejection(result)) outbox.refuse(requestId, result.code === 'not-found' ? 404 : 409, result);
+      else outbox.respondExtension(requestId, result.response);
+      done();
+    };
+    const plan = call.type === 'SET_TEAM' ? planSet(context, event) : planDelete(context, event);
+    if (isRejection(plan) || plan.isDryRun) return finish(plan);
+    const { quotas, records } = plan;
+    context.registry.propose({ change_teams: { records, quota: { quota_configs: quotas } } }, (result) => {
+      if (result.ok && quotas.length > 0) applyQuotas(context, quotas);
+      finish(result.ok ? plan : reject('conflict', `the registry rejected the change: ${result.message}`));
+    });
+  });
+}
+
+const NOT_SECURED = reject('conflict', 'teams need a secured cluster: start the masters with --security required');
+
+function planSet(context: Context, { call, caller }: CallEvent): Plan | Rejection {
+  const payload = assertPresent(call.set_team, 'a validated call must have its payload');
+  const { dry_run = false, force, team } = payload;
+  const origin = { created_at: context.now.unixMs / 1000, created_by: caller.principal };
+  const change = context.teamPlanner?.planSet(payload, origin) ?? NOT_SECURED;
+  if (isRejection(change)) return change;
+  const quotas = team.quota === undefined ? [] : [{ role: team.name, ...team.quota }];
+  const error =
+    validateRolesListed(context.config, [team.name]) ?? validateQuotaUpdate(context, { quota_configs: quotas, force });
+  return error === undefined
+    ? { ...change, quotas, isDryRun: dry_run }
+    : reject('conflict', `cannot store team ${team.name}: ${error.message}`);
+}
+
+function planDelete(context: Context, { call }: CallEvent): Plan | Rejection {
+  const { dry_run = false, name } = assertPresent(call.delete_team, 'a validated call must have its payload');
+  const change = context.teamPlanner?.planDelete(name) ?? NOT_SECURED;
+  if (isRejection(change)) return change;
+  const quotas = context.state.quotas.has(name) ? [{ role: name }] : [];
+  const cause = describeUse(context, name) ?? validateQuotaUpdate(context, { quota_configs: quotas })?.message;
+  return cause === undefined
+    ? { ...change, quotas, isDryRun: dry_run }
+    : reject('conflict', `cannot delete team ${name}: ${cause}`);
+}
+
+function describeUse({ allocator, state }: Context, role: string): string | undefined {
+  const usage = allocator.roles().find(({ name }) => name === role);
+  const hasAny = (amounts?: ReadonlyMap<string, number>) => [...(amounts?.values() ?? [])].some((one) => one > 0);
+  if (hasAny(usage?.allocated)) return 'it has tasks. Stop them first';
+  if (hasAny(usage?.reserved)) return 'it has volumes or reservations. Delete them first';
+  return state.recoveredAgents.size > 0
+    ? 'some agents have not reported their tasks to this leader yet. Try again later'
+    : undefined;
+}

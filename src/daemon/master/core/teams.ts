@@ -1,0 +1,19 @@
+/** The master core's access to the records of teams and their accounts. The shell implements it, because it holds them. */
+import type { Rejection } from '../../../base/rejection.js';
+import type * as api from '../../../wire/gen/mesoctl-api.js';
+import type { ChangeRecords } from '../../../wire/gen/mesoctl-registry.js';
+import type { User } from '../../../wire/gen/mesoctl-security.js';
+import type { SetTeam } from '../../../wire/gen/mesoctl-teams.js';
+
+export type AccountOrigin = Pick<User, 'created_at' | 'created_by'>;
+
+export interface TeamChange {
+  readonly records: ChangeRecords;
+  readonly response: api.Response;
+}
+
+/** Both methods only read. The core commits one change at a time. */
+export interface TeamPlanner {
+  planSet(call: SetTeam, origin: AccountOrigin): TeamChange | Rejection;
+  planDelete(name: string): TeamChange | Rejection;
+}

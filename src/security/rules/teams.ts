@@ -1,0 +1,58 @@
+/** Which team a role belongs to, and which rights teams give to an account. Pure. See docs/teams.md. */
+import type { Team } from '../../wire/gen/mesoctl-teams.js';
+import { GROUP_PREFIX } from '../../wire/validation/team-call.js';
+import type { AccountRights } from '../caller.js';
+
+/** The teams of a cluster, by name. */
+export type Teams = ReadonlyMap<string, Team>;
+
+export const NO_TEAMS: Teams = new Map();
+
+/** The users that the leader allocates. Their subordinate id ranges (runtime/users/user-map.ts) are all distinct. */
+export const TEAM_USERS = { first: 2_001_020_000, count: 5_000 } as const;
+
+/** Whether `user` is a number in the range that is reserved for teams. */
+export function isAllocatedUser(user: string): boolean {
+  const offset = Number(user) - TEAM_USERS.first;
+  return offset >= 0 && offset < TEAM_USERS.count;
+}
+
+/** Returns the team of a role or role pattern. */
+export function teamOf(teams: Teams, role: string): Team | undefined {
+  return teams.size === 0 ? undefined : teams.get(role.split('/', 1)[0] ?? '');
+}
+
+export function rolesOfTeam({ name }: Pick<Team, 'name'>): readonly string[] {
+  return [name, `${name}/%`];
+}
+
+/** Whether `host` is `domain` or one of its subdomains. */
+export function isInDomain(host: string, domain: string): boolean {
+  return host === domain || host.endsWith(`.${domain}`);
+}
+
+/** Returns the rights of an account with this name and these groups, or undefined if it is in no team. */
+export function rightsOfMember(
+  teams: readonly Team[],
+  account: string,
+  groups: readonly string[] = [],
+): AccountRights | undefined {
+  const entries = new Set([account, ...groups.map((group) => GROUP_PREFIX + group)]);
+  const isListed = (members: readonly string[] = []) => members.some((entry) => entries.has(entry));
+  // Rights are compared between masters, whose records may be in different orders.
+  const select = (has: (team: Team) => boolean) => teams.filter(has).sort((a, b) => (a.name < b.name ? -1 : 1));
+  const operated = select(({ members }) => isListed(members?.operate));
+  const viewed = select(({ members }) => isListed(members?.view) && !isListed(members?.operate));
+  const viewRoles = viewed.length === 0 ? undefined : viewed.flatMap(rolesOfTeam);
+  if (operated.length === 0) return viewRoles && { level: 'view', roles: viewRoles };
+  return { ...rightsToOperate(operated), viewRoles };
+}
+
+/** Returns the rights of an account that operates these teams, of which there must be at least one. */
+export function rightsToOperate(teams: readonly Team[]): AccountRights {
+  return {
+    level: 'operate',
+    roles: teams.flatMap(rolesOfTeam),
+    runAs: teams.map(({ policy }) => policy.host_user ?? ''),
+  };
+}

@@ -1,0 +1,68 @@
+/** Validates a team against the constraints documented in mesoctl/teams.proto. Errors name the key of the team file. */
+import { type Rejection, reject } from '../../base/rejection.js';
+import { quotedExcerpt } from '../decode-error.js';
+import type { CiRule, Team, TeamPolicy } from '../gen/mesoctl-teams.js';
+import { validateQuotaConfigs } from './quota.js';
+import { SYSTEM_USER, USER_NAME } from './security-call.js';
+
+/** Marks a member entry as a group of the identity provider. No account name contains a colon. */
+export const GROUP_PREFIX = 'group:';
+
+const MAX_TEAM_BYTES = 64 * 1024;
+const NAME = /^[A-Za-z0-9][\w.-]{0,62}$/;
+const DOMAIN = /^(?=.{1,253}$)[a-z0-9][a-z0-9-]*(?:\.[a-z0-9][a-z0-9-]*)*$/;
+const NORMALIZED_PATH = /^(?:\/|(?:\/(?!\.\.?(?:\/|$))[^/\0]+)+)$/;
+/** Without one of these claims, a rule would match the jobs of every customer of the issuer. */
+const IDENTIFYING_CLAIMS = ['repository_id', 'project_id', 'sub'];
+
+export function validateTeam(team: Team): Rejection | undefined {
+  const { ci = [], domains, listen = [], members, name, policy, quota, share } = team;
+  if (Buffer.byteLength(JSON.stringify(team)) > MAX_TEAM_BYTES)
+    return reject('invalid', `the team has more than ${MAX_TEAM_BYTES} bytes: list groups instead of accounts`);
+  if (share !== undefined && !(share > 0 && share <= 100))
+    return invalid('share', `${share}%`, 'above 0% and at most 100%');
+  const range = listen.find(({ begin, end }) => begin < 1 || begin > end || end > 65_535);
+  if (range !== undefined) return invalid('listen', `${range.begin}-${range.end}`, 'a range of ports from 1 to 65535');
+  const accounts = [...(members?.operate ?? []), ...(members?.view ?? [])].filter(
+    (entry) => entry === GROUP_PREFIX || !entry.startsWith(GROUP_PREFIX),
+  );
+  return (
+    matchAll('name', [name], NAME, 'a top-level role of up to 63 letters, digits, ".", "_" and "-"') ??
+    matchAll('members', accounts, USER_NAME, `an account name or ${GROUP_PREFIX}NAME`) ??
+    matchAll('domains', domains, DOMAIN, 'a lowercase domain without "*". It includes its subdomains') ??
+    ci.map(validateCiRule).find(Boolean) ??
+    validatePolicy(policy) ??
+    validateQuotaConfigs([{ role: name, ...quota }])
+  );
+}
+
+function validateCiRule({ claims = {}, issuer }: CiRule): Rejection | undefined {
+  if (!IDENTIFYING_CLAIMS.some((claim) => claims[claim]))
+    return reject('invalid', `ci: each rule needs one of the claims ${IDENTIFYING_CLAIMS.join(', ')}`);
+  return matchAll('ci', [issuer], /^\S+$/, 'the name of an issuer');
+}
+
+function validatePolicy(policy: TeamPolicy): Rejection | undefined {
+  const { driver_volumes = [], host_paths = [], host_user, networks = [], seccomp } = policy;
+  if (networks.length === 0) return reject('invalid', 'networks: a team needs at least one, such as bridge');
+  // Leading zeros would give one user several names.
+  if (host_user !== undefined && (!SYSTEM_USER.test(host_user) || /^(?:root$|[0+-])/.test(host_user)))
+    return invalid('host_user', host_user, 'the name or number of a user other than root');
+  const paths = host_paths.map(({ path }) => path);
+  const volumes = driver_volumes.flatMap(({ names = [] }) => names);
+  return (
+    matchAll('host_paths', paths, NORMALIZED_PATH, 'an absolute path without ".", ".." or a trailing "/"') ??
+    matchAll('driver_volumes', volumes, /^[^*]+\*?$/, 'a name, or a prefix followed by "*"') ??
+    matchAll('networks', networks, /^\S+$/, 'bridge, host or the name of a network') ??
+    matchAll('seccomp', seccomp === undefined ? [] : [seccomp], NAME, 'the name of a profile')
+  );
+}
+
+function matchAll(key: string, values: readonly string[] | undefined, pattern: RegExp, expected: string) {
+  const value = values?.find((one) => !pattern.test(one));
+  return value === undefined ? undefined : invalid(key, value, expected);
+}
+
+function invalid(key: string, value: string, expected: string): Rejection {
+  return reject('invalid', `${key}: ${quotedExcerpt(value)} must be ${expected}`);
+}

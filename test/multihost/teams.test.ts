@@ -1,0 +1,20 @@
+/**
+ * Teams on one secured cluster of six hosts (cluster.ts). Each group of steps creates its own teams, so that it can run
+ * alone with -t. Groups that kill a master come last.
+ *
+ * @duration 120s
+ */
+import { afterAll, beforeAll, describe } from 'vitest';
+import { TeamCluster } from './team-cluster.js';
+import { declareMemberSteps } from './team-member-steps.js';
+
+let cluster: TeamCluster;
+
+beforeAll(async () => {
+  cluster = new TeamCluster();
+  await cluster.start();
+}, 600_000);
+
+afterAll(() => cluster?.stop());
+
+describe('team files and members', () => declareMemberSteps(() => cluster));
