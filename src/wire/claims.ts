@@ -19,6 +19,7 @@ export const PRIORITY = { min: 1, default: 50, max: 100 } as const;
 
 export const CLAIM_LIMITS = {
   claims: 1000,
+  claimsPerRole: 16,
   pieces: 1000,
   resources: 16,
   excludedAgents: 10_000,

@@ -115,7 +115,7 @@ export class HierarchicalAllocator implements Allocator {
     const framework = this.#ledger.frameworks.get(frameworkId);
     if (framework === undefined) return;
     this.#dropHeld({ frameworkId });
-    for (const role of framework.roles) this.claims.release({ frameworkId, role });
+    for (const role of framework.roles) this.claims.releaseRole(frameworkId, role);
     const clients = [...this.#ledger.clientsOf(framework)];
     this.#ledger.frameworks.delete(frameworkId);
     this.#inverseOffers.forgetFramework(frameworkId);
@@ -153,7 +153,7 @@ export class HierarchicalAllocator implements Allocator {
     const formerlySuppressed = new Set(state.suppressedRoles);
     state.info = framework.info;
     const roles = subscribedRoles(framework.info);
-    for (const role of state.roles) if (!roles.has(role)) this.claims.release({ frameworkId: state.id, role });
+    for (const role of state.roles) if (!roles.has(role)) this.claims.releaseRole(state.id, role);
     state.roles = roles;
     state.offerConstraints = framework.offerConstraints;
     state.active = framework.active;

@@ -40,15 +40,28 @@ export function findAdmissionBlocker(
 ): ClaimBlocker | undefined {
   const { client } = claim;
   const yielded = yieldedUse(claim);
+  // Claims at later positions give way at their next review.
+  const others = [...claims].filter(
+    (other) => other !== claim && other.holds.size > 0 && (other.position <= claim.position || other.pinned > 0),
+  );
   if (!ledger.tree.quota.isEmpty) {
-    const others = [...claims].filter((other) => other !== claim && other.holds.size > 0);
     const demand = amountsOf(ledger, quotaDemand(claim, placement));
     const byLimit = findLimitBlocker(ledger, client.role, demand, yielded, others);
     if (byLimit !== undefined || countGuaranteed(ledger, client.role, demand, yielded) > 0) return byLimit;
     const byHeadroom = findHeadroomBlocker(ledger, claim, demand, others);
     if (byHeadroom !== undefined) return byHeadroom;
   }
-  return spareShare(ledger, client, fairShareOf(ledger, client.role), yielded) < -EPSILON ? 'FAIR_SHARE' : undefined;
+  const spare = spareShare(ledger, client, fairShareOf(ledger, client.role), yielded) + EPSILON;
+  if (spare < 0) return 'FAIR_SHARE';
+  const ahead = others.filter((other) => other.client === client && other.position <= claim.position);
+  return spare < ledger.dominantShare(demandOf(ledger, ahead)) ? 'OTHER_CLAIMS' : undefined;
+}
+
+export function listLimitedResources(ledger: Ledger, { client, remaining, request }: Claim): readonly string[] {
+  return request.piece.entries.flatMap(({ kind: { name }, milli }) => {
+    const demand: AmountOf = (index) => (ledger.names.names[index] === name ? milli * remaining : 0);
+    return findLimitBlocker(ledger, client.role, demand, Resources.empty, []) === undefined ? [] : name;
+  });
 }
 
 /**

@@ -16,26 +16,31 @@ const STALLED_AFTER_MS = 3_600_000;
  */
 const BACKFILLED_STALLED_AFTER_MS = 24 * STALLED_AFTER_MS;
 
-/** The kinds of positions for a piece, best first. The shortfall decides within a kind. */
+/** A search reads the tasks of at most this many busy agents. It rates the others by their shortfall. */
+const MAX_TIMED_POSITIONS = 1000;
+
+/** The kinds of positions for a piece, best first. Within a kind, the known end of the wait decides, then the shortfall. */
 const PREFERENCE = {
   pinned: 0,
-  chosenAndFree: 1,
-  free: 2,
-  chosen: 3,
-  busy: 4,
-  stalled: 5,
-  maintenance: 6,
-  ofOtherClaim: 7,
+  planned: 1,
+  chosenAndFree: 2,
+  free: 3,
+  chosen: 4,
+  busy: 5,
+  stalled: 6,
+  maintenance: 7,
+  ofOtherClaim: 8,
 } as const;
 
 interface Position {
   readonly agent: AgentState;
   readonly preference: number;
+  readonly waitMs: number;
   readonly shortfall: number;
 }
 
 function isWorse(a: Position, b: Position): boolean {
-  return (a.preference - b.preference || a.shortfall - b.shortfall) > 0;
+  return (a.preference - b.preference || a.waitMs - b.waitMs || a.shortfall - b.shortfall) > 0;
 }
 
 class WorstFirst extends Heap<Position> {
@@ -55,6 +60,7 @@ export class AgentSearch {
   /** The number of pieces that fit on empty agents, and next to long-running tasks. Exact only if the search fails. */
   #fitEmpty = 0;
   #fitEventually = 0;
+  #timed = 0;
   readonly #pieces: number;
 
   constructor(
@@ -77,7 +83,7 @@ export class AgentSearch {
     this.#fitEventually += capacity;
     if (hold !== undefined && hold.claim !== claim && !claim.mayDisplace(hold.claim)) return;
     for (let nth = 1; nth <= capacity; nth++) {
-      const position = this.#position(agent, hold, unused, nth);
+      const position = this.#withWait(this.#position(agent, hold, unused, nth), nth);
       if (!this.#improves(position)) return;
       this.#best.push(position);
       if (this.#best.size > this.#pieces) this.#best.pop();
@@ -101,19 +107,39 @@ export class AgentSearch {
     return worst === undefined || this.#best.size < this.#pieces || isWorse(worst, position);
   }
 
-  /** Rates the agent for its `nth` piece. */
+  /** Adds the time until the `nth` piece is free. That reads the agent's tasks, so it is done only if it can decide. */
+  #withWait(position: Position, nth: number): Position {
+    const { agent, preference } = position;
+    if (preference !== PREFERENCE.busy || this.#timed++ >= MAX_TIMED_POSITIONS) return position;
+    const uses = this.claim.request.usesOn(agent.id, this.context.nowMs).filter(({ leftMs }) => leftMs < Infinity);
+    let freed = Resources.empty;
+    for (const { leftMs, resources } of uses.sort((a, b) => a.leftMs - b.leftMs)) {
+      freed = freed.add(resources);
+      if (this.claim.countFitting(agent, agent.allocated, freed) >= nth)
+        return { ...position, waitMs: Math.abs(leftMs) };
+    }
+    return { ...position, waitMs: Number.POSITIVE_INFINITY };
+  }
+
+  /** Rates the agent for its `nth` piece, with a lower bound of the wait. */
   #position(agent: AgentState, hold: Hold | undefined, unused: readonly number[], nth: number): Position {
     const shortfall = this.claim.piece.shortfall(unused, nth);
-    return { agent, shortfall, preference: this.#preference(agent, hold, nth, shortfall === 0) };
+    const preference = this.#preference(agent, hold, nth, shortfall === 0);
+    const isUntimed = preference === PREFERENCE.busy && this.#timed >= MAX_TIMED_POSITIONS;
+    return { agent, shortfall, preference, waitMs: isUntimed ? Number.POSITIVE_INFINITY : 0 };
   }
 
   #preference(agent: AgentState, hold: Hold | undefined, nth: number, isFree: boolean): number {
-    if (hold !== undefined && hold.claim !== this.claim) return PREFERENCE.ofOtherClaim;
+    const { overdueAgents, request } = this.claim;
+    const isPlanned = nth <= (request.preferredAgents?.get(agent.id) ?? 0) && !overdueAgents.has(agent);
+    if (hold !== undefined && hold.claim !== this.claim)
+      return isPlanned && hold.claim.client === this.claim.client ? PREFERENCE.planned : PREFERENCE.ofOtherClaim;
     if (nth <= (hold?.pinned ?? 0)) return PREFERENCE.pinned;
+    if (isPlanned) return PREFERENCE.planned;
     if (this.context.hasMaintenance(agent.id)) return PREFERENCE.maintenance;
     const isChosen = nth <= (hold?.pieces ?? 0);
     if (isFree) return isChosen ? PREFERENCE.chosenAndFree : PREFERENCE.free;
-    if (this.claim.overdueAgents.has(agent)) return PREFERENCE.stalled;
+    if (overdueAgents.has(agent)) return PREFERENCE.stalled;
     const stalledAfterMs = this.claim.isBackfilled ? BACKFILLED_STALLED_AFTER_MS : STALLED_AFTER_MS;
     if (hold !== undefined && this.context.nowMs - hold.progressAtMs >= stalledAfterMs) return PREFERENCE.stalled;
     return isChosen ? PREFERENCE.chosen : PREFERENCE.busy;

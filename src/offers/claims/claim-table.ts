@@ -16,6 +16,7 @@ import {
   findAdmissionBlocker,
   fitsQuota,
   headroomOfOthers,
+  listLimitedResources,
   quotaDemand,
   rankClaim,
   spareHeadroom,
@@ -40,7 +41,8 @@ const HOLD_COST = 200;
 type Work = Generator<number, void>;
 
 export class ClaimTable implements AllocatorClaims {
-  readonly #claims = new Map<FrameworkRoleClient, Claim>();
+  readonly #claims = new Set<Claim>();
+  readonly #byClient = new WeakMap<FrameworkRoleClient, Map<number, Claim>>();
   readonly #holds = new Map<AgentState, Hold>();
   readonly #holding: Holding;
   /** The claims that need a search for agents, and those that need to be served. */
@@ -61,7 +63,7 @@ export class ClaimTable implements AllocatorClaims {
     minimum: MinAllocatable,
     private readonly hasMaintenance: (agentId: string) => boolean,
   ) {
-    this.#holding = new Holding(ledger, minimum, new FairShareGuard(ledger, this.#claims));
+    this.#holding = new Holding(ledger, minimum, new FairShareGuard(ledger, this.#byClient));
   }
 
   get holds(): ReadonlyMap<AgentState, Hold> {
@@ -96,15 +98,23 @@ export class ClaimTable implements AllocatorClaims {
     const claim = this.#find(key);
     if (claim === undefined) return;
     this.#place(claim, new Map());
-    this.#claims.delete(claim.client);
+    this.#claims.delete(claim);
+    this.#byClient.get(claim.client)?.delete(key.id ?? 0);
     this.#toReview.delete(claim);
     this.#toServe.delete(claim);
     for (const other of this.#claims.values()) if (other.blocker === 'OTHER_CLAIMS') this.#toReview.add(other);
   }
 
+  releaseRole(frameworkId: string, role: string): void {
+    const client = this.ledger.findClient(frameworkId, role);
+    for (const { request } of (client && this.#byClient.get(client))?.values() ?? []) this.release(request);
+  }
+
   status(key: ClaimKey): ClaimStatus | undefined {
     const claim = this.#find(key);
     const status = claim?.status();
+    if (claim !== undefined && status?.blocker === 'QUOTA_LIMIT')
+      return { ...status, limitedResources: listLimitedResources(this.ledger, claim) };
     if (claim === undefined || status?.state !== 'holding') return status;
     return { ...status, quotaBlocker: this.#holding.findQuotaBlocker(claim) };
   }
@@ -112,8 +122,8 @@ export class ClaimTable implements AllocatorClaims {
   heldOn(agentId: string): (ClaimKey & { readonly resources: Resources }) | undefined {
     const hold = this.#holdOn(agentId);
     if (hold === undefined) return undefined;
-    const { frameworkId, role } = hold.claim.request;
-    return { frameworkId, role, resources: hold.held };
+    const { frameworkId, id, role } = hold.claim.request;
+    return { frameworkId, role, id, resources: hold.held };
   }
 
   countFitting(key: ClaimKey, agentId: string, freed: Resources): number {
@@ -352,7 +362,7 @@ export class ClaimTable implements AllocatorClaims {
     }
     const result = search.finish();
     if (claim.revision === revision && (typeof result === 'string' || this.#mayPlace(claim, result))) return result;
-    if (this.#claims.get(claim.client) === claim) this.#toReview.add(claim);
+    if (this.#claims.has(claim)) this.#toReview.add(claim);
     return undefined;
   }
 
@@ -439,9 +449,9 @@ export class ClaimTable implements AllocatorClaims {
     this.#nowMs = nowMs;
   }
 
-  #find({ frameworkId, role }: ClaimKey): Claim | undefined {
+  #find({ frameworkId, id = 0, role }: ClaimKey): Claim | undefined {
     const client = this.ledger.findClient(frameworkId, role);
-    return client && this.#claims.get(client);
+    return client && this.#byClient.get(client)?.get(id);
   }
 
   #findOrCreate(request: ClaimRequest): Claim {
@@ -454,7 +464,9 @@ export class ClaimTable implements AllocatorClaims {
       request,
       this.#sequence++,
     );
-    this.#claims.set(claim.client, claim);
+    this.#claims.add(claim);
+    const siblings = this.#byClient.get(claim.client) ?? new Map<number, Claim>();
+    this.#byClient.set(claim.client, siblings.set(request.id ?? 0, claim));
     return claim;
   }
 

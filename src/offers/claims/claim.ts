@@ -55,6 +55,15 @@ export class Claim {
     this.piece = new Piece(request.piece, client);
   }
 
+  get position(): number {
+    return this.request.position ?? 0;
+  }
+
+  /** Whether it has waited for tasks with no known end before, and now does so for longer. */
+  get isExtended(): boolean {
+    return this.timeoutMs > HOLD_TIMEOUT.firstMs;
+  }
+
   get remaining(): number {
     return this.request.count - this.launched;
   }
@@ -116,9 +125,15 @@ export class Claim {
    */
   mayDisplace(other: Claim): boolean {
     if (this.isPaused || other.isPaused) return !this.isPaused;
-    const isEntitled = this.rank.isGuaranteed !== other.rank.isGuaranteed || this.sequence < other.sequence;
-    if (!isEntitled || compareClaims(this, other) > 0) return false;
-    return !other.hasHold((hold) => hold.pinned > 0 || hold.hasReadyOffer);
+    return this.#precedes(other) && !other.hasHold((hold) => hold.pinned > 0 || hold.hasReadyOffer);
+  }
+
+  #precedes(other: Claim): boolean {
+    if (this.client !== other.client && this.rank.isGuaranteed !== other.rank.isGuaranteed)
+      return this.rank.isGuaranteed;
+    if (yieldsToService(this, other) || yieldsToService(other, this)) return this.request.isLongRunning === true;
+    if (this.position !== other.position) return this.position < other.position;
+    return this.sequence < other.sequence && compareClaims(this, other) <= 0;
   }
 
   status(): ClaimStatus {
@@ -142,9 +157,14 @@ export class Claim {
   }
 }
 
-/** Orders claims by guarantee, then by share, then by age. */
+/** The tasks that an extended attempt waits for may be those of a redeployed service, which never finish. */
+function yieldsToService(claim: Claim, other: Claim): boolean {
+  return claim.isExtended && claim.request.isLongRunning !== true && other.request.isLongRunning === true;
+}
+
+/** Orders claims by guarantee, then by position, then by share, then by age. */
 export function compareClaims(a: Claim, b: Claim): number {
-  let order = Number(b.rank.isGuaranteed) - Number(a.rank.isGuaranteed);
+  let order = Number(b.rank.isGuaranteed) - Number(a.rank.isGuaranteed) || a.position - b.position;
   const depth = Math.max(a.rank.shares.length, b.rank.shares.length);
   for (let i = 0; i < depth && order === 0; i++) order = (a.rank.shares[i] ?? 0) - (b.rank.shares[i] ?? 0);
   return order || a.sequence - b.sequence;

@@ -29,7 +29,7 @@ export class FairShareGuard {
 
   constructor(
     private readonly ledger: Ledger,
-    private readonly claims: ReadonlyMap<FrameworkRoleClient, Claim>,
+    private readonly claims: WeakMap<FrameworkRoleClient, ReadonlyMap<number, Claim>>,
   ) {}
 
   /** Returns the underserved clients of the frameworks other than the claimant. */
@@ -63,7 +63,8 @@ export class FairShareGuard {
     for (const child of children) yield* this.#measure(child, (fair * child.weight) / weights);
     for (const client of role.clients.values()) {
       if (!client.active) continue;
-      const held = Resources.sum(Array.from(this.claims.get(client)?.holds.values() ?? [], (hold) => hold.held));
+      const holds = [...(this.claims.get(client)?.values() ?? [])].flatMap((claim) => [...claim.holds.values()]);
+      const held = Resources.sum(holds.map((hold) => hold.held));
       // This is a lower bound, because the ledger separates offers from use only for roles.
       const used = ledger.dominantShare((index) => {
         const offered = ledger.tree.chargedOf(role, index) - role.allocated.get(index) - (role.held?.get(index) ?? 0);

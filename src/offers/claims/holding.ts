@@ -92,13 +92,16 @@ export class Holding {
     for (const group of together ? [holds] : holds.map((hold) => [hold])) {
       const isFree = group.every((hold) => hold.isEnough(hold.unused));
       if (mayOffer && isFree) this.#offerReady(group, nowMs);
+      else for (const hold of group) hold.obstructedSinceMs = undefined;
       // Free pieces are shared only if the claimant has had its chance, or cannot take them.
       const isProtected = (hold: Hold) =>
         isFree ? mayOffer && hold.readyOffers === 0 && !claim.hasHold((one) => one.lacksQuota) : hold.pinned > 0;
       const isShared = underserved.length > 0 && !group.every(isProtected) && !this.guard.tryExclude(group, nowMs);
       for (const hold of group) {
         if (!isShared || nowMs - hold.sharedAtMs >= SHARED_OFFER_MS) this.#rescindFromOthers(hold);
-        const backfill = () => mayOffer && !isFree && this.#offerBackfill(hold, agentIds, nowMs);
+        // A framework with a plan may use a ready offer for other work, and must not wait for the next one.
+        const mayBackfill = claim.request.position === undefined ? mayOffer && !isFree : claim.client.active;
+        const backfill = () => mayBackfill && this.#offerBackfill(hold, agentIds, nowMs);
         if (isShared) this.#share(hold, underserved, backfill, nowMs);
         else backfill();
       }
@@ -193,7 +196,6 @@ export class Holding {
   #offerBackfill(hold: Hold, agentIds: ReadonlySet<string> | undefined, nowMs: number): void {
     const { ledger, minimum } = this;
     const { agent, claim, held } = hold;
-    hold.obstructedSinceMs = undefined;
     if (held.isEmpty || hold.offer !== undefined || hold.pinned > 0) return;
     if (agentIds?.has(agent.id) === false || !ledger.isOpen(claim.client.slot)) return;
     const extras = this.#extras(hold);

@@ -5,10 +5,11 @@
 import type * as scheduler from '../../wire/gen/scheduler.js';
 import type { Resources } from '../resources/resources.js';
 
-/** Identifies a claim. A framework has at most one for each role. */
 export interface ClaimKey {
   readonly frameworkId: string;
   readonly role: string;
+  /** Distinguishes the claims of a framework in one role. Defaults to 0. */
+  readonly id?: number | undefined;
 }
 
 export interface ClaimRequest extends ClaimKey {
@@ -26,9 +27,14 @@ export interface ClaimRequest extends ClaimKey {
   /** Constraints that apply in addition to the framework's own offer constraints. */
   readonly constraints?: scheduler.OfferConstraints_RoleConstraints | undefined;
   readonly excludedAgentIds?: ReadonlySet<string> | undefined;
+  /** The number of pieces that the framework has planned on each agent, by agent id. */
+  readonly preferredAgents?: ReadonlyMap<string, number> | undefined;
+  /** The position among the framework's claims in the role, from 0. Only a framework with its own plan sets it. */
+  readonly position?: number | undefined;
+  readonly isLongRunning?: boolean | undefined;
   /** Returns the resources of an agent's tasks that never finish. It is called during `allocate`. */
   readonly longRunningOn: (agentId: string) => Resources;
-  /** Returns an agent's other tasks and its executors. It is called during `allocate`, only for chosen agents. */
+  /** Returns an agent's other tasks and its executors. It is called during `allocate`. */
   readonly usesOn: (agentId: string, nowMs: number) => readonly RunningUse[];
 }
 
@@ -82,6 +88,8 @@ export interface ClaimStatus extends ClaimKey {
   readonly blocker: ClaimBlocker | undefined;
   /** Why quota keeps a `holding` claim from holding resources that are free on its agents. */
   readonly quotaBlocker?: 'QUOTA_LIMIT' | 'HEADROOM' | undefined;
+  /** With the blocker `QUOTA_LIMIT`, the names of the resources whose limits the claim would exceed. */
+  readonly limitedResources?: readonly string[] | undefined;
   /** Whether a `holding` claim holds nothing, because it has timed out waiting for tasks with no known end. */
   readonly isPaused: boolean;
   /** The requested count minus the pieces that were just launched. */

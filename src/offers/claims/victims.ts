@@ -151,8 +151,8 @@ function canBenefit({ count, together }: ClaimRequest, { blocker, remaining, sta
 /** Returns the other claims that may share a quota with `claim`. */
 function findRelatedClaims(claim: ClaimRequest, claims: Iterable<ClaimRequest>): readonly ClaimRequest[] {
   const [root = ''] = claim.role.split('/');
-  return [...claims].filter(({ frameworkId, role }) =>
-    role === claim.role ? frameworkId !== claim.frameworkId : role.startsWith(root),
+  return [...claims].filter(({ frameworkId, id, role }) =>
+    role === claim.role ? frameworkId !== claim.frameworkId || id !== claim.id : role.startsWith(root),
   );
 }
 

@@ -4,7 +4,7 @@ import { enumType, type EnumType, messageType, type MessageType } from '../schem
 import * as mesos from './mesos.js';
 import * as scheduler from './scheduler.js';
 
-/** Creates, renews or replaces the framework's claim in a role. The claim expires 30 s after the last call. */
+/** Creates, renews or replaces a claim of the framework. The claim expires 30 s after the last call. */
 export interface Claim {
   framework_id: mesos.FrameworkID;
   role: string;
@@ -27,6 +27,14 @@ export interface Claim {
   task_priorities?: TaskPriority[] | undefined;
   /** false: this call kills no tasks */
   preempt?: boolean | undefined;
+  /** distinguishes the framework's claims in the role; below `max_claims` */
+  id?: number | undefined;
+  /** The position among those claims, from 0. With it, held resources are offered as backfill also between ready offers. */
+  position?: number | undefined;
+  /** chosen before all others, for one piece for each mention */
+  preferred_agents?: mesos.AgentID[] | undefined;
+  /** the pieces are for a service */
+  long_running?: boolean | undefined;
 }
 export const Claim: MessageType<Claim> = messageType('mesoctl.claims.v1.Claim', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
@@ -42,6 +50,10 @@ export const Claim: MessageType<Claim> = messageType('mesoctl.claims.v1.Claim', 
   { no: 11, name: "epoch", label: 'optional', kind: 'scalar', scalar: 'uint64' },
   { no: 12, name: "task_priorities", label: 'repeated', kind: 'message', message: TaskPriority },
   { no: 13, name: "preempt", label: 'optional', kind: 'scalar', scalar: 'bool', default: true },
+  { no: 20, name: "id", label: 'optional', kind: 'scalar', scalar: 'uint32' },
+  { no: 21, name: "position", label: 'optional', kind: 'scalar', scalar: 'uint32' },
+  { no: 22, name: "preferred_agents", label: 'repeated', kind: 'message', message: mesos.AgentID },
+  { no: 23, name: "long_running", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Replaces the label `mesoctl.priority` of the framework's current tasks in the claim's role, until the leader changes. */
@@ -60,15 +72,17 @@ export interface ReleaseClaim {
   framework_id: mesos.FrameworkID;
   role: string;
   epoch?: Int64 | undefined;
+  id?: number | undefined;
 }
 export const ReleaseClaim: MessageType<ReleaseClaim> = messageType('mesoctl.claims.v1.ReleaseClaim', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
   { no: 2, name: "role", label: 'required', kind: 'scalar', scalar: 'string' },
   { no: 3, name: "epoch", label: 'optional', kind: 'scalar', scalar: 'uint64' },
+  { no: 4, name: "id", label: 'optional', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 export interface ClaimStatus {
-  /** without `constraints`, `excluded_agents`, `epoch` and `task_priorities` */
+  /** without `constraints`, agents, `epoch` and `task_priorities` */
   claim: Claim;
   state: ClaimStatus_State;
   /** set if WAITING, and if HOLDING waits only for quota */
@@ -81,6 +95,10 @@ export interface ClaimStatus {
   /** when this leader first received the claim */
   since?: number | undefined;
   framework_name?: string | undefined;
+  /** how many claims a framework may have in one role */
+  max_claims?: number | undefined;
+  /** with QUOTA_LIMIT: the resources whose limits are in the way */
+  limited_resources?: string[] | undefined;
 }
 export const ClaimStatus: MessageType<ClaimStatus> = messageType('mesoctl.claims.v1.ClaimStatus', () => [
   { no: 1, name: "claim", label: 'required', kind: 'message', message: Claim },
@@ -91,6 +109,8 @@ export const ClaimStatus: MessageType<ClaimStatus> = messageType('mesoctl.claims
   { no: 6, name: "expected_at", label: 'optional', kind: 'scalar', scalar: 'double' },
   { no: 7, name: "since", label: 'optional', kind: 'scalar', scalar: 'double' },
   { no: 8, name: "framework_name", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 9, name: "max_claims", label: 'optional', kind: 'scalar', scalar: 'uint32', default: 1 },
+  { no: 10, name: "limited_resources", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 export type ClaimStatus_State = 'UNKNOWN' | 'WAITING' | 'HOLDING' | 'READY';

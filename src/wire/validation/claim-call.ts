@@ -21,6 +21,8 @@ function* unmetExpectations(claim: Claim): Iterable<string> {
   const { count = 1, excluded_agents = [], name = '', priority = PRIORITY.default, resources = [] } = claim;
   const limits = CLAIM_LIMITS;
   if (count < 1 || count > limits.pieces) yield `'claim.count' to be between 1 and ${limits.pieces}`;
+  if ((claim.id ?? 0) >= limits.claimsPerRole) yield `'claim.id' to be below ${limits.claimsPerRole}`;
+  if ((claim.preferred_agents?.length ?? 0) > limits.pieces) yield `at most ${limits.pieces} 'claim.preferred_agents'`;
   const range = `between ${PRIORITY.min} and ${PRIORITY.max}`;
   if (!isPriority(priority)) yield `'claim.priority' to be ${range}`;
   const { task_priorities = [] } = claim;

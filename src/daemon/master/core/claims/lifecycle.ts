@@ -1,4 +1,5 @@
 /** Adds, renews and removes claims, and publishes what they hold. Claims exist only in the leader's memory. */
+import { groupBy } from '../../../../base/group-by.js';
 import { toRunningUse } from '../../../../offers/claims/expected-release.js';
 import type { PreemptingClaim } from '../../../../offers/claims/victims.js';
 import { Resources } from '../../../../offers/resources/resources.js';
@@ -6,7 +7,7 @@ import { PRIORITY } from '../../../../wire/claims.js';
 import type { Claim } from '../../../../wire/gen/mesoctl-claims.js';
 import { publishChange } from '../events/publish.js';
 import { CLAIM_TIMEOUT_MS, WATCH_USAGE_INTERVAL_MS } from '../limits.js';
-import type { ClaimRecord } from '../model/claim.js';
+import { type ClaimRecord, claimKeyOf } from '../model/claim.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { listUses } from '../read/claims.js';
 import type { Context } from '../step/context.js';
@@ -19,6 +20,7 @@ export function setClaim(context: Context, framework: FrameworkRecord, call: Cla
     constraints: _constraints,
     epoch: _epoch,
     excluded_agents: _excluded,
+    preferred_agents: _preferred,
     task_priorities: _tasks,
     ...listed
   } = call;
@@ -27,20 +29,25 @@ export function setClaim(context: Context, framework: FrameworkRecord, call: Cla
   context.allocator.claims.set(request, monotonicMs);
   // Every run reviews the claims, so this one needs no agents.
   context.allocation.requestNow(monotonicMs, '');
-  const known = framework.claims.get(call.role);
+  const known = framework.claims.get(claimKeyOf(call));
   if (known !== undefined) return Object.assign(known, renewal);
   const claim: ClaimRecord = { ...renewal, sinceUnixMs: unixMs, nextSearchAtMs: 0, agentIds: [], timer: undefined };
-  framework.claims.set(call.role, claim);
+  framework.claims.set(claimKeyOf(call), claim);
   context.state.claims.add(claim);
   watchClaim(context, framework, claim);
   return claim;
 }
 
 function toRequest(context: Context, call: Claim): PreemptingClaim {
+  const preferred = groupBy(call.preferred_agents ?? [], ({ value }) => value);
   return {
     frameworkId: call.framework_id.value,
     role: call.role,
+    id: call.id ?? 0,
     name: call.name,
+    position: call.position,
+    isLongRunning: call.long_running,
+    preferredAgents: new Map(Array.from(preferred, ([id, mentions]) => [id, mentions.length])),
     priority: call.priority ?? PRIORITY.default,
     piece: Resources.of(call.resources ?? []).unallocated(),
     count: call.count ?? 1,
@@ -81,13 +88,11 @@ function watchClaim(context: Context, framework: FrameworkRecord, claim: ClaimRe
   }
   context.outbox.log('warn', 'claim expired because it was not repeated', { frameworkId: framework.id, role });
   context.counters.add('claims_expired');
-  releaseClaim(context, framework, role);
+  releaseClaim(context, framework, claim);
 }
 
-export function releaseClaim(context: Context, framework: FrameworkRecord, role: string): void {
-  const claim = framework.claims.get(role);
-  if (claim === undefined) return;
-  framework.claims.delete(role);
+export function releaseClaim(context: Context, framework: FrameworkRecord, claim: ClaimRecord): void {
+  framework.claims.delete(claimKeyOf(claim.request));
   context.state.claims.delete(claim);
   context.timers.cancel(claim.timer);
   context.allocator.claims.release(claim.request);
@@ -103,7 +108,7 @@ function publishHeld(context: Context, claim: ClaimRecord): void {
     const agent = context.state.agents.get(agentId);
     // Another claim may have taken the agent over. That claim publishes it, so that it also clears it later.
     const held = claims.heldOn(agentId);
-    const isOwn = held?.frameworkId === claim.request.frameworkId && held.role === claim.request.role;
+    const isOwn = held?.frameworkId === claim.request.frameworkId && claimKeyOf(held) === claimKeyOf(claim.request);
     const resources = isOwn ? held.resources : Resources.empty;
     if (agent === undefined || agent.held.equals(resources)) continue;
     agent.held = resources;

@@ -103,7 +103,7 @@ export function detachStream(context: Context, framework: FrameworkRecord): void
   context.state.frameworksByStream.delete(framework.stream.connectionId);
   framework.stream = undefined;
   framework.reconciliations.clear();
-  for (const role of framework.claims.keys()) releaseClaim(context, framework, role);
+  for (const claim of framework.claims.values()) releaseClaim(context, framework, claim);
   context.timers.cancel(framework.heartbeatTimer);
   framework.heartbeatTimer = undefined;
 }
@@ -141,7 +141,8 @@ function applySettings(context: Context, framework: FrameworkRecord, settings: F
   framework.update(settings);
   const roles = new Set(framework.roles);
   for (const offer of framework.offers.values()) if (!roles.has(offer.role)) rescindOffer(context, offer);
-  for (const role of framework.claims.keys()) if (!roles.has(role)) releaseClaim(context, framework, role);
+  for (const claim of framework.claims.values())
+    if (!roles.has(claim.request.role)) releaseClaim(context, framework, claim);
   context.allocator.updateFramework(allocatorFramework(framework));
   const revived = framework.roles.filter((role) => wasSuppressed.has(role) && !settings.suppressedRoles.has(role));
   if (revived.length > 0) context.allocator.reviveRoles(framework.id, revived);

@@ -3,6 +3,10 @@ import type { TimerHandle } from '../../../../base/timers.js';
 import type { PreemptingClaim } from '../../../../offers/claims/victims.js';
 import type { Claim } from '../../../../wire/gen/mesoctl-claims.js';
 
+export function claimKeyOf({ id = 0, role }: Pick<Claim, 'id' | 'role'>): string {
+  return `${id} ${role}`;
+}
+
 export interface ClaimRecord {
   /** The latest call, as responses repeat it. */
   message: Claim;

@@ -84,7 +84,7 @@ export class FrameworkRecord extends AllocationOwner implements FrameworkView {
   readonly taskArena = new ByteArena();
   readonly reportedTaskResources: ResourcesMemo = new MessageMemo();
   readonly networkScopes = new ScopeTable();
-  /** The framework's claims, by role. */
+  /** The framework's claims, by `claimKeyOf`. */
   readonly claims = new Map<string, ClaimRecord>();
   /** The highest epoch of its CLAIM calls. Calls with a lower one come from a replaced scheduler. */
   claimEpoch = 0;

@@ -9,7 +9,7 @@ import type { Claim, ClaimStatus, ReleaseClaim } from '../../../../wire/gen/meso
 import { validateOfferConstraints } from '../../../../wire/validation/offer-constraints.js';
 import { releaseClaim, setClaim } from '../claims/lifecycle.js';
 import { applyTaskPriorities, preemptForClaim } from '../claims/preemption.js';
-import type { ClaimRecord } from '../model/claim.js';
+import { type ClaimRecord, claimKeyOf } from '../model/claim.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { MasterEvent } from '../protocol.js';
 import { describeClaim } from '../read/claims.js';
@@ -39,7 +39,7 @@ export function handleClaim(context: Context, event: CallEvent, call: Claim): vo
   }
   framework.claimEpoch = Number(call.epoch ?? 0);
   // A call can cross the ACCEPT that launches its pieces, so only the pieces that were already waiting cause preemption.
-  const waiting = allocator.claims.status({ frameworkId: framework.id, role: call.role })?.remaining ?? 0;
+  const waiting = allocator.claims.status({ frameworkId: framework.id, role: call.role, id: call.id })?.remaining ?? 0;
   context.work.add(preemptAndRespond(context, event, setClaim(context, framework, call), waiting));
 }
 
@@ -68,7 +68,8 @@ export function handleReleaseClaim(context: Context, event: CallEvent, call: Rel
     return;
   }
   const framework = context.state.frameworks.get(call.framework_id.value);
-  if (framework !== undefined) releaseClaim(context, framework, call.role);
+  const claim = framework?.claims.get(claimKeyOf(call));
+  if (framework !== undefined && claim !== undefined) releaseClaim(context, framework, claim);
   context.outbox.respondExtension(event.requestId, { type: 'RELEASE_CLAIM' });
 }
 
@@ -123,12 +124,12 @@ function validateRequest({ config }: Context, { constraints, resources = [], rol
 function findConflict(
   { state }: Context,
   framework: FrameworkRecord | undefined,
-  { role }: Claim,
+  { id, role }: Claim,
 ): Rejection | undefined {
   if (!framework?.active || !framework.roles.includes(role)) return NOT_SUBSCRIBED;
-  if (framework.claims.has(role) || state.claims.size < CLAIM_LIMITS.claims) return undefined;
-  return reject(
-    'conflict',
-    `Cannot claim resources: the cluster already has ${CLAIM_LIMITS.claims} claims. Retry later`,
-  );
+  // Half of the claims are kept for the first of each framework and role.
+  const isFirst = ![...framework.claims.values()].some(({ request }) => request.role === role);
+  const limit = CLAIM_LIMITS.claims / (isFirst ? 1 : 2);
+  if (framework.claims.has(claimKeyOf({ id, role })) || state.claims.size < limit) return undefined;
+  return reject('conflict', `Cannot claim resources: the cluster already has ${state.claims.size} claims. Retry later`);
 }

@@ -2,6 +2,7 @@
 import { assertPresent } from '../../../../base/assert.js';
 import { findAwaited, type TimedUse } from '../../../../offers/claims/expected-release.js';
 import type { ClaimBlocker, ClaimedAgent } from '../../../../offers/claims/types.js';
+import { CLAIM_LIMITS } from '../../../../wire/claims.js';
 import type * as wire from '../../../../wire/gen/mesoctl-claims.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { ExecutorRecord } from '../model/agent-allocation.js';
@@ -34,10 +35,10 @@ export function* describeClaim(
   const { message: claim, request, sinceUnixMs } = record;
   const status = assertPresent(context.allocator.claims.status(request), 'the allocator must know every claim');
   const framework_name = context.state.frameworks.get(request.frameworkId)?.info.name;
-  const common = { claim, framework_name, since: sinceUnixMs / 1000 };
+  const common = { claim, framework_name, since: sinceUnixMs / 1000, max_claims: CLAIM_LIMITS.claimsPerRole };
   if (status.state === 'pending' || status.state === 'blocked') {
     const [reason, message] = REASONS[status.blocker ?? 'PENDING'];
-    return { ...common, state: 'WAITING', reason, message };
+    return { ...common, state: 'WAITING', reason, message, limited_resources: status.limitedResources?.slice() };
   }
   const agents: wire.ChosenAgent[] = [];
   for (const chosen of status.agents) {
