@@ -4,8 +4,12 @@
  *
  * The owner of a request is the set of roles that its account is bound to. They count together, because an account that
  * is bound to `eng/%` can invent any number of roles. An unbound caller may use every role, so it has no share.
+ *
+ * A team is also limited to its `share` of each limit, for every caller.
  */
+
 import { formatCount } from '../../base/text/format.js';
+import type { Team } from '../../wire/gen/mesoctl-teams.js';
 import { matchesRolePattern } from './matching.js';
 
 /** The roles and role patterns of an account. Undefined for an unbound caller. */
@@ -46,4 +50,22 @@ export function findExceededLimit(limit: SharedLimit, before: LimitUsage, after:
   const share = shareOf(max, after.total - after.own);
   if (after.own <= Math.max(share, before.own)) return undefined;
   return `your roles would have ${format(after.own)}, and their share of the cluster's limit is ${format(share)}`;
+}
+
+export const DEFAULT_TEAM_SHARE_PERCENT = 10;
+
+export function teamShareOf(max: number, { share = DEFAULT_TEAM_SHARE_PERCENT }: Team): number {
+  return Math.floor((max * share) / 100);
+}
+
+/** Like `findExceededLimit`, for what a team has before and after a change. */
+export function findExceededTeamShare(
+  limit: SharedLimit,
+  team: Team,
+  before: number,
+  after: number,
+): string | undefined {
+  const share = teamShareOf(limit.max, team);
+  if (after <= Math.max(share, before)) return undefined;
+  return `team ${team.name} would have ${limit.format(after)}, and its "share" allows ${limit.format(share)}`;
 }

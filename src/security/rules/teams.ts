@@ -22,6 +22,11 @@ export function teamOf(teams: Teams, role: string): Team | undefined {
   return teams.size === 0 ? undefined : teams.get(role.split('/', 1)[0] ?? '');
 }
 
+/** Returns the distinct teams of these roles. */
+export function teamsOf(teams: Teams, roles: readonly string[]): readonly Team[] {
+  return [...new Set(roles.flatMap((role) => teamOf(teams, role) ?? []))];
+}
+
 export function rolesOfTeam({ name }: Pick<Team, 'name'>): readonly string[] {
   return [name, `${name}/%`];
 }

@@ -162,6 +162,9 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
       case 'secrets':
         handleSecretListChange(context, event);
         break;
+      case 'teams':
+        state.teams = event.teams;
+        break;
       case 'probed':
         for (const result of event.results) handleProbeResult(context, result);
         break;

@@ -1,7 +1,17 @@
 /** Handles requests that change jobs and runs. */
+
 import { groupBy } from '../../base/group-by.js';
 import type { Random } from '../../base/random.js';
-import { type BoundRoles, countLimit, findExceededLimit, isBoundTo, shareOf } from '../../security/rules/shares.js';
+import {
+  type BoundRoles,
+  countLimit,
+  findExceededLimit,
+  findExceededTeamShare,
+  isBoundTo,
+  shareOf,
+  teamShareOf,
+} from '../../security/rules/shares.js';
+import { type Teams, teamOf } from '../../security/rules/teams.js';
 import { isRunFinished, type Job, type Run } from '../api/records/jobs.js';
 import { manualRunId } from '../api/records/run-id.js';
 import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
@@ -223,7 +233,8 @@ function prepareRun(
   { account, after = [], args, boundRoles, env, isAttached, rest, settings }: RunRequest,
   { table, host, random }: JobRequestContext,
 ): JobChangeResult {
-  const exceeded = findExceededQueueLimit(table, spec.run.role, boundRoles);
+  const exceeded =
+    findExceededTeamQueue(table, spec.run.role, host.teams) ?? findExceededQueueLimit(table, spec.run.role, boundRoles);
   if (exceeded !== undefined)
     return refuse(409, `cannot start job "${spec.id}": ${exceeded}. Stop some, or use an array`);
   const now = host.now.unixMs;
@@ -264,6 +275,15 @@ function findExceededQueueLimit(table: JobTable, ownRole: string, boundRoles: Bo
   }
   const after = { total: total + 1, own: boundRoles === undefined ? 0 : own + 1 };
   return findExceededLimit(WAITING_RUNS, { total, own }, after);
+}
+
+function findExceededTeamQueue(table: JobTable, role: string, teams: Teams): string | undefined {
+  const team = teamOf(teams, role);
+  if (team === undefined || table.activeRunCount < teamShareOf(WAITING_RUNS.max, team)) return undefined;
+  const own = [...table.live()].filter(
+    ({ spec, state }) => state === 'waiting' && teamOf(teams, spec.run.role) === team,
+  );
+  return findExceededTeamShare(WAITING_RUNS, team, own.length, own.length + 1);
 }
 
 function stopRun({ spec }: Job, runId: string, { table, host, tracker }: JobRequestContext): JobChangeResult {

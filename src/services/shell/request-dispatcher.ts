@@ -8,12 +8,19 @@ import { MesoError } from '../../base/error.js';
 import { createSharedAbortController } from '../../base/system/shared-signal.js';
 import { formatBytes } from '../../base/text/format.js';
 import type { BoundRoles } from '../../security/rules/shares.js';
+import { rolesOfTeam, teamsOf } from '../../security/rules/teams.js';
 import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
 import type { ChangeAuthorAndMessage } from '../api/records/apps.js';
 import type { ServicesView } from '../core/model/view.js';
 import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
 import type { JobChange, JobChangeResult, JobsView } from '../core/protocol/job-protocol.js';
-import type { AppChangeResult, PublishedEvent, ServicesChange, ServicesEvent } from '../core/protocol/protocol.js';
+import type {
+  AppChange,
+  AppChangeResult,
+  PublishedEvent,
+  ServicesChange,
+  ServicesEvent,
+} from '../core/protocol/protocol.js';
 import { toDefinitionChange } from '../core/read/project-definitions.js';
 import { measureDefinition } from '../spec/rules/definition-size.js';
 import type { SpecWithFiles } from '../spec/secrets/file-map.js';
@@ -24,7 +31,7 @@ import { createIsOwnedKey } from '../store/owned-keys.js';
 import type { IdempotencyReceipt } from '../store/receipts.js';
 import type { RecordCodec } from '../store/record-codec.js';
 import { fitsInOneStoreValue } from '../store/record-codec.js';
-import type { StoreCost } from '../store/store-space.js';
+import type { StoreCost, StoreOwner } from '../store/store-space.js';
 import type { KeyChanges } from '../store/value-parts.js';
 import type { DriverVolumeGate } from './driver-volume-gate.js';
 import type { RequestResultEffect } from './event-loop.js';
@@ -138,7 +145,7 @@ export class RequestDispatcher implements ActiveScheduler {
     const cost = costOfChange(change, this.view, this.#isContentStored, [...jobCosts, planCost]);
     return (await this.#submit(
       cost,
-      change.boundRoles,
+      this.#ownersOf(change.boundRoles, change.type === 'apps' ? change.apps : [], jobs),
       (id) => ({ kind: 'request', id, change: requested, by }),
       change.type === 'apps' && change.isDryRun === true ? undefined : onAccepted,
     )) as AppChangeResult;
@@ -160,7 +167,7 @@ export class RequestDispatcher implements ActiveScheduler {
     const cost = costOfJobChange(change, this.jobs, this.#isContentStored);
     return (await this.#submit(
       cost,
-      change.boundRoles,
+      this.#ownersOf(change.boundRoles, [], [change]),
       (id) => ({ kind: 'job-request', id, change }),
       onAccepted,
     )) as JobChangeResult;
@@ -222,20 +229,31 @@ export class RequestDispatcher implements ActiveScheduler {
     );
   }
 
+  /** Returns the account and the teams whose shares a change counts against. A change without workloads counts against the account's teams. */
+  #ownersOf(boundRoles: BoundRoles, apps: readonly AppChange[], jobs: readonly JobChange[]): readonly StoreOwner[] {
+    const ownerOf = (roles: readonly string[]) => ({
+      id: roles.join(' '),
+      createIsOwnedKey: () => createIsOwnedKey(roles, this),
+    });
+    const runs = jobs.map((one) => (one.type === 'put-job' ? one : this.jobs.jobs.get(jobIdInChange(one)))?.spec.run);
+    const changed = [...apps.map(({ spec }) => spec), ...runs].flatMap((spec) => spec?.role ?? []);
+    const teams = teamsOf(this.view.teams, changed.length > 0 ? changed : (boundRoles ?? []));
+    return [
+      ...teams.map((team) => ({ ...ownerOf(rolesOfTeam(team)), team })),
+      ...(boundRoles ? [ownerOf(boundRoles)] : []),
+    ];
+  }
+
   async #submit(
     cost: StoreCost,
-    boundRoles: BoundRoles,
+    owners: readonly StoreOwner[],
     eventOf: (id: number) => ServicesEvent,
     onAccepted: OnAccepted | undefined,
   ): Promise<AppChangeResult | JobChangeResult> {
     if (this.termEnded.aborted) throw termEnded();
     if (this.#waiting.size >= MAX_WAITING)
       throw new MesoError('OVERLOADED', 'too many pending app and job changes: try again soon');
-    const owner = boundRoles && {
-      id: boundRoles.join(' '),
-      createIsOwnedKey: () => createIsOwnedKey(boundRoles, this),
-    };
-    const release = this.#options.store?.space.reserve(cost, owner);
+    const release = this.#options.store?.space.reserve(cost, ...owners);
     if (typeof release === 'string') return { type: 'refused', status: 409, message: release };
     const id = ++this.#lastId;
     try {

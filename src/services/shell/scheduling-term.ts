@@ -1,7 +1,7 @@
 /**
  * Runs one term as the active scheduler: loads the store, drives the core and performs its effects.
  *
- * Startup order: read the store, load the core, fetch the allowed roles, start serving requests, subscribe to the
+ * Startup order: read the store, load the core, fetch the allowed roles and the teams, start serving requests, subscribe to the
  * masters. The term ends if the lease is lost, the store or the masters reject this process, or the core throws.
  * Pending requests then fail.
  */
@@ -9,6 +9,7 @@
 import type { Clock } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
 import { MesoError } from '../../base/error.js';
+import { deferred } from '../../base/system/deferred.js';
 import type { Logger } from '../../base/system/logger.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import type { SchedulerClientOptions } from '../../client/scheduler-client.js';
@@ -30,6 +31,7 @@ import { RequestDispatcher } from './request-dispatcher.js';
 import { ScopePublisher } from './scope-publisher.js';
 import { watchSecrets } from './secret-watcher.js';
 import type { ActiveScheduler } from './services.js';
+import { watchTeams } from './team-watcher.js';
 import { TermStore, type TermStoreOptions } from './term-store.js';
 
 /** The services core and its read-only views. */
@@ -158,7 +160,13 @@ export async function runSchedulingTerm(
     }
     signal.throwIfAborted();
     if (leftovers.length > 0) writer.write(new Map(leftovers.map((key) => [key, undefined])), () => undefined);
+    const hasTeams = deferred<void>();
+    watchTeams(operator, signal, (teams) => {
+      post({ kind: 'teams', teams });
+      hasTeams.resolve();
+    }).catch(fail);
     await framework.fetchRoles();
+    await Promise.race([failed, hasTeams.promise.then(nextTurn)]);
     onReady(dispatcher);
     await Promise.race([
       failed,

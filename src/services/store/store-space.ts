@@ -3,9 +3,11 @@
  *
  * Invariant: changes that add data may fill `ADMITTED_SHARE` of the capacity. The rest is reserved for deletions and for what running tasks write.
  */
+
 import { formatBytes } from '../../base/text/format.js';
 import type { StoreCapacity } from '../../client/store.js';
-import { countLimit, findExceededLimit } from '../../security/rules/shares.js';
+import { countLimit, findExceededLimit, findExceededTeamShare } from '../../security/rules/shares.js';
+import type { Team } from '../../wire/gen/mesoctl-teams.js';
 import { decodePartsRef } from './codec.js';
 import { parsePartKeyNumber } from './record-keys.js';
 import type { KeyChanges } from './value-parts.js';
@@ -16,11 +18,12 @@ export interface StoreCost {
   readonly keys: number;
 }
 
-/** The roles of a bound account, which get a share of the store. */
+/** The roles of a bound account or of a team, which get a share of the store. */
 export interface StoreOwner {
   /** Equal for accounts with the same roles. */
   readonly id: string;
-  /** Called only when the store is nearly full, because it visits every app and job. */
+  readonly team?: Team | undefined;
+  /** Called only when the store holds more than the owner's share, because it visits every app and job. */
   createIsOwnedKey(): (key: string) => boolean;
 }
 
@@ -39,7 +42,7 @@ export class StoreUsageTracker {
   #bytes = 0;
   /** The cost of admitted changes that the core has not seen yet. */
   readonly #reserved = { bytes: 0, keys: 0 };
-  readonly #pending = new Set<StoreCost & { readonly ownerId: string | undefined }>();
+  readonly #pending = new Set<StoreCost & { readonly ownerIds: readonly string[] }>();
 
   get receiptBudgetBytes(): number {
     return Math.max(MIN_RECEIPTS_BYTES, this.capacity.bytes * RECEIPTS_SHARE);
@@ -70,14 +73,14 @@ export class StoreUsageTracker {
    * Reserves store space for a change. Returns a function that releases it, or an error message if the change does not
    * fit.
    */
-  reserve(cost: StoreCost, owner?: StoreOwner): (() => void) | string {
-    const refusal = this.#refusalOf(cost) ?? (owner && this.#shareRefusalOf(cost, owner));
+  reserve(cost: StoreCost, ...owners: readonly StoreOwner[]): (() => void) | string {
+    const refusal = this.#refusalOf(cost) ?? owners.map((owner) => this.#shareRefusalOf(cost, owner)).find(Boolean);
     if (refusal !== undefined) return refusal;
     const add = (sign: number) => {
       this.#reserved.bytes += sign * cost.bytes;
       this.#reserved.keys += sign * cost.keys;
     };
-    const pending = { ...cost, ownerId: owner?.id };
+    const pending = { ...cost, ownerIds: owners.map(({ id }) => id) };
     add(1);
     this.#pending.add(pending);
     return () => {
@@ -96,6 +99,7 @@ export class StoreUsageTracker {
       (['bytes', 'keys'] as const)
         .map((unit) => {
           const after = { total: total[unit] + cost[unit], own: own[unit] + cost[unit] };
+          if (owner.team !== undefined) return findExceededTeamShare(limits[unit], owner.team, own[unit], after.own);
           return findExceededLimit(limits[unit], { total: total[unit], own: own[unit] }, after);
         })
         .find(Boolean);
@@ -110,7 +114,7 @@ export class StoreUsageTracker {
       .flatMap((key) => [key, ...(this.#chunks.get(key) ?? [])]);
     const own = { bytes: keys.reduce((sum, key) => sum + (this.#sizes.get(key) ?? 0), 0), keys: keys.length };
     for (const pending of this.#pending) {
-      if (pending.ownerId !== id) continue;
+      if (!pending.ownerIds.includes(id)) continue;
       own.bytes += pending.bytes;
       own.keys += pending.keys;
     }

@@ -14,7 +14,15 @@ import type { KeyRing } from '../../../net/key-ring.js';
 import { type Caller, ROOT_PRINCIPAL, SERVICES_PRINCIPAL } from '../../../security/caller.js';
 import type { NodeRole } from '../../../security/identity.js';
 import { PasswordHasher } from '../../../security/passwords/passwords.js';
-import { countLimit, findExceededLimit, isBoundTo, shareOf } from '../../../security/rules/shares.js';
+import {
+  countLimit,
+  findExceededLimit,
+  findExceededTeamShare,
+  isBoundTo,
+  shareOf,
+  teamShareOf,
+} from '../../../security/rules/shares.js';
+import { rolesOfTeam, teamsOf } from '../../../security/rules/teams.js';
 import { type CramResponse, deriveCramHmacKeys } from '../../../security/tokens/cram-md5.js';
 import {
   createSecret,
@@ -34,6 +42,7 @@ import {
   isRestrictedUser,
   isTokenExpired,
   publicUser,
+  readTeams,
   TOKEN_RECORD_TABLE,
   USER_RECORD_TABLE,
 } from './account-records.js';
@@ -308,7 +317,7 @@ export class MasterAccounts implements Accounts {
           'conflict',
           `User ${name} has reached the limit of ${MAX_TOKENS_PER_USER} tokens: delete unused tokens`,
         );
-      const exceeded = by === name ? this.#findExceededTokenShare(user.user) : undefined;
+      const exceeded = by === name ? this.#findExceededTokenShare(publicUser(this.#records, user)) : undefined;
       if (exceeded !== undefined)
         return reject('conflict', `Cannot create a token for ${name}: ${exceeded}. Delete unused tokens`);
       const owned = { ...token, user: name, driver: isForDriver || undefined };
@@ -354,11 +363,22 @@ export class MasterAccounts implements Accounts {
   /** The tokens of all accounts that have one of the user's roles count together. Sessions are never refused for a share. */
   #findExceededTokenShare({ roles = [] }: security.User): string | undefined {
     const total = this.#records.all('token').size;
-    if (roles.length === 0 || total < shareOf(MAX_TOKENS, 0)) return undefined;
-    const own = TOKEN_RECORD_TABLE.all(this.#records).filter(({ token }) =>
-      USER_RECORD_TABLE.find(this.#records, token.user ?? '')?.user.roles?.some((role) => isBoundTo(roles, role)),
-    ).length;
-    return findExceededLimit(countLimit(MAX_TOKENS, 'tokens'), { total, own }, { total: total + 1, own: own + 1 });
+    const teams = teamsOf(readTeams(this.#records), roles);
+    const smallestShare = Math.min(shareOf(MAX_TOKENS, 0), ...teams.map((team) => teamShareOf(MAX_TOKENS, team)));
+    if (roles.length === 0 || total < smallestShare) return undefined;
+    const rolesByUser = new Map(this.users().map((user) => [user.name, user.roles]));
+    const countOf = (owner: readonly string[]) =>
+      TOKEN_RECORD_TABLE.all(this.#records).filter(({ token }) =>
+        rolesByUser.get(token.user ?? '')?.some((role) => isBoundTo(owner, role)),
+      ).length;
+    const limit = countLimit(MAX_TOKENS, 'tokens');
+    for (const team of teams) {
+      const count = countOf(rolesOfTeam(team));
+      const cause = findExceededTeamShare(limit, team, count, count + 1);
+      if (cause !== undefined) return cause;
+    }
+    const own = countOf(roles);
+    return findExceededLimit(limit, { total, own }, { total: total + 1, own: own + 1 });
   }
 
   #tokensOf(user: string): security.Token[] {

@@ -11,10 +11,11 @@ import type { Approver } from '../../../security/rules/approver.js';
 import {
   countLimit,
   findExceededLimit,
+  findExceededTeamShare,
   isBoundTo,
-  type LimitUsage,
   type SharedLimit,
 } from '../../../security/rules/shares.js';
+import { type Teams, teamOf, teamsOf } from '../../../security/rules/teams.js';
 import { decodeSecretClaim, SECRET_CLAIM_PREFIX, type SecretClaim } from '../../../security/secrets/project-claims.js';
 import {
   DEFAULT_SECRET_ROLES,
@@ -23,7 +24,9 @@ import {
   secretAllowsRole,
 } from '../../../security/secrets/secret-rules.js';
 import type * as secrets from '../../../wire/gen/mesoctl-secrets.js';
+import type { Team } from '../../../wire/gen/mesoctl-teams.js';
 import { SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
+import { readTeams } from '../accounts/account-records.js';
 import type { SecretChange } from '../core/secrets.js';
 import { areBytesEqual, type RecordStore } from '../registry/record-store.js';
 import type { Registry } from '../registry/registry.js';
@@ -197,6 +200,8 @@ export class SecretStore {
   ): string[] | Rejection {
     if (before !== undefined && !this.#mayChange(caller, before.roles))
       return reject('forbidden', `cannot set secret ${name}: this requires permission to use all of its roles`);
+    if (roles.length === 0 && before === undefined && teamsOf(readTeams(this.#records), caller.roles ?? []).length > 1)
+      return reject('invalid', `cannot set secret ${name}: you are in several teams. Choose its roles with --role`);
     const wanted = roles.length > 0 ? roles : (before?.roles ?? caller.roles ?? DEFAULT_SECRET_ROLES);
     const denied = wanted.find((role) => !this.#mayChange(caller, [role]));
     return denied === undefined
@@ -230,18 +235,25 @@ export class SecretStore {
     wanted: secrets.StoredSecret,
     { roles: boundRoles }: Caller,
   ): secrets.StoredSecret | Rejection {
-    const count = { total: 0, own: 0 };
-    const bytes = { total: 0, own: 0 };
+    const teams = readTeams(this.#records);
+    const team = soleTeamOf(teams, wanted);
+    const count = { total: 0, own: 0, ofTeam: 0 };
+    const bytes = { total: 0, own: 0, ofTeam: 0 };
     for (const [, stored] of SECRET_RECORDS.entries(this.#records)) {
       const size = totalValueBytes(stored);
       count.total += 1;
       bytes.total += size;
+      if (team !== undefined && soleTeamOf(teams, stored) === team) {
+        count.ofTeam += 1;
+        bytes.ofTeam += size;
+      }
       // A secret that an administrator shares with other roles counts against no share.
       if (stored.roles?.every((role) => isBoundTo(boundRoles, role)) !== true) continue;
       count.own += 1;
       bytes.own += size;
     }
-    const check = (limit: SharedLimit, { own, total }: LimitUsage, growth: number) =>
+    const check = (limit: SharedLimit, { ofTeam, own, total }: typeof count, growth: number) =>
+      (team && findExceededTeamShare(limit, team, ofTeam, ofTeam + growth)) ??
       findExceededLimit(limit, { own, total }, { total: total + growth, own: boundRoles ? own + growth : 0 });
     const refuse = (cause: string) =>
       reject('conflict', `cannot set secret ${name}: ${cause}. Delete unused secrets first`);
@@ -282,4 +294,10 @@ function rankVersions(name: string, versions: readonly secrets.StoredVersion[], 
     .filter(({ version }) => pins.includes(formatSecretReference({ name, version })))
     .slice(0, SECRET_LIMITS.pinnedVersions);
   return [...new Set([...versions.slice(0, 1), ...pinned, ...versions.slice(0, SECRET_LIMITS.versions)])];
+}
+
+/** Returns the team that has all the roles of a secret. */
+function soleTeamOf(teams: Teams, { roles = [] }: secrets.StoredSecret): Team | undefined {
+  const team = teamOf(teams, roles[0] ?? '');
+  return roles.every((role) => teamOf(teams, role) === team) ? team : undefined;
 }

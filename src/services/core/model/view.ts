@@ -3,6 +3,7 @@
  * `===`.
  */
 
+import type { Teams } from '../../../security/rules/teams.js';
 import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
 import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
 import type { Project } from '../../api/records/projects.js';
@@ -43,6 +44,7 @@ export interface ServicesView {
   readonly projects: ReadonlyMap<string, Project>;
   readonly scopes: ScopeIndexView;
   readonly secrets: SecretCatalogView;
+  readonly teams: Teams;
   /** Returns the app's instances by id, in creation order. */
   instancesOf(appId: string): ReadonlyMap<string, Instance>;
   /**

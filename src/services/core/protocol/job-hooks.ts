@@ -4,6 +4,7 @@
  */
 
 import type { Instant } from '../../../base/clock.js';
+import type { Teams } from '../../../security/rules/teams.js';
 import type { TaskPriority } from '../../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { OfferRejectionCount, TaskSize, WaitReason } from '../../api/records/queues.js';
@@ -25,6 +26,7 @@ export interface JobSchedulerContext {
   readonly restoredAt: number | undefined;
   readonly launchTimeoutMs: number;
   readonly secrets: SecretCatalogView;
+  readonly teams: Teams;
   /** Returns why a task could not mount its shared volumes now, as a clause. */
   findVolumeObstacle(run: RunSpec): string | undefined;
   readonly capacity: ClusterCapacity;

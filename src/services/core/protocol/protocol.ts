@@ -5,6 +5,7 @@
  */
 
 import type { BoundRoles } from '../../../security/rules/shares.js';
+import type { Teams } from '../../../security/rules/teams.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type { TaskDigest } from '../../../wire/gen/mesoctl-digests.js';
 import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
@@ -116,6 +117,7 @@ export type ServicesEvent =
       readonly isWhole: boolean;
     }
   | ({ readonly kind: 'secrets' } & SecretListChange)
+  | { readonly kind: 'teams'; readonly teams: Teams }
   | { readonly kind: 'probed'; readonly results: readonly ProbeResult[] }
   | {
       readonly kind: 'request';

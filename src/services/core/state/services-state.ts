@@ -1,6 +1,7 @@
 /** The complete in-memory state of the services core. Other modules read it through `ServicesView`. */
 
 import type { TimerHandle } from '../../../base/timers.js';
+import { NO_TEAMS } from '../../../security/rules/teams.js';
 import type { App, AppEvent, Rollout } from '../../api/records/apps.js';
 import { appIdFromInstanceId, uuidOf } from '../../api/records/instance-id.js';
 import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
@@ -62,7 +63,7 @@ export class ServicesState implements ServicesView {
   readonly deployments = new Map<string, Deployment>();
   readonly projects = new Map<string, Project>();
   readonly servicePorts = new ServicePorts();
-  readonly routeOwners = new RouteOwners();
+  readonly routeOwners = new RouteOwners(() => this.teams);
   readonly backendChanges = new BackendChanges();
   readonly reservations = new ReservationIndex();
   readonly inventory = new ReservationInventory();
@@ -81,6 +82,7 @@ export class ServicesState implements ServicesView {
   readonly reservedNames = new Map<string, AppSpec>();
   readonly probed = new ProbedTasks();
   readonly secrets = new SecretCatalog();
+  teams = NO_TEAMS;
   readonly secretUsers = new Map<string, SecretUser>();
   readonly agents = new Map<string, KnownAgent>();
   /** False until the first snapshot of the agents has arrived. */

@@ -320,6 +320,9 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
     },
     launchTimeoutMs: context.launchTimeoutMs,
     secrets: context.state.secrets,
+    get teams() {
+      return context.state.teams;
+    },
     findVolumeObstacle: (run) => context.volumes.findRunObstacle(context, run),
     watchSecrets: () => context.watchSecrets(),
     findOtherOwner: (id, role) => context.state.findOtherOwner(id, role),

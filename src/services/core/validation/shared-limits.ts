@@ -1,12 +1,15 @@
 /** The cluster-wide limits on what the definitions of apps declare. They are checked before anything is allocated. */
+
 import { formatBytes } from '../../../base/text/format.js';
 import {
   type BoundRoles,
   countLimit,
   findExceededLimit,
+  findExceededTeamShare,
   isBoundTo,
   type SharedLimit,
 } from '../../../security/rules/shares.js';
+import { teamOf, teamsOf } from '../../../security/rules/teams.js';
 import { SCOPE_WIRE_LIMITS } from '../../../wire/scopes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { countServicePorts, SERVICE_PORT_COUNT } from '../../spec/network/service-ports.js';
@@ -85,7 +88,7 @@ function storeLimit(storeBytes: number): DefinitionLimit {
 }
 
 export function checkSharedLimits(
-  { options: { memoryBytes, storeBytes }, state: { apps } }: ServicesContext,
+  { options: { memoryBytes, storeBytes }, state: { apps, teams } }: ServicesContext,
   changes: readonly AppChange[],
   boundRoles: BoundRoles,
 ): AppChangeResult | undefined {
@@ -99,6 +102,13 @@ export function checkSharedLimits(
   const replaced = new Set(changes.map(({ id }) => apps.get(id)?.spec));
   const before = [...apps.values()].filter(({ isDeleting }) => !isDeleting).map(({ spec }) => spec);
   const after = before.filter((spec) => !replaced.has(spec)).concat(changed);
+  const ofTeams = teamsOf(
+    teams,
+    changed.map(({ role }) => role),
+  ).map((team) => {
+    const isOwn = ({ role }: AppSpec) => teamOf(teams, role) === team;
+    return { team, had: before.filter(isOwn), has: after.filter(isOwn) };
+  });
   for (const limit of limits) {
     const usageOf = (specs: readonly AppSpec[]) => ({
       total: limit.count(specs),
@@ -106,8 +116,11 @@ export function checkSharedLimits(
     });
     const usage = usageOf(after);
     // The earlier usage matters only near a limit.
-    if (findExceededLimit(limit, { total: 0, own: 0 }, usage) === undefined) continue;
-    const cause = findExceededLimit(limit, usageOf(before), usage);
+    const cause =
+      (findExceededLimit(limit, { total: 0, own: 0 }, usage) && findExceededLimit(limit, usageOf(before), usage)) ??
+      ofTeams
+        .map(({ had, has, team }) => findExceededTeamShare(limit, team, limit.count(had), limit.count(has)))
+        .find(Boolean);
     if (cause === undefined) continue;
     const subject = changed.length === 1 ? changed[0]?.id : `${changed.length} apps`;
     return { type: 'refused', status: limit.status, message: `cannot deploy ${subject}: ${cause}. ${limit.fix}` };

@@ -2,10 +2,13 @@
  * Indexes the routes of all current definitions, to decide who may use a route. A route belongs to one app, and a host
  * to one role. Ownership is derived from the definitions, so it ends with the last route of a host.
  */
+
 import { type BoundRoles, isBoundTo } from '../../../security/rules/shares.js';
+import { NO_TEAMS, type Teams, teamOf } from '../../../security/rules/teams.js';
 import type { AppSpec } from '../app-spec.js';
 import { wildcardOf } from './match-request.js';
 import { type AppRoute, routesOf } from './routes.js';
+import { findTeamRouteViolation } from './team-routes.js';
 
 /** Counts routes by a name and their role. */
 class RoleCounts {
@@ -41,6 +44,8 @@ export class RouteOwners {
   /** The routes with an exact host, by the wildcard that would cover them. */
   readonly #coveredHosts = new RoleCounts();
 
+  constructor(private readonly getTeams: () => Teams = () => NO_TEAMS) {}
+
   /** Replaces the routes of an app. Undefined releases them. */
   set(appId: string, spec: AppSpec | undefined): void {
     const before = this.#byApp.get(appId);
@@ -56,6 +61,8 @@ export class RouteOwners {
   findConflict(changes: readonly { readonly id: string; readonly spec: AppSpec | null }[]): string | undefined {
     const specs = changes.flatMap(({ spec }) => (spec?.routes === undefined ? [] : spec));
     if (specs.length === 0) return undefined;
+    const violation = this.#findTeamViolation(specs);
+    if (violation !== undefined) return violation;
     const before = changes.map(({ id }) => [id, this.#byApp.get(id)] as const);
     for (const [id] of before) this.set(id, undefined);
     const conflict = this.#addUntilConflict(specs);
@@ -72,7 +79,8 @@ export class RouteOwners {
     const isForeign = (host: string) => this.#hosts.rolesOf(host).some((role) => !isBoundTo(boundRoles, role));
     const ownsNamesBelow = (host: string) => this.#hosts.rolesOf(host).length > 0;
     const refusals = new Map<string, string>();
-    for (const spec of specs)
+    // An administrator has handed out the domains of a team.
+    for (const spec of specs.filter(({ role }) => teamOf(this.getTeams(), role) === undefined))
       for (const route of routesOf(spec)) {
         if (route.scheme === 'tcp' || this.#hosts.rolesOf(route.host).includes(spec.role)) continue;
         const refusal = `cannot route ${route.key} to ${spec.id}`;
@@ -101,6 +109,17 @@ export class RouteOwners {
       if (isAllowed(candidate)) allowed = candidate;
     }
     return allowed;
+  }
+
+  /** Checks only the routes that are new to their role, so that an app can still be scaled after a team has changed. */
+  #findTeamViolation(specs: readonly AppSpec[]): string | undefined {
+    for (const spec of specs)
+      for (const route of routesOf(spec)) {
+        if (this.#byKey.get(route.key)?.role === spec.role) continue;
+        const cause = findTeamRouteViolation(this.getTeams(), spec.role, route);
+        if (cause !== undefined) return `cannot route ${route.key} to ${spec.id}: ${cause}`;
+      }
+    return undefined;
   }
 
   #addUntilConflict(specs: readonly AppSpec[]): string | undefined {

@@ -67,6 +67,7 @@ export class FakeServices implements ActiveScheduler {
   constructor() {
     const services = this;
     this.view = {
+      teams: new Map(),
       get isLoaded() {
         return services.isLoaded;
       },

@@ -1,0 +1,30 @@
+/** Confines a team's routes to its `domains` and `listen` ports, and keeps those from all other roles. Pure. */
+
+import { isInDomain, type Teams, teamOf } from '../../../security/rules/teams.js';
+import type { Team } from '../../../wire/gen/mesoctl-teams.js';
+import { wildcardOf } from './match-request.js';
+import type { RouteAddress } from './routes.js';
+
+/** Returns why the teams do not let `role` have the route. It names no other team, which the caller may not be allowed to see. */
+export function findTeamRouteViolation(teams: Teams, role: string, route: RouteAddress): string | undefined {
+  const [key, what] =
+    route.scheme === 'tcp' ? ['listen', `port ${route.listen}`] : ['domains', `the host ${route.host}`];
+  const own = teamOf(teams, role);
+  if (own !== undefined)
+    return grants(own, route)
+      ? undefined
+      : `${what} is not in the "${key}" of team ${own.name}. Choose another, or ask an administrator to add it`;
+  return [...teams.values()].some((team) => grants(team, route) || coversDomain(route, team))
+    ? `${what} overlaps the "${key}" of a team. Choose another`
+    : undefined;
+}
+
+function grants({ domains = [], listen = [] }: Team, route: RouteAddress): boolean {
+  return route.scheme === 'tcp'
+    ? listen.some(({ begin, end }) => route.listen >= begin && route.listen <= end)
+    : domains.some((domain) => isInDomain(route.host, domain));
+}
+
+function coversDomain(route: RouteAddress, { domains = [] }: Team): boolean {
+  return route.scheme !== 'tcp' && domains.some((domain) => wildcardOf(domain) === route.host);
+}
