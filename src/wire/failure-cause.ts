@@ -9,8 +9,9 @@ const CAUSE_LABEL = 'mesoctl.failure-cause';
 
 export type LabelledCause = (typeof LABELLED_CAUSES)[number];
 export type LaunchInput = (typeof LAUNCH_INPUTS)[number];
-export type ReportedCause = LabelledCause | LaunchInput;
-export type FailureCause = LabelledCause | 'memory-limit' | 'disk-limit' | 'launch';
+/** `sandbox` is a failed launch too: the agent cannot create sandboxes, whatever the task. */
+export type ReportedCause = LabelledCause | LaunchInput | 'sandbox';
+export type FailureCause = LabelledCause | 'memory-limit' | 'disk-limit' | 'launch' | 'drain';
 
 const CAUSES_BY_REASON: Readonly<Partial<Record<mesos.TaskStatus_Reason, FailureCause>>> = {
   REASON_CONTAINER_LIMITATION_MEMORY: 'memory-limit',
@@ -35,6 +36,10 @@ export function findMissingLaunchInput({ labels }: Pick<mesos.TaskStatus, 'label
 
 export function isImageFailure(status: Pick<mesos.TaskStatus, 'labels'>): boolean {
   return findMissingLaunchInput(status) === 'image';
+}
+
+export function isSandboxFault({ labels }: Pick<mesos.TaskStatus, 'labels'>): boolean {
+  return causeLabelIn(labels) === 'sandbox';
 }
 
 export function parseFailureCause({

@@ -26,6 +26,11 @@ export function isTerminalOrCompleted({ place, state }: Pick<Task, 'place' | 'st
   return isTerminal(state) || place === 'COMPLETED';
 }
 
+/** Whether the agent tried to launch the task and could not start its command. */
+export function isFailedLaunch(end: Pick<mesos.TaskStatus, 'reason' | 'state'>): boolean {
+  return (end.state === 'TASK_FAILED' && end.reason === 'REASON_CONTAINER_LAUNCH_FAILED') || isDroppedAtLaunch(end);
+}
+
 /** Whether the agent received the task and could not set up its executor, as for an unknown user. Launching it again would fail the same way. */
 export function isDroppedAtLaunch({ reason, state }: Pick<mesos.TaskStatus, 'reason' | 'state'>): boolean {
   return state === 'TASK_DROPPED' && reason === 'REASON_EXECUTOR_TERMINATED';

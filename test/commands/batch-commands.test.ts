@@ -1,5 +1,5 @@
 /** The `job` commands for arrays, dependencies, the queue, gangs and preemption, on two agents of 2 CPUs. */
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -258,4 +258,20 @@ test('app run and app set take a priority', async () => {
   expect(await output('app show idle')).toMatch(/^PRIORITY +70$/m);
   await output('app set idle --priority 20');
   expect(await output('app show idle')).toMatch(/^PRIORITY +20$/m);
+});
+
+// This comes last, because the agent stays avoided.
+test('an agent that cannot create sandboxes fails no index, and is reported', async () => {
+  // Root ignores permissions, so a file takes the place of the directory.
+  const sandboxes = `${cluster.agents[0]?.workDir}/slaves`;
+  renameSync(sandboxes, `${sandboxes}.away`);
+  writeFileSync(sandboxes, '');
+  await output(
+    'job run spared --array 1-6 --cpus 1 --detach',
+    `${waitFor('spare')}; echo $MESOCTL_ARRAY_INDEX >>spared`,
+  );
+  await untilResponse('/mesoctl/v1/problems?agents', 'it cannot create sandboxes');
+  touch('spare');
+  await untilState('spared', 'succeeded');
+  expect(numbersIn('spared')).toEqual([1, 2, 3, 4, 5, 6]);
 });

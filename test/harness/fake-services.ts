@@ -87,7 +87,7 @@ export class FakeServices {
     for (const [end, response] of this.responses) if (path.endsWith(end)) return response;
     if (path === '/v2/info') return { frameworkId: 'F-services' };
     if (path.startsWith('/mesoctl/v1/apps?')) return this.#first(new URLSearchParams(path.split('?')[1]));
-    if (path === '/mesoctl/v1/problems?overview&projects') return this.problems;
+    if (path === '/mesoctl/v1/problems?overview&projects&agents') return this.problems;
     const app = this.apps.get(path.replace('/mesoctl/v1/histories', ''));
     if (app !== undefined)
       return {

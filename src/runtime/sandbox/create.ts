@@ -53,7 +53,9 @@ export function createSandbox(options: CreateSandboxOptions): string {
     replaceLink(latestRunLink(workDir, ids), ids.containerId);
     return sandbox;
   } catch (error) {
-    throw sandboxError(sandbox, error);
+    // The task chooses the length of its id and the owner. Any other failure would be the same for every task.
+    const { code, syscall } = error as NodeJS.ErrnoException;
+    throw sandboxError(sandbox, error, syscall === 'mkdir' && code !== 'ENAMETOOLONG');
   }
 }
 
@@ -88,9 +90,12 @@ export function mkdirSandbox(sandbox: string, owner: CreateSandboxOptions['owner
   if (owner !== undefined) chownSync(sandbox, owner.uid, owner.gid);
 }
 
-function sandboxError(sandbox: string, error: unknown): MesoError {
+function sandboxError(sandbox: string, error: unknown, isSandboxFault = false): MesoError {
   if (error instanceof MesoError) return error;
-  return new MesoError('DISK', `cannot create the sandbox ${sandbox}: ${getErrorMessage(error)}`, { cause: error });
+  return new MesoError('DISK', `cannot create the sandbox ${sandbox}: ${getErrorMessage(error)}`, {
+    cause: error,
+    details: { isSandboxFault },
+  });
 }
 
 /** Creates the directory for an agent id and records the id in `meta/slaves/latest`. Throws MesoError DISK. */
@@ -105,7 +110,10 @@ export function createAgentDir(workDir: string, agentId: string): string {
     linkLatestAgent(workDir, agentId);
     return path;
   } catch (error) {
-    throw new MesoError('DISK', `cannot create the directory ${path}: ${getErrorMessage(error)}`, { cause: error });
+    throw new MesoError('DISK', `cannot create the directory ${path}: ${getErrorMessage(error)}`, {
+      cause: error,
+      details: { isSandboxFault: true },
+    });
   }
 }
 

@@ -97,7 +97,7 @@ export class ServicesClient {
 
   /** Fetches the problem list and the overview. Returns undefined if the scheduler predates this route. */
   async problems(signal: AbortSignal): Promise<ProblemsReport | undefined> {
-    const report = (await this.#requestOptional('/mesoctl/v1/problems?overview&projects', signal)) as
+    const report = (await this.#requestOptional('/mesoctl/v1/problems?overview&projects&agents', signal)) as
       | ProblemsReport
       | undefined;
     if (report?.overview === undefined) return report;

@@ -139,6 +139,10 @@ export class JobScheduler implements JobSchedulerHooks {
     this.#tracker.volumesChanged(host);
   }
 
+  avoidanceChanged(runId: string, host: JobSchedulerContext): void {
+    this.#tracker.avoidanceChanged(runId, host);
+  }
+
   secretsChanged(host: JobSchedulerContext): void {
     this.#tracker.secretsChanged(host);
   }
@@ -163,7 +167,13 @@ export class JobScheduler implements JobSchedulerHooks {
     }
     this.#unconfirmed.delete(unitId);
     const stall = status.state === 'TASK_KILLED' ? this.#tracker.stallOf(unitId) : undefined;
-    const later = applyRunStatus(run, stall === undefined ? status : { ...status, message: stall }, host.now.unixMs);
+    const isExcused = this.#tracker.recordLaunch(run, run.place, status, host);
+    const later = applyRunStatus(
+      run,
+      stall === undefined ? status : { ...status, message: stall },
+      host.now.unixMs,
+      isExcused,
+    );
     if (later !== run) this.#tracker.put(later, host);
     if (statusClass !== 'ended') this.#tracker.recordReachability(later, statusClass !== 'unreachable', host);
     // A later event or due time of this step could create a newer run of the job, which would hide this one's success.

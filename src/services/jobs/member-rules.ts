@@ -1,11 +1,12 @@
 /** Decides which members of an array or gang may start, and derives the run's state from theirs. Pure; times are Unix ms. */
 import { assertPresent } from '../../base/assert.js';
+import { isFailedLaunch } from '../../wire/task-state.js';
 import type { Run } from '../api/records/jobs.js';
 import type { RunHold } from '../api/records/queues.js';
 import { formatMemberId, taskNumberOf } from '../api/records/run-id.js';
 import { formatArrayIndexes } from '../spec/array-indexes.js';
 import type { MemberSet } from './member-set.js';
-import { endTask, finishRun, hasNeverRun, isGang, placeRun } from './run.js';
+import { endTask, finishRun, hasNeverRun, isGang, placeRun, startTimesOf } from './run.js';
 import { backoffLeftMs } from './run-clock.js';
 
 /** The maximum number of an array's indexes that have a task or wait for a retry. */
@@ -40,11 +41,11 @@ export function findArrayRest(run: Run, set: MemberSet | undefined): ArrayRest |
 
 /** Returns a waiting member. An index has its own attempts and timeout, and a rank shares those of its gang. */
 export function newMember(run: Run, index: number): Run {
-  const { attempt, dueAt, isAttached, jobId, preemptions, spec, startedAt } = run;
+  const { attempt, dueAt, failedOn, isAttached, jobId, preemptions, spec, spentMs, startedAt } = run;
   const id = formatMemberId(run.id, index);
   const taskId = `${id}.${taskNumberOf(run.taskId)}`;
   const member: Run = { id, jobId, index, dueAt, spec, state: 'waiting', attempt, taskId };
-  return isGang(run) ? { ...member, isAttached, preemptions, startedAt } : member;
+  return isGang(run) ? { ...member, failedOn, isAttached, preemptions, spentMs, startedAt } : member;
 }
 
 /** `isPaused` means that the run must not create members (member-limit.ts). */
@@ -81,7 +82,7 @@ export function applyMemberChange(run: Run, member: Run, at: number): Run {
   const { index, state } = member;
   if (state === 'starting' && run.state === 'waiting')
     return { ...placeRun(run, undefined), exitStatus: undefined, message: undefined };
-  if (state === 'running' && run.state === 'starting') return { ...run, state, startedAt: run.startedAt ?? at };
+  if (state === 'running' && run.state === 'starting') return { ...run, state, ...startTimesOf(run, at) };
   const hasFailed = state === 'failed' || state === 'timed-out';
   return hasFailed && isGang(run) && run.failedIndex === undefined ? { ...run, failedIndex: index } : run;
 }
@@ -109,13 +110,21 @@ function concludeArray(run: Run, set: MemberSet, at: number): Run {
   return finishRun({ ...run, failedIndex: index, exitStatus, cause, message, isAgentLost }, run.ending ?? state, at);
 }
 
+function mayHaveStarted(member: Run): boolean {
+  const { taskEnd: end } = member;
+  return (
+    !end || !(hasNeverRun(member, end) || isFailedLaunch(end) || end.reason === 'REASON_TASK_KILLED_DURING_LAUNCH')
+  );
+}
+
 /** Ends the attempt of a gang as if the run had had one task: that of the member that caused the end. */
 function concludeGang(run: Run, set: MemberSet, at: number): Run {
   const members = [...set.ended.values()];
-  // A member that loses a preempted or timed-out peer may fail before that peer's end is reported.
+  // A member that loses a preempted, drained or timed-out peer may fail before that peer's end is reported.
   const decisive =
     members.find(({ state }) => state === 'timed-out') ??
     members.find(({ taskEnd }) => taskEnd?.reason === 'REASON_CONTAINER_PREEMPTED') ??
+    members.find(({ cause, isAgentLost }) => cause === 'drain' || isAgentLost) ??
     set.ended.get(run.failedIndex ?? -1) ??
     members.find(({ state }) => state !== 'succeeded') ??
     assertPresent(set.ended.get(0), 'a gang must have rank 0');
@@ -126,5 +135,11 @@ function concludeGang(run: Run, set: MemberSet, at: number): Run {
   const ending = run.ending ?? (state === 'timed-out' ? state : undefined);
   const failedIndex = run.failedIndex === undefined ? undefined : index;
   const asSingle = { ...run, place, taskId, isSeen, ending, failedIndex };
-  return endTask(asSingle, taskEnd, at, { exitStatus, cause, message, killedAfterGraceSeconds });
+  const mayRestart = run.spec.run.retries > 0 || run.spec.run.preemptible === true || !members.some(mayHaveStarted);
+  return endTask(asSingle, mayRestart ? taskEnd : { ...taskEnd, isExcused: undefined }, at, {
+    exitStatus,
+    cause,
+    message,
+    killedAfterGraceSeconds,
+  });
 }

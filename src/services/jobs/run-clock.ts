@@ -1,6 +1,6 @@
 /** Time-based transitions of a run: backoff, start deadline and timeout. Pure; times are Unix ms. */
 import type { Run } from '../api/records/jobs.js';
-import { finishRun, MAX_RUN_BACKOFF_MS } from './run.js';
+import { attemptStartOf, finishRun, MAX_RUN_BACKOFF_MS } from './run.js';
 
 /** How long timeouts and start deadlines are postponed after a forward step of the clock, which may be corrected. */
 export const RUN_DEADLINE_SETTLE_MS = 10 * 60_000;
@@ -15,11 +15,10 @@ export function applyRunDeadlines(
   postponedMs: number,
   describeMiss: () => Pick<Run, 'isUnschedulable' | 'message'>,
 ): Run {
-  if (isAheadOfClock(run, now)) return { ...run, startedAt: now };
+  if (isAheadOfClock(run, now)) return { ...run, [run.spentMs === undefined ? 'startedAt' : 'resumedAt']: now };
   if (postponedMs > 0) return run;
   const isTooLong = limitOf(run) <= now;
   if (run.state !== 'waiting') return isTooLong && run.ending === undefined ? { ...run, ending: 'timed-out' } : run;
-  if (isTooLong) return finishRun(run, 'timed-out', now);
   if ((run.startBy ?? Number.POSITIVE_INFINITY) > now) return run;
   const isFirst = run.attempt === 1 && run.startedAt === undefined && run.preemptions === undefined;
   return finishRun({ ...run, ...describeMiss() }, isFirst ? 'missed' : 'failed', now);
@@ -33,7 +32,7 @@ export function nextRunDeadline(run: Run, now: number, postponedMs: number): num
   if (isAheadOfClock(run, now)) return now;
   const earliest = now + postponedMs;
   if (state !== 'waiting') return ending === undefined ? finite(Math.max(earliest, limitOf(run))) : undefined;
-  const deadline = Math.max(earliest, Math.min(limitOf(run), startBy ?? Number.POSITIVE_INFINITY));
+  const deadline = Math.max(earliest, startBy ?? Number.POSITIVE_INFINITY);
   const pauseMs = backoffLeftMs(run, now);
   return finite(pauseMs > 0 ? Math.min(deadline, now + pauseMs) : deadline);
 }
@@ -51,21 +50,21 @@ export function backoffLeftMs({ notBefore = 0 }: Run, now: number): number {
  * Whether the clock has gone back to before the run started. Its timeout then restarts, rather than being extended by
  * the step.
  */
-function isAheadOfClock({ spec, startedAt = 0, state }: Run, now: number): boolean {
-  return state === 'running' && spec.run.timeoutSeconds !== undefined && startedAt > now;
+function isAheadOfClock(run: Run, now: number): boolean {
+  return run.state === 'running' && run.spec.run.timeoutSeconds !== undefined && (attemptStartOf(run) ?? 0) > now;
 }
 
 /**
- * Returns the deadline for all attempts of a run combined. While the first attempt downloads its image or files, only
+ * Returns when the current attempt has used up the time of all attempts. While it downloads its image or files, only
  * the launch timeout applies.
  */
 function limitOf(run: Run): number {
-  const { isDownloading, place, spec } = run;
+  const { isDownloading, place, spec, spentMs = 0 } = run;
   const { timeoutSeconds } = spec.run;
-  const startedAt = run.startedAt ?? (isDownloading === true ? undefined : place?.launchedAt);
+  const startedAt = attemptStartOf(run) ?? (isDownloading === true ? undefined : place?.launchedAt);
   return timeoutSeconds === undefined || startedAt === undefined
     ? Number.POSITIVE_INFINITY
-    : startedAt + timeoutSeconds * 1000;
+    : startedAt + timeoutSeconds * 1000 - spentMs;
 }
 
 function finite(time: number): number | undefined {

@@ -22,7 +22,7 @@ export function buildRunPlacementDemand(
 }
 
 function buildWaitingTask(run: Run, unit: Run, appId: string): WaitingTask {
-  const { attempt, dueAt, id, index, isAttached, notBefore, preemptions = 0, taskId } = unit;
+  const { attempt, dueAt, failedOn, id, index, isAttached, notBefore, preemptions = 0, taskId } = unit;
   const extraEnv: Record<string, string> = {
     // Metronome launches each run as a Marathon app below the job's path.
     MARATHON_APP_ID: `${appId}/${run.id}`,
@@ -36,7 +36,7 @@ function buildWaitingTask(run: Run, unit: Run, appId: string): WaitingTask {
     extraEnv.MESOCTL_ARRAY_COUNT = String(run.arrayCount ?? run.members?.total);
   }
   const extraLabels = isAttached === true ? [ATTACHED_OUTPUT_LABEL] : undefined;
-  return { taskId, instanceId: id, since: notBefore ?? dueAt, isReplacement: false, extraEnv, extraLabels };
+  return { taskId, instanceId: id, since: notBefore ?? dueAt, isReplacement: false, failedOn, extraEnv, extraLabels };
 }
 
 export function appSpecOf(job: JobSpec): AppSpec {

@@ -49,6 +49,8 @@ interface Group extends RunGroup {
 interface Entry extends OrderedRun, RunCounts {
   /** Set while `ready` is positive. */
   group?: Group | undefined;
+  /** The ids of the agents that only this run avoids. */
+  avoided?: string | undefined;
 }
 
 interface QueueDeps {
@@ -88,7 +90,8 @@ export class RunQueue implements QueueView, JobQueueHooks {
     const entry = this.#entries.get(run.id) ?? { run, ready: 0, live: 0, sequence: this.#sequence++ };
     this.#entries.set(run.id, entry);
     this.#usage.count(run, live - entry.live);
-    const isRedefined = run.spec !== entry.run.spec;
+    const avoided = [...(host.launches.avoidedBy(run.id) ?? [])].join() || undefined;
+    const isRedefined = run.spec !== entry.run.spec || avoided !== entry.avoided;
     if (isRedefined || ready !== entry.ready || live !== entry.live) {
       this.#hasChanged = true;
       this.#positions.delete(run.spec.run.role);
@@ -96,7 +99,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
     // The exit of a task can make a declined agent eligible.
     if (live < entry.live && hasCountedConstraints(run.spec.run.constraints)) this.demandVersion++;
     if (ready === 0 || isRedefined) this.#leaveGroup(entry);
-    Object.assign(entry, { run, ready, live, hold });
+    Object.assign(entry, { run, ready, live, hold, avoided });
     if (ready > 0) this.#joinGroup(entry);
   }
 
@@ -123,7 +126,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
 
   #joinGroup(entry: Entry): void {
     if (entry.group !== undefined) return;
-    const created = createGroup(entry.run, this.#deps.host.now.unixMs);
+    const created = createGroup(entry, this.#deps.host.now.unixMs);
     const groups = this.#groups.get(created.profile.role) ?? new Map<string, Group>();
     const group = groups.get(created.key) ?? created;
     this.#groups.set(group.profile.role, groups.set(group.key, group));
@@ -221,7 +224,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
       gangId: nodes === undefined ? undefined : demand.waiting[0]?.taskId,
       maxRuntime: maxRuntimeOf(run),
     };
-    return { ...demand, positions, traits };
+    return { ...demand, positions, traits, avoidedAgents: this.#deps.host.launches.avoidedBy(run.id) };
   }
 
   /* -------------------------------------------------------------- view */
@@ -255,7 +258,8 @@ export class RunQueue implements QueueView, JobQueueHooks {
       count: nodes ?? members?.waiting ?? 1,
       isGang: nodes !== undefined,
     };
-    return { runId, jobId, role, account, priority: priorityOf(spec.run), needs, since, reason };
+    const avoidance = this.#deps.host.launches.describe(runId);
+    return { runId, jobId, role, avoidance, account, priority: priorityOf(spec.run), needs, since, reason };
   }
 
   describeRejections(runId: string): string | undefined {
@@ -300,12 +304,12 @@ export class RunQueue implements QueueView, JobQueueHooks {
   }
 }
 
-function createGroup(run: Run, since: number): Group {
+function createGroup({ avoided, run }: Entry, since: number): Group {
   const { constraints, nodes } = run.spec.run;
   const profile = resourceProfileOf(appSpecOf(run.spec));
   const priority = priorityOf(run.spec.run);
   const counted = hasCountedConstraints(constraints) && [run.jobId, constraints];
-  const needsKey = JSON.stringify([nodes, maxRuntimeOf(run)?.seconds, counted]) + profile.key;
+  const needsKey = JSON.stringify([nodes, maxRuntimeOf(run)?.seconds, counted, avoided]) + profile.key;
   return { key: JSON.stringify([priority, run.account]) + needsKey, needsKey, profile, priority, since, runs: [] };
 }
 

@@ -2,9 +2,13 @@
  * Tracks active runs: which need an offer, which need reconciliation, and their timers. All changes of active runs
  * and their members go through this class. Timers and task state belong to units: single runs and members.
  */
+
 import { assertPresent } from '../../base/assert.js';
 import type { ClockStepDetector } from '../../base/clock-steps.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
+import { parseFailureCause } from '../../wire/failure-cause.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import { isFailedLaunch } from '../../wire/task-state.js';
 import { launchTimeoutMessage } from '../api/messages/launch-timeout.js';
 import { canNeverStart, describeWaitReason } from '../api/messages/queue-messages.js';
 import { describeUnavailableSecret } from '../api/messages/secret-messages.js';
@@ -29,7 +33,7 @@ import {
 } from './member-rules.js';
 import { endTask, isGang, placeRun, stopRun, unitsOf, withUnusedTaskId } from './run.js';
 import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
-import { buildRunPlacementDemand } from './run-demand.js';
+import { appSpecOf, buildRunPlacementDemand } from './run-demand.js';
 
 /** How long a task may be unreachable before its attempt fails. */
 const UNREACHABLE_MS = 10 * 60_000;
@@ -135,6 +139,30 @@ export class RunTracker {
       for (const old of [...this.#table.liveOf(jobId).values()])
         if (old.id !== id && old.dueAt <= dueAt) this.stop(old, host);
     }
+  }
+
+  avoidanceChanged(runId: string, host: JobSchedulerContext): void {
+    const run = this.#table.run(runId);
+    if (run !== undefined) this.#updateQueue(run, host);
+  }
+
+  /** Reports the result of a launch, if the status has one. Returns true if it failed and must not use an attempt. */
+  recordLaunch(unit: Run, place: InstancePlacement, status: mesos.TaskStatus, host: JobSchedulerContext): boolean {
+    if (unit.state !== 'starting') return false;
+    const run = this.#runOf(unit);
+    if (status.state === 'TASK_RUNNING') host.launches.started(run.id, place.agentId);
+    if (!isFailedLaunch(status)) return false;
+    const { nodes } = run.spec.run;
+    // The other ranks of a gang are no evidence, because each try restarts them.
+    const hasStarted = nodes === undefined && run.startedAt !== undefined;
+    const units = nodes === undefined ? unitsOf(run, this.#table) : [];
+    const isExcused = host.launches.failed(
+      { id: run.id, spec: appSpecOf(run.spec), nodes, hasStarted, units },
+      place,
+      status,
+    );
+    // Docker Engine may have started the command just before it stopped responding.
+    return isExcused && !(unit.isSeen === true && parseFailureCause(status) === 'docker-engine');
   }
 
   /** Why the run's task was killed, if its launch timed out. */

@@ -93,13 +93,25 @@ export function placeRun(run: Run, place: InstancePlacement | undefined): Run {
     notBefore: undefined,
     cause: undefined,
     isImageUnavailable: undefined,
-    startBy: undefined,
     isReplacing: undefined,
   });
 }
 
-/** Applies a status update of the run's current task. */
-export function applyRunStatus(before: Run, status: mesos.TaskStatus, at: number): Run {
+/** Returns the start times of a run whose attempt begins to run. */
+export function startTimesOf(
+  { spentMs, startedAt }: Run,
+  at: number,
+): Pick<Run, 'resumedAt' | 'startBy' | 'startedAt'> {
+  return { startedAt: startedAt ?? at, resumedAt: spentMs === undefined ? undefined : at, startBy: undefined };
+}
+
+/** Returns when the current attempt began to run. Before 0.3.0, a retry has only the start of the first attempt. */
+export function attemptStartOf({ resumedAt, spentMs, startedAt }: Run): number | undefined {
+  return spentMs === undefined ? startedAt : resumedAt;
+}
+
+/** Applies a status update of the run's current task. For `isExcused`, see `TaskEnd`. */
+export function applyRunStatus(before: Run, status: mesos.TaskStatus, at: number, isExcused = false): Run {
   const statusClass = classifyTaskStatus(status);
   const run = withAgentLost(before, statusClass === 'unreachable');
   switch (statusClass) {
@@ -115,11 +127,11 @@ export function applyRunStatus(before: Run, status: mesos.TaskStatus, at: number
       return shallowMerge(withoutDownload(run), {
         state: 'running' as const,
         isSeen: true,
-        startedAt: run.startedAt ?? at,
+        ...startTimesOf(run, at),
         containerId: status.container_status?.container_id?.value,
       });
     case 'ended':
-      return endTask(withoutDownload(run), status, at, resultOf(status));
+      return endTask(withoutDownload(run), isExcused ? { ...status, isExcused } : status, at, resultOf(status));
   }
 }
 
@@ -127,6 +139,13 @@ export function applyRunStatus(before: Run, status: mesos.TaskStatus, at: number
 function hasLostAgent({ reason, state }: TaskEnd): boolean {
   if (state === 'TASK_LOST') return reason === 'REASON_AGENT_REMOVED';
   return state === 'TASK_UNREACHABLE' || state === 'TASK_GONE_BY_OPERATOR' || state === 'TASK_UNKNOWN';
+}
+
+/** Whether the cluster ended the task: by a drain, or because its agent was lost or has rebooted. */
+function isInterrupted(end: TaskEnd): boolean {
+  const { reason, state } = end;
+  if (hasLostAgent(end) || state === 'TASK_GONE' || state === 'TASK_LOST') return true;
+  return reason === (state === 'TASK_FAILED' ? 'REASON_EXECUTOR_TERMINATED' : 'REASON_AGENT_DRAINING');
 }
 
 function withAgentLost(run: Run, isLost: boolean): Run {
@@ -138,18 +157,19 @@ function withoutDownload(run: Run): Run {
 }
 
 function resultOf(status: mesos.TaskStatus): TaskResult {
+  const isDrained = status.reason === 'REASON_AGENT_DRAINING';
   return {
     exitStatus: status.state === 'TASK_FINISHED' ? 0 : exitStatusOf(status),
-    message: status.message,
-    cause: parseFailureCause(status),
+    message: isDrained ? 'its agent was drained' : status.message,
+    cause: isDrained ? 'drain' : parseFailureCause(status),
     isImageUnavailable: isImageFailure(status) || undefined,
     killedAfterGraceSeconds: parseNoticeLabels(status.labels).killedAfterGraceSeconds,
   };
 }
 
 /** Finishes or requeues a run whose task has ended. A gang member always finishes, because only whole gangs are retried. */
-export function endTask(run: Run, { reason, state }: TaskEnd, at: number, result: TaskResult = {}): Run {
-  const taskEnd = { state, reason };
+export function endTask(run: Run, { isExcused, reason, state }: TaskEnd, at: number, result: TaskResult = {}): Run {
+  const taskEnd = { state, reason, isExcused };
   const isGangMember = run.index !== undefined && isGang(run);
   const isLost = hasLostAgent(taskEnd);
   const ended = withAgentLost(isGangMember ? { ...run, ...result, taskEnd } : shallowMerge(run, result), isLost);
@@ -160,6 +180,12 @@ export function endTask(run: Run, { reason, state }: TaskEnd, at: number, result
   if (isGangMember) return finishRun(ended, 'failed', at);
   if (isPreempted) return preempt(ended, at, taskEnd);
   if (hasNeverRun(run, taskEnd)) return requeue(run, at + pauseAfter(run), at);
+  if (isExcused) {
+    // The start deadline stays, or a run would wait forever for an agent that never recovers.
+    const next = requeue(withEndedTask(ended, at, taskEnd), at, at);
+    return { ...next, startBy: run.startBy ?? next.startBy };
+  }
+  if (run.spec.run.preemptible === true && isInterrupted(taskEnd)) return preempt(ended, at, taskEnd);
   return failAttempt(ended, at, taskEnd);
 }
 
@@ -172,7 +198,7 @@ function preempt(run: Run, at: number, end: TaskEnd): Run {
   const victim = { ...run, exitStatus: run.exitStatus || undefined, preemptions: (run.preemptions ?? 0) + 1 };
   const next =
     run.spec.run.preemptible === true ? requeue(withEndedTask(victim, at, end), at, at) : failAttempt(victim, at, end);
-  return isRunFinished(next) ? next : { ...next, notBefore: undefined, startedAt: undefined };
+  return isRunFinished(next) ? next : { ...next, notBefore: undefined, startedAt: undefined, spentMs: undefined };
 }
 
 /**
@@ -196,7 +222,11 @@ function failAttempt(run: Run, at: number, end: TaskEnd): Run {
   if (run.attempt > retries || at >= deadline) return finishRun(run, 'failed', at);
   const isCounted = retries < UNLIMITED_RETRIES && retryDeadlineSeconds === undefined;
   const retryAt = Math.min(deadline, at + (isCounted ? RETRY_MS : pauseAfter(run)));
-  return requeue({ ...withEndedTask(run, at, end), attempt: run.attempt + 1 }, retryAt, at);
+  return requeue(
+    { ...withEndedTask(run, at, end), attempt: run.attempt + 1, failedOn: run.place?.agentId },
+    retryAt,
+    at,
+  );
 }
 
 function withEndedTask(run: Run, at: number, { reason, state }: TaskEnd): Run {
@@ -210,9 +240,12 @@ function withEndedTask(run: Run, at: number, { reason, state }: TaskEnd): Run {
 function requeue(run: Run, notBefore: number, at: number): Run {
   const startBy = Math.max(notBefore, at) + run.spec.run.maxLaunchDelaySeconds * 1000;
   const taskId = `${run.id}.${taskNumberOf(run.taskId) + 1}`;
+  const ranMs = Math.max(0, at - (attemptStartOf(run) ?? at));
   return {
     ...run,
     state: 'waiting',
+    spentMs: run.startedAt === undefined ? undefined : (run.spentMs ?? 0) + ranMs,
+    resumedAt: undefined,
     taskId,
     notBefore,
     // An index has no start deadline, because it also waits for the other indexes.

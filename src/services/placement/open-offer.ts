@@ -21,10 +21,10 @@ export interface OpenOffer {
   readonly sharedVolumes: ReadonlyMap<string, mesos.Resource>;
   /** Whether the original offer contained reserved resources, unreserved resources, or both. */
   readonly kinds: AcceptedReservationKinds;
-  /** True if the agent is draining or its maintenance is imminent. */
+  /** True if the agent is draining or avoided, or its maintenance is imminent. */
   readonly isLeaving: boolean;
   /**
-   * True if other offers are preferred: the agent has maintenance within a day, or all offered ports are in cooldown.
+   * True if other offers are preferred: the agent is on trial or has maintenance within a day, or all offered ports are in cooldown.
    */
   readonly isLastChoice: boolean;
   readonly hasGpus: boolean;
@@ -76,15 +76,18 @@ export function openOffer(
     lacksSecretSupport: agent === undefined || agent.lacksSecretSupport === true,
     lacksScopeSupport: agent === undefined || agent.lacksScopeSupport === true,
     lacksContainerSettings: agent === undefined || agent.lacksContainerSettings === true,
-    isLeaving: agent?.isDraining === true || leavesAt <= at + LEAVING_MS,
-    isLastChoice: leavesAt <= at + LEAVING_SOON_MS || hasOnly(remaining, (port) => isPortCoolingDown(agentId, port)),
+    isLeaving: (agent !== undefined && isAgentLeaving(agent, at)) || leavesAt <= at + LEAVING_MS,
+    isLastChoice:
+      agent?.launchFault !== undefined ||
+      leavesAt <= at + LEAVING_SOON_MS ||
+      hasOnly(remaining, (port) => isPortCoolingDown(agentId, port)),
     taken: 0,
   };
 }
 
-/** Whether the agent is draining, or its maintenance is too near to start a task there. */
-export function isAgentLeaving({ isDraining, unavailableAt }: SchedulerAgent, at: number): boolean {
-  return isDraining || (unavailableAt !== undefined && unavailableAt <= at + LEAVING_MS);
+/** Whether the agent is draining or avoided, or its maintenance is too near to start a task there. */
+export function isAgentLeaving({ isDraining, launchFault, unavailableAt }: SchedulerAgent, at: number): boolean {
+  return isDraining || launchFault === 'avoided' || (unavailableAt !== undefined && unavailableAt <= at + LEAVING_MS);
 }
 
 /** Marks the offer as used. Call it before taking resources. */

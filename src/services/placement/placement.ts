@@ -79,6 +79,8 @@ export interface WaitingTask {
   readonly since: number;
   /** True if the task replaces one lost to an external cause, which gives it priority. */
   readonly isReplacement: boolean;
+  /** The agent on which the last attempt failed. It is used only if no other offer fits. */
+  readonly failedOn?: string | undefined;
   /** Job runs only: environment variables that identify the run. */
   readonly extraEnv?: Readonly<Record<string, string>> | undefined;
   /** Labels of this task in addition to those of the spec. */

@@ -12,6 +12,8 @@ export interface SchedulerAgent {
   readonly isDraining: boolean;
   /** The exhausted host resource, if that is the only reason for `isDraining`. */
   readonly full?: string | undefined;
+  /** Set if the agent could not create a sandbox. It gets no tasks at first, and is then the last choice until one starts. */
+  readonly launchFault?: 'avoided' | 'on-trial' | undefined;
   /** True if the agent is disconnected from the master. */
   readonly isAway?: boolean | undefined;
   /** True if the agent is away because it has not re-registered since an election. */

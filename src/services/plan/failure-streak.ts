@@ -1,5 +1,6 @@
 /** Decides when the consecutive task failures of an instance are a crash loop, and when that loop is over. Pure. */
 
+import { backoffMs } from '../../base/backoff.js';
 import type { TaskFailureCode } from '../api/records/apps.js';
 import type { FailureStreak } from '../api/records/instances.js';
 
@@ -10,6 +11,7 @@ export const LOOP_FAILURES = 3;
 /** The failure of a task that had been ready for this long begins a new streak. */
 const STREAK_RESET_MS = 60_000;
 const MAX_MESSAGE_CHARS = 300;
+const PREEMPTION_DELAY_MS = { first: 10 * 60_000, max: 24 * 3_600_000 };
 
 export interface FailedTask {
   readonly code: TaskFailureCode;
@@ -46,6 +48,11 @@ export function currentStreakOf(
   if (failures === undefined || phase === 'stopping' || phase === 'unreachable' || phase === 'replaced')
     return undefined;
   return hasBeenReady === true && now - phaseSince >= failures.recoveryMs ? undefined : failures;
+}
+
+/** Returns how long an instance must wait before it preempts. It does so eventually, because the cause may be gone. */
+export function preemptionDelayMs({ count }: Pick<FailureStreak, 'count'> = { count: 0 }): number {
+  return count < 2 ? 0 : backoffMs(PREEMPTION_DELAY_MS.first, PREEMPTION_DELAY_MS.max, count - 2);
 }
 
 export function isInCrashLoop(instance: InstanceWithStreak, now: number): boolean {

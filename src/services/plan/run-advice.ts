@@ -65,6 +65,7 @@ function adviseOnOutcome(run: Run): Advice {
       text: 'The agent of that task was lost, and its logs with it. Retry the run if it is still needed.',
       commands: [retry],
     };
+  if (run.cause === 'drain') return { text: suggestSetting(run) ?? '', commands: [retry] };
   if (failedIndex !== undefined) {
     const noun = spec.run.nodes === undefined ? 'index' : 'rank';
     return {

@@ -96,7 +96,13 @@ class DisplayServicesClient extends ServicesClient {
   }
 
   #nameProblem(problem: ServiceProblem): ServiceProblem {
-    return { ...problem, summary: this.#nameIn(problem.summary), cause: problem.cause && this.#nameIn(problem.cause) };
+    const id = (problem.kind === 'agent' && this.names.ofId(problem.agentId)) || problem.id;
+    return {
+      ...problem,
+      id,
+      summary: this.#nameIn(problem.summary),
+      cause: problem.cause && this.#nameIn(problem.cause),
+    };
   }
 
   /** A display name includes the address, so it also suits a quoted message in which the address is not the agent. */

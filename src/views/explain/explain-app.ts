@@ -42,6 +42,7 @@ export function explainAppState(report: AppReport): WhyExplanation {
     awayText(report),
     maintenanceText(report),
     lastFailureText(report),
+    report.wait?.avoidance,
     delayMs > 0 && `It restarts in ${formatAge(delayMs / 1000)}.`,
     report.areHealthKillsHeld &&
       'Most health checks in the cluster are failing at once, so the scheduler is not killing unhealthy tasks.',

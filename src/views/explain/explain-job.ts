@@ -109,6 +109,7 @@ function describeRun(run: RunReport, nowMs: number): readonly (string | false | 
     `${state === 'running' ? `It started ${age} ago` : `It has waited for ${age}`}${message && `: ${message}`}.`,
     queued?.reason.type === 'behind' && `It has position ${queued.position} in the queue of role ${queued.role}.`,
     members?.waiting !== members?.total && `So far, ${memberCountsText(run)}.`,
+    queued?.avoidance,
     preemptions > 0 && `It was preempted ${formatCountWithNoun(preemptions, 'time')}.`,
   ];
 }

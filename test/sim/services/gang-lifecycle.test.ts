@@ -85,7 +85,7 @@ describe('a gang', () => {
 
   it('has one timeout for all attempts', () => {
     const world = startGang({ retries: 5, timeoutSeconds: 100 });
-    expect(world.exit(0, 1).wait(90).active).toEqual(ALL);
+    expect(world.wait(60).exit(0, 1).wait(61).wait(30).active).toEqual(ALL);
     expect([world.wait(11).active, world.ends]).toEqual([[], ['timed-out']]);
   });
 

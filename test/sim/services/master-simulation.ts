@@ -48,6 +48,8 @@ export class MasterSimulation {
   /** The ids of the tasks that have started on any agent, oldest first. */
   readonly started: string[] = [];
   offerCount = 0;
+  /** Returns the status with which a launch on the agent with this number fails, if it does. */
+  launchFailureOf = (_agent: number, _taskId: string): Partial<mesos.TaskStatus> | undefined => undefined;
   readonly #scheduler = this.master.harness.scheduler({ roles: [ROLE], capabilities: [{ type: 'MULTI_ROLE' }] });
 
   /** Creates the agents n0, n1 and so on with these numbers of CPUs. */
@@ -98,8 +100,8 @@ export class MasterSimulation {
     return this.started.filter((id) => id.startsWith(`${name}.`) && isLive(id));
   }
 
-  finish(taskId: string): void {
-    this.master.harness.agents.find(({ tasks }) => tasks.has(taskId))?.update(taskId, 'TASK_FINISHED');
+  finish(taskId: string, state: mesos.TaskState = 'TASK_FINISHED'): void {
+    this.master.harness.agents.find(({ tasks }) => tasks.has(taskId))?.update(taskId, state);
   }
 
   whyJob(id: string): Promise<WhyExplanation> {
@@ -138,11 +140,12 @@ export class MasterSimulation {
 
   /** Starts the launched tasks, and terminates the killed ones. */
   #runAgents(): void {
-    for (const agent of this.master.harness.agents) {
+    for (const [at, agent] of this.master.harness.agents.entries()) {
       for (const [id, { state }] of agent.tasks) {
         if (state !== 'TASK_STAGING') continue;
-        this.started.push(id);
-        agent.update(id, 'TASK_RUNNING');
+        const failure = this.launchFailureOf(at, id);
+        if (failure === undefined) this.started.push(id);
+        agent.update(id, failure ? 'TASK_FAILED' : 'TASK_RUNNING', failure);
       }
       for (const { kill_task } of agent.messages.splice(0)) {
         if (kill_task === undefined || agent.tasks.get(kill_task.task_id.value)?.state !== 'TASK_RUNNING') continue;

@@ -71,7 +71,9 @@ describe('sandbox layout', () => {
   it('fails with DISK if a directory cannot be created', async () => {
     const workDir = scratch();
     writeFileSync(`${workDir}/slaves`, '');
-    expect(() => createSandbox({ workDir, ids: IDS })).toThrow(expect.objectContaining({ code: 'DISK' }));
+    expect(() => createSandbox({ workDir, ids: IDS })).toThrow(
+      expect.objectContaining({ code: 'DISK', details: { isSandboxFault: true } }),
+    );
   });
 });
 

@@ -218,13 +218,14 @@ test('the metrics name the apps and jobs with problems, but only those that the 
     membersOf: () => [],
     activeMembersOf: () => new Map(),
   };
-  const view = Object.assign(viewOf(DRAINED).view, { orphans: () => [{ role: 'db' }] });
+  const view = Object.assign(viewOf(DRAINED).view, { orphans: () => [{ role: 'db' }], failingAgents: () => [] });
   const samplesFor = async (maySee: (spec: { readonly role: string }) => boolean) =>
     (await formatProblemMetrics(view, { jobs, maySee }, NOW)).match(/^mesoctl.*/gm);
   expect(await samplesFor(() => true)).toEqual([
     'mesoctl_services_problems{kind="app"} 1',
     'mesoctl_services_problems{kind="job"} 1',
     'mesoctl_services_problems{kind="volume"} 1',
+    'mesoctl_services_problems{kind="agent"} 0',
     'mesoctl_services_app_problem{app="/web",role="*",problem="down"} 1',
     'mesoctl_services_job_problem{job_id="report",role="b",problem="run-failed"} 1',
     'mesoctl_services_app_instances_wanted{app="/web",role="*"} 1',

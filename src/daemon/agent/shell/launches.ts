@@ -10,7 +10,7 @@ import { getErrorMessage, MesoError } from '../../../base/error.js';
 import type { ContainerCheckpoint, Containerizer, ContainerSpec } from '../../../runtime/containerizer.js';
 import { isCausedByDockerOutage } from '../../../runtime/docker/reconnect.js';
 import { isUnknownUserError } from '../../../runtime/users/users.js';
-import type { LaunchInput } from '../../../wire/failure-cause.js';
+import type { ReportedCause } from '../../../wire/failure-cause.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
 import { DOWNLOAD_PROGRESS_INTERVAL_MS } from '../core/limits.js';
 import type { AgentEvent, LaunchRequest } from '../core/protocol.js';
@@ -195,7 +195,7 @@ export class ContainerLaunchQueue {
     clearTimeout(slowTimer);
     this.#byContainer.delete(request.containerId);
     const failure = { message: getErrorMessage(error), ...(isUnknownUserError(error) ? { isUserUnknown: true } : {}) };
-    const failureCause = isCausedByDockerOutage(error) ? 'docker-engine' : missingInputOf(error);
+    const failureCause = isCausedByDockerOutage(error) ? 'docker-engine' : reportedCauseOf(error);
     this.#post({ kind: 'container-launch-failed', containerId: request.containerId, ...failure, failureCause });
   }
 
@@ -208,8 +208,9 @@ function abortError(containerId: string): MesoError {
   return new MesoError('LAUNCH_FAILED', 'the container launch was aborted', { details: { containerId } });
 }
 
-function missingInputOf(error: unknown): LaunchInput | undefined {
+function reportedCauseOf(error: unknown): ReportedCause | undefined {
+  if (error instanceof MesoError && error.details.isSandboxFault === true) return 'sandbox';
   if (error instanceof MesoError && error.details.isFetchFailure === true) return 'files';
   if (error instanceof MesoError && error.code === 'IMAGE_FAILED') return 'image';
-  return error instanceof Error ? missingInputOf(error.cause) : undefined;
+  return error instanceof Error ? reportedCauseOf(error.cause) : undefined;
 }

@@ -19,6 +19,8 @@ export function suggestFailureRemedy(cause: FailureCause, { disk, host = 'its ag
       return `It reached the limit of processes and threads: start fewer, or raise --pids-limit of the agent on ${host}.`;
     case 'docker-engine':
       return `Start the Docker engine on ${host}, or correct --docker-socket of that agent.`;
+    case 'drain':
+      return 'The program is not at fault. Retry the run. With --preemptible, a drained run returns to the queue.';
     case 'launch':
       return 'Fix the reported error. The command never started, so there is no log.';
   }

@@ -33,7 +33,7 @@ const REASON_TEXTS: Readonly<Record<OfferRejectionReason, string>> = {
   UnfulfilledRole: 'were for another role',
   UnfulfilledConstraint: 'did not match the constraints',
   NoCorrespondingReservationFound: 'had no matching reservation',
-  AgentMaintenance: 'came from agents that are draining or due for maintenance',
+  AgentMaintenance: 'came from agents that are draining, failing launches or due for maintenance',
   InsufficientCpus: 'had too few cpus',
   InsufficientMemory: 'had too little memory',
   InsufficientDisk: 'had too little disk',

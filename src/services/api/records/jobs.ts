@@ -107,6 +107,11 @@ export interface Run {
   readonly totals?: RunTotals | undefined;
   /** When the first attempt started, in Unix ms. */
   readonly startedAt?: number | undefined;
+  /** The time that earlier attempts have used of the time limit, and when the current attempt started after them. */
+  readonly spentMs?: number | undefined;
+  readonly resumedAt?: number | undefined;
+  /** The agent on which the last attempt failed. */
+  readonly failedOn?: string | undefined;
   readonly endedAt?: number | undefined;
   readonly exitStatus?: number | undefined;
   readonly cause?: FailureCause | undefined;
@@ -117,7 +122,7 @@ export interface Run {
   /** The grace period that expired before the agent sent SIGKILL. */
   readonly killedAfterGraceSeconds?: number | undefined;
   readonly message?: string | undefined;
-  /** How often the run or member was preempted. */
+  /** How often the run or member was preempted. For a `preemptible` run, this includes drains and lost agents. */
   readonly preemptions?: number | undefined;
   /** Set for an array or gang. While such a run is active, only its members have tasks. */
   readonly members?: MemberCounts | undefined;
@@ -131,7 +136,10 @@ export interface Run {
   readonly arrayCount?: number | undefined;
 }
 
-export type TaskEnd = Pick<mesos.TaskStatus, 'reason' | 'state'>;
+export interface TaskEnd extends Pick<mesos.TaskStatus, 'reason' | 'state'> {
+  /** True if the launch failed and the agent takes the blame. */
+  readonly isExcused?: true | undefined;
+}
 
 export interface MemberCounts extends OutcomeCounts {
   readonly total: number;

@@ -28,6 +28,8 @@ export const SEVERITIES = {
   'deployment-failed': 'bad',
   /** The last run of a job failed, timed out or was missed. */
   'run-failed': 'bad',
+  /** An agent cannot create sandboxes, or keeps failing to launch what starts on other agents. */
+  'launches-failing': 'bad',
   /** New tasks cannot launch, because a secret is missing, forbidden or lost. */
   'secret-unavailable': 'waiting',
   outdated: 'waiting',
@@ -50,7 +52,7 @@ export const SEVERITIES = {
 type ProblemCode = keyof typeof SEVERITIES;
 
 export interface ServiceProblem {
-  readonly kind: 'project' | 'app' | 'job' | 'volume';
+  readonly kind: 'project' | 'app' | 'job' | 'volume' | 'agent';
   readonly id: string;
   readonly code: ProblemCode;
   readonly severity: 'bad' | 'waiting';
@@ -59,6 +61,6 @@ export interface ServiceProblem {
   /** The cause, such as `its volumes are on node-3, which is drained or deactivated`. Undefined if unknown. */
   readonly cause?: string | undefined;
   readonly since: number;
-  /** The agent of an orphaned volume. */
+  /** The failing agent, or that of an orphaned volume. */
   readonly agentId?: string | undefined;
 }

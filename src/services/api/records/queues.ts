@@ -9,6 +9,8 @@ export interface LaunchQueueStatus {
   readonly delayLeftMs: number;
   /** The leader's description of the quota limit that the instances would exceed. Releases before 0.3.0 do not report it. */
   readonly quotaLimit?: string | undefined;
+  /** Sentences about the agents that are avoided because launches failed there. */
+  readonly avoidance?: string | undefined;
   /** `instances: all` only: the agents that lack the resources for their instance. Undefined if there are none. */
   readonly fullAgents?: FullAgents | undefined;
   readonly offers: {
@@ -53,6 +55,8 @@ export interface QueuedRun {
   readonly runId: string;
   readonly jobId: string;
   readonly role: string;
+  /** See `LaunchQueueStatus`. */
+  readonly avoidance?: string | undefined;
   /** Position among the runs of the role, starting at 1. Undefined while the run may not start (`RunHold`). */
   readonly position?: number | undefined;
   /** Undefined in a cluster without accounts. */

@@ -67,7 +67,7 @@ function setAgent(context: ServicesContext, before: KnownAgent | undefined, agen
   const awaySince = isAway === true ? (before?.awaySince ?? context.now.unixMs) : undefined;
   const wasSuspect = before?.isSuspect === true;
   const isSuspect = isAway === true && (isRecovered !== true || wasSuspect);
-  const known = { ...agent, awaySince, isSuspect };
+  const known = { ...agent, awaySince, isSuspect, launchFault: context.state.launchFailures.faultOf(id) };
   agents.set(id, known);
   if (awaySince !== before?.awaySince) context.state.awayRevision++;
   if (isSuspect !== wasSuspect || ip !== before?.ip) backendChanges.agentChanged(id);

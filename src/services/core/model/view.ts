@@ -81,6 +81,7 @@ export interface ServicesView {
   allReservations(): readonly ReservationStatus[];
   sharedVolumeOf(volume: string): SharedVolumeStatus;
   orphans(): readonly OrphanedReservation[];
+  failingAgents(): readonly FailingAgent[];
   /** Returns the app's launch queue status, or undefined if no instance is waiting. */
   waitOf(appId: string): LaunchQueueStatus | undefined;
   /** Returns a sample of the offers that did not match in the last placement pass. */
@@ -100,6 +101,15 @@ export interface BackendWatch {
 /** Returns how many instances the app should have now. */
 export function desiredInstancesOf(view: Pick<ServicesView, 'agentCountOf'>, spec: AppSpec): number {
   return (spec.allAgents && view.agentCountOf(spec.id)) ?? spec.instances;
+}
+
+export interface FailingAgent {
+  readonly agentId: string;
+  readonly host: string;
+  /** The role whose launches fail. Undefined if all do. */
+  readonly role: string | undefined;
+  readonly message: string;
+  readonly since: number;
 }
 
 /** A reservation, or some of its volumes, that no app knows. */

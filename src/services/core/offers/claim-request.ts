@@ -67,7 +67,7 @@ export function buildClaimRequest(candidate: ClaimCandidate, options: ClaimOptio
   return {
     name: id.slice(0, CLAIM_LIMITS.nameChars),
     priority,
-    preempt,
+    preempt: preempt && candidate.mustNotPreempt !== true,
     resources: pieceOf(profile),
     count: nodes ?? (isCoupled ? 1 : Math.min(candidate.countWaiting(), slots, maxCount)),
     together: nodes !== undefined,

@@ -9,6 +9,7 @@ import { pinnedProfileOf } from '../../placement/matching/pinned-placement.js';
 import type { PlacementDemand, WaitingTask } from '../../placement/placement.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
 import { findDelegableCheck } from '../../placement/task/check-targets.js';
+import { preemptionDelayMs } from '../../plan/failure-streak.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isResidentApp } from '../../spec/app-traits.js';
 import { priorityOf } from '../../spec/priority.js';
@@ -18,6 +19,7 @@ import { isHeldByRestore } from '../model/releases.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { InstanceStatus, InstancesByStatus } from '../state/instance-index.js';
+import { launchKeyOf } from '../state/launch-failures.js';
 import { hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { reservationPlacementsOf } from '../volumes/residents.js';
@@ -61,6 +63,7 @@ export function buildAppPlacementDemands(
       placedCount: isPinned ? 0 : countOf(byStatus, PLACED),
       departing: isCounted ? placementsOf(byStatus, DEPARTING) : [],
       spreadOver,
+      avoidedAgents: state.launchFailures.avoidedBy(launchKeyOf(spec.id, configId)),
       launching: byStatus.starting.size,
       delegatesCheck:
         state.probed.isBusy && !appEntry.hasFailedDelegatedCheck && findDelegableCheck(spec) !== undefined,
@@ -151,6 +154,8 @@ function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, conf
     priority,
     since,
     isApp: true,
+    mustNotPreempt:
+      Math.abs(state.unixMs - since) < preemptionDelayMs(byStatus.waiting.get(first.instanceId)?.failures),
     isReplacement,
     live,
     countWaiting: () => claiming?.length ?? appEntry.countWaiting(configId),

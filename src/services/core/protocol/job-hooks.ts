@@ -7,6 +7,7 @@ import type { Instant } from '../../../base/clock.js';
 import type { Teams } from '../../../security/rules/teams.js';
 import type { TaskPriority } from '../../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { InstancePlacement } from '../../api/records/instances.js';
 import type { OfferRejectionCount, TaskSize, WaitReason } from '../../api/records/queues.js';
 import type { ClusterCapacity, OffersByRole } from '../../placement/capacity.js';
 import type { PlacedTask, PlacementDemand, RoleClaim } from '../../placement/placement.js';
@@ -31,6 +32,7 @@ export interface JobSchedulerContext {
   findVolumeObstacle(run: RunSpec): string | undefined;
   readonly capacity: ClusterCapacity;
   readonly claims: ClaimsView;
+  readonly launches: LaunchHooks;
   /** Requests the masters' list of secrets. Until it arrives, every secret is unavailable. */
   watchSecrets(): void;
   /** Returns a refusal if the id is within a project of another role. */
@@ -46,6 +48,24 @@ export interface JobSchedulerContext {
   /** Adjusts the number of jobs that use `role`. The framework subscribes to every role in use. */
   countRole(role: string, change: 1 | -1): void;
   push(effect: Extract<ServicesEffect, { readonly kind: 'job-answer' | 'publish' | 'log' | 'reconcile' }>): void;
+}
+
+/** An app's configuration or a run, as far as it matters for the blame of a failed launch. */
+export interface LaunchedWork {
+  readonly id: string;
+  readonly spec: AppSpec;
+  readonly nodes?: number | undefined;
+  readonly hasStarted: boolean;
+  /** Its instances or members. */
+  readonly units: Iterable<{ readonly place?: InstancePlacement | undefined }>;
+}
+
+/** See `LaunchFailures`. */
+interface LaunchHooks {
+  failed(work: LaunchedWork, place: InstancePlacement, status: mesos.TaskStatus): boolean;
+  started(runId: string, agentId: string): void;
+  avoidedBy(runId: string): ReadonlySet<string> | undefined;
+  describe(runId: string): string | undefined;
 }
 
 export interface JobSchedulerHooks {
@@ -72,6 +92,8 @@ export interface JobSchedulerHooks {
   secretsChanged(host: JobSchedulerContext): void;
   /** Re-evaluates the waiting runs after a shared volume has changed. */
   volumesChanged(host: JobSchedulerContext): void;
+  /** Re-evaluates a run after the agents that it avoids have changed. Ignores other ids. */
+  avoidanceChanged(runId: string, host: JobSchedulerContext): void;
   /** Records the placement of job tasks. Their ACCEPT is sent after these records are stored. */
   placed(tasks: readonly PlacedTask[], host: JobSchedulerContext): void;
   /** Returns the tasks to reconcile after a SUBSCRIBE. */
@@ -113,6 +135,8 @@ export interface ClaimCandidate {
   /** Since when it has been ready to launch without interruption, in Unix ms. */
   readonly since: number;
   readonly isApp?: boolean | undefined;
+  /** True for an app whose tasks keep failing, so that its victims would be killed in vain. */
+  readonly mustNotPreempt?: boolean | undefined;
   /** The size of a gang. */
   readonly nodes?: number | undefined;
   /** The number of its tasks that are placed. */

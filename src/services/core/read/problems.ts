@@ -3,6 +3,7 @@
  * problem adds urgency, grace periods and warnings about workloads whose verdict is fine. Pure; times are Unix ms.
  */
 
+import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { canNeverStart, describeWaitReason } from '../../api/messages/queue-messages.js';
 import { describeSecretUpdate, describeUnavailableSecret } from '../../api/messages/secret-messages.js';
@@ -240,6 +241,21 @@ export function toOrphanProblem({
   const cause = isPartial ? `the definition of ${appId} no longer names ${paths}` : 'no app knows its reservation';
   const id = `${appId}/${uuidOf(instanceId).slice(0, SHORT_UUID_LENGTH)}${isPartial ? `:${paths}` : ''}`;
   return { ...toProblem('volume', id, { code: 'orphaned', summary: `on ${host} is orphaned`, cause, since }), agentId };
+}
+
+/** Returns one problem for each agent. */
+export function listAgentProblems(
+  view: ServicesView,
+  maySee: (owner: { readonly role: string }) => boolean,
+): readonly ServiceProblem[] {
+  const visible = view.failingAgents().filter(({ role }) => role === undefined || maySee({ role }));
+  return Array.from(
+    groupBy(visible, ({ agentId }) => agentId),
+    ([agentId, [{ host, message: cause, since }]]) => ({
+      ...toProblem('agent', host, { code: 'launches-failing', summary: 'fails to launch tasks', cause, since }),
+      agentId,
+    }),
+  );
 }
 
 /** A failed rollback can leave every service healthy, but on versions that were never released together. */

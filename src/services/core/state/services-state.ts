@@ -24,10 +24,11 @@ import { projectNameOf } from '../../spec/project-spec.js';
 import type { ArchiveEntry, Deployment, Group } from '../model/records.js';
 import { ScopeIndex } from '../model/scope-index.js';
 import { SecretCatalog } from '../model/secret-catalog.js';
-import type { BackendWatch, OrphanedReservation, ServicesView } from '../model/view.js';
+import type { BackendWatch, FailingAgent, OrphanedReservation, ServicesView } from '../model/view.js';
 import { AgentSlots } from './agent-slots.js';
 import { AppEntry } from './app-entry.js';
 import { BackendChanges } from './backend-changes.js';
+import { LaunchFailures, launchKeyOf } from './launch-failures.js';
 import { findOrphans } from './orphans.js';
 import { ProbedTasks } from './probed-tasks.js';
 import { agentBlockingReason, needsUnreserve, ReservationIndex } from './reservation-index.js';
@@ -51,6 +52,7 @@ interface SecretUser {
 export interface KnownAgent extends SchedulerAgent {
   readonly awaySince?: number | undefined;
   readonly isSuspect?: boolean | undefined;
+  launchFault?: SchedulerAgent['launchFault'];
 }
 
 export class ServicesState implements ServicesView {
@@ -80,6 +82,7 @@ export class ServicesState implements ServicesView {
   readonly scopes = new ScopeIndex();
   /** The definitions whose names exist in their scopes ahead of them, by app id. `reserveScopeNames` sets them. */
   readonly reservedNames = new Map<string, AppSpec>();
+  readonly launchFailures = new LaunchFailures();
   readonly probed = new ProbedTasks();
   readonly secrets = new SecretCatalog();
   teams = NO_TEAMS;
@@ -308,7 +311,16 @@ export class ServicesState implements ServicesView {
     if (count === 0) return undefined;
     for (const launch of appEntry.backlog) count += launch.count;
     const { offers, quotaLimit } = appEntry;
-    return { count, since, delayLeftMs, quotaLimit, offers: offers.now, fullAgents: this.#fullAgentsOf(appEntry) };
+    const avoidance = this.launchFailures.describe(launchKeyOf(appId, appEntry.app.lastConfigChangeAt));
+    return {
+      count,
+      since,
+      delayLeftMs,
+      quotaLimit,
+      avoidance,
+      offers: offers.now,
+      fullAgents: this.#fullAgentsOf(appEntry),
+    };
   }
 
   #fullAgentsOf({ slots }: AppEntry): FullAgents | undefined {
@@ -319,6 +331,10 @@ export class ServicesState implements ServicesView {
       reason: slots.rejections.get(agentId),
     }));
     return { count: slots.byState.full.size, first };
+  }
+
+  failingAgents(): readonly FailingAgent[] {
+    return this.launchFailures.list().filter(({ agentId }) => this.agents.has(agentId));
   }
 
   unusedOffersOf(appId: string): readonly UnusedOffer[] {

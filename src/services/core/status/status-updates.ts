@@ -5,14 +5,16 @@
  * task was dropped deliberately.
  */
 
-import { isImageFailure, parseFailureCause } from '../../../wire/failure-cause.js';
+import { isImageFailure, isSandboxFault, parseFailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { isFailedLaunch } from '../../../wire/task-state.js';
 import type { TaskFailureCode } from '../../api/records/apps.js';
 import { appIdFromInstanceId, type ParsedTaskId, parseTaskId } from '../../api/records/instance-id.js';
 import { findContainerStatus, type Instance, liveTaskIds } from '../../api/records/instances.js';
 import { agentCheckIndexOf } from '../../placement/task/check-targets.js';
 import { currentStreakOf } from '../../plan/failure-streak.js';
-import { effectiveUnreachableStrategy, isSingleInstance } from '../../spec/app-traits.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { effectiveUnreachableStrategy, isResidentApp, isSingleInstance } from '../../spec/app-traits.js';
 import { storeApp } from '../apps/history.js';
 import { breaksConstraintOnReturn } from '../decisions/victims.js';
 import { publishEvent, publishInstanceChange, publishStatusUpdate } from '../events/publish.js';
@@ -39,6 +41,7 @@ import {
 } from '../model/statuses.js';
 import { hasRolloutEnded } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
+import { launchKeyOf } from '../state/launch-failures.js';
 import type { ServicesContext } from '../step/context.js';
 import { verifyReservation } from '../volumes/restored-reservations.js';
 import { handleHealthCheckReport, recordUnhealthyKill, updateReadiness } from './health.js';
@@ -182,6 +185,8 @@ export function applyReportedHealth(
 function becomeRunning(context: ServicesContext, appEntry: AppEntry, before: Instance, after: Instance): Instance {
   context.cancelInstanceTimer(after.id);
   appEntry.launchBackoff.ran(after.configId);
+  if (before.phase === 'placed' || before.phase === 'starting')
+    context.state.launchFailures.started(context, launchKeyOf(after.appId, after.configId), after.place?.agentId ?? '');
   const app = appEntry.appOf(after.configId);
   if (app?.spec.healthChecks.length !== 0) appEntry.runningSinceMs.set(after.id, context.now.monotonicMs);
   const [readiness] = app?.spec.readinessChecks ?? [];
@@ -372,6 +377,10 @@ function handleTerminal(
     return;
   }
   publishInstanceChange(context, ended, conditionOfEnd(status.state));
+  if (isFailedLaunch(status) && excuseLaunch(context, appEntry, instance, spec, status)) {
+    requeueInstance(context, appEntry, ended, undefined);
+    return;
+  }
   const outcome = finalOutcomeOf(spec, status);
   const taskId = status.task_id.value;
   if (outcome === 'completed') {
@@ -388,6 +397,24 @@ function handleTerminal(
   if (outcome === 'failed') requeueInstance(context, appEntry, { ...next, finished: { outcome, taskId } }, undefined);
   else if (isCausedByTask(status)) requeueWithBackoff(context, appEntry, next, spec);
   else requeueInstance(context, appEntry, next, undefined);
+}
+
+/**
+ * Records a failed launch, and returns whether it must not count against the app. That needs proof, so that a deployment
+ * of a wrong definition fails as soon as it can. An instance that is bound to its agent has no other to try.
+ */
+function excuseLaunch(
+  context: ServicesContext,
+  { instanceIndex, launchBackoff }: AppEntry,
+  { appId, configId, place }: Instance,
+  spec: AppSpec,
+  status: mesos.TaskStatus,
+): boolean {
+  if (place === undefined || spec.allAgents === true || isResidentApp(spec)) return false;
+  const hasStarted = launchBackoff.attemptsOf(configId).hasRun;
+  const [ready] = instanceIndex.of(configId).ready.values();
+  const work = { id: launchKeyOf(appId, configId), spec, hasStarted, units: ready === undefined ? [] : [ready] };
+  return context.launchFailed(work, place, status) && (hasStarted || isSandboxFault(status));
 }
 
 /** Classifies the end of a task. Returns undefined if the task is not to blame, as when its agent was lost. */

@@ -8,21 +8,31 @@ import { LogRateLimiter } from '../../../base/log-rate-limiter.js';
 import type { Random } from '../../../base/random.js';
 import type { Rejection } from '../../../base/rejection.js';
 import { type TimerHandle, Timers } from '../../../base/timers.js';
+import { isSandboxFault } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { Rollout } from '../../api/records/apps.js';
+import type { InstancePlacement } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import { ClusterCapacity, type measureOffers } from '../../placement/capacity.js';
 import type { PlacementInput, PlacementResult } from '../../placement/placement.js';
+import { resourceProfileOf } from '../../placement/resource-profile.js';
 import { DEFAULT_STABILITY_PERIOD_MS } from '../../plan/failure-streak.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import type { TakenPorts } from '../../spec/network/service-ports.js';
 import { projectNameOf } from '../../spec/project-spec.js';
-import type { ClaimCandidate, ClaimsView, JobSchedulerContext, JobSchedulerHooks } from '../protocol/job-hooks.js';
+import type {
+  ClaimCandidate,
+  ClaimsView,
+  JobSchedulerContext,
+  JobSchedulerHooks,
+  LaunchedWork,
+} from '../protocol/job-hooks.js';
 import type { JobRecord, JobsView } from '../protocol/job-protocol.js';
 import type { ProjectRecord } from '../protocol/project-protocol.js';
 import type { ClaimResult, ServicesEvent, StoreOrigin } from '../protocol/protocol.js';
 import type { AppEntry } from '../state/app-entry.js';
+import { ALL_WORK, type FailedLaunch } from '../state/launch-failures.js';
 import { ServicesState } from '../state/services-state.js';
 import { IncrementalWork } from './incremental-work.js';
 import { KillTracker } from './kills.js';
@@ -216,6 +226,33 @@ export class ServicesContext {
     this.offerManager.claims.requestReview();
   }
 
+  /** Records a failed launch, and returns whether its agent takes the blame. */
+  launchFailed(work: LaunchedWork, { agentId, host }: InstancePlacement, status: mesos.TaskStatus): boolean {
+    const { hasStarted, id, nodes = 1, spec, units } = work;
+    const { launchFailures } = this.state;
+    const launch = { agentId, host, message: status.message ?? status.state };
+    if (isSandboxFault(status)) return launchFailures.failed(this, { ...launch, workId: ALL_WORK, role: undefined });
+    const agents = this.capacity.usableAgents(resourceProfileOf(spec), this.#now.unixMs);
+    // Work with a shared volume can use only that volume's agent.
+    const usable = spec.sharedVolumes ? [] : agents.flatMap((agent) => (agent.isAway ? [] : agent.id));
+    const liveOn = [...units].flatMap(({ place }) => place?.agentId ?? []);
+    return launchFailures.failed(
+      this,
+      { ...launch, workId: id, role: spec.role },
+      { hasStarted, liveOn, nodes, usable },
+    );
+  }
+
+  avoidanceChanged({ agentId, workId }: FailedLaunch): void {
+    const agent = this.state.agents.get(agentId);
+    if (workId !== ALL_WORK) this.options.jobs?.avoidanceChanged(workId, this.jobsHost);
+    else if (agent !== undefined) {
+      agent.launchFault = this.state.launchFailures.faultOf(agentId);
+      this.invalidateCapacity();
+    }
+    this.offerManager.reconsiderOffers();
+  }
+
   /** The maximum number of concurrent launches (between ACCEPT and TASK_RUNNING). */
   get maxLaunching(): number {
     return Math.max(CONCURRENT_LAUNCHES.min, Math.min(CONCURRENT_LAUNCHES.max, this.state.agents.size));
@@ -317,6 +354,12 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
     claims: {
       firstOf: (role) => context.offerManager.claims.firstOf(context, role),
       reasonOf: (run) => context.offerManager.claims.reasonOf(run),
+    },
+    launches: {
+      failed: (work, place, status) => context.launchFailed(work, place, status),
+      started: (runId, agentId) => context.state.launchFailures.started(context, runId, agentId),
+      avoidedBy: (runId) => context.state.launchFailures.avoidedBy(runId),
+      describe: (runId) => context.state.launchFailures.describe(runId),
     },
     launchTimeoutMs: context.launchTimeoutMs,
     secrets: context.state.secrets,

@@ -15,6 +15,7 @@ import {
   compareProblems,
   findJobProblem,
   findProjectProblem,
+  listAgentProblems,
   toOrphanProblem,
 } from '../../core/read/problems.js';
 import { projectSummaryOf } from '../../core/read/project-reports.js';
@@ -57,11 +58,12 @@ export async function listProblems(request: ApiRequest): Promise<Reply> {
   });
   const orphans = view.orphans().filter((orphan) => permissions.maySee(orphan));
   const found = [...orphans.map(toOrphanProblem), ...[...apps, ...jobs].flatMap(({ problem }) => problem ?? [])];
-  // Clients of 0.2.0 cannot display the problem of a project, so a client asks for projects.
+  // Clients of 0.2.0 cannot display the problem of a project or agent, so a client asks for those.
   const projects = (query.has('projects') ? listProjects(view, services.jobs) : []).filter(([latest]) =>
     permissions.maySeeOwner(ownerOfRelease(latest)),
   );
   found.push(...projects.flatMap((project) => findProjectProblem(project) ?? []));
+  if (query.has('agents')) found.push(...listAgentProblems(view, (owner) => permissions.maySee(owner)));
   return jsonReply({
     total: found.length,
     problems: found.sort(compareProblems).slice(0, MAX_PROBLEMS),

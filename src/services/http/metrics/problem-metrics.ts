@@ -4,7 +4,7 @@ import type { ServiceProblem } from '../../api/records/problems.js';
 import { ROUTE_STATES, type RoutesReport, routeStateOf } from '../../api/records/routes.js';
 import { desiredInstancesOf, type ServicesView } from '../../core/model/view.js';
 import type { JobsView } from '../../core/protocol/job-protocol.js';
-import { appStatusOf, compareProblems, findJobProblem } from '../../core/read/problems.js';
+import { appStatusOf, compareProblems, findJobProblem, listAgentProblems } from '../../core/read/problems.js';
 import { forEachInTimeSlices } from '../in-slices.js';
 
 export interface MetricsVisibilityScope {
@@ -47,10 +47,11 @@ export async function formatProblemMetrics(
     }));
   const listedApps = mostUrgent(apps);
   return [
-    gauge('problems', 'Apps, jobs and orphaned volumes that need attention.', [
+    gauge('problems', 'Apps, jobs, agents and orphaned volumes that need attention.', [
       ...totals('app', apps),
       ...totals('job', visibleJobs),
       ['kind="volume"', view.orphans().filter(maySee).length],
+      ['kind="agent"', listAgentProblems(view, maySee).length],
     ]),
     gauge('app_problem', '1 if the app has the problem named in the label.', problemSamples(listedApps)),
     gauge('job_problem', '1 if the job has the problem named in the label.', problemSamples(mostUrgent(visibleJobs))),

@@ -181,6 +181,7 @@ class Pass {
   *#placeGang(gang: PendingApp): Generator<undefined, void, undefined> {
     const offers = this.#open
       .filter((offer) => this.#allows(gang, offer))
+      .sort((a, b) => Number(a.agentId === gang.next?.failedOn) - Number(b.agentId === gang.next?.failedOn))
       .sort((a, b) => Number(b.claimMark === 'ready') - Number(a.claimMark === 'ready'));
     for (const member of yield* placeGang(gang.demand, offers, this.#input)) {
       this.#record(gang, member, member.place.values);
@@ -196,6 +197,7 @@ class Pass {
   }
 
   #allows(gang: PendingApp, offer: OpenOffer): boolean {
+    if (gang.demand.avoidedAgents?.has(offer.agentId) === true) return false;
     return !this.#delaysClaim(gang, offer) && gang.allows(constraintValuesOf(offer.agentProperties, gang.fields));
   }
 
@@ -286,11 +288,20 @@ class Pass {
   #suits(pendingApp: PendingApp, offer: OpenOffer): boolean {
     const { agentId, agentProperties } = offer;
     if (pendingApp.demand.avoidedAgents?.has(agentId) === true || this.#delaysClaim(pendingApp, offer)) return false;
+    if (pendingApp.next?.failedOn === agentId && this.#fitsElsewhere(pendingApp, agentId)) return false;
     if (this.#waitingApps > 1 && pendingApp.launching >= this.#input.maxLaunching / 2) {
       this.#hasHeldBack = true;
       return false;
     }
     return !pendingApp.isCounting || pendingApp.accepts(constraintValuesOf(agentProperties, pendingApp.fields));
+  }
+
+  #fitsElsewhere(pendingApp: PendingApp, agentId: string): boolean {
+    const profile = resourceProfileOf(pendingApp.demand.spec);
+    return this.#open.some(
+      (other) =>
+        other.agentId !== agentId && fitsOffer(profile, other, this.#input.region) && this.#suits(pendingApp, other),
+    );
   }
 
   #place(offer: OpenOffer, profileQueue: ProfileQueue): void {

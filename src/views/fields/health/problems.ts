@@ -10,7 +10,7 @@ import type { Problem, ProblemList } from '../rows.js';
 
 type ServiceProblem = ProblemsReport['problems'][number];
 
-const TABLES = { project: 'projects', app: 'apps', job: 'jobs', volume: 'agents' } as const;
+const TABLES = { project: 'projects', app: 'apps', job: 'jobs', volume: 'agents', agent: 'agents' } as const;
 
 /** A connected master that is busy for a moment is no problem. */
 const MASTER_SILENT_SECONDS = 5;
@@ -39,6 +39,7 @@ function entryOf(problem: ServiceProblem): Problem {
 /** Returns the command that fixes the problem if there is a single fix, otherwise the command that explains it. */
 export function suggestCommandForProblem({ code, id, kind }: Pick<ServiceProblem, 'code' | 'id' | 'kind'>): string {
   if (kind === 'volume') return 'mesoctl volume list --orphaned';
+  if (kind === 'agent') return sh`mesoctl agent show ${id}`;
   if (kind !== 'app') return sh`mesoctl why ${kind} ${id}`;
   const name = id.slice(1);
   return code === 'outdated' ? sh`mesoctl app resume ${name}` : sh`mesoctl why app ${name}`;

@@ -102,6 +102,7 @@ export class FakeServices implements ActiveScheduler {
       endedTasksOf: () => [],
       allReservations: () => this.reservations,
       orphans: () => this.orphans,
+      failingAgents: () => [],
       reservationsOf: (id) => this.reservations.filter(({ appId }) => appId === id),
       waitOf: (id) => this.waits.get(id),
       unusedOffersOf: () => [],

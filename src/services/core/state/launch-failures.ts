@@ -1,0 +1,149 @@
+/**
+ * Decides whether an agent or a definition is to blame for a failed launch, and which agents are avoided. Only a fault
+ * that no task can cause keeps all work off an agent. Any other failure keeps off only the app or run that had it.
+ * Nothing is stored, so a new scheduler tries each agent again.
+ */
+import { backoffMs } from '../../../base/backoff.js';
+import type { Instant } from '../../../base/clock.js';
+import type { FailingAgent } from '../model/view.js';
+
+/** An agent is avoided for the first time, and twice as long after each further failure. */
+const AVOID_MS = { first: 10_000, max: 600_000 };
+const FORGET_MS = 3_600_000;
+/** Work that has never started is to blame once it has failed on this many agents. */
+const MAX_AGENTS = 3;
+/** Work that has started before is to blame after about a day of failures on one agent, in which no other had room. */
+const MAX_ROUNDS = 150;
+const MAX_NAMED_AGENTS = 3;
+const SANDBOX_FAULT = 'it cannot create sandboxes';
+/** The key of the failures that concern all work. */
+export const ALL_WORK = '';
+
+/** Returns the work id of an app's configuration. A new definition starts without failures. */
+export function launchKeyOf(appId: string, configId: string): string {
+  return `${appId} ${configId}`;
+}
+
+export interface FailedLaunch extends Pick<FailingAgent, 'agentId' | 'host' | 'message' | 'role'> {
+  /** A run id, the result of `launchKeyOf`, or `ALL_WORK`. */
+  readonly workId: string;
+}
+
+interface LaunchEvidence {
+  /** Whether a task of the same definition has started. */
+  readonly hasStarted: boolean;
+  /** The agents of the work's live tasks. */
+  readonly liveOn: readonly string[];
+  /** The agents that could run the work, and how many of them it needs. */
+  readonly usable: readonly string[];
+  readonly nodes: number;
+}
+
+interface Failure extends FailedLaunch {
+  readonly since: number;
+  /** The number of times that the agent was avoided. Launches that fail together count once. */
+  rounds: number;
+  isAvoided: boolean;
+  /** True if the agent is known to be the cause. */
+  isProven: boolean;
+}
+
+interface LaunchFailureDeps {
+  readonly now: Instant;
+  after(delayMs: number, run: () => void): unknown;
+  /** Called when the avoidance of an agent begins or ends, and when its failure is forgotten. */
+  avoidanceChanged(launch: FailedLaunch): void;
+}
+
+export class LaunchFailures {
+  /** By work id and agent id. */
+  readonly #failures = new Map<string, Map<string, Failure>>();
+
+  /** Records a failed launch, and returns whether the agent takes the blame. `ALL_WORK` needs no evidence. */
+  failed(deps: LaunchFailureDeps, launch: FailedLaunch, evidence?: LaunchEvidence): boolean {
+    const { agentId, workId } = launch;
+    const ofWork = this.#failures.get(workId) ?? new Map<string, Failure>();
+    // The message of a task names its sandbox, which other roles must not see.
+    const shown = workId === ALL_WORK ? { ...launch, message: SANDBOX_FAULT } : launch;
+    const failure = ofWork.get(agentId) ?? {
+      ...shown,
+      since: deps.now.unixMs,
+      rounds: 0,
+      isAvoided: false,
+      isProven: false,
+    };
+    this.#failures.set(workId, ofWork.set(agentId, failure));
+    const isNewRound = !failure.isAvoided;
+    if (isNewRound) failure.rounds++;
+    const isExcused = evidence === undefined || blamesAgent(failure, ofWork, evidence);
+    failure.isProven = evidence?.hasStarted ?? true;
+    if (isNewRound) this.#avoid(deps, failure);
+    if (!isExcused) for (const one of ofWork.values()) Object.assign(one, { isAvoided: false, isProven: false });
+    if (isNewRound === isExcused) deps.avoidanceChanged(failure);
+    return isExcused;
+  }
+
+  #avoid(deps: LaunchFailureDeps, failure: Failure): void {
+    const { rounds } = failure;
+    failure.isAvoided = true;
+    deps.after(backoffMs(AVOID_MS.first, AVOID_MS.max, rounds - 1), () => {
+      if (failure.rounds !== rounds) return;
+      failure.isAvoided = false;
+      deps.avoidanceChanged(failure);
+      deps.after(FORGET_MS, () => failure.rounds === rounds && this.#forget(deps, failure));
+    });
+  }
+
+  /** Records that a task has started. While its agent is avoided, it was launched before the failure and proves nothing. */
+  started(deps: LaunchFailureDeps, workId: string, agentId: string): void {
+    if (this.#failures.size === 0) return;
+    for (const failure of this.#failures.get(workId)?.values() ?? []) failure.isProven = true;
+    for (const id of [ALL_WORK, workId]) {
+      const failure = this.#failures.get(id)?.get(agentId);
+      if (failure?.isAvoided === false) this.#forget(deps, failure);
+    }
+  }
+
+  #forget(deps: LaunchFailureDeps, failure: Failure): void {
+    const { agentId, workId } = failure;
+    const ofWork = this.#failures.get(workId);
+    if (ofWork?.get(agentId) !== failure) return;
+    ofWork.delete(agentId);
+    if (ofWork.size === 0) this.#failures.delete(workId);
+    deps.avoidanceChanged(failure);
+  }
+
+  faultOf(agentId: string): 'avoided' | 'on-trial' | undefined {
+    const failure = this.#failures.get(ALL_WORK)?.get(agentId);
+    return failure && (failure.isAvoided ? 'avoided' : 'on-trial');
+  }
+
+  /** Returns the agents that only this work avoids. Undefined if there are none. */
+  avoidedBy(workId: string): ReadonlySet<string> | undefined {
+    const ids = this.#avoided(workId).map(({ agentId }) => agentId);
+    return ids.length === 0 ? undefined : new Set(ids);
+  }
+
+  /** Returns sentences about the agents that the work cannot use now. */
+  describe(workId: string): string | undefined {
+    const avoided = [...this.#avoided(workId), ...this.#avoided(ALL_WORK)].slice(0, MAX_NAMED_AGENTS);
+    return avoided.map(({ host, message }) => `Agent ${host} is avoided for now: ${message}.`).join(' ') || undefined;
+  }
+
+  #avoided(workId: string): readonly Failure[] {
+    return [...(this.#failures.get(workId)?.values() ?? [])].filter(({ isAvoided }) => isAvoided);
+  }
+
+  /** Lists the agents that have a fault, or that have repeatedly failed to launch what starts elsewhere. */
+  list(): readonly FailingAgent[] {
+    const all = [...this.#failures.values()].flatMap((ofWork) => [...ofWork.values()]);
+    return all.filter(({ isProven, rounds, workId }) => isProven && (workId === ALL_WORK || rounds > 1));
+  }
+}
+
+function blamesAgent({ rounds }: Failure, failed: ReadonlyMap<string, Failure>, evidence: LaunchEvidence): boolean {
+  const { hasStarted, liveOn, nodes, usable } = evidence;
+  if (usable.filter((id) => !failed.has(id)).length < nodes) return false;
+  if (liveOn.some((id) => !failed.has(id))) return true;
+  return hasStarted ? rounds <= MAX_ROUNDS : rounds === 1 && failed.size < MAX_AGENTS;
+}
