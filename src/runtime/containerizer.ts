@@ -5,6 +5,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { Address } from '../net/address.js';
+import type { ConfinedTeam } from '../security/rules/team-policy.js';
 import type { Tmpfs } from '../wire/container-settings.js';
 import type { LabelledCause } from '../wire/failure-cause.js';
 import type { FileModes } from '../wire/file-modes.js';
@@ -125,6 +126,8 @@ export interface ContainerSpec {
   readonly hostname?: string | undefined;
   /** The role of the task. It defaults to the parent container's, or else to `*`. */
   readonly role?: string | undefined;
+  /** The team whose policy confines the container. */
+  readonly team?: ConfinedTeam | undefined;
   /** Network aliases in addition to the hostname. Invalid hostnames are ignored. */
   readonly names?: readonly string[] | undefined;
   /** The scopes that a container on the bridge joins. */
@@ -231,6 +234,8 @@ export interface ContainerizerEvents {
 export interface ContainerFeatures {
   /** Names of the enabled isolators, as in --isolation. */
   readonly isolation: readonly string[];
+  /** Whether `ContainerSpec.team` can be enforced. */
+  readonly supportsTeams?: boolean | undefined;
   /**
    * Maps a container user to the owner of its files on the host; undefined stands for the agent's user. Absent if ids
    * are not remapped.

@@ -32,3 +32,6 @@ export function hasAttachedOutput(labels: mesos.Labels | undefined): boolean {
     ({ key, value }) => key === ATTACHED_OUTPUT_LABEL.key && value === ATTACHED_OUTPUT_LABEL.value,
   );
 }
+
+/** Marks a task of `task launch --network host`, which must not get its team's default network. */
+export const HOST_NETWORK_LABEL = { key: 'mesoctl.host-network', value: 'true' } as const;

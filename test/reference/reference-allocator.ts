@@ -183,6 +183,10 @@ export class ReferenceAllocator {
     this.maintenance.settle(...said);
   }
 
+  updateTeams(): void {
+    // Teams are tested with the real allocator.
+  }
+
   updateWhitelist(hostnames: ReadonlySet<string> | null): void {
     this.whitelist = hostnames;
   }

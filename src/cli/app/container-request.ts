@@ -75,6 +75,8 @@ export function applyTaskFlags(document: Workload, input: TaskRequestInput & Con
   applyContainerFlags(document, input, variables);
   if (image !== undefined && typeof document.image === 'object') document.image.pull = mustPull ? 'always' : undefined;
   const networks = request.network.names;
+  // The default network of a team is not the host's.
+  if (input.networks?.includes('host')) document.network = 'host';
   if (networks.length === 0) return;
   const spelled = networks.map((name) =>
     name === 'bridge' ? { mode: 'container/bridge' } : { mode: 'container', name },

@@ -1,7 +1,11 @@
 /** Implements `mesoctl task launch`: validates the request, runs the tasks, and relays their output and exit status. */
 import { currentUserName } from '../../base/system/account.js';
+import { OperatorClient } from '../../client/operator-client.js';
+import { soleTeamName } from '../../security/rules/teams.js';
+import { HOST_NETWORK_LABEL } from '../../wire/launch-label.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import { clientFlags, parseTimeoutFlag } from '../args/client-flags.js';
+import type { ResolvedCluster } from '../context/choose-cluster.js';
 import { addContextToError, type ClusterFlags } from '../context/choose-cluster.js';
 import { refreshContext, resolveClusterAccess } from '../context/resolve-cluster.js';
 import { readFlagInput, STDIN } from '../input/flag-file.js';
@@ -27,6 +31,7 @@ export interface LaunchOptions extends ConsoleFlags, ClusterFlags {
 
 /** The first signal kills the tasks and waits, the second stops waiting, and a third exits immediately. */
 const INTERRUPT_STAGES = 2;
+const WHOAMI_TIMEOUT_MS = 5000;
 
 /** Launches the task that the flags describe and returns the exit status. */
 export function launchTask(input: TaskRequestInput, options: LaunchOptions): Promise<number> {
@@ -37,7 +42,8 @@ export function launchTask(input: TaskRequestInput, options: LaunchOptions): Pro
   );
   if (instances !== undefined && (interactive || tty))
     throw invalidFlagError('--instances', 'cannot be used with -i or -t, which attach to a single task');
-  return run((console) => buildLaunchSpec(request, { console, instances }), {
+  const labels = [...(request.labels ?? []), ...(input.networks?.includes('host') ? [HOST_NETWORK_LABEL] : [])];
+  return run((console) => buildLaunchSpec({ ...request, labels }, { console, instances }), {
     ...options,
     isList: instances !== undefined,
   });
@@ -96,7 +102,7 @@ async function run(describe: (console: TaskConsole | undefined) => LaunchSpec, o
     const { printMessage } = output;
     if (cluster.warning !== undefined) printMessage(cluster.warning);
     const console = openTaskConsole(options, output, () => interrupts.raise(SIGPIPE_NUMBER));
-    const launch = describe(console);
+    const launch = await withTeamRole(describe(console), cluster);
     const interrupt = interrupts.stage(0);
     const leave = interrupts.stage(1);
     interrupt.addEventListener(
@@ -133,6 +139,18 @@ async function run(describe: (console: TaskConsole | undefined) => LaunchSpec, o
   } finally {
     interrupts.close();
   }
+}
+
+/** Replaces the role `*` with the team of an account that has only one. A failed lookup is ignored, because the launch reports its cause. */
+async function withTeamRole(launch: LaunchSpec, { access, masters }: ResolvedCluster): Promise<LaunchSpec> {
+  if (launch.role !== '*' || access?.authorities === undefined) return launch;
+  const client = new OperatorClient({ access, masters });
+  const signal = AbortSignal.timeout(WHOAMI_TIMEOUT_MS);
+  const response = await client.callExtension({ type: 'WHOAMI' }, { signal }).catch(() => undefined);
+  client.close();
+  const role = soleTeamName(response?.whoami?.roles);
+  if (role === undefined) return launch;
+  return { ...launch, role, parts: launch.parts.map((part) => ({ ...part, need: { ...part.need, role } })) };
 }
 
 /** Prints the IDs of detached tasks to stdout for scripts, or their full placement with `--json`. */

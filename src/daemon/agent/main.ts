@@ -197,6 +197,7 @@ class RunningAgent implements AgentHandle {
       instance: randomUuid(),
       random: createBufferedRandom(),
       approver: this.#access.approver,
+      supportsTeams: containerizer.featuresFor(undefined).supportsTeams,
       isolation: containerizer.featuresFor(undefined).isolation,
       supportsScopes: await agent.networks?.hasBuiltInBridge(),
       startedAt: systemClock.now(),

@@ -134,7 +134,8 @@ function ineffectiveFlagWarnings(values: AgentValues): readonly string[] {
     // Other flags with a default, such as intervals, only tune an isolator and do not request anything.
     const isRequested = defaultText === undefined ? value !== undefined : defaultText === 'false' && value === true;
     const owners = ISOLATORS.filter((name) => ISOLATOR_DEFINITIONS[name].flags?.[key] !== undefined);
-    if (!isRequested || owners.some(isEffective)) return [];
+    // Teams use seccomp profiles without the isolator.
+    if (!isRequested || key === 'seccompConfigDir' || owners.some(isEffective)) return [];
     return [`--${spec.name} has no effect: --isolation does not include ${owners.join(' or ')}`];
   });
 }

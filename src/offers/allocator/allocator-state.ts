@@ -17,6 +17,7 @@ import { DrfSiblingSorter, type SiblingSorter } from './sibling-order.js';
 /** Bits for the agent capabilities that a client requires. */
 export const AGENT_MULTI_ROLE_BIT = 1;
 export const AGENT_HIERARCHICAL_ROLE_BIT = 2;
+export const AGENT_TEAMS_BIT = 4;
 /** Bits for the framework capabilities that an agent requires. */
 export const FRAMEWORK_GPU_CAPABILITY_BIT = 1;
 export const FRAMEWORK_REGION_AWARE_BIT = 2;
@@ -155,10 +156,11 @@ export class FrameworkRoleClient {
   }
 
   /** Copies the framework's capabilities, minimum offer size and offer constraints. */
-  describe(framework: FrameworkState): void {
+  describe(framework: FrameworkState, teams: ReadonlySet<string>): void {
     const { info } = framework;
     const role = this.role.path;
     this.needs =
+      (teams.has(role.split('/', 1)[0] ?? '') ? AGENT_TEAMS_BIT : 0) |
       (hasCapability(info, 'MULTI_ROLE') ? AGENT_MULTI_ROLE_BIT : 0) |
       (role.includes('/') ? AGENT_HIERARCHICAL_ROLE_BIT : 0);
     this.capabilityBits =

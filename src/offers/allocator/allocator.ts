@@ -33,6 +33,9 @@ export interface AllocatorOptions {
   readonly domain?: mesos.DomainInfo | undefined;
 }
 
+/** The capabilities of Mesos, and TEAMS for an agent that can confine the tasks of a team. */
+export type AgentCapabilitySet = ReadonlySet<mesos.AgentInfo_Capability_Type | 'TEAMS'>;
+
 /** The allocator's view of a framework. It reads `info.capabilities` and `info.roles` or `info.role`. */
 export interface AllocatorFramework {
   readonly id: string;
@@ -46,7 +49,7 @@ export interface AllocatorFramework {
 export interface AllocatorAgent {
   readonly id: string;
   readonly info: mesos.AgentInfo;
-  readonly capabilities: ReadonlySet<mesos.AgentInfo_Capability_Type>;
+  readonly capabilities: AgentCapabilitySet;
   readonly total: Resources;
   /** Resources already in use on a re-registering agent, by framework id, with `allocation_info`. */
   readonly used: ReadonlyMap<string, Resources>;
@@ -101,7 +104,7 @@ export interface Allocator {
     change: {
       readonly total?: Resources;
       readonly info?: mesos.AgentInfo;
-      readonly capabilities?: ReadonlySet<mesos.AgentInfo_Capability_Type>;
+      readonly capabilities?: AgentCapabilitySet;
     },
   ): void;
   activateAgent(agentId: string): void;
@@ -120,6 +123,8 @@ export interface Allocator {
   inverseOfferStatuses(): InverseOfferStatuses;
   /** Restricts offers to agents with these lower-case hostnames. Null allows all agents. */
   updateWhitelist(hostnames: ReadonlySet<string> | null): void;
+  /** Sets the top-level roles that, with their descendants, are offered only agents with the capability TEAMS. */
+  updateTeams(names: ReadonlySet<string>): void;
 
   /** Marks offered resources as allocated after a launch is accepted. */
   transitionOfferedToAllocated(agentId: string, resources: Resources): void;

@@ -10,6 +10,7 @@ import type { AllocatorAgent, AllocatorOptions } from './allocator.js';
 import {
   AGENT_HIERARCHICAL_ROLE_BIT,
   AGENT_MULTI_ROLE_BIT,
+  AGENT_TEAMS_BIT,
   type AgentState,
   FRAMEWORK_GPU_CAPABILITY_BIT,
   FRAMEWORK_REGION_AWARE_BIT,
@@ -97,6 +98,7 @@ export function findOfferBlocker(
 
 export function agentCapabilityBits(capabilities: AllocatorAgent['capabilities']): number {
   return (
+    (capabilities.has('TEAMS') ? AGENT_TEAMS_BIT : 0) |
     (capabilities.has('MULTI_ROLE') ? AGENT_MULTI_ROLE_BIT : 0) |
     (capabilities.has('HIERARCHICAL_ROLE') ? AGENT_HIERARCHICAL_ROLE_BIT : 0)
   );

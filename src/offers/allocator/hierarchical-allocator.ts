@@ -248,7 +248,7 @@ export class HierarchicalAllocator implements Allocator {
     change: {
       readonly total?: Resources;
       readonly info?: mesos.AgentInfo;
-      readonly capabilities?: ReadonlySet<mesos.AgentInfo_Capability_Type>;
+      readonly capabilities?: AllocatorAgent['capabilities'];
     },
   ): void {
     const agent = this.#getAgent(agentId);
@@ -297,6 +297,11 @@ export class HierarchicalAllocator implements Allocator {
     this.#whitelist = hostnames;
     for (const agent of this.#ledger.agentOfId.values())
       this.#ledger.setAgentFlags(agent, { whitelisted: this.#isWhitelisted(agent.info) });
+    this.claims.revalidate();
+  }
+
+  updateTeams(names: ReadonlySet<string>): void {
+    this.#ledger.setTeams(names);
     this.claims.revalidate();
   }
 
@@ -569,11 +574,7 @@ export class HierarchicalAllocator implements Allocator {
     return this.#whitelist === null || this.#whitelist.has(hostname.toLowerCase());
   }
 
-  #applyAgentInfo(
-    agent: AgentState,
-    info: mesos.AgentInfo,
-    capabilities: ReadonlySet<mesos.AgentInfo_Capability_Type> | undefined,
-  ): void {
+  #applyAgentInfo(agent: AgentState, info: mesos.AgentInfo, capabilities?: AllocatorAgent['capabilities']): void {
     agent.info = info;
     this.#ledger.setAgentFlags(agent, { whitelisted: this.#isWhitelisted(info) });
     if (capabilities !== undefined) agent.capabilityBits = agentCapabilityBits(capabilities);

@@ -47,6 +47,7 @@ export class Ledger {
   readonly tree: RoleTree;
   readonly filters = new RefuseFilters();
   readonly frameworks = new Map<string, FrameworkState>();
+  teams: ReadonlySet<string> = new Set();
   /** Agents indexed by slot. */
   readonly agents: (AgentState | undefined)[] = [];
   readonly agentOfId = new Map<string, AgentState>();
@@ -136,10 +137,16 @@ export class Ledger {
     }
   }
 
+  setTeams(names: ReadonlySet<string>): void {
+    this.teams = names;
+    for (const framework of this.frameworks.values())
+      for (const client of this.clientsOf(framework)) this.updateClient(client, framework);
+  }
+
   /** Refreshes the client from its framework's capabilities, minimum offer size and constraints. */
   updateClient(client: FrameworkRoleClient, framework: FrameworkState): void {
     const hadOwnMinimum = client.minAllocatable !== undefined;
-    client.describe(framework);
+    client.describe(framework, this.teams);
     this.setBudget(client, undefined);
     this.#countOwnMinimum(client, hadOwnMinimum, client.minAllocatable !== undefined);
     if (client.isConstrained) this.#constrained.add(client);

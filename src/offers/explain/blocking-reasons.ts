@@ -58,7 +58,7 @@ export function missingCapability(
   { agent, client }: AgentClientPair,
 ): { readonly capability: string; readonly lackedBy: 'framework' | 'agent' } | undefined {
   const unable = client.needs & ~agent.capabilityBits;
-  if (unable !== 0) return { capability: AGENT_CAPABILITIES[unable] ?? 'HIERARCHICAL_ROLE', lackedBy: 'agent' };
+  if (unable !== 0) return { capability: AGENT_CAPABILITIES[unable] ?? 'TEAMS', lackedBy: 'agent' };
   if ((agent.demands & ~client.capabilityBits & FRAMEWORK_GPU_CAPABILITY_BIT) !== 0)
     return { capability: 'GPU_RESOURCES', lackedBy: 'framework' };
   if (query.hasLimits === true && !masterState.supportsLimits(agent.id))
@@ -66,7 +66,7 @@ export function missingCapability(
   return undefined;
 }
 
-/** Capability names, indexed by the missing AGENT_MULTI_ROLE_BIT and AGENT_HIERARCHICAL_ROLE_BIT bits. */
+/** Capability names, indexed by the missing AGENT_MULTI_ROLE_BIT and AGENT_HIERARCHICAL_ROLE_BIT bits. Higher values include AGENT_TEAMS_BIT. */
 const AGENT_CAPABILITIES: readonly (string | undefined)[] = [
   undefined,
   'MULTI_ROLE',

@@ -196,6 +196,11 @@ export function recommendedStepFor(
     case 'WHITELIST':
       return step(`Add ${best} to the --whitelist file, which is reloaded every 5 seconds.`);
     case 'CAPABILITY':
+      if (detail.capability === 'TEAMS')
+        return step(
+          `The role belongs to a team, which ${best} cannot confine. Upgrade it, and run it as root with --switch-user and the default --isolation.`,
+          ...onAgent,
+        );
       return detail.lackedBy === 'agent'
         ? step(`Upgrade ${best}: it must support ${detail.capability}.`, ...onAgent)
         : step(`${subjectOf(context)} must subscribe with the capability ${detail.capability}.`);

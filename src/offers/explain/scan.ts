@@ -287,16 +287,19 @@ export class ExplainScan {
   /** Creates a hypothetical client with all capabilities and no allocations. */
   #hypotheticalClient(role: string): FrameworkRoleClient {
     const client = new FrameworkRoleClient(-1, '', this.#context.ledger.tree.findOrHypothetical(role));
-    client.describe({
-      id: '',
-      info: { user: '', name: '', roles: [role], capabilities: ALL_CAPABILITIES },
-      roles: new Set([role]),
-      suppressedRoles: new Set(),
-      offerConstraints: undefined,
-      active: true,
-      backPressure: false,
-      offers: 0,
-    });
+    client.describe(
+      {
+        id: '',
+        info: { user: '', name: '', roles: [role], capabilities: ALL_CAPABILITIES },
+        roles: new Set([role]),
+        suppressedRoles: new Set(),
+        offerConstraints: undefined,
+        active: true,
+        backPressure: false,
+        offers: 0,
+      },
+      this.#context.ledger.teams,
+    );
     client.active = true;
     return client;
   }

@@ -4,6 +4,7 @@
  */
 import { posix } from 'node:path';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
+import type { TeamPolicy } from '../../wire/gen/mesoctl-teams.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 
 export type FetchSource =
@@ -33,6 +34,8 @@ export interface FetchItem {
   readonly isArchiveWanted?: boolean | undefined;
   readonly sha256?: string | undefined;
   readonly isCached: boolean;
+  /** The policy that limits the local files and addresses that the URI may lead to. */
+  readonly teamPolicy?: TeamPolicy | undefined;
 }
 
 export interface UriResolutionSettings {

@@ -1,6 +1,7 @@
 /** Streams a file from an HTTP server, the local file system or the output of a configured command. */
-import { closeSync, constants, fstatSync, openSync, read } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync, read, readlinkSync } from 'node:fs';
 import { promisify } from 'node:util';
+import { grantsHostPath } from '../../security/rules/team-policy.js';
 import type { ByteStream } from '../archive/byte-reader.js';
 import { captureStderrTail, startProcess } from '../process/start-process.js';
 import { describeSystemError } from '../util/system-error.js';
@@ -18,12 +19,18 @@ export interface SourceOptions extends DownloadOptions {
   onMode?(mode: number): void;
 }
 
-export function openSource({ source, uri }: Pick<FetchItem, 'source' | 'uri'>, options: SourceOptions): ByteStream {
+export function openSource(
+  { source, teamPolicy, uri }: Pick<FetchItem, 'source' | 'teamPolicy' | 'uri'>,
+  options: SourceOptions,
+): ByteStream {
   switch (source.kind) {
     case 'http':
-      return download(source.url, options);
+      return download(source.url, {
+        ...options,
+        refusesLoopback: teamPolicy && !teamPolicy.networks?.includes('host'),
+      });
     case 'file':
-      return readLocalFile(source.path, options);
+      return readLocalFile(source.path, teamPolicy, options);
     default:
       return runCommand(source.command, uri, options.signal);
   }
@@ -48,9 +55,16 @@ export async function* readFileRange(
   }
 }
 
-async function* readLocalFile(path: string, { onMode, onSize }: SourceOptions): AsyncGenerator<Buffer> {
+async function* readLocalFile(
+  path: string,
+  teamPolicy: FetchItem['teamPolicy'],
+  { onMode, onSize }: SourceOptions,
+): AsyncGenerator<Buffer> {
   const descriptor = openLocalFile(path);
   try {
+    // The open file is checked, so replacing a link in between has no effect.
+    if (teamPolicy !== undefined && !grantsHostPath(teamPolicy, readlinkSync(`/proc/self/fd/${descriptor}`), false))
+      throw new FetchFailure(`the path resolves to a file that the team's "host_paths" do not grant`);
     const stat = fstatSync(descriptor);
     if (!stat.isFile()) throw new FetchFailure('not a regular file');
     onSize(stat.size);

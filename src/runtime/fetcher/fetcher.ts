@@ -31,6 +31,7 @@ export interface FetchRequest {
   readonly uris: readonly mesos.CommandInfo_URI[];
   readonly sandboxDir: string;
   readonly user: FetchJob['user'];
+  readonly teamPolicy?: FetchItem['teamPolicy'];
   /** Applies the future container's resource limits to the worker process. */
   confine(pid: number): Promise<HelperProcessCgroup | undefined>;
   /** Frees disk space outside the fetcher cache. Called when the disk is full. */
@@ -89,7 +90,8 @@ export class Fetcher {
   /** Fetches the requested URIs into the sandbox. Throws LAUNCH_FAILED on failure or as soon as `signal` is aborted. */
   async fetch(request: FetchRequest, signal: AbortSignal): Promise<void> {
     try {
-      const items = planFetch(request.uris, this.#options);
+      // The operator's commands may hold credentials, and would not apply a team's policy.
+      const items = planFetch(request.uris, request.teamPolicy === undefined ? this.#options : { commands: {} });
       if (isRejection(items)) throw new MesoError('LAUNCH_FAILED', items.message);
       await this.#fetchAll(items, request, signal);
       this.#succeeded += 1;
@@ -103,7 +105,7 @@ export class Fetcher {
   }
 
   async #fetchAll(items: readonly FetchItem[], request: FetchRequest, signal: AbortSignal): Promise<void> {
-    const { containerId, user } = request;
+    const { containerId, teamPolicy, user } = request;
     const leases = await this.#lease(items, request, signal);
     const byPath = new Map(Array.from(leases.values(), (lease) => [lease.path, lease]));
     const cacheOf = (item: FetchItem) => (item.isCached ? cacheFileOf(leases.get(keyOf(item, user))) : undefined);
@@ -111,7 +113,7 @@ export class Fetcher {
       const releasePermit = await this.#semaphore.take(signal);
       await runFetchProcess(
         {
-          items: items.map((item) => ({ ...item, cache: cacheOf(item) })),
+          items: items.map((item) => ({ ...item, teamPolicy, cache: cacheOf(item) })),
           sandboxDir: request.sandboxDir,
           user,
           stallTimeoutMs: this.#options.stallTimeoutMs,

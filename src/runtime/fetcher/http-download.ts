@@ -3,10 +3,11 @@
  * validator, or by downloading again and comparing hashes. The caller enforces timeouts through `signal`.
  */
 import { createHash, type Hash } from 'node:crypto';
-import type { IncomingMessage } from 'node:http';
+import type { ClientRequest, IncomingMessage } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { backoffMs } from '../../base/backoff.js';
 import { startUrlRequest } from '../../net/dial.js';
+import { isLoopback } from '../../net/ip.js';
 import { findProxy } from '../../net/proxy.js';
 import { describeSystemError } from '../util/system-error.js';
 import { FetchFailure } from './fetch-failure.js';
@@ -22,6 +23,8 @@ const CHANGED = 'the file changed during the download';
 
 export interface DownloadOptions {
   readonly signal: AbortSignal;
+  /** Set for a team that may not use the host's network. */
+  readonly refusesLoopback?: boolean | undefined;
   /** Called with the file size if the server reports it. */
   onSize(bytes: number): void;
 }
@@ -108,6 +111,7 @@ class RemoteFile {
       const tls = url.protocol === 'https:' ? trustedCertificates() : undefined;
       const proxy = findProxy(url, process.env);
       const request = startUrlRequest(url, { tls, headers: sent, signal: this.#options.signal }, proxy);
+      if (this.#options.refusesLoopback === true && proxy === undefined) refuseLoopback(request);
       request.once('response', resolve);
       request.on('error', (error) =>
         reject(
@@ -142,6 +146,16 @@ class RemoteFile {
     }
     return this.#received;
   }
+}
+
+/** Checks the peer before the request is sent, which covers every name and notation of a loopback address. */
+function refuseLoopback(request: ClientRequest): void {
+  request.once('socket', (socket) =>
+    socket.prependOnceListener('connect', () => {
+      if (isLoopback(socket.remoteAddress ?? ''))
+        request.destroy(new FetchFailure(`the agent's loopback addresses need "host" in the team's "networks"`));
+    }),
+  );
 }
 
 /** Skips the first `known` bytes and verifies them against `sum`, if given. */

@@ -221,7 +221,7 @@ const DEFINITIONS = {
     flags: {
       seccompConfigDir: optionalFlag({
         name: 'seccomp-config-dir',
-        summary: "directory of seccomp profiles in Docker's format; requires linux/seccomp in --isolation",
+        summary: "directory of seccomp profiles in Docker's format, for teams and for linux/seccomp",
         kind: kinds.path,
         group,
       }),

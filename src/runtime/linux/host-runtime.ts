@@ -35,6 +35,7 @@ import { openVolumeDrivers, type VolumeDrivers } from '../volumes/drivers/volume
 import { SecretFiles } from '../volumes/secret-files.js';
 import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
 import { taskOpenFilesRlimit } from './open-files.js';
+import { TeamConfinement } from './team-confinement.js';
 
 const PRIVATE_MODE = 0o700;
 const OTHERS_MAY_WRITE = 0o022;
@@ -42,6 +43,7 @@ const OTHERS_MAY_WRITE = 0o022;
 export interface HostRuntime {
   readonly isolation: readonly IsolatorName[];
   readonly isolators: readonly Isolator[];
+  readonly teams: TeamConfinement;
   /** The cgroup controllers that the isolators need. */
   readonly controllers: readonly Controller[];
   readonly launcher: Launcher;
@@ -119,6 +121,7 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
       ownNetworks: { ...networks, directory: join(runtimeDir, 'network-files') },
       secretFiles,
     }),
+    teams: new TeamConfinement(options, isolation, probes),
     controllers,
     launcher,
     records: new RecordStore(recordsDir, clock),

@@ -112,6 +112,7 @@ export class LaunchPreparation {
     const volumes = requestedVolumes(spec);
     const identity = isDockerSpec(spec) ? await this.docker.identify(spec, user) : undefined;
     const contributions: LaunchContribution[] = identity === undefined ? [] : [identity.contribution];
+    if (spec.team !== undefined) contributions.push(await this.#runtime.teams.prepare(spec.team));
     const { containerUser, needsIdMapping, owner, userMap } = await this.#mapUser(spec, user, identity);
     const toHostOwner = (ids: Owner) => (userMap === undefined ? ids : toHostIds({ ...ids, groups: [] }, userMap));
     const context = { owner, containerRoot: toHostOwner({ uid: 0, gid: 0 }), signal };

@@ -139,6 +139,7 @@ class RunningContainerizer implements LinuxContainerizer {
   featuresFor(): ContainerFeatures {
     return {
       isolation: this.isolation,
+      supportsTeams: this.machine.teams.isSupported,
       toHostUser: (user) => this.#preparation.toHostUser(user),
     };
   }

@@ -8,6 +8,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { compileFilter, type SeccompTarget } from './filter.js';
 import { parseProfile, type SeccompProfile } from './profile.js';
 import { readSystemCallNumbers } from './system-calls.js';
+import { TEAM_PROFILE } from './team-profile.js';
 
 export interface SeccompSettings {
   /** The profile directory, if any. */
@@ -29,6 +30,7 @@ export class SeccompProfiles {
   readonly #settings: SeccompSettings;
   readonly #machine: SeccompTarget;
   readonly #read = new Map<string, { readonly text: string; readonly filterFor: FilterFor }>();
+  readonly #teamFilter = this.#filterOf('of teams', TEAM_PROFILE);
 
   private constructor(settings: SeccompSettings, machine: SeccompTarget) {
     this.#settings = settings;
@@ -63,6 +65,11 @@ export class SeccompProfiles {
     if (requested !== undefined && name === undefined) throw launchFailed('Missing Seccomp profile name');
     const chosen = name ?? this.#settings.seccompProfileName;
     return chosen === undefined ? undefined : this.#find(chosen);
+  }
+
+  /** Returns the filter compiler for a team's named profile, or for the built-in one. Throws LAUNCH_FAILED. */
+  findForTeam(name: string | undefined): FilterFor {
+    return name === undefined ? this.#teamFilter : this.#find(name);
   }
 
   #find(name: string): FilterFor {

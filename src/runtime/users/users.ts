@@ -5,6 +5,8 @@
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.js';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import type { ConfinedTeam } from '../../security/rules/team-policy.js';
+import { isAllocatedUser } from '../../security/rules/teams.js';
 import { runCommand } from '../process/run-command.js';
 import { findPasswdEntry, findSupplementaryGids } from './account-files.js';
 
@@ -13,6 +15,8 @@ export interface UserIds {
   readonly gid: number;
   /** Supplementary groups. */
   readonly groups: readonly number[];
+  /** True for a number that has no passwd entry. */
+  readonly hasNoAccount?: boolean | undefined;
 }
 
 const CACHE_TTL_MS = 5000;
@@ -36,6 +40,15 @@ export class Users {
     // A failure is not cached, because the user may be created at any time.
     ids.catch(() => this.#cache.delete(user));
     return ids;
+  }
+
+  /** Throws LAUNCH_FAILED if an account of this machine has the number that the masters allocated to the team. */
+  async requireUnusedTeamId({ name, policy: { host_user: user = '' } }: ConfinedTeam): Promise<void> {
+    if (isAllocatedUser(user) && (await this.resolve(user)).hasNoAccount !== true)
+      throw new MesoError(
+        'LAUNCH_FAILED',
+        `cannot run team ${name} as ${user}, because a user of this machine has that id. Change the id of that user, or the team's "host_user"`,
+      );
   }
 }
 
@@ -84,5 +97,5 @@ async function findByServices(user: string): Promise<UserIds | undefined> {
 /** Resolves a numeric user that has no passwd entry. Its gid equals its uid. */
 function findByNumber(user: string): UserIds | undefined {
   const id = /^\d{1,10}$/.test(user) ? Number(user) : Number.NaN;
-  return id <= MAX_ID ? { uid: id, gid: id, groups: [] } : undefined;
+  return id <= MAX_ID ? { uid: id, gid: id, groups: [], hasNoAccount: true } : undefined;
 }

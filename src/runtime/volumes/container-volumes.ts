@@ -96,13 +96,15 @@ export async function prepareContainerVolumes(
     const secret = secrets.get(wanted);
     if (secret !== undefined) return { source: secret, containerPath, readOnly, isSecret: true };
     const path = given.get(wanted) ?? hostPathOf(wanted);
+    const isDriverVolume = given.has(wanted);
+    const teamPolicy = isDriverVolume ? undefined : spec.team?.policy;
     if (path !== undefined)
       return {
-        source: await resolveOrCreateHostPath(path, { ...rules, isDriverVolume: given.has(wanted) }),
+        source: await resolveOrCreateHostPath(path, { ...rules, isDriverVolume, readOnly, teamPolicy }),
         containerPath,
         readOnly,
         isHostPath: true,
-        isDriverVolume: given.has(wanted),
+        isDriverVolume,
       };
     return resolveSandboxVolume(spec, volume) ?? notFound(volume);
   };

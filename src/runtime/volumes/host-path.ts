@@ -5,8 +5,10 @@
 
 import { constants, existsSync } from 'node:fs';
 import { mkdir, open, realpath, stat } from 'node:fs/promises';
-import { dirname, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { grantsHostPath } from '../../security/rules/team-policy.js';
+import type { TeamPolicy } from '../../wire/gen/mesoctl-teams.js';
 import { mkdirBeneath, type Owner } from '../sandbox/mkdir-beneath.js';
 import { procFdPath } from '../sandbox/opened-node.js';
 import type { UserIds } from '../users/users.js';
@@ -31,6 +33,9 @@ export interface HostPathRules {
   readonly createsMissing?: boolean | undefined;
   /** Whether a volume driver chose the path, so that the user needs no access to its ancestors. */
   readonly isDriverVolume?: boolean | undefined;
+  /** The policy that must grant the real path. */
+  readonly teamPolicy?: TeamPolicy | undefined;
+  readonly readOnly?: boolean | undefined;
 }
 
 /** Validates a host path, creates it if allowed, and returns its real path. Throws LAUNCH_FAILED. */
@@ -62,6 +67,8 @@ export async function resolveOrCreateHostPath(given: string, rules: HostPathRule
       throw refuse(`does not exist and cannot be created: ${getErrorMessage(cause)}`, cause);
     });
   });
+  if (rules.teamPolicy !== undefined && !grantsHostPath(rules.teamPolicy, found, rules.readOnly !== true))
+    throw refuse(`resolves to ${found}, which the team's "host_paths" do not grant`);
   if (rules.hiddenDirs.some((directory) => isAtOrBelow(found, directory))) throw refuse('is hidden from tasks');
   await requireAccess(found);
   const stats = await stat(found);
@@ -79,7 +86,7 @@ async function makeDirectory(path: string, creationDir: string, owner: Owner | u
 }
 
 /** Creates the path below its nearest existing ancestor, which is checked after it is opened. */
-async function makeAsDocker(path: string, { hiddenDirs, hostUser: owner }: HostPathRules): Promise<string> {
+async function makeAsDocker(path: string, { hiddenDirs, hostUser: owner, teamPolicy }: HostPathRules): Promise<string> {
   let ancestor = dirname(path);
   while (!existsSync(ancestor)) ancestor = dirname(ancestor);
   const top = await open(ancestor, constants.O_RDONLY | constants.O_DIRECTORY);
@@ -87,6 +94,8 @@ async function makeAsDocker(path: string, { hiddenDirs, hostUser: owner }: HostP
     const resolved = await realpath(procFdPath(top));
     if (hiddenDirs.some((directory) => isAtOrBelow(resolved, directory)))
       throw new Error(`${ancestor} is hidden from tasks`);
+    if (teamPolicy !== undefined && !grantsHostPath(teamPolicy, join(resolved, relative(ancestor, path)), true))
+      throw new Error(`the team's "host_paths" do not grant writing to ${resolved}`);
     if (owner !== undefined && (await top.stat()).uid !== owner.uid)
       throw new Error(
         `the task may not run as root, and its user does not own ${ancestor}. Create the directory, or see --host-path-volume-force-creation`,

@@ -31,6 +31,11 @@ export function rolesOfTeam({ name }: Pick<Team, 'name'>): readonly string[] {
   return [name, `${name}/%`];
 }
 
+/** Returns the name of the team if these are the roles of exactly one. */
+export function soleTeamName([name, ...others]: readonly string[] = []): string | undefined {
+  return others.length === 1 && others[0] === `${name}/%` ? name : undefined;
+}
+
 /** Whether `host` is `domain` or one of its subdomains. */
 export function isInDomain(host: string, domain: string): boolean {
   return host === domain || host.endsWith(`.${domain}`);

@@ -66,10 +66,13 @@ export function authorizeJobChange(permissions: Permissions, jobs: JobsView, cha
     const reason = permissions.whyNotStop(workload);
     if (reason !== undefined) return permissions.maySee(workload) ? reason : forbiddenIdMessage(id);
   }
-  if (change.type === 'put-job') return permissions.whyNotDefine(change.spec.run, current);
+  if (change.type === 'put-job')
+    return permissions.whyNotUnderTeamPolicy(change.spec.run) ?? permissions.whyNotDefine(change.spec.run, current);
   const onlyStops =
     change.type === 'delete-job' || change.type === 'stop-run' || (change.type === 'switch-job' && !change.isEnabled);
-  return onlyStops ? undefined : current && permissions.whyNotRun(current);
+  return onlyStops
+    ? undefined
+    : current && (permissions.whyNotUnderTeamPolicy(current) ?? permissions.whyNotRun(current));
 }
 
 /** Returns the ids of the apps that the change names. */
@@ -184,7 +187,16 @@ class AppChecks {
   #defineApp({ id, spec }: AppChange): string | undefined {
     if (spec === null) return this.#destroyVolumes(id);
     const before = this.view.apps.get(id)?.spec;
-    return this.permissions.whyNotDefine(spec, before) ?? (before === undefined ? this.#addToGroup(id) : undefined);
+    // An app that a stricter policy has overtaken can still be scaled down.
+    const onlyShrinks =
+      before !== undefined &&
+      spec.instances < before.instances &&
+      isDeepEqual({ ...spec, instances: before.instances }, before);
+    return (
+      (onlyShrinks ? undefined : this.permissions.whyNotUnderTeamPolicy(spec)) ??
+      this.permissions.whyNotDefine(spec, before) ??
+      (before === undefined ? this.#addToGroup(id) : undefined)
+    );
   }
 
   *#revert(deployment: Deployment | undefined): Checks {

@@ -10,14 +10,19 @@ import type { Action } from '../../security/rules/actions.js';
 import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { matchesRolePattern } from '../../security/rules/matching.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
+import { findRoleViolation } from '../../security/rules/team-policy.js';
+import { NO_TEAMS, soleTeamName, type Teams, teamOf } from '../../security/rules/teams.js';
 import type { Release } from '../api/records/projects.js';
 import { workloadOf } from '../core/read/project-definitions.js';
-import type { CallerDefaults } from '../spec/account-defaults.js';
+import type { CallerDefaults, TeamDefaults } from '../spec/account-defaults.js';
+import type { AppSpec } from '../spec/app-spec.js';
 import { hasDockerSemantics, isResidentApp } from '../spec/app-traits.js';
 import type { SharedVolumeMount } from '../spec/common-spec.js';
 import { dockerEngineOnlyFields, mayUseDockerEngine } from '../spec/images/docker-requirements.js';
 import { gainsCapabilities, type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
+import type { RunSpec } from '../spec/job-spec.js';
 import type { PodSpec } from '../spec/pod-spec.js';
+import { needsOfWorkload } from './workload-needs.js';
 
 /** The part of an app, pod or job that authorization looks at. */
 export interface Workload extends ImageWorkload {
@@ -58,6 +63,7 @@ export class Permissions {
     readonly caller: Caller,
     approver: Approver,
     defaultUser: string,
+    readonly teams: Teams = NO_TEAMS,
   ) {
     this.#approver = approver;
     this.#defaultUser = defaultUser;
@@ -73,10 +79,21 @@ export class Permissions {
       names?.length === 1 ? names[0] : undefined,
     );
     return {
-      role: role?.endsWith('/%') ? undefined : role,
+      role: role?.endsWith('/%') ? undefined : (role ?? this.teams.get(soleTeamName(this.caller.roles) ?? '')?.name),
       user: user === this.#defaultUser ? undefined : user,
       chooseHostUser: (workload) => this.#chooseHostUser(workload),
+      ofTeam: (inRole) => this.#teamDefaults(inRole),
     };
+  }
+
+  #teamDefaults(role: string): TeamDefaults | undefined {
+    const policy = teamOf(this.teams, role)?.policy;
+    return (
+      policy && {
+        user: policy.host_user === this.#defaultUser ? undefined : policy.host_user,
+        networks: policy.networks,
+      }
+    );
   }
 
   /**
@@ -84,6 +101,8 @@ export class Permissions {
    * unless the account is bound to it.
    */
   #chooseHostUser({ role, user }: Workload): string {
+    const ofTeam = teamOf(this.teams, role)?.policy.host_user;
+    if (ofTeam !== undefined) return ofTeam;
     const { runAs = [] } = this.caller;
     const candidates = [ROOT_USER, runAs.find((one) => one === user), this.#defaultUser, ...runAs, user];
     return candidates.find((one) => one && this.#may('run_tasks', inRole(role, one))) ?? this.#defaultUser;
@@ -169,6 +188,12 @@ export class Permissions {
     if (engineKeys.length > 0 && !mayUseDockerEngine(workload))
       return `Cannot use ${engineKeys.join(' and ')} with host user ${workload.hostUser}: containers of a Docker engine need "hostUser": "root" and the permission to run tasks as root`;
     return isResidentApp(workload) ? this.whyNotCreateVolumes(role) : undefined;
+  }
+
+  /** Refuses early what the masters would refuse at every launch. */
+  whyNotUnderTeamPolicy(workload: AppSpec | RunSpec): string | undefined {
+    if (this.teams.size === 0 || !this.mayUseRole(workload.role)) return undefined;
+    return findRoleViolation(this.teams, workload.role, needsOfWorkload(workload, this.#defaultUser));
   }
 
   /**

@@ -10,6 +10,19 @@ export interface AccountDefaults {
 export interface CallerDefaults extends AccountDefaults {
   /** Picks the host user of an image. It needs the authorization rules, so only the scheduler has it. */
   readonly chooseHostUser?: ((workload: Pick<Owned, 'role' | 'user'>) => string) | undefined;
+  /** Returns the defaults of the role's team, if it has one. Only the scheduler knows the teams. */
+  readonly ofTeam?: ((role: string) => TeamDefaults | undefined) | undefined;
+}
+
+export interface TeamDefaults {
+  /** Undefined if the team has the framework's user. */
+  readonly user: string | undefined;
+  readonly networks: string[] | undefined;
+}
+
+/** Returns the defaults of a definition in `role`. Those of a team replace the account's. */
+export function defaultsInRole(defaults: CallerDefaults, role: string): CallerDefaults & Partial<TeamDefaults> {
+  return { ...defaults, ...defaults.ofTeam?.(role) };
 }
 
 interface Owned {

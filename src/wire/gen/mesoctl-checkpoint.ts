@@ -2,6 +2,7 @@
 import type { Int64 } from '../int64.js';
 import { enumType, type EnumType, messageType, type MessageType } from '../schema.js';
 import * as agent from './agent.js';
+import * as mesoctl_teams from './mesoctl-teams.js';
 import * as mesos from './mesos.js';
 
 export interface CheckpointHeader {
@@ -55,6 +56,8 @@ export interface Executor {
   ended?: boolean | undefined;
   /** set if the executor registered with the v0 driver */
   driver?: ExecutorDriver | undefined;
+  /** RunTasks.team of its latest task */
+  team?: mesoctl_teams.Team | undefined;
 }
 export const Executor: MessageType<Executor> = messageType('mesoctl.checkpoint.v1.Executor', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
@@ -65,6 +68,7 @@ export const Executor: MessageType<Executor> = messageType('mesoctl.checkpoint.v
   { no: 6, name: "got_task", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 7, name: "ended", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 8, name: "driver", label: 'optional', kind: 'message', message: ExecutorDriver },
+  { no: 9, name: "team", label: 'optional', kind: 'message', message: mesoctl_teams.Team },
 ]);
 
 /** The address at which the agent reconnects to a v0 executor driver. */
@@ -113,6 +117,8 @@ export interface Task {
   image?: TaskImage | undefined;
   /** the message of the terminal update, if the task is killed for a claim */
   preemption?: string | undefined;
+  /** RunTasks.team of a command task; otherwise stored in Executor */
+  team?: mesoctl_teams.Team | undefined;
 }
 export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
@@ -133,8 +139,10 @@ export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task',
   { no: 16, name: "namesakes_until", label: 'optional', kind: 'scalar', scalar: 'double' },
   { no: 17, name: "image", label: 'optional', kind: 'message', message: TaskImage },
   { no: 18, name: "preemption", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 20, name: "team", label: 'optional', kind: 'message', message: mesoctl_teams.Team },
 ], {
   write(w, m, f, unset) {
+    if (m.team !== undefined) f[20](w, m.team);
     if (m.preemption !== undefined) f[18](w, m.preemption);
     if (m.image !== undefined) f[17](w, m.image);
     if (m.namesakes_until !== undefined) f[16](w, m.namesakes_until);
@@ -176,6 +184,7 @@ export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task',
         case 129: m.namesakes_until = f[16](r); break;
         case 138: m.image = f[17](r, m.image); break;
         case 146: m.preemption = f[18](r); break;
+        case 162: m.team = f[20](r, m.team); break;
         default: other(r, m, tag);
       }
     }

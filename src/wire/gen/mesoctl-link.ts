@@ -3,6 +3,7 @@ import type { Int64 } from '../int64.js';
 import { enumType, type EnumType, messageType, type MessageType } from '../schema.js';
 import * as mesoctl_images from './mesoctl-images.js';
 import * as mesoctl_scopes from './mesoctl-scopes.js';
+import * as mesoctl_teams from './mesoctl-teams.js';
 import * as mesos from './mesos.js';
 
 /** The envelope of every record on a link. */
@@ -478,6 +479,8 @@ export interface Register {
   resolves_images?: boolean | undefined;
   /** its image store reads a directory of archives instead of registries */
   uses_image_archives?: boolean | undefined;
+  /** enforces RunTasks.team */
+  supports_teams?: boolean | undefined;
 }
 export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Register', () => [
   { no: 1, name: "agent_info", label: 'required', kind: 'message', message: mesos.AgentInfo },
@@ -500,6 +503,7 @@ export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Regi
   { no: 18, name: "container_settings", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 30, name: "resolves_images", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 31, name: "uses_image_archives", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 40, name: "supports_teams", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Reregisters a known agent with its full state. `agent_info.id` is set. */
@@ -550,6 +554,8 @@ export interface Reregister {
   resolves_images?: boolean | undefined;
   /** see Register.uses_image_archives */
   uses_image_archives?: boolean | undefined;
+  /** see Register.supports_teams */
+  supports_teams?: boolean | undefined;
 }
 export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.Reregister', () => [
   { no: 1, name: "agent_info", label: 'required', kind: 'message', message: mesos.AgentInfo },
@@ -578,6 +584,7 @@ export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.
   { no: 24, name: "container_settings", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 30, name: "resolves_images", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 31, name: "uses_image_archives", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 40, name: "supports_teams", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** The time by which the agent terminates a task that has a `max_completion_time` or is being preempted. */
@@ -743,6 +750,8 @@ export interface RunTasks {
   launch_executor: boolean;
   /** one for each distinct reference that the agent must resolve */
   secrets?: ResolvedSecret[] | undefined;
+  /** the name and the policy of the team that has the tasks' role */
+  team?: mesoctl_teams.Team | undefined;
 }
 export const RunTasks: MessageType<RunTasks> = messageType('mesoctl.link.v1.RunTasks', () => [
   { no: 1, name: "framework_info", label: 'required', kind: 'message', message: mesos.FrameworkInfo },
@@ -751,8 +760,10 @@ export const RunTasks: MessageType<RunTasks> = messageType('mesoctl.link.v1.RunT
   { no: 4, name: "group", label: 'required', kind: 'scalar', scalar: 'bool' },
   { no: 5, name: "launch_executor", label: 'required', kind: 'scalar', scalar: 'bool' },
   { no: 6, name: "secrets", label: 'repeated', kind: 'message', message: ResolvedSecret },
+  { no: 10, name: "team", label: 'optional', kind: 'message', message: mesoctl_teams.Team },
 ], {
   write(w, m, f, unset) {
+    if (m.team !== undefined) f[10](w, m.team);
     if (m.secrets !== undefined) f[6](w, m.secrets);
     f[5](w, m.launch_executor ?? unset('launch_executor'));
     f[4](w, m.group ?? unset('group'));
@@ -770,6 +781,7 @@ export const RunTasks: MessageType<RunTasks> = messageType('mesoctl.link.v1.RunT
         case 32: m.group = f[4](r); break;
         case 40: m.launch_executor = f[5](r); break;
         case 50: m.secrets = f[6](r, m.secrets); break;
+        case 82: m.team = f[10](r, m.team); break;
         default: other(r, m, tag);
       }
     }

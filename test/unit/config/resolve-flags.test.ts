@@ -420,12 +420,13 @@ describe('validation', () => {
           master: 'm1',
           isolation,
           'seccomp-config-dir': '/etc/seccomp',
+          'seccomp-profile-name': 'default.json',
           'disallow-sharing-agent-pid-namespace': 'true',
         },
       }).warnings;
     const idle = (flag: string, isolator: string) =>
       `--${flag} has no effect: --isolation does not include ${isolator}`;
-    expect(warnings('auto')).toEqual([idle('seccomp-config-dir', 'linux/seccomp')]);
+    expect(warnings('auto')).toEqual([idle('seccomp-profile-name', 'linux/seccomp')]);
     expect(warnings('posix/cpu,linux/seccomp')).toEqual([
       idle('disallow-sharing-agent-pid-namespace', 'namespaces/pid'),
     ]);

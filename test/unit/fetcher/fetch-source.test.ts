@@ -1,5 +1,9 @@
 /** Commands that fetch, and the processes that they start. */
-import { expect, test } from 'vitest';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { expect, onTestFinished, test } from 'vitest';
 import { openSource } from '../../../src/runtime/fetcher/fetch-source.js';
 import { isAlive } from '../../harness/process.mjs';
 
@@ -22,4 +26,17 @@ test('a fetch does not wait for a background process of its command', async () =
   const pid = Number(await run('sleep 150 >&2 & echo $!'));
   expect(pid).toBeGreaterThan(1);
   if (isAlive(pid)) process.kill(pid, 'SIGKILL');
+});
+
+test("a team's download reaches a loopback server only with the host network", async () => {
+  let requests = 0;
+  const server = createServer((_, response) => response.end(String(++requests)));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/file`;
+  const options = { signal: new AbortController().signal, onSize: () => undefined };
+  const fetchOn = (network: string) =>
+    text(openSource({ source: { kind: 'http', url }, uri: url, teamPolicy: { networks: [network] } }, options));
+  await expect(fetchOn('bridge')).rejects.toThrow('"networks"');
+  expect(await fetchOn('host')).toBe('1');
 });

@@ -110,7 +110,7 @@ describe('users', () => {
   it('resolves users of this machine, bare numbers, and refuses others', async () => {
     const users = new Users(systemClock);
     expect(await users.resolve('root')).toMatchObject({ uid: 0, gid: 0 });
-    expect(await users.resolve('54321')).toEqual({ uid: 54321, gid: 54321, groups: [] });
+    expect(await users.resolve('54321')).toEqual({ uid: 54321, gid: 54321, groups: [], hasNoAccount: true });
     for (const user of ['no-such-user', '99999999999', '-1', '4294967295', '--help'])
       await expect(users.resolve(user)).rejects.toMatchObject({ code: 'LAUNCH_FAILED' });
   });

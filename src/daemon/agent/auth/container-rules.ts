@@ -9,12 +9,13 @@ import type { ExecUserScope } from '../../../runtime/containerizer.js';
 import type { Action } from '../../../security/rules/actions.js';
 import { type ActionObject, FORBIDDEN } from '../../../security/rules/approver.js';
 import { isRootUser, mayActAsRoot } from '../../../security/rules/root-user.js';
+import { findTeamViolation, needsOfNestedContainer, needsOfSession } from '../../../security/rules/team-policy.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isDockerEngineContainer } from '../../../wire/system-container.js';
 import { rootEquivalenceReason } from '../../../wire/validation/root-equivalence.js';
 import { rootContainerId } from '../containers/container-id.js';
 import type { AgentView } from '../core/model/view.js';
-import { findContainerAuthzObject } from './objects.js';
+import { findContainerAuthzObject, findContainerTeam } from './objects.js';
 
 type AuthorizationContext = Pick<Exchange, 'approves' | 'caller'>;
 /** The host users of the sessions and client containers from a container up to its root. Only the handler knows them. */
@@ -105,6 +106,17 @@ export function authorizeContainerLaunch(
     auth.caller.claims === undefined ? (id.parent ?? id) : rootContainerId(id),
     clientUsers,
   );
+  const team = findContainerTeam(view, id);
+  if (team !== undefined) {
+    // Only a caller who may use the parent learns about its team.
+    if (!auth.approves(`launch_nested_${what}s_under_parent_with_user`, object)) return FORBIDDEN;
+    const program = { container, command: { ...command, user: hostUserOf(command?.user, userScope) } };
+    const violation = findTeamViolation(
+      team,
+      (what === 'container' ? needsOfNestedContainer : needsOfSession)(program),
+    );
+    if (violation !== undefined) return reject('forbidden', violation);
+  }
   if (rootEquivalenceReason(container) !== undefined && !mayBeRoot(auth, object?.value)) return FORBIDDEN;
   if (!mayUseDriverVolumes(auth, view, container)) return DRIVER_VOLUME_FORBIDDEN;
   const user = hostUserOf(command?.user, userScope) ?? object?.value;

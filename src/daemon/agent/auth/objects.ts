@@ -78,6 +78,15 @@ export function findContainerAuthzObject(view: AgentView, id: mesos.ContainerID)
   return undefined;
 }
 
+/** Returns the team of the task or executor that owns the container or an ancestor. */
+export function findContainerTeam(view: AgentView, id: mesos.ContainerID): ExecutorView['team'] {
+  const { value } = rootContainerId(id);
+  for (const { completedExecutors, executors } of allFrameworks(view))
+    for (const { container, team } of [...executors.values(), ...completedExecutors])
+      if (container.id === value) return team;
+  return undefined;
+}
+
 /**
  * Returns the group task that owns a container. Its user may differ from the executor's user, and nested
  * containers inherit it.

@@ -5,6 +5,7 @@
 
 import { type Deferred, deferred } from '../../../base/system/deferred.js';
 import type { ContainerCheckpoint, ContainerVolume } from '../../../runtime/containerizer.js';
+import type { ConfinedTeam } from '../../../security/rules/team-policy.js';
 import type * as agent from '../../../wire/gen/agent.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -41,8 +42,9 @@ export interface ClientContainerRun extends ClientContainer, ParentContainer {
   /** The parent's containerizer id. Undefined for a standalone container. */
   readonly outerId: string | undefined;
   readonly outerVolumes?: ParentContainer['volumes'];
-  /** The roles of the task that the container is nested in. They are known only during the launch. */
+  /** The roles and the team of the task that the container is nested in. They are known only during the launch. */
   readonly roles?: readonly string[] | undefined;
+  readonly team?: ConfinedTeam | undefined;
   /** Aborts the launch. */
   readonly launching: AbortController;
   readonly end: Deferred<ContainerExit | undefined>;
@@ -52,7 +54,7 @@ export interface ClientContainerRun extends ClientContainer, ParentContainer {
 
 export type ClientContainerRunInit = Pick<
   ClientContainerRun,
-  'id' | 'containerId' | 'outerId' | 'outerVolumes' | 'roles' | 'sandbox' | 'user'
+  'id' | 'containerId' | 'outerId' | 'outerVolumes' | 'roles' | 'sandbox' | 'team' | 'user'
 >;
 
 export function createClientContainerRun(run: ClientContainerRunInit): ClientContainerRun {

@@ -101,7 +101,11 @@ export class ClientContainerManager {
   }
 
   /** Launches a container, or returns `taken` if the id is in use. Throws DISK if the sandbox cannot be created. */
-  async launch(call: LaunchCall, roles?: readonly string[]): Promise<'launched' | 'taken' | Rejection> {
+  async launch(
+    call: LaunchCall,
+    roles?: readonly string[],
+    team?: ContainerSpec['team'],
+  ): Promise<'launched' | 'taken' | Rejection> {
     const { parent, value } = call.container_id;
     const known = this.#runs.get(formatContainerId(call.container_id));
     // A nested container keeps its id and exit status until it is removed.
@@ -119,6 +123,7 @@ export class ClientContainerManager {
       outerId: outer?.containerId,
       outerVolumes: outer?.volumes,
       roles,
+      team,
       sandbox: this.#options.sandboxes.locationOf(value, outer?.sandbox),
       user: this.#options.userOf(call, outer),
     });

@@ -33,7 +33,7 @@ export function createClientContainerManager(deps: ClientContainerManagerDeps): 
   const users = new Users(systemClock);
 
   async function prepare(requested: LaunchCall, run: ClientContainerRun): Promise<ContainerSpec> {
-    const { containerId, launching, roles, sandbox, user } = run;
+    const { containerId, launching, roles, sandbox, team, user } = run;
     const { call, ignored } = stripIgnoredLaunchFields(requested, containerizer.featuresFor(undefined).isolation);
     if (ignored.length > 0)
       logger.warn(
@@ -51,7 +51,11 @@ export function createClientContainerManager(deps: ClientContainerManagerDeps): 
     const confine = (pid: number) => containerizer.confine(pid, computeLaunchRequestsAndLimits(call, false));
     await sandboxes.create(sandbox, owner, async (sandboxDir) => {
       if (uris.length === 0) fetcher.recordEmptyFetch();
-      else await fetcher.fetch({ containerId, uris, sandboxDir, user: owner, confine }, launching.signal);
+      else
+        await fetcher.fetch(
+          { containerId, uris, sandboxDir, user: owner, teamPolicy: team?.policy, confine },
+          launching.signal,
+        );
     });
     return spec;
   }

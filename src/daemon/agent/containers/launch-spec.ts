@@ -50,7 +50,7 @@ export function validateLaunchCall(requested: LaunchCall): Rejection | undefined
 /** Builds the spec for a validated call. The environment inherits nothing from the agent or the parent container. */
 export function buildClientContainerSpec(
   call: LaunchCall,
-  { containerId, outerId, outerVolumes, sandbox, user }: ClientContainerRunInit,
+  { containerId, outerId, outerVolumes, sandbox, team, user }: ClientContainerRunInit,
   image?: ProvisionedImage,
 ): ContainerSpec {
   const command = assertPresent(call.command, 'a validated launch call must have a command');
@@ -72,6 +72,7 @@ export function buildClientContainerSpec(
     ...imageRootAndWorkingDir(image),
     user: hasOwnImage ? undefined : user,
     ...computeLaunchRequestsAndLimits(call, outerId !== undefined),
+    team,
     containerInfo: call.container,
     streams: terminal && { isDetachable: true, terminal },
     requiresConfirmedStart: true,

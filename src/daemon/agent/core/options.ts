@@ -34,6 +34,7 @@ export interface AgentCoreOptions {
   readonly isolation?: readonly string[] | undefined;
   /** True if tasks can use the built-in bridge, which needs root. */
   readonly supportsScopes?: boolean | undefined;
+  readonly supportsTeams?: boolean | undefined;
   /** The host's boot id, which changes on every reboot. */
   readonly bootId: string;
   /** A unique id of this process, by which a master recognizes registration retries. */

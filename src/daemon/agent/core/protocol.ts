@@ -11,6 +11,7 @@ import type {
   ContainerTermination,
 } from '../../../runtime/containerizer.js';
 import type { Volume } from '../../../runtime/volumes/volume.js';
+import type { ConfinedTeam } from '../../../security/rules/team-policy.js';
 import type { ReportedCause } from '../../../wire/failure-cause.js';
 import type * as executor from '../../../wire/gen/executor.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
@@ -378,6 +379,7 @@ export interface TaskContainerContext {
 export interface LaunchRequest extends TaskContainerContext {
   /** The custom executor to run. If undefined, the task's command runs. */
   readonly executor?: mesos.ExecutorInfo | undefined;
+  readonly team?: ConfinedTeam | undefined;
   /** The size of the parent container, including this one. */
   readonly outerSize?: ContainerRequestsAndLimits | undefined;
 }

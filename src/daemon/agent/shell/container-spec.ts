@@ -75,6 +75,7 @@ export function containerSpec(request: LaunchRequest, inputs: ContainerSpecInput
     ...containerSize(executor, [task]),
     hostname: (image && options?.hostname) ?? hostnameOf(container, within),
     role: roleOfTask(task),
+    team: request.team,
     names: namesOf(request),
     scopes: scopesOf(request),
     containerInfo: container,

@@ -115,7 +115,8 @@ export class LaunchPreparer {
     const freeDiskSpace = () => sandboxes.freeDiskSpace();
     requireUriOutputsNotShadowed(request);
     const { owner, sandboxDir } = await this.#makeSandbox(request);
-    await fetcher.fetch({ containerId, uris, sandboxDir, user: owner, confine, freeDiskSpace }, signal);
+    const teamPolicy = request.team?.policy;
+    await fetcher.fetch({ containerId, uris, sandboxDir, user: owner, teamPolicy, confine, freeDiskSpace }, signal);
     return sandboxDir;
   }
 
@@ -143,6 +144,7 @@ export class LaunchPreparer {
   async #makeSandbox(request: LaunchRequest): Promise<{ sandboxDir: string; owner: UserIds | undefined }> {
     await this.#opened.catch(() => this.openSandboxes(request.agentId));
     const { container } = request.executor ?? request.task;
+    if (request.team !== undefined) await this.#users.requireUnusedTeamId(request.team);
     const ids = await this.idsOf(commandOrFrameworkUser(request));
     const { toHostUser } = this.#options.containerizer.featuresFor(container);
     const owner = toHostUser === undefined ? ids : toHostUser(ids);

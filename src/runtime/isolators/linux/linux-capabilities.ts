@@ -37,9 +37,18 @@ export function linuxCapabilitiesIsolator(settings: CapabilitySettings): Isolato
     allowed: allowed && capabilityMaskFromNames(allowed),
     own,
   };
+  // The operator's defaults may narrow the capabilities of a team, but never add to them.
+  const teamLimits = {
+    own,
+    allowed: capabilityMaskFromNumbers(DEFAULT_IMAGE_CAPABILITIES) & (limits.defaults ?? limits.allowed ?? own),
+  };
   return createIsolator('linux/capabilities', {
-    prepare: async ({ containerInfo, root }) => {
-      const capabilities = chooseCapabilities(containerInfo?.linux_info ?? {}, root !== undefined, limits);
+    prepare: async ({ containerInfo, root, team }) => {
+      const capabilities = chooseCapabilities(
+        containerInfo?.linux_info ?? {},
+        root !== undefined,
+        team ? teamLimits : limits,
+      );
       return capabilities === undefined ? {} : { privileges: { capabilities } };
     },
   });

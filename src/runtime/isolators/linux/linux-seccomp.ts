@@ -10,7 +10,8 @@ export async function linuxSeccompIsolator(settings: SeccompSettings & IsolatorC
   const seccompConfigDir = settings.seccompConfigDir && resolve(settings.seccompConfigDir);
   const profiles = await SeccompProfiles.open({ seccompConfigDir, seccompProfileName }, supervisorPath);
   return createIsolator('linux/seccomp', {
-    prepare: async ({ containerInfo }) => {
+    prepare: async ({ containerInfo, team }) => {
+      if (team !== undefined) return {};
       const filterFor = profiles.findFor(containerInfo?.linux_info?.seccomp);
       return filterFor === undefined ? {} : { privileges: { filterFor } };
     },

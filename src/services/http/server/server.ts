@@ -269,7 +269,7 @@ class ServicesHttpServer {
   }
 
   #permissionsOf({ caller }: Exchange): Permissions {
-    return new Permissions(caller, this.#access.approver, this.#options.defaultUser);
+    return new Permissions(caller, this.#access.approver, this.#options.defaultUser, this.#scheduling?.view.teams);
   }
 
   /**

@@ -4,14 +4,19 @@
  */
 
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
-import { buildAccountDefaultsField, type CallerDefaults, effectiveDefaults } from '../account-defaults.js';
+import {
+  buildAccountDefaultsField,
+  type CallerDefaults,
+  defaultsInRole,
+  effectiveDefaults,
+} from '../account-defaults.js';
 import { absoluteId } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { hasDockerSemantics, hasPersistentVolumes, isOnHostNetwork, UNCHECKED_SECONDS } from '../app-traits.js';
 import { requestedImageSettings, validateImageLabels, withoutImageLabels } from '../images/image-labels.js';
 import { defaultUserFor, resolveImageSettings, validateImageSettings } from '../images/image-semantics.js';
 import { normalizeRoute, validateRoutes } from '../network/routes.js';
-import { validateScope, withScopeNetwork } from '../network/scope.js';
+import { validateScope, withScopeNetwork, withTeamNetwork } from '../network/scope.js';
 import { validateApp } from '../rules/app-rules.js';
 import { appWarnings } from '../rules/definition-warnings.js';
 import { type InstanceCountOptions, requestsAllAgents, validateRequestedCount } from '../rules/instance-count.js';
@@ -46,7 +51,7 @@ export interface ReadAppOptions extends InstanceCountOptions {
 
 export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecErrors {
   const { existing, isPartial, base = '/', enforceRole = false } = options;
-  const defaults = effectiveDefaults(options.defaults, existing);
+  const ofAccount = effectiveDefaults(options.defaults, existing);
   const read = parseWithSchema<AppJson>(appRequestSchema, json);
   if (isErrorList(read)) return new SpecErrors('type', read);
   const id = options.id ?? read.id ?? existing?.id;
@@ -63,10 +68,14 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
     enforceRole,
     existing,
     isResident,
-    accountRole: defaults.role,
+    accountRole: ofAccount.role,
   });
+  const defaults = defaultsInRole(ofAccount, whole.role ?? role);
   const instances = requestsAllAgents(app, existing) ? 'all' : whole.instances;
-  const complete = completeApp({ ...whole, instances }, { id: absoluteId(id, base), base, role });
+  const complete = completeApp(
+    { ...withTeamNetwork(whole, defaults), instances },
+    { id: absoluteId(id, base), base, role },
+  );
   const image = resolveImageSettings(requestedImageSettings(app, app.labels), complete, existing, defaults);
   const keepsUser = isMerged && (app.user !== '' || existing.user === undefined) && !hasDockerSemantics(existing);
   const user = complete.user ?? (keepsUser ? undefined : defaultUserFor(image, defaults));

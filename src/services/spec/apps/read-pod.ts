@@ -1,9 +1,10 @@
 /** Parses pod JSON into the canonical form, an `AppSpec` with `pod` set. Pure. */
 
-import { buildAccountDefaultsField, effectiveDefaults } from '../account-defaults.js';
+import { buildAccountDefaultsField, defaultsInRole, effectiveDefaults } from '../account-defaults.js';
 import { absoluteId } from '../app-id.js';
 import type { AppNetwork, AppSpec } from '../app-spec.js';
 import { isOnHostNetwork } from '../app-traits.js';
+import { withTeamNetwork } from '../network/scope.js';
 import { podAsApp } from '../pod-as-app.js';
 import type { PodContainer } from '../pod-spec.js';
 import { podWarnings } from '../rules/definition-warnings.js';
@@ -42,16 +43,21 @@ export function readPod(
   > = {},
 ): AppSpec | SpecErrors {
   const { existing, enforceRole = false } = options;
-  const defaults = effectiveDefaults(options.defaults, existing);
+  const ofAccount = effectiveDefaults(options.defaults, existing);
   const read = parseWithSchema<PodJson>(podRequestSchema, json);
   if (Array.isArray(read)) return new SpecErrors('type', read);
   const pod = read as PodJson;
   const id = absoluteId(pod.id);
   const needsUser = pod.containers.some(({ user }) => user === undefined);
-  const keys = { ...appKeysOf(pod, existing), user: pod.user ?? (needsUser ? defaults.user : undefined) };
+  const keys = appKeysOf(pod, existing);
   const isResident = keys.container !== undefined;
-  const { role, roles } = resolveAppRoles(id, keys, { enforceRole, existing, isResident, accountRole: defaults.role });
-  const app = completeApp(keys, { id, base: '/', role, isPod: true });
+  const { role, roles } = resolveAppRoles(id, keys, { enforceRole, existing, isResident, accountRole: ofAccount.role });
+  const defaults = defaultsInRole(ofAccount, keys.role ?? role);
+  const user = pod.user ?? (needsUser ? defaults.user : undefined);
+  const app = completeApp(
+    { ...keys, user, networks: withTeamNetwork(keys, defaults).networks },
+    { id, base: '/', role, isPod: true },
+  );
   const { executorResources, legacySharedCgroups } = pod;
   const volumes = pod.volumes.map(({ persistent, ...volume }) =>
     persistent === undefined ? volume : { ...volume, persistent: completePersistentVolume(persistent) },

@@ -1,7 +1,13 @@
 /** Parses job JSON from Metronome clients and definition files into the canonical `JobSpec`. Pure. */
 
+import { defaultTeamNetwork } from '../../../security/rules/team-policy.js';
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
-import { buildAccountDefaultsField, type CallerDefaults, effectiveDefaults } from '../account-defaults.js';
+import {
+  buildAccountDefaultsField,
+  type CallerDefaults,
+  defaultsInRole,
+  effectiveDefaults,
+} from '../account-defaults.js';
 import type { AppContainer } from '../app-spec.js';
 import { completeAppVolume, normalizeConstraint } from '../apps/complete-app.js';
 import type { Constraint } from '../common-spec.js';
@@ -16,7 +22,7 @@ import {
   UNLIMITED_RETRIES,
   UNLIMITED_WAIT_SECONDS,
 } from '../job-spec.js';
-import { BRIDGE_NETWORK, validateScope } from '../network/scope.js';
+import { expandNetwork, validateScope } from '../network/scope.js';
 import { validateResourceLimits } from '../rules/app-rules.js';
 import { validateBatchSettings, validateJobDependencies } from '../rules/batch-rules.js';
 import { validateConstraint } from '../rules/constraint-rules.js';
@@ -56,7 +62,7 @@ export function completeJob(
   const hidden = { scope, resourceLimits, sharedVolumes, ...writeBatchSettings(existing) };
   const inherited = Object.entries(hidden).filter(([key]) => (sentRun as RunJson)[key as keyof RunJson] === undefined);
   const plain = runOf({ ...job.run, ...Object.fromEntries(inherited) }, defaults, existing);
-  const run = withJobImage(plain, requested, existing, defaults);
+  const run = withJobImage(plain, requested, existing, defaultsInRole(defaults, plain.role));
   const dependencies = job.after ?? job.dependencies?.map(({ id }) => id) ?? [];
   const spec: JobSpec = {
     id: job.id,
@@ -80,6 +86,9 @@ function runOf(run: JobJson['run'], defaults: CallerDefaults, existing: RunSpec 
   // Deploying an unchanged file must not change a job that got the default of an earlier release.
   const defaultWait =
     existing?.maxLaunchDelaySeconds === METRONOME_WAIT_SECONDS ? METRONOME_WAIT_SECONDS : UNLIMITED_WAIT_SECONDS;
+  const role = run.role ?? (run.sharedVolumes?.length ? existing?.role : undefined) ?? defaults.role ?? DEFAULT_ROLE;
+  const inRole = defaultsInRole(defaults, role);
+  const network = run.scope === undefined ? defaultTeamNetwork(inRole, 'host') : 'bridge';
   return {
     cmd: run.cmd,
     args: run.cmd !== undefined && run.args?.length === 0 ? undefined : run.args,
@@ -95,11 +104,11 @@ function runOf(run: JobJson['run'], defaults: CallerDefaults, existing: RunSpec 
     fetch: run.artifacts,
     container: containerOf(run),
     ...(run.sharedVolumes?.length && { sharedVolumes: run.sharedVolumes }),
-    networks: run.networks.length === 0 ? [run.scope === undefined ? { mode: 'host' } : BRIDGE_NETWORK] : run.networks,
+    networks: run.networks.length === 0 ? [expandNetwork(network)] : run.networks,
     ...(run.scope && { scope: run.scope }),
     constraints: (run.placement?.constraints ?? []).filter((one) => !isConstraintValueMissing(one)).map(placementOf),
-    user: run.user || defaults.user,
-    role: run.role ?? (run.sharedVolumes?.length ? existing?.role : undefined) ?? defaults.role ?? DEFAULT_ROLE,
+    user: run.user || inRole.user,
+    role,
     retries: run.retries ?? (run.restart?.policy === 'ON_FAILURE' ? UNLIMITED_RETRIES : 0),
     timeoutSeconds: run.timeout,
     retryDeadlineSeconds: run.restart?.activeDeadlineSeconds,

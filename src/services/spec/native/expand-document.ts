@@ -4,6 +4,7 @@
  */
 
 import { withoutUndefined } from '../../../base/json-object.js';
+import { defaultTeamNetwork } from '../../../security/rules/team-policy.js';
 import { jobIdOfName } from '../app-id.js';
 import type { AppNetwork, AppSpec } from '../app-spec.js';
 import { isSingleInstance } from '../app-traits.js';
@@ -18,6 +19,7 @@ import {
   withImageOptions,
 } from '../images/image-options.js';
 import { UNLIMITED_RETRIES, UNLIMITED_WAIT_SECONDS } from '../job-spec.js';
+import { expandNetwork } from '../network/scope.js';
 import { withDeclaredSecrets } from '../secrets/declare-secrets.js';
 import type { FieldPath } from '../spec-errors.js';
 import type {
@@ -30,7 +32,7 @@ import type {
 } from './document-schema.js';
 import { expandAppHealth, expandPodHealth, IMAGE_CHECK_SETTINGS } from './health.js';
 import { expandPlacement } from './placement.js';
-import { defaultNetworkOf, expandAppPorts, expandEndpoints, expandNetwork, modeOf } from './ports.js';
+import { defaultNetworkOf, expandAppPorts, expandEndpoints, modeOf } from './ports.js';
 import { compact, itemsOf, type Json, type RequestDraft, valueAt } from './request-draft.js';
 import { amountOf, DURATION, PERCENTAGE, SIZE, wholeAmountOf } from './units.js';
 import { expandPodVolumes, expandSharedVolumes, expandTmpfs, expandVolumes } from './volumes.js';
@@ -45,7 +47,7 @@ export function expandDocument(document: NativeDocument, draft: RequestDraft): J
 function expandApp(app: AppDocument, draft: RequestDraft): Json {
   const { health, marathon = {} } = app;
   const image = imageOf(app);
-  const networks = networksOf(app, [app], marathon);
+  const networks = networksOf(app, [app], marathon, draft);
   const { portMappings, ...hostPorts } = expandAppPorts(app, modeOf({ networks: networks.all }), draft);
   const ports = [
     ...(portMappings ?? hostPorts.portDefinitions ?? []),
@@ -100,7 +102,7 @@ function expandPod(pod: PodDocument, draft: RequestDraft): Json {
     if (isKnown && !foreignContainers.has(own.name)) foreignContainers.set(own.name, [own, at]);
     else draft.fail(at, 'each entry needs the "name" of a different container of the pod');
   }
-  const networks = networksOf(pod, Object.values(pod.containers), marathon);
+  const networks = networksOf(pod, Object.values(pod.containers), marathon, draft);
   const { mounts, volumes } = expandPodVolumes(pod.containers, draft);
   const containers = Object.entries(pod.containers).map(([name, own], i) => {
     const at = ['containers', name];
@@ -170,7 +172,7 @@ function expandJob(job: JobDocument, draft: RequestDraft): Json {
     ...imageOptionsOf(job),
     resourceLimits,
     role: job.role,
-    networks: networksOf(job, [], foreignRun).own,
+    networks: networksOf(job, [], foreignRun, draft).own,
     placement: {
       constraints: expandConstraints(job, draft, ([attribute, operator, value]) => ({ attribute, operator, value })),
     },
@@ -295,10 +297,17 @@ function expandConstraints(document: NativeDocument, draft: RequestDraft, write:
 }
 
 /** Returns the networks of the native keys, and those together with the networks of the foreign section. */
-function networksOf(document: NativeDocument, containers: readonly ContainerKeys[], foreign: Json) {
+function networksOf(
+  document: NativeDocument,
+  containers: readonly ContainerKeys[],
+  foreign: Json,
+  { team }: RequestDraft,
+) {
   const others = listAt<AppNetwork>(foreign, ['networks']);
   const scope = document.kind === 'pod' ? undefined : document.scope;
-  const name = document.network ?? (others.length === 0 ? defaultNetworkOf(containers, scope) : undefined);
+  const name =
+    document.network ??
+    (others.length === 0 ? defaultTeamNetwork(team, defaultNetworkOf(containers, scope)) : undefined);
   const own: AppSpec['networks'] = name === undefined ? [] : [expandNetwork(name)];
   return { own, all: [...own, ...others] };
 }

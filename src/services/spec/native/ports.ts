@@ -1,7 +1,7 @@
 /** Converts `network`, `ports` and `routes` to the fields of a request, and back. Pure. */
 import type { AppNetwork, AppSpec, PortDefinition, PortMapping, RouteSpec } from '../app-spec.js';
 import { declaredPortsOf, isOnHostNetwork, PORT_VARIABLES_LABEL } from '../app-traits.js';
-import { BRIDGE_NETWORK } from '../network/scope.js';
+import { expandNetwork } from '../network/scope.js';
 import { isAssignableServicePort, servicePortsOf } from '../network/service-ports.js';
 import type { PodEndpoint } from '../pod-spec.js';
 import type { FieldPath } from '../spec-errors.js';
@@ -24,11 +24,6 @@ interface Port {
 export function defaultNetworkOf(containers: readonly ContainerKeys[], scope: string | undefined): string {
   const publishesImage = containers.some(({ image, ports }) => image !== undefined && !isEmpty(ports));
   return publishesImage || scope !== undefined ? 'bridge' : 'host';
-}
-
-export function expandNetwork(name: string): AppNetwork {
-  if (name === 'host') return { mode: 'host' };
-  return name === 'bridge' ? BRIDGE_NETWORK : { mode: 'container', name };
 }
 
 /** Returns the value of `network`, or undefined if that key cannot express the networks. */

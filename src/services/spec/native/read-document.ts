@@ -1,9 +1,9 @@
 /** Reads a native document into the definition to store. The readers of apps, pods and jobs supply the defaults and rules. Pure. */
 
 import { isJsonObject } from '../../../base/json-object.js';
-import { validateRole } from '../../../wire/validation/roles.js';
+import { DEFAULT_ROLE, validateRole } from '../../../wire/validation/roles.js';
 import type { CallerDefaults } from '../account-defaults.js';
-import { absoluteId, jobIdOfName } from '../app-id.js';
+import { absoluteId, jobIdOfName, segmentsOf } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { readAppOrPod } from '../apps/read-pod.js';
 import { isDeepEqual } from '../configuration.js';
@@ -64,7 +64,7 @@ export function readNativeDocument(value: unknown, options: ReadDocumentOptions 
 }
 
 function readParsed(document: NativeDocument, options: ReadDocumentOptions): Spec | SpecErrors {
-  const draft = new RequestDraft(document);
+  const draft = new RequestDraft(document, options.defaults?.ofTeam?.(expectedRoleOf(document, options)));
   const request = expandDocument(document, draft);
   const toNative = (errors: readonly FieldError[]) => errors.map((error) => draft.toNative(error, request));
   const { onWarnings } = options;
@@ -78,6 +78,16 @@ function readParsed(document: NativeDocument, options: ReadDocumentOptions): Spe
   const failed = new Set(draft.errors.map(({ at }) => JSON.stringify(at)));
   const others = toNative(isSpecErrors(spec) ? spec.errors : []).filter(({ at }) => !failed.has(JSON.stringify(at)));
   return new SpecErrors('rule', [...draft.errors, ...others]);
+}
+
+/** Returns the role that the readers will choose, because the meaning of `ports` depends on the network of its team. */
+function expectedRoleOf(
+  { name, role }: NativeDocument,
+  { defaults, enforceRole, existing }: ReadDocumentOptions,
+): string {
+  const stored = existing && 'run' in existing ? existing.run : existing;
+  const enforced = enforceRole === true ? segmentsOf(absoluteId(name))[0] : undefined;
+  return role ?? enforced ?? defaults?.role ?? stored?.role ?? DEFAULT_ROLE;
 }
 
 function readAppRequest(request: Json, { defaults, enforceRole, onWarnings, ...options }: ReadDocumentOptions) {

@@ -1,5 +1,6 @@
 /** Collects the errors of a native document while it is expanded to a request, and maps the request's paths back to the document. Pure. */
 import { isJsonObject } from '../../../base/json-object.js';
+import type { TeamDefaults } from '../account-defaults.js';
 import type { FieldError, FieldPath } from '../spec-errors.js';
 
 export type Json = Readonly<Record<string, unknown>>;
@@ -36,7 +37,10 @@ export class RequestDraft {
   /** The paths of the settings from `marathon` or `metronome`, by their path in the request as JSON. */
   readonly #foreignPaths = new Map<string, FieldPath>();
 
-  constructor(document: Json) {
+  constructor(
+    document: Json,
+    readonly team?: TeamDefaults,
+  ) {
     this.#document = document;
   }
 

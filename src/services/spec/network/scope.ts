@@ -1,16 +1,31 @@
 /** The defaults and rules of `scope` and `aliases`. Names end up in hosts files, so they are checked against a list of allowed characters. Pure. */
 
-import type { AppSpec } from '../app-spec.js';
+import { defaultTeamNetwork } from '../../../security/rules/team-policy.js';
+import type { TeamDefaults } from '../account-defaults.js';
+import type { AppNetwork, AppSpec } from '../app-spec.js';
 import { PORT_VARIABLES_LABEL } from '../app-traits.js';
 import type { AppJson } from '../schemas/app-schema.js';
 import type { FieldError } from '../spec-errors.js';
 
-export const BRIDGE_NETWORK = { mode: 'container/bridge' } as const;
+const BRIDGE_NETWORK = { mode: 'container/bridge' } as const;
 
 const SCOPE_NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
 const MAX_ALIASES = 20;
 const MAX_ALIAS_LENGTH = 253;
 const ALIAS_LABEL = /^[a-z0-9_][a-z0-9_-]{0,62}$/;
+
+export function expandNetwork(name: string): AppNetwork {
+  if (name === 'host') return { mode: 'host' };
+  return name === 'bridge' ? BRIDGE_NETWORK : { mode: 'container', name };
+}
+
+/** Puts an app that names no network on the default network of its team, like `withScopeNetwork`. */
+export function withTeamNetwork(app: AppJson, team: Partial<TeamDefaults>): AppJson {
+  const name = defaultTeamNetwork(team, 'host');
+  if (name === 'host' || (app.networks ?? []).length > 0) return app;
+  const networks = [expandNetwork(name)];
+  return app.portDefinitions === undefined ? { ...app, networks } : withScopeNetwork(app, networks);
+}
 
 /**
  * Puts an app of a scope on the bridge, unless the request names its networks. Without port mappings, its host ports become container ports,

@@ -120,6 +120,10 @@ export class BookkeepingAllocator implements Allocator {
   inverseOfferStatuses(): InverseOfferStatuses {
     return new Map();
   }
+  updateTeams(): void {
+    // Teams are tested with the real allocator.
+  }
+
   updateWhitelist(hostnames: ReadonlySet<string> | null): void {
     this.#whitelist = hostnames;
   }

@@ -26,12 +26,13 @@ interface IncomingTask {
   readonly executor: mesos.ExecutorInfo | undefined;
   /** Whether a new executor may be launched for the task. */
   readonly isNew: boolean;
+  readonly team: ExecutorRun['team'];
 }
 
 /** Returns why the task cannot be added to its executor, or undefined if it can. */
 export function findExecutorConflict(
   { frameworks }: AgentState,
-  { executor, frameworkId, isNew, taskId }: IncomingTask,
+  { executor, frameworkId, isNew, taskId, team }: IncomingTask,
 ): Pick<UnknownTask, 'reason' | 'message'> | undefined {
   const reason = 'REASON_EXECUTOR_TERMINATED';
   const known = frameworks.get(frameworkId)?.executors.get(executor?.executor_id.value ?? taskId);
@@ -39,6 +40,11 @@ export function findExecutorConflict(
     return { reason, message: `A command task and an executor cannot both have the id '${known.executorId}'` };
   if (known === undefined || known.container.phase === 'over')
     return isNew || executor === undefined ? undefined : { reason, message: 'The executor has terminated' };
+  if (known.team?.name !== team?.name)
+    return {
+      reason: 'REASON_TASK_UNAUTHORIZED',
+      message: `Executor '${known.executorId}' was not launched with the team policy of this task: use a new executor id`,
+    };
   return known.container.kill === undefined ? undefined : { reason, message: 'The executor is shutting down' };
 }
 
@@ -49,6 +55,7 @@ export interface AdmittedTask {
   /** The terminal outcome of a task that was rejected before launch. */
   readonly rejection: TaskOutcome | undefined;
   readonly group: string | undefined;
+  readonly team: ExecutorRun['team'];
   /** The secret values that came with the launch. */
   readonly secrets: readonly link.ResolvedSecret[] | undefined;
 }
@@ -60,15 +67,18 @@ export interface AdmittedTask {
 export function admitTask(
   context: TaskContext,
   framework: FrameworkRecord,
-  { effective, executor: executorInfo, group, info, rejection, secrets }: AdmittedTask,
+  { effective, executor: executorInfo, group, info, rejection, secrets, team }: AdmittedTask,
 ): void {
   const executorId = (executorInfo?.executor_id ?? info.task_id).value;
   const known = framework.executors.get(executorId);
   const isExecutorLive = known !== undefined && known.container.phase !== 'over';
   const executor = isExecutorLive ? known : beginExecutor(context, framework, { executorId, info: executorInfo });
+  executor.team = team;
+  if (isExecutorLive && team !== undefined) context.out.saveExecutor(executor, 'machine');
   const taskContainer = containerForTask(context, executor, rejection !== undefined && isExecutorLive);
   const isCommand = executorInfo === undefined;
   const task = createTaskRun({ info, container: taskContainer, group, isCommand, launchedAtMs: context.now.unixMs });
+  if (isCommand) task.team = team;
   // A running executor keeps the definition that it was launched with.
   if (executor.info === executorInfo) task.effective = effective;
   addTask(framework, executor, task);

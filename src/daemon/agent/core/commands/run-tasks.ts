@@ -126,7 +126,7 @@ function acceptTask(context: TaskContext, message: link.RunTasks, offered: Offer
   }
   const { executor, framework_info: framework, tasks: [first] = [] } = message;
   const isNew = rejection !== undefined || (message.launch_executor && info === first);
-  const conflict = findExecutorConflict(state, { frameworkId, taskId, executor, isNew });
+  const conflict = findExecutorConflict(state, { frameworkId, taskId, executor, isNew, team: message.team });
   if (conflict !== undefined) {
     const partitionAware = hasCapability(framework, 'PARTITION_AWARE');
     reportUnknownTask(context, { frameworkId, taskId, partitionAware, ...conflict });
@@ -147,6 +147,7 @@ function acceptTask(context: TaskContext, message: link.RunTasks, offered: Offer
     rejection,
     group,
     secrets: message.secrets,
+    team: message.team,
   });
   return rejection === undefined;
 }

@@ -81,6 +81,7 @@ function startLaunch(
     kind: 'launch',
     launch: {
       ...buildTaskContainerContext(context, framework, task),
+      team: executor.team,
       ...(custom === undefined ? {} : { executor: withSecretValues(custom, container.secrets) }),
     },
   });

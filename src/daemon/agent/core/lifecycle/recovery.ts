@@ -108,8 +108,9 @@ function executorOfCommand({
   framework_id,
   kill_intent,
   task_info,
+  team,
 }: checkpoint.Task): checkpoint.Executor {
-  return { framework_id, executor_id: task_info.task_id, container_id, kill_intent };
+  return { framework_id, executor_id: task_info.task_id, container_id, kill_intent, team };
 }
 
 /**

@@ -24,6 +24,7 @@ export interface ExecutorRun extends ExecutorView {
    */
   readonly container: ContainerRun;
   readonly program: CustomExecutorSession | undefined;
+  team?: ExecutorView['team'];
   /** Tasks by id that are live or have an unacknowledged terminal update. */
   readonly tasks: Map<string, TaskRun>;
   /** Whether tasks have changed since the container was last resized. */
@@ -53,6 +54,7 @@ export function createExecutorRun({ frameworkId, executorId, containerId, info }
     executorId,
     info,
     container,
+    team: undefined,
     program: info?.command === undefined ? undefined : createCustomExecutorSession(),
     tasks: new Map(),
     isSizeStale: false,
@@ -65,7 +67,7 @@ export function isBuiltInExecutor({ info }: Pick<ExecutorView, 'info'>): boolean
 }
 
 export function toCheckpointExecutor(executor: ExecutorRun): checkpoint.Executor {
-  const { frameworkId, executorId, container, info, program } = executor;
+  const { frameworkId, executorId, container, info, program, team } = executor;
   const address = program?.driver?.address;
   return {
     framework_id: { value: frameworkId },
@@ -74,6 +76,7 @@ export function toCheckpointExecutor(executor: ExecutorRun): checkpoint.Executor
     ...(container.kill === undefined ? {} : { kill_intent: toCheckpointKill(container.kill) }),
     ...(info === undefined ? {} : { executor_info: info, ended: container.phase === 'over' }),
     ...(program === undefined ? {} : { got_task: program.hasReceivedTask }),
+    ...(team === undefined ? {} : { team }),
     ...(address === undefined ? {} : { driver: { pid: address.pid, encrypted: address.isEncrypted } }),
   };
 }
@@ -91,6 +94,7 @@ export function fromCheckpointExecutor(row: checkpoint.Executor): ExecutorRun {
     executor.program.hasReceivedTask = row.got_task === true;
     executor.program.driver = address && createExecutorDriverState(address);
   }
+  executor.team = row.team;
   if (row.ended === true) executor.container.phase = 'over';
   if (row.kill_intent !== undefined) executor.container.kill = fromCheckpointKill(row.kill_intent);
   return executor;

@@ -38,6 +38,8 @@ export interface TaskRun extends TaskView {
   earlierTaskUpdatesUntil: number | undefined;
   /** Image metadata of a task with Docker semantics, set once the image is available. */
   image: checkpoint.TaskImage | undefined;
+  /** The team of a command task, whose executor has no checkpoint row. */
+  team: checkpoint.Task['team'];
   /** The check state, set once a task with checks is running. */
   checks: TaskCheckState | undefined;
   readonly checkTimers: CheckTimers;
@@ -74,6 +76,7 @@ export function createTaskRun({ info, container, group, isCommand, launchedAtMs 
     receivedUuids: [],
     earlierTaskUpdatesUntil: undefined,
     image: undefined,
+    team: undefined,
     checks: undefined,
     checkTimers: {},
     checkedSinceMs: 0,
@@ -100,6 +103,7 @@ export function toCheckpointTask(task: TaskRun): checkpoint.Task {
     ...(task.killCall === undefined ? {} : { kill_call: task.killCall }),
     ...(task.preemption === undefined ? {} : { preemption: task.preemption }),
     ...(task.resize === undefined ? {} : { resize: task.resize }),
+    ...(task.team === undefined ? {} : { team: task.team }),
     ...(task.image === undefined ? {} : { image: task.image }),
   };
 }
@@ -121,6 +125,7 @@ export function fromCheckpointTask(row: checkpoint.Task, container: ContainerRun
   task.earlierTaskUpdatesUntil = row.namesakes_until;
   if (row.checks !== undefined) task.checks = fromCheckpointChecks(row.checks);
   task.image = row.image;
+  task.team = row.team;
   task.killCall = row.kill_call;
   task.preemption = row.preemption;
   if (!isTerminal(row.state)) task.resize = row.resize;

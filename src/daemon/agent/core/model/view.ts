@@ -1,10 +1,10 @@
 /** Read-only views of the agent core's state, valid between steps. */
 
 import type { Resources } from '../../../../offers/resources/resources.js';
+import type { ConfinedTeam } from '../../../../security/rules/team-policy.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-
 import type { OperationView } from './operation.js';
 
 /** An active drain. It lasts until a master registers the agent without requesting it again. */
@@ -77,6 +77,8 @@ export interface ExecutorView {
   readonly container: ContainerView;
   /** The framework's ExecutorInfo. Undefined for a generated command executor. */
   readonly info: mesos.ExecutorInfo | undefined;
+  /** The team of its tasks, with the policy that came with the latest of them. */
+  readonly team?: ConfinedTeam | undefined;
   /** The process of a custom executor. Undefined for command and built-in executors. */
   readonly program: { readonly hasSubscribed: boolean } | undefined;
   readonly tasks: ReadonlyMap<string, TaskView>;

@@ -46,6 +46,7 @@ export function buildRegistrationMessages(context: TaskContext): RegistrationMes
     container_settings: true,
     supports_secrets: true,
     ...(options.supportsScopes === true ? { supports_scopes: true } : {}),
+    ...(options.supportsTeams === true ? { supports_teams: true } : {}),
     ...(options.instance === undefined ? {} : { instance: options.instance }),
     ...(options.mesoctlVersion === undefined ? {} : { mesoctl_version: options.mesoctlVersion }),
     ...(options.machineName === undefined ? {} : { machine_name: options.machineName }),

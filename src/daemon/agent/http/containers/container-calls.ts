@@ -10,7 +10,7 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { negotiateAgentResponse } from '../../../../wire/media-type.js';
 import type { CallApiResult, ReceivedCall } from '../../../http/handle-call.js';
 import { authorizeAttach, authorizeContainerAction, authorizeContainerLaunch } from '../../auth/container-rules.js';
-import { findContainerAuthzObject } from '../../auth/objects.js';
+import { findContainerAuthzObject, findContainerTeam } from '../../auth/objects.js';
 import type { ContainerExit } from '../../containers/container-exit.js';
 import { formatContainerId, rootContainerId } from '../../containers/container-id.js';
 import type { AgentView } from '../../core/model/view.js';
@@ -89,7 +89,10 @@ async function launchOne(
 ) {
   if (sessions.isTaken(request.container_id)) return 'taken';
   const roles = findContainerAuthzObject(view, request.container_id)?.roles;
-  return containers.launch(request, roles).catch((error: unknown) => new ContainerCallFailure(getErrorMessage(error)));
+  const team = findContainerTeam(view, request.container_id);
+  return containers
+    .launch(request, roles, team)
+    .catch((error: unknown) => new ContainerCallFailure(getErrorMessage(error)));
 }
 
 async function launchSession(

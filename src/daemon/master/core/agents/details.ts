@@ -49,6 +49,7 @@ export function parseAgentDetails(
     | 'supports_secrets'
     | 'supports_scopes'
     | 'container_settings'
+    | 'supports_teams'
   >,
   agentId: string,
   remoteIp: string,
@@ -68,6 +69,7 @@ export function parseAgentDetails(
       `the agent's resources do not cover its checkpointed reservations and volumes: ${total.message}`,
     );
   const info = shallowMerge(agent_info, { id: { value: agentId }, resources: agent_info.resources && configured.wire });
+  const ofMesos = state.agentCapabilities.get(capabilities ?? [], parseCapabilities);
   return {
     info,
     version,
@@ -76,7 +78,8 @@ export function parseAgentDetails(
     ip: ip ?? remoteIp,
     address: ip === undefined ? undefined : `${ip}:${agent_info.port ?? DEFAULT_AGENT_PORT}`,
     instance,
-    capabilities: state.agentCapabilities.get(capabilities ?? [], parseCapabilities),
+    capabilities:
+      message.supports_teams === true ? { ...ofMesos, types: new Set(ofMesos.types).add('TEAMS') } : ofMesos,
     // Dynamic reservations and volumes are part of the configured resources. Oversubscribed resources are added on top.
     total: total.add(Resources.of(oversubscribed)),
     full,

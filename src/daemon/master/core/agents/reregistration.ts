@@ -214,7 +214,8 @@ function reconnectKnownAgent(
 ): void {
   // A duplicate was sent before the agent received our response, so it may predate commands sent since.
   const isRepeated = agent.link === channel.link;
-  const changed = !sameMessage(agent.info, details.info) || !sameMessage(agent.capabilities, details.capabilities.wire);
+  const changed =
+    !sameMessage(agent.info, details.info) || !sameMessage([...agent.capabilitySet], [...details.capabilities.types]);
   // Outstanding offers carry the old address.
   if (agent.ip !== details.ip || agent.info.hostname !== details.info.hostname)
     for (const offer of agent.offers.values()) rescindOffer(context, offer);

@@ -4,6 +4,7 @@
  * without a link (docs/architecture.md#what-may-be-lost).
  */
 import type { TimerHandle } from '../../../../base/timers.js';
+import type { AgentCapabilitySet } from '../../../../offers/allocator/allocator.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { AgentDeactivation, ConnectionId, RequestId } from '../protocol.js';
@@ -36,7 +37,7 @@ export interface PendingResize {
 
 export interface AgentCapabilities {
   readonly wire: readonly mesos.AgentInfo_Capability[];
-  readonly types: ReadonlySet<mesos.AgentInfo_Capability_Type>;
+  readonly types: AgentCapabilitySet;
 }
 
 export interface AgentDetails {
@@ -187,7 +188,7 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   get capabilities(): readonly mesos.AgentInfo_Capability[] {
     return this.#details.capabilities.wire;
   }
-  get capabilitySet(): ReadonlySet<mesos.AgentInfo_Capability_Type> {
+  get capabilitySet(): AgentCapabilitySet {
     return this.#details.capabilities.types;
   }
   get total(): Resources {

@@ -17,6 +17,8 @@ type Plan = TeamChange & { readonly quotas: QuotaConfig[]; readonly isDryRun: bo
 export function setTeams(context: Context, teams: Teams): void {
   const changed = [...teams.values()].filter((team) => context.teams.get(team.name) !== team);
   const removed = [...context.teams.keys()].filter((name) => !teams.has(name));
+  if (removed.length > 0 || teams.size !== context.teams.size) context.allocator.updateTeams(new Set(teams.keys()));
+  if (removed.length > 0) context.allocation.requestNow(context.now.monotonicMs, 'all');
   context.teams = teams;
   for (const group of context.watchers.activeGroups) {
     const sees = (name: string) => group.authorizer?.seesRole(name) !== false;

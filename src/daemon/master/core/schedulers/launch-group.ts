@@ -7,13 +7,13 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { sendToAgent } from '../events/agent.js';
 import { countOperation } from '../metrics/framework-counts.js';
 import { validateScopeLabel } from '../tasks/scope-members.js';
-import { authorizeLaunch } from '../validation/authorization.js';
 import { validateGroupLaunch } from '../validation/group.js';
 import { type NormalizedTask, normalizeExecutor } from '../validation/normalization.js';
 import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport } from './docker-semantics.js';
-import { authorizeDriverVolumes, recordExecutorIfNew, recordLaunchedTask, refuseTask } from './launch.js';
+import { authorizeTask, recordExecutorIfNew, recordLaunchedTask, refuseTask } from './launch.js';
 import { resolveLaunchSecrets } from './launch-secrets.js';
+import { teamOfLaunch, withTeamDefaults } from './launch-teams.js';
 
 export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Operation): void {
   const { context, framework, agent, role } = scope;
@@ -27,28 +27,25 @@ export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Ope
     refuseAll('LAUNCH_GROUP does not support operation ids');
     return;
   }
-  const executor = normalizeExecutor(group.executor, framework.id, role);
+  const requested = withTeamDefaults(scope, group.executor);
+  const executor = normalizeExecutor(requested, framework.id, role);
   if (isRejection(executor)) {
     refuseAll(executor.message);
     return;
   }
   const tasks: NormalizedTask[] = [];
   for (const task of given) {
-    const prepared = scope.normalizer.prepare({ ...task, executor: task.executor ?? group.executor });
+    const prepared = scope.normalizer.prepare({
+      ...withTeamDefaults(scope, task, true),
+      executor: task.executor ?? requested,
+    });
     if (isRejection(prepared)) {
       refuseAll(prepared.message);
       return;
     }
     tasks.push(prepared);
   }
-  const { info } = framework;
-  const forbidden = tasks
-    .map(
-      (task) =>
-        authorizeLaunch(context.approver, scope.caller, { info, task: task.info, role }) ??
-        authorizeDriverVolumes(scope, task.info),
-    )
-    .find((error) => error !== undefined);
+  const forbidden = tasks.map(({ info }) => authorizeTask(scope, info)).find(Boolean);
   if (forbidden !== undefined) {
     refuseAll(forbidden, 'REASON_TASK_GROUP_UNAUTHORIZED');
     return;
@@ -69,6 +66,14 @@ export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Ope
   const launch_executor = recordExecutorIfNew(scope, executor);
   for (const task of tasks) recordLaunchedTask(scope, task);
   countOperation(framework, 'LAUNCH_GROUP');
-  const run_tasks = { framework_info: framework.info, tasks: infos, executor, group: true, launch_executor, secrets };
+  const run_tasks = {
+    framework_info: framework.info,
+    tasks: infos,
+    executor,
+    group: true,
+    launch_executor,
+    secrets,
+    team: teamOfLaunch(scope),
+  };
   sendToAgent(context, agent, { run_tasks });
 }

@@ -26,6 +26,7 @@ import { validateLaunch } from '../validation/task.js';
 import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport, withDefaultHostUser } from './docker-semantics.js';
 import { resolveLaunchSecrets } from './launch-secrets.js';
+import { authorizeTeamPolicy, teamOfLaunch, withTeamDefaults } from './launch-teams.js';
 
 export function launchTasks(scope: AcceptCallContext, operation: mesos.Offer_Operation): void {
   const tasks = operation.launch?.task_infos ?? [];
@@ -33,7 +34,9 @@ export function launchTasks(scope: AcceptCallContext, operation: mesos.Offer_Ope
     for (const task of tasks) refuseTask(scope, task, 'REASON_TASK_INVALID', 'LAUNCH does not support operation ids');
     return;
   }
-  const prepared = tasks.map((task) => scope.normalizer.prepare(withDefaultHostUser(scope, task)));
+  const prepared = tasks.map((task) =>
+    scope.normalizer.prepare(withDefaultHostUser(scope, withTeamDefaults(scope, task))),
+  );
   const invalid = prepared.find(isRejection);
   if (invalid !== undefined) {
     for (const task of tasks) refuseTask(scope, task, 'REASON_TASK_INVALID', invalid.message);
@@ -45,9 +48,7 @@ export function launchTasks(scope: AcceptCallContext, operation: mesos.Offer_Ope
 function launchTask(scope: AcceptCallContext, prepared: NormalizedTask): void {
   const { context, framework, agent } = scope;
   const task = prepared.info;
-  const forbidden =
-    authorizeLaunch(context.approver, scope.caller, { info: framework.info, task, role: scope.role }) ??
-    authorizeDriverVolumes(scope, task);
+  const forbidden = authorizeTask(scope, task);
   if (forbidden !== undefined) {
     refuseTask(scope, task, 'REASON_TASK_UNAUTHORIZED', forbidden);
     return;
@@ -66,11 +67,28 @@ function launchTask(scope: AcceptCallContext, prepared: NormalizedTask): void {
   const launch_executor = executor !== undefined && recordExecutorIfNew(scope, executor);
   recordLaunchedTask(scope, prepared);
   countOperation(framework, 'LAUNCH');
-  const run_tasks = { framework_info: framework.info, tasks: [task], executor, group: false, launch_executor, secrets };
+  const run_tasks = {
+    framework_info: framework.info,
+    tasks: [task],
+    executor,
+    group: false,
+    launch_executor,
+    secrets,
+    team: teamOfLaunch(scope),
+  };
   sendToAgent(context, agent, { run_tasks });
 }
 
-export function authorizeDriverVolumes(
+export function authorizeTask(scope: AcceptCallContext, task: mesos.TaskInfo): string | undefined {
+  const { caller, context, framework, role } = scope;
+  return (
+    authorizeTeamPolicy(scope, task) ??
+    authorizeLaunch(context.approver, caller, { info: framework.info, task, role }) ??
+    authorizeDriverVolumes(scope, task)
+  );
+}
+
+function authorizeDriverVolumes(
   { caller, context, role }: AcceptCallContext,
   task: mesos.TaskInfo,
 ): string | undefined {

@@ -1,0 +1,48 @@
+/** Applies the policy of the offer's role to a launch, whichever framework and account make it. */
+import {
+  type ConfinedTeam,
+  defaultTeamNetwork,
+  findRoleViolation,
+  needsOfTask,
+} from '../../../../security/rules/team-policy.js';
+import { teamOf } from '../../../../security/rules/teams.js';
+import type * as mesos from '../../../../wire/gen/mesos.js';
+import { HOST_NETWORK_LABEL, isCliLaunchFramework } from '../../../../wire/launch-label.js';
+import type { AcceptCallContext } from './accept-scope.js';
+
+/** Returns the part of the role's team that agents get. */
+export function teamOfLaunch({ context, role }: AcceptCallContext): ConfinedTeam | undefined {
+  const team = teamOf(context.teams, role);
+  return team && { name: team.name, policy: team.policy };
+}
+
+export function authorizeTeamPolicy(scope: AcceptCallContext, task: mesos.TaskInfo): string | undefined {
+  const { agent, context, framework, role } = scope;
+  if (context.teams.size === 0) return undefined;
+  // The offer may be older than the team.
+  if (teamOf(context.teams, role) !== undefined && !agent.capabilitySet.has('TEAMS'))
+    return `Agent ${agent.info.hostname} cannot confine the tasks of a team. Use another offer`;
+  return findRoleViolation(context.teams, role, needsOfTask(task, framework.info));
+}
+
+/**
+ * Gives a task or executor of `mesoctl task launch` its team's user and network, unless it names its own. Other frameworks
+ * get exactly what they request. A task that `isInGroup` has its executor's network.
+ */
+export function withTeamDefaults<T extends Pick<mesos.TaskInfo, 'command' | 'container' | 'labels'>>(
+  { context, framework, role }: AcceptCallContext,
+  info: T,
+  isInGroup = false,
+): T {
+  const policy = teamOf(context.teams, role)?.policy;
+  if (policy === undefined || !isCliLaunchFramework(framework.info.labels)) return info;
+  const { command, container, labels } = info;
+  const name = defaultTeamNetwork(policy, 'host');
+  const wantsHost = name === 'host' || labels?.labels?.some(({ key }) => key === HOST_NETWORK_LABEL.key) === true;
+  const keepsNetwork = isInGroup || wantsHost || (container?.network_infos ?? []).length > 0;
+  return {
+    ...info,
+    command: command && { ...command, user: command.user || policy.host_user },
+    container: keepsNetwork ? container : { type: 'MESOS', ...container, network_infos: [{ name }] },
+  };
+}
