@@ -52,7 +52,7 @@ const folderLayers = {
   daemon: 'config metrics lifecycle libprocess link http auth master agent emulator dev',
   services: 'spec api plan compat placement core jobs store auth shell dns http .',
   'services/spec': '. schedule secrets images schemas network rules apps jobs native files',
-  'services/placement': '. task matching',
+  'services/placement': '. backfill task matching',
   'services/core':
     'model protocol state step decisions validation events instances volumes apps rollouts agents status changes reconcile offers takeover read projects .',
   'services/jobs': '.',

@@ -157,7 +157,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         context.invalidateCapacity();
         break;
       case 'claim-result':
-        offerManager.claims.handleResult(context, event.role, event.result);
+        offerManager.claims.handleResult(context, event);
         break;
       case 'secrets':
         handleSecretListChange(context, event);

@@ -50,6 +50,12 @@ export class AccountUsage {
     return known === undefined ? 0 : known.usage + dominantShareOf(known.launched, total);
   }
 
+  /** Returns the usage of all accounts of the role. */
+  sumIn(role: string, total: TaskSize): number {
+    const accounts = [...this.#accounts.values()].filter((known) => known.role === role);
+    return accounts.reduce((sum, { launched, usage }) => sum + usage + dominantShareOf(launched, total), 0);
+  }
+
   liveIn(role: string): TaskSize & { readonly tasks: number } {
     const accounts = [...this.#accounts.values()].filter((known) => known.role === role);
     const size = buildTaskSize((name) => accounts.reduce((sum, { live }) => sum + live[name], 0));

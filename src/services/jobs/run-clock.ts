@@ -1,6 +1,10 @@
 /** Time-based transitions of a run: backoff, start deadline and timeout. Pure; times are Unix ms. */
 import type { Run } from '../api/records/jobs.js';
+import { effectiveKillGraceSeconds } from '../spec/app-traits.js';
 import { attemptStartOf, finishRun, MAX_RUN_BACKOFF_MS } from './run.js';
+
+/** The grace period that agents give a task without one of its own. */
+const DEFAULT_GRACE_SECONDS = 3;
 
 /** How long timeouts and start deadlines are postponed after a forward step of the clock, which may be corrected. */
 export const RUN_DEADLINE_SETTLE_MS = 10 * 60_000;
@@ -65,6 +69,13 @@ function limitOf(run: Run): number {
   return timeoutSeconds === undefined || startedAt === undefined
     ? Number.POSITIVE_INFINITY
     : startedAt + timeoutSeconds * 1000 - spentMs;
+}
+
+/** Returns the time from a task's start until it has terminated at the latest, if it has a time limit. */
+export function limitMsOf({ spec: { run } }: Run): number | undefined {
+  return run.timeoutSeconds === undefined
+    ? undefined
+    : (run.timeoutSeconds + (effectiveKillGraceSeconds(run) ?? DEFAULT_GRACE_SECONDS)) * 1000;
 }
 
 function finite(time: number): number | undefined {

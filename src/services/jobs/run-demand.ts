@@ -45,6 +45,7 @@ export function appSpecOf(job: JobSpec): AppSpec {
   const { constraints, container, env, files, networks, pullSecret, role, secrets, user } = job.run;
   const spec: AppSpec = {
     id: `/${job.id.replaceAll('.', '/')}`,
+    isRun: true,
     cmd: job.run.cmd,
     args: job.run.args,
     instances: 1,

@@ -6,7 +6,6 @@ import { assertPresent } from '../../base/assert.js';
 import { groupBy } from '../../base/group-by.js';
 import type { Run } from '../api/records/jobs.js';
 import type { RoleOffers } from '../placement/capacity.js';
-import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { RoleClaim } from '../placement/placement.js';
 import { PriorityQueue } from '../placement/priority-queue.js';
 import type { ResourceProfile } from '../placement/resource-profile.js';
@@ -121,11 +120,11 @@ export function selectForOffers(
   queue: RoleQueue,
   offers: RoleOffers,
   claim: RoleClaim | undefined,
+  due: ReadonlyMap<OrderedRun, number>,
 ): ReadonlyMap<OrderedRun, readonly number[]> {
   const selected = new Map<OrderedRun, number[]>();
   const slots = new Map<string, number>();
-  const isRestricted = offers.hasBackfill || claim?.maxRunTasks !== undefined;
-  const count = { positions: 0, tasks: 0, certain: 0, unfit: 0, maxFitting: 0 };
+  const count = { positions: 0, tasks: 0, unfit: 0, maxFitting: 0 };
   const select = (current: OrderedRun) => {
     const positions = selected.get(current) ?? [];
     positions.push(count.positions++);
@@ -138,22 +137,22 @@ export function selectForOffers(
   );
   visitInOrder({ ...queue, groups }, (current, { key, needsKey, profile }, launches) => {
     const limit = Math.min(MAX_TASKS_PER_PASS, count.maxFitting + SPARE_TASKS_PER_OFFER * offers.count);
-    if (count.certain >= limit) return 'stop';
-    const { constraints, nodes } = current.run.spec.run;
+    if (count.positions >= 3 * MAX_TASKS_PER_PASS) return 'stop';
+    const { nodes } = current.run.spec.run;
     const known = slots.get(needsKey);
     const left = known ?? offers.countFitting(profile, nodes);
     slots.set(needsKey, left - 1);
     count.maxFitting = Math.max(count.maxFitting, left);
-    if (left <= 0 || (known !== undefined && count.tasks >= 2 * MAX_TASKS_PER_PASS)) {
-      // Placement protects held resources only for a claimant that it sees waiting.
+    if (left <= 0 || (known !== undefined && count.tasks >= 2 * limit)) {
+      // Placement holds back runs only for a claimant that it sees waiting.
       if (key === claim?.key || (left === 0 && nodes === undefined && count.unfit++ < MAX_UNFIT_TASKS)) select(current);
       return 'skip-group';
     }
     select(current);
     count.tasks += nodes ?? 1;
-    // Placement may still refuse other tasks, so they must not use up the pass.
-    if (!isRestricted && nodes === undefined && !hasCountedConstraints(constraints)) count.certain++;
     return nodes === undefined && launches + 1 < current.ready ? 'launch' : 'launch-last';
   });
+  // A promise can make a run due before an equal one that precedes it.
+  for (const [run, tasks] of due) while ((selected.get(run)?.length ?? 0) < Math.min(tasks, run.ready)) select(run);
   return selected;
 }

@@ -16,7 +16,9 @@ import { resourceProfileOf } from '../placement/resource-profile.js';
 import { effectiveKillGraceSeconds } from '../spec/app-traits.js';
 import { priorityOf } from '../spec/priority.js';
 import { AccountUsage, dominantShareOf } from './account-usage.js';
+import { limitMsOf } from './run-clock.js';
 import { appSpecOf } from './run-demand.js';
+import { RunLoads } from './run-loads.js';
 import {
   isOlder,
   MAX_TASKS_PER_PASS,
@@ -60,6 +62,7 @@ interface QueueDeps {
 }
 
 export class RunQueue implements QueueView, JobQueueHooks {
+  readonly loads = new RunLoads();
   readonly #entries = new Map<string, Entry>();
   /** The groups by role and key. */
   readonly #groups = new Map<string, Map<string, Group>>();
@@ -121,7 +124,9 @@ export class RunQueue implements QueueView, JobQueueHooks {
   }
 
   #advanceUsage(host: JobSchedulerContext): void {
-    if (this.#usage.advance(host)) this.#positions.clear();
+    if (!this.#usage.advance(host)) return;
+    this.#positions.clear();
+    this.#hasChanged ||= this.#groups.size > 0;
   }
 
   #joinGroup(entry: Entry): void {
@@ -167,35 +172,60 @@ export class RunQueue implements QueueView, JobQueueHooks {
     });
   }
 
-  demands(offersOf: OffersByRole, claims: ReadonlyMap<string, RoleClaim>): readonly PlacementDemand[] {
+  demands(
+    offersOf: OffersByRole,
+    claims: ReadonlyMap<string, RoleClaim>,
+    dueIn: Parameters<JobQueueHooks['demands']>[2],
+  ): readonly PlacementDemand[] {
     return this.roles.flatMap((role) => {
       const offers = offersOf(role);
-      const selected = offers === undefined ? [] : selectForOffers(this.#queueOf(role), offers, claims.get(role));
+      if (offers === undefined) return [];
+      const due = [...(dueIn(role) ?? [])].flatMap(([id, tasks]) => {
+        const entry = this.#entries.get(id);
+        return entry === undefined ? [] : [[entry, tasks] as const];
+      });
+      const selected = selectForOffers(this.#queueOf(role), offers, claims.get(role), new Map(due));
       return Array.from(selected, ([{ run }, positions]) => this.#demandOf(run, positions));
     });
   }
 
-  findClaimCandidate(role: string, accepts: (candidate: ClaimCandidate) => boolean): ClaimCandidate | undefined {
-    let found: ClaimCandidate | undefined;
-    visitInOrder(this.#queueOf(role), ({ run }, { key, priority, profile, runs, since }) => {
-      const { id, spec } = run;
-      const candidate = {
-        id,
-        key,
-        priority,
-        profile,
-        since,
-        spec: appSpecOf(spec),
-        nodes: spec.run.nodes,
-        live: this.#entries.get(id)?.live ?? 0,
-        countWaiting: () => runs.slice(0, MAX_TASKS_PER_PASS).reduce((sum, { ready }) => sum + ready, 0),
-        buildDemand: () => this.#demandOf(run, [0]),
-      };
-      if (!accepts(candidate)) return 'skip-group';
-      found = candidate;
-      return 'stop';
+  visit(role: string, decide: Parameters<JobQueueHooks['visit']>[1]): void {
+    visitInOrder(this.#queueOf(role), ({ ready, run }, group, launches) => {
+      const decision = decide(this.#toCandidate(run, group));
+      if (decision !== 'next') return decision;
+      return run.spec.run.nodes === undefined && launches + 1 < ready ? 'launch' : 'launch-last';
     });
-    return found;
+  }
+
+  candidateOf(role: string, key: string): ClaimCandidate | undefined {
+    const group = this.#groups.get(role)?.get(key);
+    return group?.runs[0] && this.#toCandidate(group.runs[0].run, group);
+  }
+
+  #toCandidate(run: Run, { key, priority, profile, runs, since }: RunGroup): ClaimCandidate {
+    const { id, spec } = run;
+    return {
+      id,
+      key,
+      priority,
+      profile,
+      since,
+      spec: appSpecOf(spec),
+      nodes: spec.run.nodes,
+      limitMs: limitMsOf(run),
+      live: this.#entries.get(id)?.live ?? 0,
+      countWaiting: () => runs.slice(0, MAX_TASKS_PER_PASS).reduce((sum, { ready }) => sum + ready, 0),
+      buildDemand: () => this.#demandOf(run, [0]),
+    };
+  }
+
+  countGroups(role: string): ReturnType<JobQueueHooks['countGroups']> {
+    const groups = [...(this.#groups.get(role)?.values() ?? [])];
+    return { all: groups.length, gangs: groups.filter(({ runs }) => (runs[0]?.run.spec.run.nodes ?? 1) > 1).length };
+  }
+
+  usesOn(agentId: string): ReturnType<JobQueueHooks['usesOn']> {
+    return this.loads.usesOn(agentId, this.#deps.host.now.unixMs);
   }
 
   rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void {
@@ -222,6 +252,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
       claimKey: this.#entries.get(run.id)?.group?.key ?? '',
       isPreemptible: preemptible,
       gangId: nodes === undefined ? undefined : demand.waiting[0]?.taskId,
+      limitMs: limitMsOf(run),
       maxRuntime: maxRuntimeOf(run),
     };
     return { ...demand, positions, traits, avoidedAgents: this.#deps.host.launches.avoidedBy(run.id) };
@@ -242,9 +273,12 @@ export class RunQueue implements QueueView, JobQueueHooks {
     const queued = this.findWithoutPosition(runId);
     if (entry?.group === undefined || queued === undefined) return queued;
     const { reason, role } = queued;
-    const behind =
-      reason.type === 'claim' || reason.type === 'offers' ? this.#findAhead(entry, entry.group) : undefined;
-    return { ...queued, position: this.#positionsIn(role).get(entry), reason: behind ?? reason };
+    const { capacity, claims } = this.#deps.host;
+    const { ahead, ...outlook } = claims.outlookOf(this.#toCandidate(entry.run, entry.group));
+    const isBehind = ahead !== undefined && (reason.type === 'claim' || reason.type === 'offers');
+    const usageShare = this.#usage.of(entry.run, capacity.total) / (this.#usage.sumIn(role, capacity.total) || 1);
+    const position = this.#positionsIn(role).get(entry);
+    return { ...queued, ...outlook, usageShare, position, reason: isBehind ? this.#behind(entry, ahead) : reason };
   }
 
   findWithoutPosition(runId: string): QueuedRun | undefined {
@@ -288,19 +322,14 @@ export class RunQueue implements QueueView, JobQueueHooks {
     return claim ?? { type: 'offers', message: this.describeRejections(id) };
   }
 
-  /** Names the first work of the role that could ever fit, if it precedes the run. */
-  #findAhead(entry: Entry, { priority, profile }: Group): WaitReason | undefined {
-    const { capacity, claims } = this.#deps.host;
-    const first = claims.firstOf(profile.role);
-    if (first === undefined || first.priority < priority) return undefined;
+  #behind(entry: Entry, first: ClaimCandidate): WaitReason {
+    const { total } = this.#deps.host.capacity;
     const behind = { type: 'behind', ahead: first.id } as const;
-    if (first.priority > priority) return { ...behind, because: 'priority' };
+    if (first.priority > priorityOf(entry.run.spec.run)) return { ...behind, because: 'priority' };
     if (first.isApp === true) return { ...behind, because: 'app' };
-    const other = this.#entries.get(first.id);
-    if (other?.group === undefined) return undefined;
-    const difference = this.#usage.of(entry.run, capacity.total) - this.#usage.of(other.run, capacity.total);
-    if (difference > 0) return { ...behind, because: 'usage' };
-    return difference === 0 && isOlder(other, entry) ? { ...behind, because: 'age' } : undefined;
+    const other = this.#entries.get(first.id) ?? entry;
+    const isByUsage = this.#usage.of(entry.run, total) > this.#usage.of(other.run, total) || isOlder(entry, other);
+    return { ...behind, because: isByUsage ? 'usage' : 'age' };
   }
 }
 
@@ -309,7 +338,7 @@ function createGroup({ avoided, run }: Entry, since: number): Group {
   const profile = resourceProfileOf(appSpecOf(run.spec));
   const priority = priorityOf(run.spec.run);
   const counted = hasCountedConstraints(constraints) && [run.jobId, constraints];
-  const needsKey = JSON.stringify([nodes, maxRuntimeOf(run)?.seconds, counted, avoided]) + profile.key;
+  const needsKey = JSON.stringify([nodes, limitMsOf(run), counted, avoided]) + profile.key;
   return { key: JSON.stringify([priority, run.account]) + needsKey, needsKey, profile, priority, since, runs: [] };
 }
 

@@ -283,6 +283,7 @@ export class RunTracker {
   #watch(run: Run, host: JobSchedulerContext): void {
     const { id, jobId, members, state } = run;
     this.#placements.delete(jobId);
+    this.#table.queue.loads.track(run);
     if (state !== 'starting' || members !== undefined) this.#launching.delete(id);
     else if (!this.#launching.has(id)) this.#launching.set(id, host.now.monotonicMs);
     if (state === 'waiting' || isRunFinished(run))

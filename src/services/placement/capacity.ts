@@ -18,8 +18,6 @@ export function buildTaskSize(amountOf: (name: keyof TaskSize) => number): TaskS
 /** What one role is offered in a pass. */
 export interface RoleOffers {
   readonly count: number;
-  /** True if an offer contains resources that are held for a claim which is not ready. */
-  readonly hasBackfill: boolean;
   /** Returns false if a task needs more of a resource than any offer has. It takes constant time. */
   mayFit(profile: ResourceProfile): boolean;
   /** Returns an upper limit for the number of tasks that fit, or for the number of gangs if `nodes` is set. */
@@ -47,7 +45,6 @@ function measureRoleOffers(
   return {
     mayFit,
     count: offers.length,
-    hasBackfill: offers.some(({ claimMark }) => claimMark === 'backfill'),
     countFitting(profile, nodes = 1) {
       if (!mayFit(profile)) return 0;
       let tasks = 0;

@@ -28,8 +28,8 @@ export interface OpenOffer {
    */
   readonly isLastChoice: boolean;
   readonly hasGpus: boolean;
-  /** `ready` or `backfill` if the offer contains resources that are held for the role's claim. */
-  readonly claimMark: string | undefined;
+  /** True if the offer contains resources that are held for a claim and are free for it. */
+  readonly isClaimed: boolean;
   /** True if the agent has Docker Engine in addition to the built-in containerizer. */
   readonly hasEngine: boolean;
   readonly lacksDockerSemantics: boolean;
@@ -70,7 +70,7 @@ export function openOffer(
     role: offer.allocation_info?.role ?? '*',
     ...content,
     sharedVolumes: sharedVolumesIn(offer, mountableVolumes),
-    claimMark: agentConstraintValue(content.agentProperties, CLAIM_OFFER_ATTRIBUTE),
+    isClaimed: agentConstraintValue(content.agentProperties, CLAIM_OFFER_ATTRIBUTE) === 'ready',
     hasEngine: agent?.hasEngine === true,
     lacksDockerSemantics: agent?.lacksDockerSemantics === true,
     lacksSecretSupport: agent === undefined || agent.lacksSecretSupport === true,
@@ -88,6 +88,10 @@ export function openOffer(
 /** Whether the agent is draining or avoided, or its maintenance is too near to start a task there. */
 export function isAgentLeaving({ isDraining, launchFault, unavailableAt }: SchedulerAgent, at: number): boolean {
   return isDraining || launchFault === 'avoided' || (unavailableAt !== undefined && unavailableAt <= at + LEAVING_MS);
+}
+
+export function offeredAmountsOf(offer: mesos.Offer): ReturnType<RemainingOffer['free']> {
+  return { ...(contents.get(offer) ?? readOffer(offer)).remaining.free() };
 }
 
 /** Marks the offer as used. Call it before taking resources. */

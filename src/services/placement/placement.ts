@@ -3,7 +3,7 @@
 import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { InstancePlacement } from '../api/records/instances.js';
-import type { OfferRejectionCount, OfferRejectionReason } from '../api/records/queues.js';
+import type { OfferRejectionCount, OfferRejectionReason, TaskSize } from '../api/records/queues.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { ImageDigests } from '../spec/image-digests.js';
 import type { ReservingFramework } from './reserved-resources.js';
@@ -58,19 +58,29 @@ export interface SchedulingTraits {
   readonly isPreemptible?: boolean | undefined;
   /** Set if the waiting tasks are a gang, in the order of their ranks. It is unique for each attempt. */
   readonly gangId?: string | undefined;
+  /** The time from a task's start until it has terminated at the latest: its time limit and its grace period. */
+  readonly limitMs?: number | undefined;
   /** How long a task may hold its resources, and whether its agent kills it then. */
   readonly maxRuntime?: { readonly seconds: number; readonly isEnforced: boolean } | undefined;
 }
 
-/** The scheduler's claim in one role. */
+/** The plan of one role, as a pass sees it. */
+export interface PlanGuard {
+  /** Whether the demand's next task delays no planned work if it starts on the agent now. */
+  allows(demand: PlacementDemand, agentId: string): boolean;
+  isPlannedOn(demand: PlacementDemand, agentId: string): boolean;
+  placed(demand: PlacementDemand, agentId: string): void;
+}
+
+/** The claim of a role that holds back runs, or else its first claim. */
 export interface RoleClaim {
   /** The `claimKey` of the demands that it serves. */
   readonly key: string;
   readonly priority: number;
-  /** When it is expected to be ready, in Unix ms. */
-  readonly expectedAt: number | undefined;
   /** If set, the runs behind it start only until the pass has placed this many tasks of the role's runs. */
   readonly maxRunTasks: number | undefined;
+  /** If set, that applies only to the runs that need one of these resources. */
+  readonly limited?: readonly (keyof TaskSize)[] | undefined;
 }
 
 export interface WaitingTask {
@@ -118,6 +128,7 @@ export interface PlacementInput {
   readonly isUnfilled?: ((volume: string) => boolean) | undefined;
   /** The claims by role. */
   readonly claims?: ReadonlyMap<string, RoleClaim> | undefined;
+  readonly plans?: ReadonlyMap<string, PlanGuard> | undefined;
   /** Gangs start only under a leader that accepts claims. */
   readonly allowsGangs?: boolean | undefined;
 }

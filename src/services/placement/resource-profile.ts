@@ -46,6 +46,8 @@ export interface ResourceProfile {
   /** True if the app has a region or zone constraint. Other apps run only in the master's region. */
   readonly namesRegion: boolean;
   readonly mayWasteGpus: boolean;
+  /** True for a run without GPUs. It may use their agents, but not the CPUs and memory that are kept for them. */
+  readonly sparesGpus: boolean;
   /** True if the app requires Docker Engine. */
   readonly needsEngine: boolean;
   readonly needsSecretSupport: boolean;
@@ -70,6 +72,7 @@ function buildProfile(spec: AppSpec): ResourceProfile {
   const ports = hostPortRequirements(spec).filter((need) => need !== null);
   const roles = spec.acceptedResourceRoles;
   const volumes = persistentVolumesOf(spec).map(({ persistent }) => persistent);
+  const isUnrestricted = spec.gpus > 0 || spec.labels[GPU_LABEL]?.toLowerCase() === 'unrestricted';
   const profile = {
     role: spec.role,
     accepted: {
@@ -94,7 +97,8 @@ function buildProfile(spec: AppSpec): ResourceProfile {
     needsScopeSupport: spec.scope !== undefined,
     needsContainerSettings: needsContainerSettings(spec),
     olderAgentNeeds: olderAgentNeedsOf(spec),
-    mayWasteGpus: spec.gpus > 0 || spec.labels[GPU_LABEL]?.toLowerCase() === 'unrestricted',
+    mayWasteGpus: isUnrestricted || spec.isRun === true,
+    sparesGpus: !isUnrestricted && spec.isRun === true,
   };
   return { key: JSON.stringify(profile), ...profile };
 }

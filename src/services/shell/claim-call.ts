@@ -17,9 +17,9 @@ interface ClaimCaller {
 }
 
 /** Sends CLAIM or RELEASE_CLAIM. Never rejects. */
-export async function sendClaim({ request, role }: ClaimEffect, caller: ClaimCaller): Promise<ClaimResult> {
+export async function sendClaim({ id, request, role }: ClaimEffect, caller: ClaimCaller): Promise<ClaimResult> {
   const { epoch, frameworkId, operator, signal } = caller;
-  const key = { framework_id: { value: frameworkId }, role, epoch };
+  const key = { framework_id: { value: frameworkId }, role, id, epoch };
   const options = { signal, timeoutMs: TIMEOUT_MS };
   try {
     if (request !== undefined) return { type: 'status', status: await operator.claim({ ...request, ...key }, options) };

@@ -113,7 +113,7 @@ export async function runSchedulingTerm(
   const startSecretWatch = () => void watchSecrets({ operator, clock, logger, signal, post });
   const claim = async (effect: ClaimEffect) => {
     const result = await sendClaim(effect, { operator, frameworkId: machine.view.framework.id ?? '', epoch, signal });
-    post({ kind: 'claim-result', role: effect.role, result });
+    post({ kind: 'claim-result', role: effect.role, id: effect.id, result });
   };
   const images = new ImageCalls(operator);
   const pull = async (effect: PullEffect) =>

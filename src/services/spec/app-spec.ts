@@ -28,6 +28,8 @@ export interface ImageSettings {
 export interface AppSpec extends ImageSettings {
   /** Absolute app id, such as "/shop/web". */
   readonly id: string;
+  /** True if this stands for a job's run during placement. It is never stored. */
+  readonly isRun?: true | undefined;
   readonly cmd?: string | undefined;
   readonly args?: readonly string[] | undefined;
   /** The number of instances. With `allAgents` it is the number on each agent, which is 1. */

@@ -174,11 +174,16 @@ export class MasterSimulation {
     else if (effect.kind === 'claim') this.#claim(effect);
   }
 
-  #claim({ request, role }: Extract<ServicesEffect, { readonly kind: 'claim' }>): void {
-    const key = { framework_id: { value: this.#scheduler.id }, role };
+  #claim({ id, request, role }: Extract<ServicesEffect, { readonly kind: 'claim' }>): void {
+    const key = { framework_id: { value: this.#scheduler.id }, role, id };
     const { claim: status } = this.master.send(
       request ? { type: 'CLAIM', claim: { ...request, ...key } } : { type: 'RELEASE_CLAIM', release_claim: key },
     );
-    this.world.post({ kind: 'claim-result', role, result: status ? { type: 'status', status } : { type: 'released' } });
+    this.world.post({
+      kind: 'claim-result',
+      role,
+      id,
+      result: status ? { type: 'status', status } : { type: 'released' },
+    });
   }
 }

@@ -121,8 +121,8 @@ export class QueueSimulation {
     if (effect.kind === 'accept')
       this.launched.push(...effect.operations.flatMap(({ launch }) => launch?.task_infos ?? []));
     if (effect.kind !== 'claim') return;
-    const { request, role } = effect;
+    const { id, request, role } = effect;
     this.calls.push(request);
-    this.world.post({ kind: 'claim-result', role, result: request ? this.respond(request) : { type: 'released' } });
+    this.world.post({ kind: 'claim-result', role, id, result: request ? this.respond(request) : { type: 'released' } });
   }
 }

@@ -251,12 +251,14 @@ describe('claims', () => {
   });
 
   it('drains a role above its fair share for a gang, and keeps it at the level at which the claim is served', () => {
-    const sim = new QueueSimulation([4, 4]);
+    // The small runs use an agent that the gang does not need.
+    const sim = new QueueSimulation([7, 8]);
     const { tasks } = sim.world.cluster;
     sim.respond = () =>
       claimStatus(tasks.size > 5 ? { state: 'WAITING', reason: 'ABOVE_FAIR_SHARE' } : { state: 'HOLDING' });
-    sim.submit('busy', {}, { count: 8 });
-    sim.submit('train', { nodes: 2, cpus: 4 });
+    sim.submit('whole', { cpus: 8 });
+    sim.submit('busy', {}, { count: 7 });
+    sim.submit('train', { nodes: 1, cpus: 8 });
     sim.submit('small', { array: '1-100' });
     expect(sim.end('busy', 1)).toEqual(['small']);
     for (let i = 0; i < 3; i++) {
@@ -462,7 +464,7 @@ describe('the runs behind a gang after a restart', () => {
 
   it.each([
     ['the leader has no claims', { type: 'unsupported', message: '501' }, 300],
-    ['the claim is refused', claimStatus({ state: 'WAITING', reason: 'ABOVE_FAIR_SHARE' }), 300],
+    ['the claim is refused', claimStatus({ state: 'WAITING', reason: 'QUOTA_HEADROOM' }), 300],
     ['the calls have failed for 15 s', { type: 'failed', message: 'timeout' }, 13_300],
   ] as const)('start once %s', (_, result, waitMs) => {
     const sim = restartWithHeldAgent();

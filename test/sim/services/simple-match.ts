@@ -9,7 +9,7 @@ import type { PodSpec } from '../../../src/services/spec/pod-spec.js';
 
 /** Passes every run to placement, because the offers of `FakeCluster` have neither a role nor memory. */
 export function measureNothing(): OffersByRole {
-  return () => ({ count: 1, hasBackfill: false, mayFit: () => true, countFitting: () => Number.POSITIVE_INFINITY });
+  return () => ({ count: 1, mayFit: () => true, countFitting: () => Number.POSITIVE_INFINITY });
 }
 
 export function* simpleMatch({

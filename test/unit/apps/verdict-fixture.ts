@@ -31,7 +31,12 @@ export async function startVerdictFixture() {
       if (effect.kind === 'publish') dispatcher.publish(effect.event);
       if (effect.kind !== 'claim' || !leader.hasQuota || effect.request === undefined) return;
       const status = { claim: effect.request, state: 'WAITING', reason: 'QUOTA_LIMIT', message: QUOTA_MESSAGE };
-      world.post({ kind: 'claim-result', role: effect.role, result: { type: 'status', status: status as never } });
+      world.post({
+        kind: 'claim-result',
+        role: effect.role,
+        id: effect.id,
+        result: { type: 'status', status: status as never },
+      });
     },
   });
   const advance = (ms: number) => {

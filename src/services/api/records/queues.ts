@@ -66,6 +66,23 @@ export interface QueuedRun {
   readonly needs: TaskSize & { readonly count: number; readonly isGang: boolean };
   readonly since: number;
   readonly reason: WaitReason;
+  /** The account's part of the role's recent usage, from 0 to 1. Less goes first. Releases before 0.3.0 lack this and the rest. */
+  readonly usageShare?: number | undefined;
+  /** By when its next task starts, unless work that ranks ahead arrives or an agent fails. */
+  readonly estimatedStartAt?: number | undefined;
+  readonly plan?: PlannedStart | undefined;
+}
+
+/** Where a run's next task is planned, and what it waits for there. */
+export interface PlannedStart {
+  /** The first few. */
+  readonly hosts: readonly string[];
+  /** The resources of which too little is free now. */
+  readonly lacking: readonly (keyof TaskSize)[];
+  /** True if the free CPUs or memory are kept for GPUs. */
+  readonly sparesGpus?: true | undefined;
+  /** The id of a run behind it that would miss its estimate if this one started earlier. */
+  readonly yieldsTo?: string | undefined;
 }
 
 export type TaskSize = Readonly<Record<'cpus' | 'mem' | 'disk' | 'gpus', number>>;
@@ -90,7 +107,7 @@ export type WaitReason =
    * constraints; `largest` has their maximum of each resource.
    */
   | { readonly type: 'too-large'; readonly agents: number; readonly suitable: number; readonly largest: TaskSize }
-  /** `ahead` is the id of the first app or run in the role's order. `usage` means that its account has used less. */
+  /** `ahead` is the id of the first app or run that is planned on agents which the run could use. `usage` means that its account has used less. */
   | { readonly type: 'behind'; readonly ahead: string; readonly because: 'priority' | 'app' | 'usage' | 'age' }
   /** The run would exceed a quota limit. `isPermanent` means that it alone is larger than the limit. */
   | { readonly type: 'limit'; readonly isPermanent?: boolean | undefined; readonly message?: string | undefined }

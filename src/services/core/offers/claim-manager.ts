@@ -1,19 +1,29 @@
 /**
- * Keeps one claim in each role, for the first work in the role's order that could ever fit.
+ * Keeps the claims of each role, for the first work of its plan (placement/backfill/DESIGN.md).
  *
- * Invariants: a role has at most one call in flight, so its calls arrive in order. Every call is built from the current
+ * Invariants: a claim has at most one call in flight, so its calls arrive in order. Every call is built from the current
  * queue, so a repetition never claims for work that has started. Nothing is stored.
  */
-import { groupBy } from '../../../base/group-by.js';
 import { CLAIM_LIMITS } from '../../../wire/claims.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type { WaitReason } from '../../api/records/queues.js';
+import { covers } from '../../placement/backfill/timeline.js';
+import { isAgentLeaving } from '../../placement/open-offer.js';
 import type { PlacementDemand, RoleClaim } from '../../placement/placement.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { ClaimCandidate, ClaimsView } from '../protocol/job-hooks.js';
-import type { ClaimRequest, ClaimResult } from '../protocol/protocol.js';
+import type { ClaimRequest } from '../protocol/protocol.js';
 import type { ClaimHandler, ServicesContext } from '../step/context.js';
-import { buildClaimRequest, claimStateOf, toUnixMs, waitReasonOf } from './claim-request.js';
+import {
+  buildClaimRequest,
+  type ClaimFacts,
+  claimStateOf,
+  factsOf,
+  narrowAgents,
+  waitReasonOf,
+} from './claim-request.js';
 import { listAppClaimCandidates, listAppTaskPriorities } from './demand.js';
+import type { PlanManager } from './plan-manager.js';
 import { countAllowedTasks, nextThrottle, type RunThrottle } from './run-throttle.js';
 
 /** How long work other than a gang waits before it claims. */
@@ -30,7 +40,19 @@ const UNUSED_MS = 15_000;
 /** How long after a reconnection the runs behind a gang may be held back. It includes the time for agents to re-register. */
 const RECOVERY_MS = 15_000;
 
+/** Work that should have a claim, and the agents that it may claim. */
+interface Claimant {
+  readonly candidate: ClaimCandidate;
+  readonly agents: readonly SchedulerAgent[];
+  readonly preferred: readonly string[];
+  /** True if the slots ahead of it have taken some of its agents. */
+  readonly isConfined: boolean;
+}
+
 interface Claim {
+  readonly id: number;
+  position: number;
+  isConfined: boolean;
   candidate: ClaimCandidate;
   /** The count of the last call; 0 before the first. */
   count: number;
@@ -63,10 +85,12 @@ interface Skipped {
 }
 
 export class ClaimManager implements ClaimHandler {
-  /** This map and the next one are keyed by role. */
-  readonly #claims = new Map<string, Claim>();
-  /** The claim of the call in flight, or undefined for a release. */
-  readonly #inFlight = new Map<string, Claim | undefined>();
+  /** By role, in the order of their positions. */
+  readonly #claims = new Map<string, readonly Claim[]>();
+  /** By role and id, the claim of each call in flight, or undefined for a release. */
+  readonly #inFlight = new Map<string, Map<number, Claim | undefined>>();
+  /** How many claims the leader accepts in a role. */
+  #maxClaims = 1;
   /** Work whose claim cannot be served, by candidate key. */
   readonly #skipped = new Map<string, Skipped>();
   /** When each waiting configuration of an app became a candidate, in Unix ms, by key. */
@@ -79,12 +103,12 @@ export class ClaimManager implements ClaimHandler {
   #notBefore = 0;
   /** True once the current leader has accepted a claim. */
   isSupported = false;
-  /** The results of `firstOf` by role, and their input. Each step discards them. */
-  #firstCache: { readonly apps: AppsByRole; readonly byRole: Map<string, ClaimCandidate | undefined> } | undefined;
+  readonly #plans: PlanManager;
   readonly #waitingAppIds: () => Iterable<string>;
 
   /** `waitingAppIds` returns the apps that wait for offers. */
-  constructor(waitingAppIds: () => Iterable<string>) {
+  constructor(plans: PlanManager, waitingAppIds: () => Iterable<string>) {
+    this.#plans = plans;
     this.#waitingAppIds = waitingAppIds;
   }
 
@@ -95,6 +119,8 @@ export class ClaimManager implements ClaimHandler {
     this.#unsupported = undefined;
     this.#recovering = undefined;
     this.isSupported = false;
+    this.#maxClaims = 1;
+    this.#plans.invalidate();
     this.requestReview();
   }
 
@@ -102,16 +128,54 @@ export class ClaimManager implements ClaimHandler {
     this.#reviewAt = Math.min(this.#reviewAt, monotonicMs);
   }
 
+  get roles(): Iterable<string> {
+    return this.#claims.keys();
+  }
+
+  #find(role: string, key: string | undefined): Claim | undefined {
+    return this.#claims.get(role)?.find(({ candidate }) => candidate.key === key);
+  }
+
   forPlacement(context: ServicesContext): ReadonlyMap<string, RoleClaim> {
-    const byRole = new Map(Array.from(this.#claims, ([role, claim]) => [role, roleClaimOf(context, claim)]));
-    for (const [role, { key, priority }] of this.#recovering ?? [])
-      byRole.set(role, { key, priority, expectedAt: undefined, maxRunTasks: 0 });
+    const byRole = new Map<string, RoleClaim>();
+    for (const [role, all] of this.#claims) {
+      const claim = all.find(({ throttle }) => throttle !== undefined) ?? all[0];
+      if (claim === undefined) continue;
+      const { key, priority } = claim.candidate;
+      byRole.set(role, {
+        key,
+        priority,
+        maxRunTasks: countAllowedTasks(context, claim),
+        limited: claim.throttle?.limited,
+      });
+    }
+    for (const [role, { key, priority }] of this.#recovering ?? []) byRole.set(role, { key, priority, maxRunTasks: 0 });
     return byRole;
   }
 
+  readFacts(context: ServicesContext, role: string): (candidate: ClaimCandidate) => ClaimFacts {
+    const throttling = this.forPlacement(context).get(role);
+    let isBehind = false;
+    return ({ isApp, key, nodes, spec }) => {
+      const isHeldBack = isBehind && isApp !== true && (throttling?.limited?.some((name) => spec[name] > 0) ?? true);
+      isBehind ||= key === throttling?.key && throttling.maxRunTasks === 0;
+      const claim = this.#find(role, key);
+      const lacksClaims = this.#unsupported !== undefined || (!this.isSupported && claim?.error !== undefined);
+      if (isHeldBack || (nodes !== undefined && lacksClaims)) return { refusal: 'always' };
+      return factsOf(this.#skipped.get(key)?.status ?? (claim && relevantStatusOf(claim)));
+    };
+  }
+
+  /** Returns the first waiting apps of each role that the cluster could start. */
+  listApps(context: ServicesContext): AppsByRole {
+    const { capacity, now, state } = context;
+    const all = listAppClaimCandidates(state, this.#waitingAppIds(), now.monotonicMs);
+    return firstByRole(all, ({ key, profile }) => !this.#skipped.has(key) && capacity.of(profile).agents > 0);
+  }
+
   launched({ now, offerManager }: ServicesContext, { spec, traits }: PlacementDemand): void {
-    const claim = this.#claims.get(spec.role);
-    if (claim === undefined || claim.candidate.key !== traits?.claimKey) return;
+    const claim = this.#find(spec.role, traits?.claimKey);
+    if (claim === undefined || traits === undefined) return;
     claim.progressAt = now.monotonicMs;
     claim.readySince = undefined;
     if (claim.throttle !== undefined) offerManager.reconsiderOffers([spec.role]);
@@ -121,33 +185,19 @@ export class ClaimManager implements ClaimHandler {
     if (traits.gangId !== undefined) this.#notBefore = now.monotonicMs + REVIEW_MS;
   }
 
-  /** Reads the current queues, because reviews are rate-limited and a client may query a run right after a change. */
-  firstOf(context: ServicesContext, role: string): ClaimCandidate | undefined {
-    const { now, state } = context;
-    this.#firstCache ??= {
-      apps: groupByRole(listAppClaimCandidates(state, this.#waitingAppIds(), now.monotonicMs)),
-      byRole: new Map(),
-    };
-    const { apps, byRole } = this.#firstCache;
-    const isEligible = (one: ClaimCandidate) => this.#eligibleAt(context, one) <= now.monotonicMs;
-    if (!byRole.has(role)) byRole.set(role, findFirst(context, apps, role, isEligible));
-    return byRole.get(role);
-  }
-
   reasonOf({ id, key, nodes, role }: Parameters<ClaimsView['reasonOf']>[0]): WaitReason | undefined {
     if (this.#unsupported !== undefined && nodes !== undefined)
       return { type: 'no-claims', message: this.#unsupported };
-    const claim = this.#claims.get(role);
+    const claim = this.#find(role, key);
     const own = claim?.candidate.id === id ? claim : undefined;
     if (own?.error !== undefined) return { type: 'claim', state: 'pending', message: own.error, held: 0, awaited: [] };
-    const status = this.#skipped.get(key)?.status ?? own?.status;
+    const status = this.#skipped.get(key)?.status ?? (own && relevantStatusOf(own));
     return status && waitReasonOf(status);
   }
 
   /** Creates, repeats and releases claims if that is due. Call this in every step. */
   run(context: ServicesContext): void {
     const { now, state } = context;
-    this.#firstCache = undefined;
     if (!state.framework.isConnected) return;
     if (this.#recovering?.size !== 0) this.#updateRecovery(context);
     if (this.#reviewAt === Number.POSITIVE_INFINITY || !state.hasAgentList) return;
@@ -155,7 +205,7 @@ export class ClaimManager implements ClaimHandler {
     if (this.#reviewAt < Number.POSITIVE_INFINITY) context.stepAt(Math.max(this.#reviewAt, this.#notBefore));
   }
 
-  /** A reconnection discards all claims, so the runs behind a gang would take the resources that were held for it. */
+  /** No plan protects a gang until the agents are known, so the runs behind it would take what was held for it. */
   #updateRecovery(context: ServicesContext): void {
     const { connectedForMs, now, offerManager, options } = context;
     const queue = options.jobs?.queue;
@@ -167,9 +217,14 @@ export class ClaimManager implements ClaimHandler {
     for (const role of roles) {
       const known = this.#recovering.get(role);
       if (known !== undefined && queue?.isReady(known.id) === true && isWaitingGang(known)) continue;
-      const gang = queue?.findClaimCandidate(role, isWaitingGang);
+      let gang: ClaimCandidate | undefined;
+      queue?.visit(role, (one) => {
+        gang = isWaitingGang(one) ? one : undefined;
+        return gang === undefined ? 'skip-group' : 'stop';
+      });
       if (gang === undefined) this.#recovering.delete(role);
       else this.#recovering.set(role, gang);
+      this.#plans.invalidate();
       if (known !== undefined) offerManager.reconsiderOffers([role]);
     }
     if (this.#recovering.size > 0) context.stepAt(now.monotonicMs + RECOVERY_MS - connectedForMs);
@@ -181,19 +236,66 @@ export class ClaimManager implements ClaimHandler {
     for (const [key, { at, candidate, waitedMs }] of this.#skipped)
       if (candidate.countWaiting() === 0 || now.monotonicMs - at > 2 * Math.max(SKIP_MS.max, waitedMs))
         this.#skipped.delete(key);
-    const apps = groupByRole(this.#listApps(context));
+    const apps = firstByRole(this.#listApps(context), (one) => this.#isDue(context, one));
     for (const role of new Set([...this.#claims.keys(), ...apps.keys(), ...(options.jobs?.queue.roles ?? [])])) {
       this.#notBefore = now.monotonicMs + REVIEW_MS;
       if (this.#inFlight.has(role) || this.#unsupported !== undefined) continue;
-      const first = findFirst(context, apps, role, (one) => this.#mayClaim(context, one));
-      // Work that has only just arrived usually starts without a claim, so it does not displace one.
-      const isDue = (one: ClaimCandidate) => this.#hasWaited(context, one) && this.#mayClaim(context, one);
-      this.#claimFor(
-        context,
-        role,
-        first === undefined || isDue(first) ? first : findFirst(context, apps, role, isDue),
-      );
+      this.#claimFor(context, role, this.#selectClaimants(context, role, apps.get(role) ?? []));
     }
+  }
+
+  /** Work that has only just arrived usually starts without a claim, so it does not displace one. */
+  #isDue(context: ServicesContext, candidate: ClaimCandidate): boolean {
+    return this.#hasWaited(context, candidate) && this.#mayClaim(context, candidate);
+  }
+
+  #selectClaimants(context: ServicesContext, role: string, apps: readonly ClaimCandidate[]): readonly Claimant[] {
+    const runs = [...(this.#plans.byRole.get(role)?.ranks.keys() ?? [])].flatMap(
+      (key) => context.options.jobs?.queue.candidateOf(role, key) ?? [],
+    );
+    const selected: Claimant[] = [];
+    const ahead: { candidate: ClaimCandidate; pool: readonly SchedulerAgent[] }[] = [];
+    for (const candidate of [...apps, ...runs].sort((a, b) => b.priority - a.priority)) {
+      const { key, nodes = 1, profile } = candidate;
+      if (selected.length === this.#maxClaims) break;
+      const pool = this.#plans.loads.poolOf(context, profile, nodes);
+      const known = this.#find(role, key);
+      const { isPreempting } = factsOf(known?.status);
+      const isCovered = ahead.some(
+        (one) =>
+          one.pool === pool &&
+          (one.candidate.nodes ?? 1) <= nodes &&
+          covers(profile.amounts, one.candidate.profile.amounts),
+      );
+      if ((isCovered && !isPreempting) || !this.#isDue(context, candidate)) continue;
+      const claimant = this.#toClaimant(context, candidate, pool, selected.length === 0 || isPreempting === true);
+      if (claimant.agents.length >= nodes) selected.push(claimant);
+      else if (known !== undefined && known.unusableAgents.size > 0) this.#skip(context, known, undefined);
+      const isGeneral = claimant.isConfined || claimant.agents.length === pool.length;
+      if (isGeneral && !isPreempting && candidate.mustNotPreempt !== true) ahead.push({ candidate, pool });
+    }
+    return selected;
+  }
+
+  #toClaimant(
+    context: ServicesContext,
+    candidate: ClaimCandidate,
+    pool: readonly SchedulerAgent[],
+    isFirst: boolean,
+  ): Claimant {
+    const { key, spec } = candidate;
+    const { preferred = [], taken } = this.#plans.byRole.get(spec.role)?.adviseClaim(candidate) ?? {};
+    const unusable = this.#find(spec.role, key)?.unusableAgents;
+    const usable = pool.filter(
+      (agent) => !isAgentLeaving(agent, context.now.unixMs) && unusable?.has(agent.id) !== true,
+    );
+    const left = isFirst ? usable : usable.filter(({ id }) => taken?.has(id) !== true);
+    return {
+      candidate,
+      preferred,
+      agents: narrowAgents(context, candidate, left),
+      isConfined: left.length < usable.length,
+    };
   }
 
   /** Time in launch backoff does not count as waiting, or each restart of a crashing app would displace a claim. */
@@ -218,7 +320,9 @@ export class ClaimManager implements ClaimHandler {
     if (nodes !== undefined && this.#unsupported !== undefined) return Number.POSITIVE_INFINITY;
     if (capacity.of(profile).agents < (nodes ?? 1)) return Number.POSITIVE_INFINITY;
     const skipped = this.#skipped.get(key);
-    return skipped === undefined ? now.monotonicMs : skipped.at + this.#skipMsOf(skipped, this.#claims.get(spec.role));
+    return skipped === undefined
+      ? now.monotonicMs
+      : skipped.at + this.#skipMsOf(skipped, this.#claims.get(spec.role)?.[0]);
   }
 
   #skipMsOf({ at, waitedMs, wasCostly }: Skipped, current: Claim | undefined): number {
@@ -230,7 +334,7 @@ export class ClaimManager implements ClaimHandler {
   }
 
   #hasWaited({ now }: ServicesContext, { key, nodes, since, spec }: ClaimCandidate): boolean {
-    if (nodes !== undefined || this.#claims.get(spec.role)?.candidate.key === key) return true;
+    if (nodes !== undefined || this.#find(spec.role, key) !== undefined) return true;
     const leftMs = since + CLAIM_AFTER_MS - now.unixMs;
     // More than the whole time is left only if the clock went backwards.
     if (leftMs <= 0 || leftMs > CLAIM_AFTER_MS) return true;
@@ -238,17 +342,39 @@ export class ClaimManager implements ClaimHandler {
     return false;
   }
 
-  #claimFor(context: ServicesContext, role: string, candidate: ClaimCandidate | undefined): void {
-    const { monotonicMs, unixMs } = context.now;
-    const known = this.#claims.get(role);
+  #claimFor(context: ServicesContext, role: string, claimants: readonly Claimant[]): void {
+    const before = this.#claims.get(role) ?? [];
     // A gang uses up its claim, so the next one needs a new claim even if it has the same size.
-    const isGangOver = known?.candidate.nodes !== undefined && known.candidate.id !== candidate?.id;
-    if (candidate === undefined || isGangOver) {
-      if (known !== undefined) this.#send(context, role);
-      return;
+    const serves = ({ candidate: { id, key, nodes } }: Claim, { candidate }: Claimant) =>
+      key === candidate.key && (nodes === undefined || id === candidate.id);
+    const busy = before.filter(
+      (claim) => claim.candidate.nodes !== undefined || claimants.some((one) => serves(claim, one)),
+    );
+    const freeIds = Array.from({ length: this.#maxClaims }, (_, id) => id).filter(
+      (id) => !busy.some((claim) => claim.id === id),
+    );
+    const after = claimants.flatMap((claimant, position) => {
+      const known = before.find((claim) => serves(claim, claimant));
+      const id = known?.id ?? freeIds.shift();
+      if (id === undefined) return [];
+      const claim = known ?? createClaim(claimant.candidate, id, context.now.monotonicMs);
+      if (position !== claim.position) claim.repeatAt = 0;
+      this.#repeat(context, Object.assign(claim, { position, candidate: claimant.candidate }), claimant);
+      return claim;
+    });
+    if (after.length === 0) this.#claims.delete(role);
+    else this.#claims.set(role, after);
+    for (const { id, throttle } of before.filter((claim) => !after.includes(claim))) {
+      if (!after.some((claim) => claim.id === id)) this.#send(context, { role, id });
+      if (throttle !== undefined) context.offerManager.reconsiderOffers([role]);
+      this.#plans.invalidate();
     }
-    const claim = known?.candidate.key === candidate.key ? known : createClaim(candidate, monotonicMs);
-    claim.candidate = candidate;
+  }
+
+  #repeat(context: ServicesContext, claim: Claim, claimant: Claimant): void {
+    const { monotonicMs } = context.now;
+    const { candidate, id } = claim;
+    const { role } = candidate.spec;
     if (monotonicMs < claim.repeatAt && claim.count <= Math.min(claim.maxCount, candidate.countWaiting())) {
       this.requestReview(claim.repeatAt);
       return;
@@ -257,29 +383,23 @@ export class ClaimManager implements ClaimHandler {
       ...listAppTaskPriorities(context.state, candidate),
       ...(context.options.jobs?.queue.listTaskPriorities(role) ?? []),
     ];
-    const agentOf = (volume: string) => {
-      const copy = context.state.reservations.currentCopyOf(volume);
-      return copy?.state === 'created' ? copy.place.agentId : undefined;
-    };
-    const request = buildClaimRequest(candidate, { ...claim, agentOf, priorities, capacity: context.capacity, unixMs });
-    if (request === undefined) {
-      this.#skip(context, claim, undefined);
-      return;
-    }
+    const request = buildClaimRequest(context, candidate, { ...claim, ...claimant, priorities });
+    claim.isConfined = claimant.isConfined;
     const isConfirmed = request.count <= claim.count && monotonicMs - claim.progressAt >= CONFIRM_MS;
     claim.repeatAt = monotonicMs + (isConfirmed ? REPEAT_MS : CONFIRM_MS);
     claim.count = request.count;
-    this.#send(context, role, claim, request);
+    this.#send(context, { role, id }, claim, request);
   }
 
-  /** Sends a claim or, without one, releases the role's claim. */
-  #send(context: ServicesContext, role: string, claim?: Claim, request?: ClaimRequest): void {
-    const before = this.#claims.get(role);
-    if (claim === undefined) this.#claims.delete(role);
-    else this.#claims.set(role, claim);
-    if (before !== undefined && before !== claim) context.offerManager.reconsiderOffers([role]);
-    this.#inFlight.set(role, claim);
-    context.outbox.push({ type: 'afterPersist', kind: 'claim', role, request });
+  /** Sends a claim or, without one, releases the id. */
+  #send(
+    context: ServicesContext,
+    { id, role }: { role: string; id: number },
+    claim?: Claim,
+    request?: ClaimRequest,
+  ): void {
+    this.#inFlight.set(role, (this.#inFlight.get(role) ?? new Map<number, Claim | undefined>()).set(id, claim));
+    context.outbox.push({ type: 'afterPersist', kind: 'claim', role, id, request });
   }
 
   #skip({ now }: ServicesContext, claim: Claim, status: claims.ClaimStatus | undefined): void {
@@ -294,11 +414,14 @@ export class ClaimManager implements ClaimHandler {
     this.requestReview();
   }
 
-  handleResult(context: ServicesContext, role: string, result: ClaimResult): void {
-    const claim = this.#inFlight.get(role);
-    this.#inFlight.delete(role);
+  handleResult(context: ServicesContext, { id, result, role }: Parameters<ClaimHandler['handleResult']>[1]): void {
+    const calls = this.#inFlight.get(role);
+    const claim = calls?.get(id);
+    calls?.delete(id);
+    if (calls?.size === 0) this.#inFlight.delete(role);
     this.requestReview();
-    if (claim === undefined || claim !== this.#claims.get(role)) return;
+    if (claim === undefined || this.#claims.get(role)?.includes(claim) !== true) return;
+    const before = this.#digestOf(context, claim);
     if (result.type === 'status') this.#handleStatus(context, claim, result.status);
     else if (result.type === 'failed') claim.error = result.message;
     else if (result.type === 'unsupported') {
@@ -308,22 +431,29 @@ export class ClaimManager implements ClaimHandler {
         reason: result.message,
       });
     }
+    if (this.#digestOf(context, claim) !== before) this.#plans.invalidate();
+  }
+
+  /** Returns a text that changes with whatever a response contributes to the plan. */
+  #digestOf(context: ServicesContext, claim: Claim): string {
+    const { claimed = [], ...facts } = factsOf(relevantStatusOf(claim));
+    const general = [claim.error, this.#unsupported, this.#recovering?.size, this.#skipped.size];
+    return JSON.stringify([[...claimed], facts, countAllowedTasks(context, claim), general]);
   }
 
   #handleStatus(context: ServicesContext, claim: Claim, status: claims.ClaimStatus): void {
     const { now, offerManager } = context;
     const { role } = claim.candidate.spec;
-    const before = roleClaimOf(context, claim);
+    const before = countAllowedTasks(context, claim);
+    this.#maxClaims = Math.min(CLAIM_LIMITS.claimsPerRole, status.max_claims ?? 1);
     claim.status = status;
     claim.error = undefined;
     const [appEntry, reason] = [context.state.appEntry(claim.candidate.id), waitReasonOf(status)];
     if (appEntry !== undefined && claimStateOf(status) !== 'pending')
       appEntry.quotaLimit = reason.type === 'limit' ? (reason.message ?? '') : undefined;
     claim.throttle = nextThrottle(context, claim, status);
-    const after = roleClaimOf(context, claim);
     if (!this.isSupported) offerManager.reconsiderOffers();
-    else if ((after.expectedAt ?? 0) > (before.expectedAt ?? 0) || after.maxRunTasks !== before.maxRunTasks)
-      offerManager.reconsiderOffers([role]);
+    else if (countAllowedTasks(context, claim) !== before) offerManager.reconsiderOffers([role]);
     this.isSupported = true;
     // A new leader's decision is provisional while agents are missing. The scheduler's list of them may be out of date.
     const lacksAgents = !context.capacity.isKnown || status.reason === 'TOO_LARGE';
@@ -351,29 +481,27 @@ export class ClaimManager implements ClaimHandler {
       claim.maxCount = Math.floor(count / 2);
       return;
     }
+    if (relevantStatusOf(claim) === undefined) return;
     if (status.reason === 'AGENTS_CLAIMED' || claim.throttle?.state === 'draining') return;
     this.#skip(context, claim, status);
   }
 }
 
-function groupByRole(apps: readonly ClaimCandidate[]): AppsByRole {
-  return groupBy(apps, ({ spec }) => spec.role);
+/** Returns the first accepted apps of each role, as many as can have claims. */
+function firstByRole(apps: readonly ClaimCandidate[], accepts: (app: ClaimCandidate) => boolean): AppsByRole {
+  const byRole = new Map<string, readonly ClaimCandidate[]>();
+  for (const app of apps) {
+    const first = byRole.get(app.spec.role) ?? [];
+    if (first.length < CLAIM_LIMITS.claimsPerRole && accepts(app)) byRole.set(app.spec.role, [...first, app]);
+  }
+  return byRole;
 }
 
-/** Returns the first accepted work in the role's order, in which apps precede runs of the same priority. */
-function findFirst(
-  { options }: ServicesContext,
-  apps: AppsByRole,
-  role: string,
-  accepts: (candidate: ClaimCandidate) => boolean,
-): ClaimCandidate | undefined {
-  const app = apps.get(role)?.find(accepts);
-  const run = options.jobs?.queue.findClaimCandidate(role, accepts);
-  return (run?.priority ?? 0) > (app?.priority ?? 0) ? run : app;
-}
-
-function createClaim(candidate: ClaimCandidate, progressAt: number): Claim {
+function createClaim(candidate: ClaimCandidate, id: number, progressAt: number): Claim {
   return {
+    id,
+    position: 0,
+    isConfined: false,
     candidate,
     count: 0,
     maxCount: CLAIM_LIMITS.pieces,
@@ -388,15 +516,9 @@ function hasProgressToLose({ status, throttle }: Claim): boolean {
   return throttle !== undefined || status?.state === 'HOLDING' || status?.reason === 'ABOVE_FAIR_SHARE';
 }
 
-function roleClaimOf(context: ServicesContext, claim: Claim): RoleClaim {
-  const { candidate, status } = claim;
-  // Separate pieces start one by one, so backfill must not delay the earliest.
-  const times = candidate.nodes === undefined ? (status?.agents ?? []).flatMap((it) => it.expected_at ?? []) : [];
-  const expectedAt = status?.expected_at === undefined ? undefined : Math.min(status.expected_at, ...times);
-  return {
-    key: candidate.key,
-    expectedAt: toUnixMs(expectedAt),
-    priority: candidate.priority,
-    maxRunTasks: countAllowedTasks(context, claim),
-  };
+/** Omits a refusal that the claims or slots ahead in the same role may have caused. */
+function relevantStatusOf({ isConfined, position, status }: Claim): claims.ClaimStatus | undefined {
+  if (status?.state !== 'WAITING') return status;
+  const lacksAgents = status.reason === 'TOO_LARGE' || status.reason === 'LONG_RUNNING';
+  return (isConfined && lacksAgents) || (position > 0 && status.reason === 'AGENTS_CLAIMED') ? undefined : status;
 }

@@ -5,7 +5,7 @@ import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
 import type { ClaimProgress, WaitReason } from '../../api/records/queues.js';
-import { type ClusterCapacity, SCALAR_NAMES } from '../../placement/capacity.js';
+import { SCALAR_NAMES } from '../../placement/capacity.js';
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { agentConstraintValue, constraintValuesOf } from '../../placement/field-value.js';
 import { isAgentOnlyConstraint } from '../../placement/fixed-constraints.js';
@@ -16,6 +16,7 @@ import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { Constraint } from '../../spec/common-spec.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { ClaimRequest } from '../protocol/protocol.js';
+import type { ServicesContext } from '../step/context.js';
 
 const PSEUDOATTRIBUTES = new Map<string, scheduler.AttributeConstraint_Selector_PseudoattributeType>([
   ['hostname', 'HOSTNAME'],
@@ -25,51 +26,64 @@ const PSEUDOATTRIBUTES = new Map<string, scheduler.AttributeConstraint_Selector_
 ]);
 
 interface ClaimOptions {
-  readonly capacity: ClusterCapacity;
-  readonly unixMs: number;
+  readonly position: number;
   readonly priorities: readonly claims.TaskPriority[];
   readonly preempt: boolean;
   readonly maxCount: number;
-  readonly unusableAgents: ReadonlySet<string>;
-  /** Returns the agent of a shared volume that tasks may mount. */
-  readonly agentOf: (volume: string) => string | undefined;
+  /** The result of `narrowAgents`. */
+  readonly agents: readonly SchedulerAgent[];
+  readonly preferred: readonly string[];
 }
 
-/** Builds the claim of a candidate. Returns undefined if its constraints leave too few agents. */
-export function buildClaimRequest(candidate: ClaimCandidate, options: ClaimOptions): ClaimRequest | undefined {
+/** Returns those of `pool` that the work's volumes and other tasks allow. That is `pool` itself if they allow all. */
+export function narrowAgents(
+  { state }: ServicesContext,
+  candidate: ClaimCandidate,
+  pool: readonly SchedulerAgent[],
+): readonly SchedulerAgent[] {
+  const demand = candidate.buildDemand();
+  const homes = candidate.profile.sharedVolumes.map((volume) => state.reservations.currentCopyOf(volume));
+  const usable =
+    homes.length === 0
+      ? pool
+      : pool.filter(({ id }) => homes.every((copy) => copy?.state === 'created' && copy.place.agentId === id));
+  const allowed = allowedAgents(demand, usable);
+  return candidate.nodes !== undefined && isCoupled(candidate)
+    ? chooseGangAgents(demand, allowed, (agent) => agent)
+    : allowed;
+}
+
+/** Whether one piece restricts the agents of the next, as with UNIQUE on a rack. Neither a claim nor a slot can express that. */
+function isCoupled({ spec }: ClaimCandidate): boolean {
+  return spec.constraints.some(
+    (one) => !isAgentOnlyConstraint(one) && (PSEUDOATTRIBUTES.get(one[0]) !== 'HOSTNAME' || one[1] === 'CLUSTER'),
+  );
+}
+
+export function buildClaimRequest(
+  { capacity }: ServicesContext,
+  candidate: ClaimCandidate,
+  options: ClaimOptions,
+): ClaimRequest {
   const { id, live, nodes, priority, spec } = candidate;
-  const { capacity, maxCount, preempt, priorities, unixMs, unusableAgents } = options;
+  const { agents, maxCount, position, preempt, preferred, priorities } = options;
   const demand = candidate.buildDemand();
   const profile = nodes === undefined ? candidate.profile : resourceProfileOf(withLeaderPort(spec));
   const counted = spec.constraints.filter((constraint) => !isAgentOnlyConstraint(constraint));
-  // A claim cannot express that one piece restricts the agents of the next, as it does with UNIQUE on a rack.
-  const isCoupled = counted.some(
-    ([field, operator]) => PSEUDOATTRIBUTES.get(field) !== 'HOSTNAME' || operator === 'CLUSTER',
-  );
-  const usable = capacity
-    .usableAgents(profile, unixMs)
-    .filter(
-      ({ id }) => !unusableAgents.has(id) && profile.sharedVolumes.every((volume) => options.agentOf(volume) === id),
-    );
-  const home = profile.sharedVolumes.length === 0 ? [] : usable.map(({ host }) => ['hostname', 'IS', host] as const);
-  const agents =
-    nodes !== undefined && isCoupled
-      ? chooseGangAgents(
-          demand,
-          usable.filter(({ isAway }) => isAway !== true),
-          (agent) => agent,
-        )
-      : allowedAgents(demand, usable);
-  if (agents.length < (nodes ?? 1)) return undefined;
+  const home = profile.sharedVolumes.length === 0 ? [] : agents.map(({ host }) => ['hostname', 'IS', host] as const);
   const onePerAgent =
     nodes !== undefined || demand.pinned !== undefined || counted.length > 0 || profile.namedPorts.length > 0;
   const slots = onePerAgent ? agents.length : Math.max(1, capacity.of(profile).tasks - live);
+  const count = nodes ?? (isCoupled(candidate) ? 1 : Math.min(candidate.countWaiting(), slots, maxCount));
   return {
     name: id.slice(0, CLAIM_LIMITS.nameChars),
     priority,
     preempt: preempt && candidate.mustNotPreempt !== true,
     resources: pieceOf(profile),
-    count: nodes ?? (isCoupled ? 1 : Math.min(candidate.countWaiting(), slots, maxCount)),
+    count,
+    position,
+    long_running: candidate.isApp,
+    preferred_agents: preferred.slice(0, count).map((value) => ({ value })),
     together: nodes !== undefined,
     one_per_agent: onePerAgent,
     // The highest priorities matter most, because they protect tasks from this claim.
@@ -130,6 +144,36 @@ function restrictTo(
   };
 }
 
+/** What the claims contribute to the plan of some work. */
+export interface ClaimFacts {
+  /** The agents that the master holds for it, and when it expects them to be free. */
+  readonly claimed?: ReadonlyMap<string, number | undefined> | undefined;
+  readonly isPreempting?: boolean | undefined;
+  /** `always` if it may not start, and `services` if the master sees too many long-running tasks. */
+  readonly refusal?: 'always' | 'services' | undefined;
+}
+
+export function factsOf(status: claims.ClaimStatus | undefined): ClaimFacts {
+  if (status === undefined) return {};
+  const { agents = [], claim, reason = '', state } = status;
+  if (state === 'WAITING') {
+    // Fewer separate pieces may still be served.
+    if (claim.together !== true && (claim.count ?? 1) > 1) return {};
+    if (reason === 'LONG_RUNNING') return { refusal: 'services' };
+    return ['EXCEEDS_LIMIT', 'QUOTA_LIMIT', 'QUOTA_HEADROOM'].includes(reason) ? { refusal: 'always' } : {};
+  }
+  if (reason === 'LONG_RUNNING' || agents.length === 0) return {};
+  return {
+    claimed: new Map(
+      agents.map(({ agent_id, expected_at, shortfall = [] }) => [
+        agent_id.value,
+        shortfall.length === 0 ? 0 : toUnixMs(expected_at),
+      ]),
+    ),
+    isPreempting: agents.some(({ tasks = [] }) => tasks.some(({ preempted }) => preempted)),
+  };
+}
+
 export function waitReasonOf(status: claims.ClaimStatus): WaitReason {
   const { agents = [], claim, expected_at, message, reason } = status;
   // Fewer separate pieces may still be within the limit.
@@ -154,6 +198,6 @@ export function claimStateOf({ reason, state }: claims.ClaimStatus): ClaimProgre
   return reason === 'PENDING' || reason === 'INACTIVE' ? 'pending' : 'no-agents';
 }
 
-export function toUnixMs(seconds: number | undefined): number | undefined {
+function toUnixMs(seconds: number | undefined): number | undefined {
   return seconds === undefined ? undefined : Math.round(seconds * 1000);
 }

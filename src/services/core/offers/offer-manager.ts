@@ -10,7 +10,9 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import { appIdFromInstanceId, parseTaskId } from '../../api/records/instance-id.js';
 import { taskIdOf } from '../../api/records/instances.js';
 import type { OfferRejectionCount } from '../../api/records/queues.js';
+import type { SlotGuard } from '../../placement/backfill/slot-guard.js';
 import { measureOffers } from '../../placement/capacity.js';
+import { offeredAmountsOf } from '../../placement/open-offer.js';
 import type { PlacedTask, PlacementDemand, PlacementResult } from '../../placement/placement.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
 import { markInstancePlaced } from '../instances/instances.js';
@@ -19,7 +21,10 @@ import type { OfferHandler, ServicesContext } from '../step/context.js';
 import { recordReservation } from '../volumes/reservations.js';
 import { ClaimManager } from './claim-manager.js';
 import { buildAppOfferDemand, buildAppPlacementDemands, firstAppsFor } from './demand.js';
-import { type OfferDemand, RoleDemandTracker } from './role-demand.js';
+import { type MergedOffers, mergeOffers, roleOf } from './merge-offers.js';
+import { PlanManager } from './plan-manager.js';
+import { type OfferDemand, RoleDemandTracker, reviveIntervalMs } from './role-demand.js';
+import type { Offered } from './role-plan.js';
 import { SpreadWaits } from './spread-waits.js';
 
 /** Maximum number of placement slices, and of accepted tasks, per core step. */
@@ -32,6 +37,8 @@ const MIN_INSTANCES_PER_APP = 20;
 const REFUSE_SECONDS = 120;
 /** How long an offer that was neither accepted nor declined is held for new demand. */
 const OFFER_HOLD_MS = 5_000;
+/** How long an offer for a due slot is held for the rest of the slot's offers, beyond the interval of REVIVE. */
+const SLOT_HOLD_MS = 250;
 /** Maximum number of unused offers held while REVIVE is rate-limited. */
 const MAX_SPARE_OFFERS = 200;
 /**
@@ -54,7 +61,9 @@ interface HeldOffer {
   readonly until: number;
 }
 
-interface Pass {
+interface Pass extends MergedOffers {
+  readonly plans: ReadonlyMap<string, SlotGuard>;
+  readonly allowsGangs: boolean;
   readonly work: Iterator<undefined, PlacementResult>;
   readonly demands: readonly PlacementDemand[];
   /** Number of offers in the pass. */
@@ -67,11 +76,14 @@ interface Pass {
 }
 
 export class OfferManager implements OfferHandler {
-  readonly claims = new ClaimManager(() => this.#demand.unsampled);
+  readonly plans = new PlanManager();
+  readonly claims = new ClaimManager(this.plans, () => this.#demand.unsampled);
   /** Outstanding offers by id, in order of arrival. */
   readonly #held = new Map<string, HeldOffer>();
   /** Ids of held offers that have not been matched against the current demand. */
   #fresh = new Set<string>();
+  /** The offers that are held for due slots, and until when. They join every pass. */
+  readonly #forSlots = new Map<string, number>();
   readonly #demand = new RoleDemandTracker();
   readonly #appSpreads = new SpreadWaits();
   readonly #runSpreads = new SpreadWaits();
@@ -115,6 +127,8 @@ export class OfferManager implements OfferHandler {
     const roleDemand =
       appEntry === undefined ? NO_DEMAND : buildAppOfferDemand(context.state, appEntry, context.now.monotonicMs);
     if (roleDemand.roles.length === 0) this.#appSpreads.reset(context, appId);
+    this.plans.loads.appChanged(appId);
+    this.plans.invalidate();
     this.#changed(appId, roleDemand);
   }
 
@@ -135,7 +149,8 @@ export class OfferManager implements OfferHandler {
     const queue = context.options.jobs?.queue;
     if (queue === undefined) return;
     this.#runSpreads.retain(context, (id) => queue.isReady(id));
-    this.#changed(JOBS, { roles: queue.roles, key: String(queue.demandVersion) });
+    this.plans.invalidate();
+    if (this.#changed(JOBS, { roles: queue.roles, key: String(queue.demandVersion) })) this.#demand.hurry(queue.roles);
   }
 
   /** Requests offers for the roles of reservations that must be freed, resized or located. */
@@ -143,27 +158,52 @@ export class OfferManager implements OfferHandler {
     this.#changed(VOLUMES, { roles, key: String(++this.#demandSequence) });
   }
 
-  #changed(requester: string, roleDemand: OfferDemand): void {
+  /** Returns whether the demand is new. */
+  #changed(requester: string, roleDemand: OfferDemand): boolean {
     if (!this.#demand.isEmpty || roleDemand.roles.length > 0) this.claims.requestReview();
-    if (this.#demand.setDemand(requester, roleDemand)) this.#hasNewDemand = true;
+    const isNew = this.#demand.setDemand(requester, roleDemand);
+    this.#hasNewDemand ||= isNew;
+    return isNew;
   }
 
   /** Runs one slice of a placement pass. Returns whether more work remains. */
   run(context: ServicesContext): boolean {
-    this.claims.run(context);
     if (!context.state.framework.isConnected) return false;
     this.#updateThrottle(context);
     if (this.#hasNewDemand) this.#fresh = new Set(this.#held.keys());
     this.#hasNewDemand = false;
+    if (this.#pass === undefined && !this.#isFull) this.#plan(context);
+    this.claims.run(context);
     const changedApps = context.changed.size;
     if (this.#pass === undefined && this.#demand.isEmpty) this.#spareOrDecline(context, [...this.#held.keys()]);
     else if (this.#pass !== undefined || (this.#fresh.size > 0 && !this.#isFull)) this.#compare(context);
+    if (this.#pass === undefined && !this.#isFull) this.plans.settle(context);
     if (this.#pass !== undefined || this.#hasNewDemand || (this.#fresh.size > 0 && !this.#isFull)) return true;
     this.#declineOld(context);
     // The demand of the apps that have just launched is known only after their reconciliation in the next step.
     if (!this.#isFull && context.changed.size === changedApps)
       this.#demand.reviveAndSuppress(context, context.state.roles);
     return false;
+  }
+
+  #plan(context: ServicesContext): void {
+    let next: MergedOffers | undefined;
+    this.plans.run(context, this.claims, (role) => {
+      next ??= this.#nextOffers();
+      return amountsByAgent(next.offers, role);
+    });
+  }
+
+  #nextOffers(): MergedOffers {
+    const ids = this.#fresh.size === 0 ? [] : new Set([...this.#fresh, ...this.#forSlots.keys()]);
+    return mergeOffers(
+      [...ids].flatMap((id) => this.#held.get(id)?.offer ?? []),
+      (role) => this.plans.byRole.has(role),
+    );
+  }
+
+  #partsOf(offerId: string): readonly string[] {
+    return this.#pass?.parts.get(offerId) ?? [offerId];
   }
 
   /** Resumes throttled matching once many launches have completed, rather than after each one. */
@@ -197,16 +237,19 @@ export class OfferManager implements OfferHandler {
 
   #begin(context: ServicesContext): Pass {
     const { state, options, now, portCooldown } = context;
-    const offers = Array.from(this.#fresh).flatMap((id) => this.#held.get(id)?.offer ?? []);
+    const { offers, parts } = this.#nextOffers();
     this.#fresh = new Set();
     const claims = this.claims.forPlacement(context);
-    const offeredRoles = new Set(offers.map(({ allocation_info }) => allocation_info?.role ?? '*'));
+    const offeredRoles = new Set(offers.map(roleOf));
+    const planned = [...this.plans.byRole].filter(([role]) => offeredRoles.has(role));
+    const plans = new Map(planned.map(([role, plan]) => [role, plan.createGuard()]));
     const tasksPerOffer = new Map(
       Array.from(offeredRoles, (role) => [role, this.#demand.tasksPerOffer(context, role)]),
     );
     const input = {
       offers,
       claims,
+      plans,
       allowsGangs: this.claims.isSupported,
       agents: state.agents,
       random: options.random,
@@ -220,13 +263,23 @@ export class OfferManager implements OfferHandler {
       isUnfilled: (volume: string) => isVolumeUnfilled(state.projects, volume),
       reserver: { frameworkId: state.framework.id ?? '', principal: state.principal },
     };
-    const runs = options.jobs?.queue.demands((options.measureOffers ?? measureOffers)(input), claims) ?? [];
+    const dueIn = (role: string) => this.plans.byRole.get(role)?.countDue();
+    const runs = options.jobs?.queue.demands((options.measureOffers ?? measureOffers)(input), claims, dueIn) ?? [];
     const demands = this.#demands(context, offers, runs);
     for (const { spec } of demands)
       if (resourceProfileOf(spec).needsSecretSupport || spec.scope !== undefined)
         this.#rolesNeedingCapabilities.add(spec.role);
     const work = options.match({ ...input, demands });
-    return { work, demands, compared: offers.length, offeredRoles };
+    return {
+      work,
+      demands,
+      compared: offers.length,
+      offeredRoles,
+      offers,
+      parts,
+      plans,
+      allowsGangs: input.allowsGangs,
+    };
   }
 
   #finish(context: ServicesContext, pass: Pass, result: PlacementResult): void {
@@ -237,9 +290,10 @@ export class OfferManager implements OfferHandler {
     this.#acceptGangs(context, placedDemands, byOffer);
     pass.accepting = [...byOffer];
     pass.isHeldBack = new Set(result.placed.map(({ offerId }) => offerId)).size + result.unused.length < pass.compared;
-    if (result.placed.length === 0) this.#decline(context, result.unused);
+    const unused = this.#keepForSlots(context, pass, new Set(result.unused));
+    if (result.placed.length === 0) this.#decline(context, unused);
     else {
-      this.#spareOrDecline(context, result.unused);
+      this.#spareOrDecline(context, unused);
       // The remainders of accepted offers return to the master, and waiting instances may still fit them.
       this.#demand.requestRevive(pass.demands.map(({ spec }) => spec.role));
     }
@@ -259,6 +313,24 @@ export class OfferManager implements OfferHandler {
       const waits = context.state.appEntry(id) === undefined ? this.#runSpreads : this.#appSpreads;
       waits.skipped(context, id, agents, () => this.reconsiderOffers([spec.role]));
     }
+  }
+
+  /** Reports a pass to the plans, and holds the unused offers that due slots need. Returns the ids of the others. */
+  #keepForSlots(
+    context: ServicesContext,
+    { allowsGangs, offers, plans }: Pass,
+    unusedIds: Set<string>,
+  ): readonly string[] {
+    const until = context.now.monotonicMs + SLOT_HOLD_MS + reviveIntervalMs(context);
+    for (const [role, guard] of plans) {
+      const unused = offers.filter((offer) => roleOf(offer) === role && unusedIds.has(offer.id.value));
+      const awaited = this.plans.byRole.get(role)?.finishPass(guard, amountsByAgent(unused, role), allowsGangs);
+      for (const { id } of unused.filter(({ agent_id }) => awaited?.has(agent_id.value))) {
+        unusedIds.delete(id.value);
+        for (const part of this.#partsOf(id.value)) this.#forSlots.set(part, this.#forSlots.get(id.value) ?? until);
+      }
+    }
+    return [...unusedIds].flatMap((id) => this.#partsOf(id));
   }
 
   /**
@@ -283,7 +355,8 @@ export class OfferManager implements OfferHandler {
   }
 
   #launchable(context: ServicesContext, offerId: string, placed: readonly PlacedTask[]): readonly PlacedTask[] {
-    return this.#held.has(offerId) ? fitIntoAccept(placed.filter((task) => isStillWanted(context, task))) : [];
+    const isHeld = this.#partsOf(offerId).every((id) => this.#held.has(id));
+    return isHeld ? fitIntoAccept(placed.filter((task) => isStillWanted(context, task))) : [];
   }
 
   /**
@@ -346,9 +419,10 @@ export class OfferManager implements OfferHandler {
     }
     if (ofJobs.length > 0) options.jobs?.placed(ofJobs, context.jobsHost);
     for (const [offerId, own] of groupBy(tasks, (task) => task.offerId)) {
-      this.#held.delete(offerId);
+      const offerIds = this.#partsOf(offerId);
+      for (const id of offerIds) this.#held.delete(id);
       const taskIds = own.flatMap(({ group, task }) => group?.task_group.tasks ?? [task]).map((it) => it.task_id.value);
-      outbox.push({ type: 'afterPersist', kind: 'accept', offerIds: [offerId], operations: launchesOf(own), taskIds });
+      outbox.push({ type: 'afterPersist', kind: 'accept', offerIds, operations: launchesOf(own), taskIds });
     }
   }
 
@@ -362,10 +436,7 @@ export class OfferManager implements OfferHandler {
     for (const id of offerIds) {
       const held = this.#held.get(id);
       if (held === undefined) continue;
-      const until = Math.min(
-        held.until,
-        this.#demand.holdsOffersUntilMs(context, held.offer.allocation_info?.role ?? '*'),
-      );
+      const until = Math.min(held.until, this.#demand.holdsOffersUntilMs(context, roleOf(held.offer)));
       if (until <= context.now.monotonicMs || spare++ >= MAX_SPARE_OFFERS) others.push(id);
       else {
         this.#held.set(id, { ...held, until });
@@ -377,6 +448,11 @@ export class OfferManager implements OfferHandler {
 
   #declineOld(context: ServicesContext): void {
     const old: string[] = [];
+    for (const [id, until] of this.#forSlots) {
+      if (!this.#held.has(id)) this.#forSlots.delete(id);
+      else if (until > context.now.monotonicMs) context.stepAt(until);
+      else old.push(id);
+    }
     for (const [id, { until }] of this.#held) {
       if (until > context.now.monotonicMs) {
         context.stepAt(until);
@@ -394,6 +470,12 @@ export class OfferManager implements OfferHandler {
     if (left.length > 0)
       context.outbox.push({ type: 'now', kind: 'decline', offerIds: left, refuseSeconds: REFUSE_SECONDS });
   }
+}
+
+function amountsByAgent(offers: readonly mesos.Offer[], role: string): Offered {
+  return new Map(
+    offers.filter((offer) => roleOf(offer) === role).map((offer) => [offer.agent_id.value, offeredAmountsOf(offer)]),
+  );
 }
 
 /**

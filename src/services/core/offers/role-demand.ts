@@ -60,6 +60,9 @@ export class RoleDemandTracker {
   readonly #refilledAt = new Map<string, number>();
   /** The time of each role's last REVIVE if that asked for a sample, in monotonic ms. */
   readonly #sampledAt = new Map<string, number>();
+  /** Roles with new runs, and when each last exceeded the rate limit for them, in monotonic ms. */
+  readonly #urgent = new Set<string>();
+  readonly #urgentAt = new Map<string, number>();
   readonly #suppressed = new Set<string>();
   #hasBudgets = false;
 
@@ -123,6 +126,11 @@ export class RoleDemandTracker {
   tasksPerOffer(context: ServicesContext, role: string): number | undefined {
     const state = this.#roles.get(role);
     return state !== undefined && this.isSampling(role) ? tasksPerOffer(context, state) : undefined;
+  }
+
+  /** Allows one more REVIVE in each interval, so that a new run does not wait because others keep launching. */
+  hurry(roles: Iterable<string>): void {
+    for (const role of roles) this.#urgent.add(role);
   }
 
   /** Marks the roles as needing a REVIVE. */
@@ -196,6 +204,14 @@ export class RoleDemandTracker {
   #mayReviveAll(context: ServicesContext, role: string): boolean {
     const now = context.now.monotonicMs;
     const next = this.#nextReviveMs(context, role);
+    if (
+      this.#urgent.delete(role) &&
+      next > now &&
+      now - (this.#urgentAt.get(role) ?? -Infinity) >= reviveIntervalMs(context)
+    ) {
+      this.#urgentAt.set(role, now);
+      return true;
+    }
     if (next > now) context.stepAt(next);
     else this.#refilledAt.set(role, Math.max(now, this.#refilledAt.get(role) ?? now) + reviveIntervalMs(context));
     return next <= now;
@@ -230,6 +246,6 @@ function sampleSizeOf(context: ServicesContext, role: RoleState): number | undef
 }
 
 /** Returns the sustained interval between plain REVIVE calls, in ms. */
-function reviveIntervalMs({ state }: ServicesContext): number {
+export function reviveIntervalMs({ state }: ServicesContext): number {
   return Math.min(MAX_REVIVE_INTERVAL_MS, Math.max(1, state.agents.size) * MS_FOR_EACH_OFFER);
 }

@@ -7,6 +7,7 @@
  */
 import type { ClaimStatus } from '../../../wire/gen/mesoctl-claims.js';
 import { SCALAR_NAMES } from '../../placement/capacity.js';
+import type { RoleClaim } from '../../placement/placement.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { ServicesContext } from '../step/context.js';
 
@@ -22,6 +23,8 @@ export interface RunThrottle {
   /** The lowest number of tasks of runs while draining, and when it was reached, in monotonic ms. */
   readonly tasks: number;
   readonly since: number;
+  /** The resources whose limits are in the way, if the leader has named them. Runs that need none are not held back. */
+  readonly limited: RoleClaim['limited'];
 }
 
 interface ThrottlingClaim {
@@ -41,14 +44,17 @@ export function nextThrottle(
   // A claim that holds agents already receives the quota that tasks release.
   const refusal = status.state === 'WAITING' ? status.reason : undefined;
   const mustDrain = refusal === 'QUOTA_LIMIT' || (refusal === 'ABOVE_FAIR_SHARE' && nowMs - progressAt >= OVERTAKE_MS);
-  const live = { tasks: countLive(context, candidate), since: nowMs };
+  const named = SCALAR_NAMES.filter((name) => status.limited_resources?.includes(name));
+  const current = named.length > 0 ? named : undefined;
+  const limited = mustDrain ? current : throttle?.limited;
+  const live = { tasks: countLive(context, candidate), since: nowMs, limited };
   if (throttle === undefined)
     return mustDrain && mayHelp(context, candidate) ? { state: 'draining', ...live } : undefined;
   const isDraining = throttle.state !== 'capped';
   const { since, tasks } = (isDraining ? live.tasks < throttle.tasks : mustDrain) ? live : throttle;
   const isStalled = nowMs - since >= (mustDrain && tasks === 0 ? EMPTY_STALL_MS : STALL_MS);
-  if (mustDrain) return { state: isStalled ? 'failed' : 'draining', tasks, since };
-  return isStalled && status.expected_at === undefined ? undefined : { state: 'capped', tasks, since };
+  if (mustDrain) return { state: isStalled ? 'failed' : 'draining', tasks, since, limited };
+  return isStalled && status.expected_at === undefined ? undefined : { state: 'capped', tasks, since, limited };
 }
 
 /** Returns how many more tasks of runs may start, or undefined for any number. */

@@ -8,7 +8,8 @@ import type { Teams } from '../../../security/rules/teams.js';
 import type { TaskPriority } from '../../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { InstancePlacement } from '../../api/records/instances.js';
-import type { OfferRejectionCount, TaskSize, WaitReason } from '../../api/records/queues.js';
+import type { OfferRejectionCount, QueuedRun, TaskSize, WaitReason } from '../../api/records/queues.js';
+import type { Use } from '../../placement/backfill/timeline.js';
 import type { ClusterCapacity, OffersByRole } from '../../placement/capacity.js';
 import type { PlacedTask, PlacementDemand, RoleClaim } from '../../placement/placement.js';
 import type { ResourceProfile } from '../../placement/resource-profile.js';
@@ -115,12 +116,21 @@ export interface JobQueueHooks {
   liveIn(role: string): TaskSize & { readonly tasks: number };
   /** Returns the priorities that may differ from the labels of the role's placed tasks. */
   listTaskPriorities(role: string): readonly TaskPriority[];
-  /** Returns the runs for a placement pass, in order. */
-  demands(offersOf: OffersByRole, claims: ReadonlyMap<string, RoleClaim>): readonly PlacementDemand[];
+  /** Returns the runs for a placement pass, in order. `dueIn` returns the number of due slots of a role's runs. */
+  demands(
+    offersOf: OffersByRole,
+    claims: ReadonlyMap<string, RoleClaim>,
+    dueIn: (role: string) => ReadonlyMap<string, number> | undefined,
+  ): readonly PlacementDemand[];
   /** Records why offers did not match, by demand id. */
   rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void;
-  /** Returns the first candidate in the role's order that the caller accepts. */
-  findClaimCandidate(role: string, accepts: (candidate: ClaimCandidate) => boolean): ClaimCandidate | undefined;
+  /** Visits each ready task or gang of the role, in order. */
+  visit(role: string, decide: (candidate: ClaimCandidate) => 'next' | 'skip-group' | 'stop'): void;
+  /** Returns the oldest run of the group with this key, if it still waits. */
+  candidateOf(role: string, key: string): ClaimCandidate | undefined;
+  countGroups(role: string): { readonly all: number; readonly gangs: number };
+  /** Returns the tasks of all roles' runs on an agent. */
+  usesOn(agentId: string): readonly Use[];
 }
 
 /** Waiting work that one claim can serve: a configuration of an app, or runs that differ only in age. */
@@ -139,15 +149,22 @@ export interface ClaimCandidate {
   readonly mustNotPreempt?: boolean | undefined;
   /** The size of a gang. */
   readonly nodes?: number | undefined;
+  /** See `SchedulingTraits`. */
+  readonly limitMs?: number | undefined;
   /** The number of its tasks that are placed. */
   readonly live: number;
   countWaiting(): number;
   buildDemand(): PlacementDemand;
 }
 
+/** What the plan says about a run. */
+export interface RunOutlook extends Pick<QueuedRun, 'estimatedStartAt' | 'plan'> {
+  /** The first work that is planned before it on agents that it could use. */
+  readonly ahead?: ClaimCandidate | undefined;
+}
+
 export interface ClaimsView {
-  /** Returns the first work in the role's order that could ever fit. Call this only between steps. */
-  firstOf(role: string): ClaimCandidate | undefined;
+  outlookOf(run: ClaimCandidate): RunOutlook;
   /** Returns what the leader has said about a claim for this run, if anything. */
   reasonOf(run: Pick<ClaimCandidate, 'id' | 'key' | 'nodes'> & { readonly role: string }): WaitReason | undefined;
 }

@@ -126,7 +126,7 @@ export type ServicesEvent =
       readonly by: ChangeAuthorAndMessage;
     }
   /** The outcome of a `claim` effect. Each effect has exactly one. */
-  | { readonly kind: 'claim-result'; readonly role: string; readonly result: ClaimResult }
+  | { readonly kind: 'claim-result'; readonly role: string; readonly id: number; readonly result: ClaimResult }
   /** The outcome of a `pull-image` effect. Each effect has exactly one, unless the term ends first. */
   | {
       readonly kind: 'image-pulled';
@@ -137,7 +137,7 @@ export type ServicesEvent =
   | JobEvent
   | { readonly kind: 'tick' };
 
-export type ClaimRequest = Omit<claims.Claim, 'framework_id' | 'role' | 'epoch'> & { readonly count: number };
+export type ClaimRequest = Omit<claims.Claim, 'framework_id' | 'role' | 'id' | 'epoch'> & { readonly count: number };
 
 export type ClaimResult =
   | { readonly type: 'status'; readonly status: claims.ClaimStatus }
@@ -323,6 +323,7 @@ export type ServicesEffect =
       readonly type: 'afterPersist';
       readonly kind: 'claim';
       readonly role: string;
+      readonly id: number;
       readonly request: ClaimRequest | undefined;
     }
   /** Makes agents pull the images of a definition. `id` is repeated in the `image-pulled` event. */

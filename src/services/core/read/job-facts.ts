@@ -6,7 +6,7 @@ import { runIdFromTaskId } from '../../api/records/run-id.js';
 import type { JobFacts, RunFacts } from '../../plan/run-verdict.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 
-const HIDDEN_WORK = 'work that you may not see';
+export const HIDDEN_WORK = 'work that you may not see';
 
 export function jobFactsOf(jobs: JobsView, { spec }: Job): JobFacts {
   // The job may have had another role when the run began.

@@ -27,10 +27,11 @@ import type {
   JobSchedulerContext,
   JobSchedulerHooks,
   LaunchedWork,
+  RunOutlook,
 } from '../protocol/job-hooks.js';
 import type { JobRecord, JobsView } from '../protocol/job-protocol.js';
 import type { ProjectRecord } from '../protocol/project-protocol.js';
-import type { ClaimResult, ServicesEvent, StoreOrigin } from '../protocol/protocol.js';
+import type { ServicesEvent, StoreOrigin } from '../protocol/protocol.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { ALL_WORK, type FailedLaunch } from '../state/launch-failures.js';
 import { ServicesState } from '../state/services-state.js';
@@ -95,6 +96,7 @@ export interface ServicesCoreOptions {
 /** Holds offers and places waiting instances on them. `OfferManager` implements and documents the methods. */
 export interface OfferHandler {
   readonly claims: ClaimHandler;
+  readonly plans: { invalidate(): void; outlookOf(run: ClaimCandidate): RunOutlook };
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): void;
   rescinded(offerId: string): void;
   restart(hasBudgets?: boolean): void;
@@ -109,9 +111,8 @@ export interface OfferHandler {
 
 /** Keeps the scheduler's claims. `ClaimManager` implements it. */
 export interface ClaimHandler extends Pick<ClaimsView, 'reasonOf'> {
-  firstOf(context: ServicesContext, role: string): ClaimCandidate | undefined;
   requestReview(): void;
-  handleResult(context: ServicesContext, role: string, result: ClaimResult): void;
+  handleResult(context: ServicesContext, event: Extract<ServicesEvent, { readonly kind: 'claim-result' }>): void;
 }
 
 /** Keeps reservations and their records consistent. `ReservationReconciler` implements and documents the methods. */
@@ -223,6 +224,7 @@ export class ServicesContext {
   /** Call this after the agents or the master's region have changed. */
   invalidateCapacity(): void {
     this.#capacity = undefined;
+    this.offerManager.plans.invalidate();
     this.offerManager.claims.requestReview();
   }
 
@@ -352,7 +354,7 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
       return context.capacity;
     },
     claims: {
-      firstOf: (role) => context.offerManager.claims.firstOf(context, role),
+      outlookOf: (run) => context.offerManager.plans.outlookOf(run),
       reasonOf: (run) => context.offerManager.claims.reasonOf(run),
     },
     launches: {

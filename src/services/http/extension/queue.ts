@@ -2,7 +2,7 @@
 
 import type { QueuedRun } from '../../api/records/queues.js';
 import { jobIdFromRunId } from '../../api/records/run-id.js';
-import { redactWaitReason } from '../../core/read/job-facts.js';
+import { HIDDEN_WORK, redactWaitReason } from '../../core/read/job-facts.js';
 import type { ApiRequest } from '../api-request.js';
 import { toJsonArrayInTimeSlices } from '../in-slices.js';
 import { visibleRuns } from '../metronome/metronome-api.js';
@@ -34,9 +34,14 @@ export class VisibleQueue {
 
   #redact(entry: QueuedRun): QueuedRun | undefined {
     if (this.request.permissions.seesAll) return entry;
-    return this.#maySee(entry.runId)
-      ? { ...entry, reason: redactWaitReason(entry.reason, (id) => this.#maySee(id)) }
-      : undefined;
+    if (!this.#maySee(entry.runId)) return undefined;
+    const { plan, reason } = entry;
+    const isHidden = plan?.yieldsTo !== undefined && !this.#maySee(plan.yieldsTo);
+    return {
+      ...entry,
+      reason: redactWaitReason(reason, (id) => this.#maySee(id)),
+      plan: isHidden ? { ...plan, yieldsTo: HIDDEN_WORK } : plan,
+    };
   }
 
   /** `id` is that of an app or a run. */

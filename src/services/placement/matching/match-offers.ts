@@ -1,10 +1,10 @@
 /**
  * One placement pass: assigns waiting instances to offers in priority order. Each offer takes a fair share per round,
  * which spreads the load, and rounds continue until nothing more fits. An instance is left over only if it fits no
- * offer or a launch limit was reached.
+ * offer or a launch limit was reached. Runs are packed instead, one at a time.
  */
 
-import { mayBackfill } from '../../../offers/claims/backfill.js';
+import { compareFullness, hasGpus } from '../backfill/planner.js';
 import { CountedConstraints, constraintFieldsOf, hasCountedConstraints } from '../counted-constraints.js';
 import { constraintValuesOf } from '../field-value.js';
 import { markOfferUsed, type OpenOffer, openOffer } from '../open-offer.js';
@@ -36,7 +36,7 @@ const OFFERS_PER_SLICE = 500;
 export function* matchOffersInTimeSlices(input: PlacementInput): Generator<undefined, PlacementResult, undefined> {
   const pass = new Pass(input);
   yield* pass.open();
-  yield* pass.placeGangs();
+  yield* pass.placeRuns();
   while (yield* pass.round());
   return yield* pass.result();
 }
@@ -48,7 +48,7 @@ class Pass {
   readonly #queues = new PriorityQueue<ProfileQueue>();
   readonly #placed: PlacedTask[] = [];
   readonly #counters = new Map<string, CountedConstraints>();
-  readonly #gangs = new PriorityQueue<PendingApp>();
+  readonly #runs = new PriorityQueue<PendingApp>();
   /** The demands that each role's claim serves, in order. */
   readonly #claimants = new Map<string, PendingApp[]>();
   /** The number of placed tasks of runs, by role. */
@@ -80,8 +80,7 @@ class Pass {
     }
     yield* this.#placeResidents();
     yield* this.#placePinned();
-    const cost = ({ claimMark, isLastChoice }: OpenOffer) => (claimMark === 'backfill' ? 2 : Number(isLastChoice));
-    this.#open = this.#offers.toSorted((a, b) => cost(a) - cost(b));
+    this.#open = this.#offers.toSorted((a, b) => Number(a.isLastChoice) - Number(b.isLastChoice));
     const known = new SpreadCandidates(this.#input, this.#offers);
     const queues = new Map<string, ProfileQueue>();
     for (const demand of demands) {
@@ -135,14 +134,18 @@ class Pass {
     this.#pendingApps.push(pendingApp);
     this.#addIfClaimant(pendingApp);
     if (demand.traits?.gangId !== undefined) {
-      if (this.#input.allowsGangs === true) this.#gangs.add(pendingApp);
+      if (this.#input.allowsGangs === true) this.#runs.add(pendingApp);
+      return;
+    }
+    this.#waitingApps++;
+    if (demand.positions !== undefined) {
+      this.#runs.add(pendingApp);
       return;
     }
     const profileQueue = queues.get(profile.key) ?? new ProfileQueue(profile);
     queues.set(profile.key, profileQueue);
     profileQueue.apps.add(pendingApp);
     this.#left += pendingApp.left;
-    this.#waitingApps++;
   }
 
   /**
@@ -166,23 +169,57 @@ class Pass {
     return this.#left === 0 || this.#launching >= this.#input.maxLaunching;
   }
 
-  /** Places each gang after the work that precedes it. A gang may exceed the launch limit, because it cannot be split. */
-  *placeGangs(): Generator<undefined, void, undefined> {
+  /** Places each run after the work that precedes it. A gang may exceed the launch limit, because it cannot be split. */
+  *placeRuns(): Generator<undefined, void, undefined> {
     const offers = this.#open;
-    for (let gang = this.#gangs.first; gang !== undefined; gang = this.#gangs.first) {
-      while (this.#queues.first?.apps.first?.isBefore(gang) === true && (yield* this.round()));
+    for (let run = this.#runs.first; run !== undefined; run = this.#runs.first) {
+      while (this.#queues.first?.apps.first?.isBefore(run) === true && (yield* this.round()));
       this.#open = offers;
-      this.#gangs.removeFirst();
-      if (this.#launching < this.#input.maxLaunching) yield* this.#placeGang(gang);
+      this.#runs.removeFirst();
+      if (this.#launching >= this.#input.maxLaunching) this.#hasHeldBack = true;
+      else if (run.demand.traits?.gangId !== undefined) yield* this.#placeGang(run);
+      else this.#placeRunTask(run);
       yield;
     }
   }
 
+  /** Returns the order in which a run prefers offers. */
+  #preferenceOf({ demand, next }: PendingApp): (a: OpenOffer, b: OpenOffer) => number {
+    const { agents, plans } = this.#input;
+    const plan = plans?.get(demand.spec.role);
+    const isPlanned = ({ agentId }: OpenOffer) => Number(plan?.isPlannedOn(demand, agentId) === true);
+    return (a, b) =>
+      Number(a.agentId === next?.failedOn) - Number(b.agentId === next?.failedOn) ||
+      Number(a.isLastChoice) - Number(b.isLastChoice) ||
+      isPlanned(b) - isPlanned(a) ||
+      Number(hasGpus(agents.get(a.agentId))) - Number(hasGpus(agents.get(b.agentId))) ||
+      compareFullness(a.remaining.free(), b.remaining.free());
+  }
+
+  #placeRunTask(run: PendingApp): void {
+    const [profile, compare] = [resourceProfileOf(run.demand.spec), this.#preferenceOf(run)];
+    let best: OpenOffer | undefined;
+    for (const offer of this.#open)
+      if (
+        fitsOffer(profile, offer, this.#input.region) &&
+        (best === undefined || compare(offer, best) < 0) &&
+        this.#suits(run, offer)
+      )
+        best = offer;
+    if (best === undefined) return;
+    this.#launch(run, best);
+    if (run.left > 0) this.#runs.add(run);
+  }
+
+  #launch(pendingApp: PendingApp, offer: OpenOffer): void {
+    const values = constraintValuesOf(offer.agentProperties, pendingApp.fields);
+    markOfferUsed(offer);
+    this.#record(pendingApp, placeOnOffer(pendingApp, offer, values, this.#input), values);
+    if (pendingApp.left === 0) this.#waitingApps--;
+  }
+
   *#placeGang(gang: PendingApp): Generator<undefined, void, undefined> {
-    const offers = this.#open
-      .filter((offer) => this.#allows(gang, offer))
-      .sort((a, b) => Number(a.agentId === gang.next?.failedOn) - Number(b.agentId === gang.next?.failedOn))
-      .sort((a, b) => Number(b.claimMark === 'ready') - Number(a.claimMark === 'ready'));
+    const offers = this.#open.filter((offer) => this.#allows(gang, offer)).sort(this.#preferenceOf(gang));
     for (const member of yield* placeGang(gang.demand, offers, this.#input)) {
       this.#record(gang, member, member.place.values);
     }
@@ -192,32 +229,35 @@ class Pass {
     const { positions, spec } = pendingApp.demand;
     this.#placed.push(task);
     pendingApp.place(values);
+    this.#input.plans?.get(spec.role)?.placed(pendingApp.demand, task.place.agentId);
     this.#launching++;
     if (positions !== undefined) this.#runTasks.set(spec.role, (this.#runTasks.get(spec.role) ?? 0) + 1);
   }
 
   #allows(gang: PendingApp, offer: OpenOffer): boolean {
     if (gang.demand.avoidedAgents?.has(offer.agentId) === true) return false;
-    return !this.#delaysClaim(gang, offer) && gang.allows(constraintValuesOf(offer.agentProperties, gang.fields));
+    return !this.#delaysOthers(gang, offer) && gang.allows(constraintValuesOf(offer.agentProperties, gang.fields));
   }
 
-  /** Whether a launch would take what a claim waits for. Work that precedes the claimant in the order may do that. */
-  #delaysClaim(pendingApp: PendingApp, { claimMark, role }: OpenOffer): boolean {
-    const { at, claims } = this.#input;
-    const claim = claims?.get(role);
-    if (claim === undefined) return false;
-    const { positions, traits } = pendingApp.demand;
-    const isHeldBack =
-      positions !== undefined && (this.#runTasks.get(role) ?? 0) >= (claim.maxRunTasks ?? Number.POSITIVE_INFINITY);
-    if (claimMark === undefined && !isHeldBack) return false;
-    const claimant = this.#claimants.get(role)?.find(({ left }) => left > 0);
-    if (claimant?.isBefore(pendingApp) !== true) return false;
-    const maxRuntimeMs = traits?.maxRuntime && traits.maxRuntime.seconds * 1000;
-    return claimMark !== 'backfill' || !mayBackfill(at, maxRuntimeMs, claim.expectedAt);
+  /** Whether a launch would delay planned work, or take the quota or share that a claim ahead of it waits for. */
+  #delaysOthers(pendingApp: PendingApp, { agentId, role }: OpenOffer): boolean {
+    const { demand } = pendingApp;
+    if (this.#input.plans?.get(role)?.allows(demand, agentId) === false) return true;
+    const claim = this.#input.claims?.get(role);
+    if (claim?.maxRunTasks === undefined || demand.positions === undefined) return false;
+    if ((this.#runTasks.get(role) ?? 0) < claim.maxRunTasks || claim.limited?.every((name) => demand.spec[name] === 0))
+      return false;
+    return (
+      this.#claimants
+        .get(role)
+        ?.find(({ left }) => left > 0)
+        ?.isBefore(pendingApp) === true
+    );
   }
 
   /** Runs one round over all open offers. Returns whether another round may place more. */
   *round(): Generator<undefined, boolean, undefined> {
+    if (this.#isOver) return false;
     const before = this.#placed.length;
     const limit = this.#shareOf(this.#left);
     // The launch limit must not end a round early, because an app may fit only the last offers of a large sample.
@@ -272,7 +312,7 @@ class Pass {
       const profileQueue = this.#queues.first;
       const pendingApp = profileQueue?.apps.first;
       if (profileQueue === undefined || pendingApp === undefined) return undefined;
-      if (this.#gangs.first?.isBefore(pendingApp) === true) return undefined;
+      if (this.#runs.first?.isBefore(pendingApp) === true) return undefined;
       if (!fitsOffer(profileQueue.profile, offer, this.#input.region)) this.#queues.setFirstAside();
       else if (this.#suits(pendingApp, offer)) return profileQueue;
       else {
@@ -287,8 +327,7 @@ class Pass {
 
   #suits(pendingApp: PendingApp, offer: OpenOffer): boolean {
     const { agentId, agentProperties } = offer;
-    if (pendingApp.demand.avoidedAgents?.has(agentId) === true || this.#delaysClaim(pendingApp, offer)) return false;
-    if (pendingApp.next?.failedOn === agentId && this.#fitsElsewhere(pendingApp, agentId)) return false;
+    if (pendingApp.demand.avoidedAgents?.has(agentId) === true || this.#delaysOthers(pendingApp, offer)) return false;
     if (this.#waitingApps > 1 && pendingApp.launching >= this.#input.maxLaunching / 2) {
       this.#hasHeldBack = true;
       return false;
@@ -296,30 +335,19 @@ class Pass {
     return !pendingApp.isCounting || pendingApp.accepts(constraintValuesOf(agentProperties, pendingApp.fields));
   }
 
-  #fitsElsewhere(pendingApp: PendingApp, agentId: string): boolean {
-    const profile = resourceProfileOf(pendingApp.demand.spec);
-    return this.#open.some(
-      (other) =>
-        other.agentId !== agentId && fitsOffer(profile, other, this.#input.region) && this.#suits(pendingApp, other),
-    );
-  }
-
   #place(offer: OpenOffer, profileQueue: ProfileQueue): void {
     this.#queues.removeFirst();
     const pendingApp = profileQueue.apps.removeFirst();
     if (pendingApp === undefined) return;
-    const values = constraintValuesOf(offer.agentProperties, pendingApp.fields);
-    markOfferUsed(offer);
-    this.#record(pendingApp, placeOnOffer(pendingApp, offer, values, this.#input), values);
+    this.#launch(pendingApp, offer);
     this.#left--;
     if (pendingApp.left > 0) profileQueue.apps.add(pendingApp);
-    else this.#waitingApps--;
     if (profileQueue.apps.first !== undefined) this.#queues.add(profileQueue);
     else this.#queues.setAside(profileQueue);
   }
 
   *result(): Generator<undefined, PlacementResult, undefined> {
-    const isHeld = this.#left > 0 && (this.#isOver || this.#hasHeldBack);
+    const isHeld = this.#waitingApps > 0 && (this.#hasHeldBack || this.#launching >= this.#input.maxLaunching);
     const retained = new Set([...(isHeld ? this.#open : []), ...this.#pinned.flatMap(({ heldBack }) => heldBack)]);
     const unused = this.#offers.filter((offer) => offer.taken === 0 && !retained.has(offer));
     const analyzer = new RejectionAnalyzer(this.#offers, this.#input);

@@ -35,16 +35,19 @@ export function* placePinnedTasks(
   const placed = new Map<string, PlacedTask>();
   const rejected: UnusedOffer[] = [];
   const heldBack: OpenOffer[] = [];
+  const plan = input.plans?.get(profile.role);
   // An instance that was preempted must not take back what it has freed.
   const isOutranked = (input.claims?.get(profile.role)?.priority ?? 0) > (demand.traits?.priority ?? 0);
-  for (const offer of isOutranked ? offers.filter(({ claimMark }) => claimMark === undefined) : offers) {
+  for (const offer of isOutranked ? offers.filter(({ isClaimed }) => !isClaimed) : offers) {
     const next = demand.pinned?.get(offer.agentId);
     if (next === undefined || placed.has(offer.agentId) || offer.role !== profile.role) continue;
+    if (plan?.allows(demand, offer.agentId) === false) continue;
     const reason = offerRejectionReasonOf(profile, offer, input.region);
     if (reason !== undefined) rejected.push({ offer: offer.offer, reason, at: input.at });
     else if (placed.size >= limit) heldBack.push(offer);
     else {
       markOfferUsed(offer);
+      plan?.placed(demand, offer.agentId);
       const values = constraintValuesOf(offer.agentProperties, fields);
       placed.set(offer.agentId, placeOnOffer({ demand, next }, offer, values, input));
       yield;

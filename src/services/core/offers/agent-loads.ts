@@ -1,0 +1,100 @@
+/** What the scheduler's own tasks use on each agent, and which agents each kind of work may be planned on. */
+import { toMilli } from '../../../offers/resources/resource-value.js';
+import { hasGpus } from '../../placement/backfill/planner.js';
+import { covers, GPU_RESERVE, Timeline, type Use } from '../../placement/backfill/timeline.js';
+import { buildTaskSize, type ClusterCapacity } from '../../placement/capacity.js';
+import { type ResourceProfile, resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { ServicesContext } from '../step/context.js';
+
+const MAX_CACHED_POOLS = 20_000;
+
+type Pool = readonly SchedulerAgent[];
+
+export class AgentLoads {
+  readonly #changedApps = new Set<string>();
+  readonly #instances = new Map<string, readonly (readonly [agentId: string, amounts: ScalarMilliAmounts])[]>();
+  /** The sum of the apps' instances, by agent id. */
+  readonly #ofApps = new Map<string, ScalarMilliAmounts>();
+  /** False until the first plan, so a cluster that needs none keeps nothing here. */
+  #isTracking = false;
+  #capacity: ClusterCapacity | undefined;
+  /** Each pool is stored under the keys of its profiles, and under its agents. */
+  readonly #pools = new Map<string, Pool>();
+  /** The number of agents and tasks that were examined. */
+  cost = 0;
+
+  appChanged(appId: string): void {
+    if (this.#isTracking) this.#changedApps.add(appId);
+  }
+
+  countApps({ state }: ServicesContext): void {
+    for (const id of this.#isTracking ? this.#changedApps : state.apps.keys()) {
+      const appEntry = state.appEntry(id);
+      const placed = [...(appEntry?.instances.values() ?? [])].flatMap(({ configId, phase, place }) => {
+        const spec = (appEntry?.appOf(configId) ?? appEntry?.app)?.spec;
+        return place && spec && phase !== 'waiting' ? [[place.agentId, resourceProfileOf(spec).amounts] as const] : [];
+      });
+      for (const [agentId, amounts] of this.#instances.get(id) ?? []) this.#add(agentId, amounts, -1);
+      for (const [agentId, amounts] of placed) this.#add(agentId, amounts, 1);
+      if (placed.length === 0) this.#instances.delete(id);
+      else this.#instances.set(id, placed);
+    }
+    this.#changedApps.clear();
+    this.#isTracking = true;
+  }
+
+  #add(agentId: string, amounts: ScalarMilliAmounts, count: number): void {
+    const before = this.#ofApps.get(agentId);
+    const sum = buildTaskSize((name) => (before?.[name] ?? 0) + count * amounts[name]);
+    if (sum.cpus === 0) this.#ofApps.delete(agentId);
+    else this.#ofApps.set(agentId, sum);
+    this.cost++;
+  }
+
+  timelineOf({ now, options }: ServicesContext, agent: SchedulerAgent, added: readonly Use[] = []): Timeline {
+    const uses = [...added, ...(options.jobs?.queue.usesOn(agent.id) ?? [])];
+    const amounts = this.#ofApps.get(agent.id);
+    if (amounts !== undefined) uses.push({ amounts, endsAt: Infinity });
+    this.cost += 1 + uses.length;
+    return new Timeline(sizeOf(agent), uses, now.unixMs);
+  }
+
+  /** Returns the connected agents that could hold a task. Equal results are the same object. */
+  poolOf({ capacity }: ServicesContext, profile: ResourceProfile, nodes = 1): Pool {
+    if (capacity !== this.#capacity || this.#pools.size > MAX_CACHED_POOLS) this.#pools.clear();
+    this.#capacity = capacity;
+    const all = this.#cached(profile.key, () =>
+      capacity.usableAgents(profile, -Infinity).filter(({ isAway }) => isAway !== true),
+    );
+    if (!profile.sparesGpus || capacity.total.gpus === 0) return all;
+    const roomy = this.#cached(`roomy ${profile.key}`, () => all.filter((agent) => leavesReserve(profile, agent)));
+    let missing = nodes;
+    const fitsBesideApps = (agent: SchedulerAgent) =>
+      covers(
+        sizeOf(agent),
+        buildTaskSize((name) => profile.amounts[name] + (this.#ofApps.get(agent.id)?.[name] ?? 0)),
+      );
+    return roomy !== all && roomy.some((agent) => fitsBesideApps(agent) && --missing === 0) ? roomy : all;
+  }
+
+  #cached(key: string, list: () => Pool): Pool {
+    const known = this.#pools.get(key);
+    if (known !== undefined) return known;
+    const agents = list();
+    const ids = agents.map(({ id }) => id).join();
+    const pool = this.#pools.get(ids) ?? agents;
+    this.#pools.set(ids, pool).set(key, pool);
+    this.cost += this.#capacity?.agents.length ?? 0;
+    return pool;
+  }
+}
+
+export function leavesReserve({ amounts }: ResourceProfile, agent: SchedulerAgent): boolean {
+  const { cpus, mem } = sizeOf(agent);
+  return !hasGpus(agent) || Math.max(amounts.cpus / cpus, amounts.mem / mem) <= 1 - GPU_RESERVE;
+}
+
+function sizeOf({ total }: SchedulerAgent): ScalarMilliAmounts {
+  return buildTaskSize((name) => toMilli(total?.[name] ?? 0));
+}

@@ -1,0 +1,330 @@
+/** The plan of one role: its input, its slots, and what the offers have shown about resources that others use. */
+import type { PlannedStart } from '../../api/records/queues.js';
+import { estimateOf, hasGpus, overlaps, planWork, type Slot, type Work } from '../../placement/backfill/planner.js';
+import { SlotGuard, slotDurationOf } from '../../placement/backfill/slot-guard.js';
+import { covers, isKnownTime, type Timeline, UNLIMITED_MS, type Use } from '../../placement/backfill/timeline.js';
+import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
+import { hasCountedConstraints } from '../../placement/counted-constraints.js';
+import { resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { ClaimCandidate, RunOutlook } from '../protocol/job-hooks.js';
+import type { ServicesContext } from '../step/context.js';
+import { type AgentLoads, leavesReserve } from './agent-loads.js';
+import { type ClaimFacts, narrowAgents } from './claim-request.js';
+
+/** The maximum numbers of slots for one pool of agents, of all slots, and of the groups that are examined. */
+const DEPTH = { perPool: 100, slots: 300, groups: 1_000 };
+/** In a larger cluster, the depth shrinks in proportion. */
+const FULL_DEPTH_AGENTS = 2_000;
+/** How long a due slot waits for its offers. */
+const OFFER_WAIT_MS = 3_000;
+/** How long work is not planned on agents whose offers placement has rejected. */
+const REJECTED_MS = 30_000;
+const MIN_TIMER_MS = 1_000;
+const MAX_NAMED_HOSTS = 10;
+
+export type Offered = ReadonlyMap<string, ScalarMilliAmounts>;
+
+export interface PlanSources {
+  /** The role's first waiting apps, in order. */
+  readonly apps: readonly ClaimCandidate[];
+  readonly offered: Offered;
+  factsOf(candidate: ClaimCandidate): ClaimFacts;
+}
+
+export class RolePlan {
+  /** The keys of the examined groups in order, with the rank of their tasks that have no slot. */
+  ranks = new Map<string, number>();
+  /** When time alone requires a new plan, in monotonic ms. */
+  expiresAt = 0;
+  /** True if the queue, the tasks or the claims have changed since the last plan. */
+  isStale = true;
+  #slots: readonly Slot[] = [];
+  #candidates = new Map<string, ClaimCandidate>();
+  /** Since when each run or app has had a due slot without launching, in monotonic ms. */
+  #dueSince = new Map<string, number>();
+  /** By agent id, the last offer and its monotonic time. */
+  readonly #seen = new Map<string, { readonly amounts: ScalarMilliAmounts; readonly at: number }>();
+  /** By agent id, the resources that no task of this scheduler uses and that are not offered. */
+  readonly #withheld = new Map<string, Use>();
+  /** By agent id, when the master expects a claim's resources to be free. */
+  #expected = new Map<string, number | undefined>();
+  /** By claim key, the agents that placement has rejected for a reason that the plan does not model, such as ports. */
+  readonly #rejected = new Map<string, { readonly agentIds: ReadonlySet<string>; readonly until: number }>();
+  #hasRefused = false;
+
+  constructor(
+    private readonly context: ServicesContext,
+    private readonly role: string,
+    private readonly loads: AgentLoads,
+  ) {}
+
+  /** Plans again, and returns the planner's cost. */
+  update(sources: PlanSources): number {
+    const { monotonicMs, unixMs: now } = this.context.now;
+    for (const [key, { until }] of this.#rejected) if (until <= monotonicMs) this.#rejected.delete(key);
+    this.#inferWithheld();
+    const work = this.#listWork(sources);
+    const timelineOf = (agent: SchedulerAgent) => this.#timelineOf(agent);
+    const { cost, slots } = planWork({ now, work, previous: this.#slots, offered: sources.offered, timelineOf });
+    this.#slots = slots;
+    this.#dueSince = new Map(this.#dueSlots.map(({ work: { id } }) => [id, this.#dueSince.get(id) ?? monotonicMs]));
+    const times = slots.flatMap(({ agents, isDue, patience, start }) =>
+      isDue || agents.length === 0 ? [] : (patience?.until ?? start),
+    );
+    this.expiresAt = Math.min(
+      monotonicMs + Math.max(MIN_TIMER_MS, Math.min(...times) - now),
+      Math.min(...this.#dueSince.values()) + OFFER_WAIT_MS,
+      ...Array.from(this.#rejected.values(), ({ until }) => until),
+    );
+    this.isStale = false;
+    return cost;
+  }
+
+  get #dueSlots(): readonly Slot[] {
+    return this.#slots.filter(({ isDue }) => isDue);
+  }
+
+  #listWork(sources: PlanSources): readonly Work[] {
+    const { context, loads, role } = this;
+    const queue = context.options.jobs?.queue;
+    const scale = Math.min(1, FULL_DEPTH_AGENTS / context.state.agents.size);
+    const placed = new Set(this.#slots.flatMap(({ agents, work }) => (agents.length > 0 ? work.id : [])));
+    const unplaced = new Set(
+      this.#slots.flatMap(({ work }) => (placed.has(work.id) || work.isBeyondDepth ? [] : work.id)),
+    );
+    const [list, depths, byKey] = [
+      [] as Work[],
+      new Map<Work['agents'], number>(),
+      new Map<string, Work | undefined>(),
+    ];
+    [this.ranks, this.#candidates, this.#expected] = [new Map(), new Map(), new Map()];
+    /** Adds the candidate's next task. Returns whether its group may have more slots. */
+    const add = (candidate: ClaimCandidate): boolean => {
+      const { id, key, nodes, profile, spec } = candidate;
+      const pool = loads.poolOf(context, profile, nodes);
+      const room = Math.ceil(DEPTH.perPool * scale) - (depths.get(pool) ?? 0);
+      if (room >= 0 && !byKey.has(key)) byKey.set(key, this.#workOf(candidate, pool, sources));
+      const work = room >= 0 ? byKey.get(key) : undefined;
+      if (work !== undefined) {
+        list.push({ ...work, id, isBeyondDepth: room === 0 });
+        depths.set(pool, (depths.get(pool) ?? 0) + 1);
+        this.#candidates.set(id, candidate);
+      }
+      this.ranks.set(key, list.length);
+      // The agents of a task with counted constraints depend on where the one before it starts.
+      return work !== undefined && !unplaced.has(id) && !hasCountedConstraints(spec.constraints);
+    };
+    const apps = [...sources.apps];
+    const addApps = (priority: number) => {
+      for (let app = apps[0]; app !== undefined && app.priority >= priority; app = apps[0]) {
+        for (let left = app.countWaiting(); left > 0 && add(app); ) left--;
+        apps.shift();
+      }
+    };
+    queue?.visit(role, (candidate) => {
+      addApps(candidate.priority);
+      if (list.length >= DEPTH.slots * scale || this.ranks.size >= DEPTH.groups * scale) return 'stop';
+      return add(candidate) ? 'next' : 'skip-group';
+    });
+    addApps(0);
+    return list;
+  }
+
+  #workOf(candidate: ClaimCandidate, pool: Work['agents'], { factsOf }: PlanSources): Work | undefined {
+    const { id, isApp, key, limitMs, nodes = 1, priority, profile } = candidate;
+    const { claimed, isPreempting, refusal } = factsOf(candidate);
+    if (pool.length < nodes || refusal === 'always' || (refusal === 'services' && this.#withheld.size > 0))
+      return undefined;
+    for (const [agentId, at] of claimed ?? []) this.#expected.set(agentId, at);
+    const rejected = this.#rejected.get(key)?.agentIds;
+    // An app may also wait for ports or disks, so the master's choice is better.
+    const chosen = isApp === true && claimed !== undefined ? pool.filter((agent) => claimed.has(agent.id)) : pool;
+    const agents = narrowAgents(
+      this.context,
+      candidate,
+      rejected ? chosen.filter((agent) => !rejected.has(agent.id)) : chosen,
+    );
+    const { amounts, sparesGpus } = profile;
+    return {
+      id,
+      priority,
+      nodes,
+      amounts,
+      sparesGpus,
+      agents,
+      claimed,
+      isPreempting,
+      durationMs: slotDurationOf(isApp, limitMs),
+    };
+  }
+
+  #timelineOf(agent: SchedulerAgent, added: readonly Use[] = []): Timeline {
+    const use = this.#withheld.get(agent.id);
+    if (use === undefined) return this.loads.timelineOf(this.context, agent, added);
+    const expectedAt = this.#expected.get(agent.id) ?? 0;
+    const endsAt = expectedAt > this.context.now.unixMs + MIN_TIMER_MS ? expectedAt : use.endsAt;
+    return this.loads.timelineOf(this.context, agent, [...added, { ...use, endsAt }]);
+  }
+
+  /* -------------------------------------------------------------- offers */
+
+  noteOffers(offered: Offered): void {
+    for (const [agentId, amounts] of offered) {
+      this.#seen.set(agentId, { amounts, at: this.context.now.monotonicMs });
+      const known = this.#withheld.get(agentId);
+      if (known !== undefined) this.#withhold(agentId, amounts, known.amounts);
+    }
+  }
+
+  /** Concludes from the offers that due slots have waited for in vain that others have those resources. */
+  #inferWithheld(): void {
+    const { context, loads } = this;
+    for (const [agentId, { amounts }] of this.#withheld) this.#withhold(agentId, undefined, amounts);
+    const examined = new Set<SchedulerAgent>();
+    for (const { work } of this.#dueSlots) {
+      const since = this.#dueSince.get(work.id) ?? Infinity;
+      if (context.now.monotonicMs < since + OFFER_WAIT_MS) continue;
+      this.#dueSince.delete(work.id);
+      for (const agent of work.agents) {
+        if (examined.has(agent) || !covers(loads.timelineOf(context, agent).freeNow, work.amounts)) continue;
+        examined.add(agent);
+        const seen = this.#seen.get(agent.id);
+        this.#withhold(agent.id, seen !== undefined && seen.at >= since ? seen.amounts : undefined);
+      }
+    }
+    if (this.#dueSince.size === 0 && this.#seen.size > 2 * context.state.agents.size) this.#seen.clear();
+  }
+
+  /** Records what is neither used nor offered on the agent, up to `max`. */
+  #withhold(agentId: string, offered: ScalarMilliAmounts | undefined, max?: ScalarMilliAmounts): void {
+    const { now, state } = this.context;
+    const agent = state.agents.get(agentId);
+    const free = agent && this.loads.timelineOf(this.context, agent).freeNow;
+    const amounts = buildTaskSize((name) =>
+      Math.max(0, Math.min(max?.[name] ?? Infinity, (free?.[name] ?? 0) - (offered?.[name] ?? 0))),
+    );
+    const endsAt = this.#withheld.get(agentId)?.endsAt ?? now.unixMs + UNLIMITED_MS;
+    if (SCALAR_NAMES.some((name) => amounts[name] > 0)) this.#withheld.set(agentId, { amounts, endsAt });
+    else this.#withheld.delete(agentId);
+  }
+
+  /** Whether offers could change the plan: they show where a due slot can start, and what is no longer withheld. */
+  get dependsOnOffers(): boolean {
+    return this.#dueSince.size > 0 || this.#withheld.size > 0;
+  }
+
+  /** Returns whether offers that were declined may be useful under this plan. A gang needs its offers together. */
+  takeNeedForOffers(): boolean {
+    const gangs = new Set(
+      this.#slots.flatMap(({ agents, work }) => (agents.length > 1 ? this.#candidates.get(work.id)?.key : [])),
+    );
+    const hasUnplannedGang = gangs.size < (this.context.options.jobs?.queue.countGroups(this.role).gangs ?? 0);
+    const isNeeded = this.#hasRefused || this.#dueSlots.length > 0 || hasUnplannedGang;
+    this.#hasRefused = false;
+    return isNeeded;
+  }
+
+  /** The number of due slots of each run or app. */
+  countDue(): ReadonlyMap<string, number> {
+    const counts = new Map<string, number>();
+    for (const { work } of this.#dueSlots) counts.set(work.id, (counts.get(work.id) ?? 0) + 1);
+    return counts;
+  }
+
+  createGuard(): SlotGuard {
+    const { context, loads, ranks } = this;
+    return new SlotGuard({
+      now: context.now.unixMs,
+      slots: this.#slots,
+      ranks,
+      timelineOf: (agentId, added) => {
+        const agent = context.state.agents.get(agentId);
+        return agent?.total && this.#timelineOf(agent, added);
+      },
+      gpuRuleOf: ({ spec, traits, waiting }, agentId) => {
+        const [agent, profile] = [context.state.agents.get(agentId), resourceProfileOf(spec)];
+        if (agent === undefined || !hasGpus(agent)) return 'none';
+        const nodes = traits?.gangId === undefined ? 1 : waiting.length;
+        return leavesReserve(profile, agent) || overlaps(loads.poolOf(context, profile, nodes), [agent])
+          ? 'reserve'
+          : 'too-small';
+      },
+    });
+  }
+
+  /** Records the outcome of a pass. Returns the ids of the agents on which due runs wait for further offers. */
+  finishPass({ hasRefused, launched }: SlotGuard, unused: Offered, allowsGangs: boolean): ReadonlySet<string> {
+    this.#hasRefused ||= hasRefused;
+    this.#slots = this.#slots.filter((slot) => !launched.has(slot));
+    for (const { work } of launched) this.#dueSince.delete(work.id);
+    const awaited = new Set<string>();
+    for (const { agents, work } of this.#dueSlots) {
+      const candidate = this.#candidates.get(work.id);
+      if (candidate === undefined || (candidate.nodes !== undefined && !allowsGangs)) continue;
+      if (candidate.isApp !== true && this.context.options.jobs?.queue.isReady(work.id) !== true) continue;
+      const suffices = (agentId: string) => {
+        const amounts = unused.get(agentId);
+        return amounts !== undefined && covers(amounts, work.amounts);
+      };
+      if (agents.every(({ id }) => suffices(id))) this.#reject(candidate.key, [...unused.keys()].filter(suffices));
+      else if (candidate.isApp !== true) for (const { id } of agents) awaited.add(id);
+    }
+    return awaited;
+  }
+
+  #reject(key: string, added: readonly string[]): void {
+    const { agentIds = [], until = this.context.now.monotonicMs + REJECTED_MS } = this.#rejected.get(key) ?? {};
+    this.#rejected.set(key, { agentIds: new Set([...agentIds, ...added]), until });
+    this.isStale = true;
+  }
+
+  /* -------------------------------------------------------------- claims and explanations */
+
+  /** Returns the agents that the work's claim should choose, once for each piece, and those on which it would delay a slot. */
+  adviseClaim({ isApp, key, limitMs }: ClaimCandidate): { preferred: readonly string[]; taken: ReadonlySet<string> } {
+    const now = this.context.now.unixMs;
+    const idsOf = (slots: readonly Slot[]) => slots.flatMap(({ agents }) => agents.map(({ id }) => id));
+    const own = this.#slots.filter(({ work }) => this.#candidates.get(work.id)?.key === key);
+    const rank = own[0]?.rank ?? this.ranks.get(key) ?? 0;
+    const end = now + slotDurationOf(isApp, limitMs);
+    const ahead = this.#slots.filter(
+      (slot) => slot.rank < rank && !slot.isDue && (slot.start < end || slot.patience !== undefined),
+    );
+    const taken = new Set(isApp === true || own[0]?.isDue === true ? [] : idsOf(ahead));
+    // A due slot that needs a claim is probably on an agent that others use.
+    return { taken, preferred: idsOf(own.filter(({ isDue, start }) => !isDue && isKnownTime(start, now))) };
+  }
+
+  outlookOf({ id, key, nodes, profile }: ClaimCandidate): RunOutlook {
+    const slot = this.#candidates.has(id) ? this.#slots.find(({ work }) => work.id === id) : undefined;
+    const rank = slot?.rank ?? this.ranks.get(key) ?? Infinity;
+    const pool = slot?.work.agents ?? this.loads.poolOf(this.context, profile, nodes);
+    const first = this.#slots.find(
+      ({ agents, patience, rank: other, work }) => other < rank && overlaps(pool, patience ? work.agents : agents),
+    );
+    const ahead = slot?.isDue === true ? undefined : this.#candidates.get(first?.work.id ?? '');
+    if (slot === undefined || slot.agents.length === 0) return { ahead };
+    // The master also sees the tasks of other frameworks.
+    const isUnknown = slot.agents.some(
+      (agent) =>
+        this.#withheld.has(agent.id) && this.#expected.has(agent.id) && this.#expected.get(agent.id) === undefined,
+    );
+    return { ahead, estimatedStartAt: isUnknown ? undefined : estimateOf(slot), plan: this.#describe(slot) };
+  }
+
+  #describe({ agents, work, yieldsTo }: Slot): PlannedStart {
+    const timelines = agents.map((agent) => this.#timelineOf(agent));
+    const lacking = SCALAR_NAMES.filter((name) =>
+      timelines.some(({ freeNow }) => Math.max(0, freeNow[name]) < work.amounts[name]),
+    );
+    const now = this.context.now.unixMs;
+    const sparesGpus = lacking.length === 0 && timelines.some((timeline) => !timeline.fits(work, now, now));
+    return {
+      hosts: agents.slice(0, MAX_NAMED_HOSTS).map(({ host }) => host),
+      lacking,
+      sparesGpus: sparesGpus || undefined,
+      yieldsTo,
+    };
+  }
+}

@@ -1,0 +1,43 @@
+/** The placed runs and members by agent, with the times at which the plan may count on their resources. */
+import type { Run } from '../api/records/jobs.js';
+import { UNLIMITED_MS, type Use } from '../placement/backfill/timeline.js';
+import { resourceProfileOf } from '../placement/resource-profile.js';
+import { attemptStartOf } from './run.js';
+import { limitMsOf } from './run-clock.js';
+import { appSpecOf } from './run-demand.js';
+
+/** How much longer a task that has outlasted its limit is assumed to take. */
+const OVERDUE_MS = 1_000;
+
+export class RunLoads {
+  readonly #agentOf = new Map<string, string>();
+  readonly #byAgent = new Map<string, Map<string, Run>>();
+
+  /** Records a change of a single run or a member. */
+  track(unit: Run): void {
+    const { id, place, state } = unit;
+    const agentId = state === 'starting' || state === 'running' ? place?.agentId : undefined;
+    const before = this.#agentOf.get(id);
+    if (before !== undefined && before !== agentId) {
+      this.#agentOf.delete(id);
+      this.#byAgent.get(before)?.delete(id);
+      if (this.#byAgent.get(before)?.size === 0) this.#byAgent.delete(before);
+    }
+    if (agentId === undefined) return;
+    this.#agentOf.set(id, agentId);
+    this.#byAgent.set(agentId, (this.#byAgent.get(agentId) ?? new Map<string, Run>()).set(id, unit));
+  }
+
+  usesOn(agentId: string, now: number): readonly Use[] {
+    return [...(this.#byAgent.get(agentId)?.values() ?? [])].map((unit, index) => {
+      const { amounts, sparesGpus } = resourceProfileOf(appSpecOf(unit.spec));
+      const limitMs = limitMsOf(unit) ?? UNLIMITED_MS;
+      // Tasks without limits get distinct ends, so that a slot counts on no more of them than it needs.
+      const startedAt =
+        limitMs >= UNLIMITED_MS
+          ? (unit.place?.launchedAt ?? now) + index
+          : (attemptStartOf(unit) ?? now) - (unit.spentMs ?? 0);
+      return { amounts, sparesGpus, endsAt: Math.max(now + OVERDUE_MS, startedAt + Math.min(limitMs, UNLIMITED_MS)) };
+    });
+  }
+}

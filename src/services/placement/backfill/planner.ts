@@ -1,0 +1,306 @@
+/** Gives waiting work its agents and start times, by the rules of DESIGN.md. Pure; times are Unix ms. */
+import { groupBy } from '../../../base/group-by.js';
+import { HOLD_TIMEOUT } from '../../../offers/claims/claim.js';
+import { SCALAR_NAMES } from '../capacity.js';
+import { isAgentLeaving } from '../open-offer.js';
+import type { ScalarMilliAmounts } from '../resource-profile.js';
+import type { SchedulerAgent } from '../scheduler-agent.js';
+import { covers, isKnownTime, type Load, type Timeline, UNLIMITED_MS } from './timeline.js';
+
+/** The part of a slot that is for its launch. A slot that begins this much late still ends in time. */
+export const LAUNCH_MS = 5_000;
+/** A plan moves a little while due slots wait for offers, which must not count as a broken promise. */
+const DRIFT_MS = 2_000;
+/** After this many attempts to keep only the endangered slots, all are kept. */
+const MAX_ATTEMPTS = 3;
+
+/** One task, or one gang. */
+export interface Work extends Load {
+  /** The run or app. The tasks of an array share it. */
+  readonly id: string;
+  readonly priority: number;
+  readonly nodes: number;
+  readonly durationMs: number;
+  /** The eligible agents. Equal lists should be the same object. */
+  readonly agents: readonly SchedulerAgent[];
+  /** The agents that the master holds for it, by id. */
+  readonly claimed?: ReadonlyMap<string, unknown> | undefined;
+  /** True if tasks are being preempted for it, so that it cannot wait for the promises behind it. */
+  readonly isPreempting?: boolean | undefined;
+  /** True if it only stands for the work beyond the depth, and gets no slot. */
+  readonly isBeyondDepth?: boolean | undefined;
+}
+
+/** An attempt to wait for tasks without a limit. */
+interface Patience {
+  readonly since: number;
+  readonly until: number;
+  /** Tasks that were launched before this time have outlasted an earlier attempt. */
+  readonly cutoff?: number | undefined;
+}
+
+export interface Slot {
+  readonly work: Work;
+  /** The index of the work in the order. */
+  readonly rank: number;
+  /** Empty, with an infinite start, if there is no place for the work. */
+  readonly agents: readonly SchedulerAgent[];
+  readonly start: number;
+  readonly isDue: boolean;
+  /** The latest start that later plans will give it. */
+  readonly promise?: number | undefined;
+  /** The run behind it whose promise keeps it from starting earlier. */
+  readonly yieldsTo?: string | undefined;
+  readonly patience?: Patience | undefined;
+}
+
+export interface PlanInput {
+  readonly now: number;
+  /** In queue order. */
+  readonly work: readonly Work[];
+  /** The last plan, without the slots that have launched. */
+  readonly previous: readonly Slot[];
+  /** What is on offer, by agent id. */
+  readonly offered: ReadonlyMap<string, ScalarMilliAmounts>;
+  /** Returns a new timeline with the agent's tasks. */
+  timelineOf(agent: SchedulerAgent): Timeline;
+}
+
+type Place = Pick<Slot, 'agents' | 'start' | 'patience'>;
+
+interface Lane {
+  readonly agent: SchedulerAgent;
+  readonly timeline: Timeline;
+  /** The result of the current search. */
+  start: number;
+}
+
+const NOWHERE: Place = { agents: [], start: Infinity };
+
+/** Returns a slot for each work, and the number of agents that it has examined. */
+export function planWork(input: PlanInput): { readonly slots: readonly Slot[]; readonly cost: number } {
+  const before = matchPrevious(input);
+  const kept = new Set<Slot | undefined>();
+  let ideal: readonly Slot[] | undefined;
+  for (let attempt = 1; ; attempt++) {
+    const slots = new Attempt(input).run(before, kept);
+    ideal ??= slots;
+    const broken = slots.filter(({ rank, start }) => !kept.has(before[rank]) && isLate(start, before[rank], input.now));
+    if (broken.length === 0) {
+      const cost = attempt * input.work.reduce((sum, { agents }) => sum + agents.length, 0);
+      return {
+        slots: withPromises(
+          withYields(slots, ideal, (rank) => kept.has(before[rank])),
+          before,
+          input.now,
+        ),
+        cost,
+      };
+    }
+    for (const { rank } of attempt < MAX_ATTEMPTS ? broken : slots)
+      if (before[rank]?.promise !== undefined) kept.add(before[rank]);
+  }
+}
+
+/** Returns by when the slot's task will be running, if that is known. */
+export function estimateOf({ promise }: Slot): number | undefined {
+  return promise === undefined ? undefined : Math.ceil(promise + DRIFT_MS + LAUNCH_MS);
+}
+
+/** Orders the free resources of agents for packing: the fewest GPUs first, then the fewest CPUs. */
+export function compareFullness(a: ScalarMilliAmounts, b: ScalarMilliAmounts): number {
+  return a.gpus - b.gpus || a.cpus - b.cpus || a.mem - b.mem;
+}
+
+export function hasGpus(agent: SchedulerAgent | undefined): boolean {
+  return (agent?.total?.gpus ?? 0) > 0;
+}
+
+function isLate(start: number, before: Slot | undefined, now: number): boolean {
+  return start > Math.max(now, (before?.promise ?? Infinity) + DRIFT_MS);
+}
+
+/** Returns the previous slot of each work. Its promise has ended if new work ahead may use its agents, or one is lost. */
+function matchPrevious({ previous, work: all }: PlanInput): readonly (Slot | undefined)[] {
+  const byId = new Map(
+    Array.from(
+      groupBy(previous, ({ work }) => work.id),
+      ([id, slots]) => [id, [...slots]],
+    ),
+  );
+  const contested = new Set<Work['agents']>();
+  return all.map((work) => {
+    const slot = byId.get(work.id)?.shift();
+    const agents = slot?.agents.flatMap(({ id }) => indexOf(work.agents).get(id) ?? []) ?? [];
+    const isSame =
+      slot?.work.priority === work.priority &&
+      slot.work.durationMs === work.durationMs &&
+      agents.length === slot.agents.length;
+    const isValid = isSame && work.isBeyondDepth !== true && ![...contested].some((pool) => overlaps(pool, agents));
+    if (!isValid || work.isPreempting === true) contested.add(work.agents);
+    return slot && { ...slot, agents, promise: isValid ? slot.promise : undefined };
+  });
+}
+
+function withYields(
+  slots: readonly Slot[],
+  ideal: readonly Slot[],
+  isKept: (rank: number) => boolean,
+): readonly Slot[] {
+  const kept = slots.filter(({ rank }) => isKept(rank));
+  return slots.map((slot) => {
+    if (slot.isDue || slot.start === ideal[slot.rank]?.start) return slot;
+    const other = kept.find(({ agents, rank }) => rank > slot.rank && overlaps(slot.work.agents, agents));
+    return { ...slot, yieldsTo: other?.work.id };
+  });
+}
+
+/** A promise only moves forward to when the work ahead is over, because slack lets later plans follow the order. */
+function withPromises(slots: readonly Slot[], before: readonly (Slot | undefined)[], now: number): readonly Slot[] {
+  const uncertain = new Set<Work['agents']>();
+  return slots.map((slot) => {
+    const { agents, isDue, rank, start, work } = slot;
+    const old = isLate(start, before[rank], now) ? undefined : before[rank]?.promise;
+    const isCertain = old !== undefined || isDue || ![...uncertain].some((pool) => overlaps(pool, agents));
+    if (!isCertain || !isKnownTime(start, now)) {
+      if (agents.length > 0 || work.isBeyondDepth === true || slot.patience !== undefined) uncertain.add(work.agents);
+      return slot;
+    }
+    let promise = start;
+    for (const ahead of slots.slice(0, rank)) {
+      const end = ahead.start + ahead.work.durationMs;
+      const mayGoFirst = old !== undefined || (ahead.start > start && !isDue);
+      if (mayGoFirst && end > promise && isKnownTime(end, now) && overlaps(ahead.work.agents, agents)) promise = end;
+    }
+    return { ...slot, promise: Math.max(now - DRIFT_MS, Math.min(promise, old ?? promise)) };
+  });
+}
+
+const indexes = new WeakMap<Work['agents'], ReadonlyMap<string, SchedulerAgent>>();
+
+function indexOf(pool: Work['agents']): ReadonlyMap<string, SchedulerAgent> {
+  const known = indexes.get(pool);
+  if (known !== undefined) return known;
+  const index = new Map(pool.map((agent) => [agent.id, agent]));
+  indexes.set(pool, index);
+  return index;
+}
+
+export function overlaps(pool: Work['agents'], agents: Work['agents']): boolean {
+  const index = indexOf(pool);
+  return agents.some(({ id }) => index.has(id));
+}
+
+/** One walk through the queue. */
+class Attempt {
+  readonly #lanes = new Map<SchedulerAgent, Lane>();
+  readonly #pools = new Map<Work['agents'], readonly Lane[]>();
+
+  constructor(private readonly input: PlanInput) {}
+
+  /** The `kept` slots of `before` stay reserved until their work has its turn. */
+  run(before: readonly (Slot | undefined)[], kept: ReadonlySet<Slot | undefined>): readonly Slot[] {
+    const { now } = this.input;
+    for (const slot of kept) if (slot !== undefined) this.#reserve(slot.work, slot, 1);
+    return this.input.work.map((work, rank) => {
+      const old = before[rank];
+      const isKept = old !== undefined && kept.has(old);
+      if (isKept) this.#reserve(old.work, old, -1);
+      let place = work.isBeyondDepth === true ? NOWHERE : this.#place(work, old?.patience);
+      if (isKept && place.start > Math.max(now, old.start) && this.#fitsFrom(old, old.start + LAUNCH_MS)) place = old;
+      const isDue = place.start <= now && (place !== old || this.#fitsFrom(old, now));
+      this.#reserve(work, place, 1);
+      return { work, rank, agents: place.agents, start: place.start, patience: place.patience, isDue };
+    });
+  }
+
+  #fitsFrom({ agents, start, work }: Slot, from: number): boolean {
+    const fits = ({ agent, timeline }: Lane) =>
+      !isAgentLeaving(agent, start) && timeline.fits(work, from, start + work.durationMs);
+    return from >= this.input.now && this.#lanesOf(agents).every(fits);
+  }
+
+  #reserve(work: Work, { agents, start }: Place, count: number): void {
+    for (const { timeline } of this.#lanesOf(agents)) timeline.reserve(work, start, start + work.durationMs, count);
+  }
+
+  #place(work: Work, patience: Patience | undefined): Place {
+    const { now } = this.input;
+    const lanes = this.#lanesOf(work.agents);
+    const known = this.#search(work, lanes, now + UNLIMITED_MS / 2);
+    if (known !== NOWHERE) return known;
+    const isOver = patience !== undefined && now >= patience.until;
+    const cutoff = isOver ? patience.until : patience?.cutoff;
+    const place = this.#search(work, this.#chooseUnknown(work, lanes, cutoff), Infinity);
+    if (place === NOWHERE || (patience !== undefined && !isOver)) return { ...place, patience };
+    const since = patience?.since ?? now;
+    const lastsMs = Math.min(HOLD_TIMEOUT.maxMs, Math.max(HOLD_TIMEOUT.firstMs, 2 * (now - since)));
+    return { ...place, patience: { since, until: now + lastsMs, cutoff } };
+  }
+
+  /** Chooses the agents for an unknown start: those with the fewest slots to wait for, the claimed ones, then those that lack least. */
+  #chooseUnknown(work: Work, lanes: readonly Lane[], cutoff: number | undefined): readonly Lane[] {
+    const { now } = this.input;
+    const { amounts, claimed, durationMs, nodes } = work;
+    const rated: { lane: Lane; cost: number }[] = [];
+    for (const lane of lanes) {
+      const { agent, timeline } = lane;
+      const isClaimed = claimed?.has(agent.id) === true;
+      if (isAgentLeaving(agent, now) || (cutoff !== undefined && !isClaimed && !timeline.fitsBesideOlder(work, cutoff)))
+        continue;
+      const turns = Math.round((timeline.earliest(work, durationMs, now, Infinity) - now) / UNLIMITED_MS);
+      let cost = 100 * Math.max(1, turns) + (isClaimed ? 0 : 10 + 10 * Math.min(1, turns));
+      for (const name of SCALAR_NAMES)
+        if (amounts[name] > 0) cost += Math.max(0, 1 - timeline.freeNow[name] / amounts[name]);
+      if (cost < (nodes === 1 ? (rated.at(-1)?.cost ?? Infinity) : Infinity)) rated.push({ lane, cost });
+    }
+    return rated
+      .sort((a, b) => a.cost - b.cost)
+      .slice(0, nodes)
+      .map(({ lane }) => lane);
+  }
+
+  /** Finds the first time at which the work fits on enough of the lanes at once. */
+  #search(work: Work, lanes: readonly Lane[], horizon: number): Place {
+    const { now } = this.input;
+    const { durationMs, nodes } = work;
+    for (let from = now, latest = horizon; from < Infinity; ) {
+      const found: Lane[] = [];
+      for (const lane of lanes) {
+        if (from === now || lane.start < from) lane.start = lane.timeline.earliest(work, durationMs, from, latest);
+        if (lane.start === Infinity || (horizon < Infinity && isAgentLeaving(lane.agent, lane.start))) continue;
+        found.push(lane);
+        if (nodes === 1) latest = lane.start;
+      }
+      const start = Float64Array.from(found.map((lane) => lane.start)).sort()[nodes - 1] ?? Infinity;
+      const ready = found.filter((lane) => lane.start === start);
+      if (ready.length >= nodes) return { start, agents: this.#pack(work, ready, start === now) };
+      from = start;
+    }
+    return NOWHERE;
+  }
+
+  #pack({ amounts, nodes }: Work, lanes: Lane[], isDue: boolean): readonly SchedulerAgent[] {
+    const costOf = ({ agent }: Lane) => {
+      const offered = isDue ? this.input.offered.get(agent.id) : undefined;
+      return (offered !== undefined && covers(offered, amounts) ? 0 : 2) + Number(hasGpus(agent));
+    };
+    const compare = (a: Lane, b: Lane) =>
+      costOf(a) - costOf(b) || compareFullness(a.timeline.freeNow, b.timeline.freeNow);
+    const best =
+      nodes === 1 ? [lanes.reduce((a, b) => (compare(a, b) <= 0 ? a : b))] : lanes.sort(compare).slice(0, nodes);
+    return best.map(({ agent }) => agent);
+  }
+
+  #lanesOf(agents: Work['agents']): readonly Lane[] {
+    const lanes =
+      this.#pools.get(agents) ??
+      agents.map((agent) => {
+        const lane = this.#lanes.get(agent) ?? { agent, timeline: this.input.timelineOf(agent), start: Infinity };
+        this.#lanes.set(agent, lane);
+        return lane;
+      });
+    this.#pools.set(agents, lanes);
+    return lanes;
+  }
+}

@@ -1,0 +1,107 @@
+/** Tells one placement pass which launches delay no slot. It reads the current tasks, so the plan may be older. */
+import type { PlacementDemand, PlanGuard } from '../placement.js';
+import { resourceProfileOf } from '../resource-profile.js';
+import { LAUNCH_MS, type Slot } from './planner.js';
+import { type Load, type Timeline, UNLIMITED_MS, type Use } from './timeline.js';
+
+interface GuardInput {
+  readonly now: number;
+  readonly slots: readonly Slot[];
+  /** By claim key, the rank of work that has no slot. */
+  readonly ranks: ReadonlyMap<string, number>;
+  /** Returns a new timeline with the agent's tasks and `added`, or undefined if the agent's size is unknown. */
+  timelineOf(agentId: string, added: readonly Use[]): Timeline | undefined;
+  /** Whether the agent has GPUs, for a run that spares them. `too-small` if the run should wait for another agent. */
+  gpuRuleOf(demand: PlacementDemand, agentId: string): 'none' | 'reserve' | 'too-small';
+}
+
+/** Returns the length of the slot of an app's instance, or of a run's task that terminates within `limitMs`. */
+export function slotDurationOf(isApp: boolean | undefined, limitMs = UNLIMITED_MS): number {
+  return isApp === true ? Infinity : Math.min(limitMs, UNLIMITED_MS) + LAUNCH_MS;
+}
+
+export class SlotGuard implements PlanGuard {
+  /** The slots whose tasks the pass has placed. */
+  readonly launched = new Set<Slot>();
+  /** True if a slot has kept a task from an offer. */
+  hasRefused = false;
+  readonly #byWork = new Map<string, Slot[]>();
+  readonly #byAgent = new Map<string, Slot[]>();
+  readonly #added = new Map<string, Use[]>();
+  /** The last timeline of each agent, with the slots that it includes. */
+  readonly #timelines = new Map<string, { slots: readonly Slot[]; timeline: Timeline | undefined }>();
+
+  constructor(private readonly input: GuardInput) {
+    for (const slot of input.slots) {
+      append(this.#byWork, slot.work.id, slot);
+      for (const { id } of slot.agents) append(this.#byAgent, id, slot);
+    }
+  }
+
+  isPlannedOn({ id }: PlacementDemand, agentId: string): boolean {
+    return this.#dueSlotOf(id, agentId) !== undefined;
+  }
+
+  allows(demand: PlacementDemand, agentId: string): boolean {
+    const profile = resourceProfileOf(demand.spec);
+    const gpuRule = profile.sparesGpus ? this.input.gpuRuleOf(demand, agentId) : 'none';
+    if (gpuRule === 'too-small') return false;
+    const slots = this.isPlannedOn(demand, agentId) ? [] : this.#slotsToRespect(demand, agentId);
+    if (slots.length === 0 && gpuRule === 'none') return true;
+    const fits =
+      this.#timelineWith(agentId, slots)?.fits(profile, this.input.now, this.#toUse(demand, profile).endsAt) ?? true;
+    this.hasRefused ||= !fits;
+    return fits;
+  }
+
+  placed(demand: PlacementDemand, agentId: string): void {
+    const slot = this.#dueSlotOf(demand.id, agentId) ?? this.#nextSlotOf(demand.id);
+    if (slot !== undefined) this.launched.add(slot);
+    append(this.#added, agentId, this.#toUse(demand, resourceProfileOf(demand.spec)));
+    this.#timelines.delete(agentId);
+  }
+
+  #toUse({ traits }: PlacementDemand, { amounts, sparesGpus }: Load): Use {
+    return { amounts, sparesGpus, endsAt: this.input.now + slotDurationOf(traits?.isLongRunning, traits?.limitMs) };
+  }
+
+  #dueSlotOf(id: string, agentId: string): Slot | undefined {
+    return this.#byAgent.get(agentId)?.find((slot) => slot.isDue && slot.work.id === id && !this.launched.has(slot));
+  }
+
+  #nextSlotOf(id: string): Slot | undefined {
+    return this.#byWork.get(id)?.find((slot) => !this.launched.has(slot));
+  }
+
+  #slotsToRespect({ id, traits }: PlacementDemand, agentId: string): readonly Slot[] {
+    const slots = this.#byAgent.get(agentId);
+    if (slots === undefined || traits === undefined) return [];
+    const own = this.#nextSlotOf(id);
+    const rank = own?.rank ?? this.input.ranks.get(traits.claimKey);
+    return slots.filter((slot) => {
+      const { isDue, patience, promise, work } = slot;
+      if (work.id === id || this.launched.has(slot)) return false;
+      const isAhead = work.priority >= traits.priority && slot.rank < (rank ?? Infinity);
+      if (traits.isLongRunning !== true) return isAhead || (promise !== undefined && own?.promise !== undefined);
+      // Apps are spread, so they do not follow their due slots.
+      if (work.durationMs === Infinity) return isAhead && !isDue;
+      return work.priority > traits.priority && patience?.cutoff === undefined;
+    });
+  }
+
+  #timelineWith(agentId: string, slots: readonly Slot[]): Timeline | undefined {
+    const known = this.#timelines.get(agentId);
+    if (known?.slots.length === slots.length && known.slots.every((slot, i) => slot === slots[i]))
+      return known.timeline;
+    const timeline = this.input.timelineOf(agentId, this.#added.get(agentId) ?? []);
+    for (const { start, work } of slots) timeline?.reserve(work, start, start + work.durationMs);
+    this.#timelines.set(agentId, { slots, timeline });
+    return timeline;
+  }
+}
+
+function append<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
+  const list = lists.get(key) ?? [];
+  list.push(item);
+  lists.set(key, list);
+}

@@ -1,0 +1,152 @@
+/** The free resources of one agent over time. Amounts are thousandths, and times are Unix ms. */
+import type { ScalarMilliAmounts } from '../resource-profile.js';
+
+/** The assumed duration of a task without a time limit. Such tasks therefore end in the order of their launches. */
+export const UNLIMITED_MS = 100 * 365 * 86_400_000;
+
+/** The part of a GPU agent's CPUs and memory that is kept for its GPUs. */
+export const GPU_RESERVE = 0.5;
+
+export interface Load {
+  readonly amounts: ScalarMilliAmounts;
+  /** True for a run that must leave the reserve of the GPUs alone. */
+  readonly sparesGpus?: boolean | undefined;
+}
+
+export interface Use extends Load {
+  /** Infinity for an app's instances. */
+  readonly endsAt: number;
+}
+
+/** The amounts that are free from `at` until the next step. */
+interface Step {
+  at: number;
+  cpus: number;
+  mem: number;
+  disk: number;
+  gpus: number;
+  /** What runs leave of the CPUs and memory outside the reserve of the GPUs. */
+  spareCpus: number;
+  spareMem: number;
+  /** The number of slots that depend on those. */
+  sparing: number;
+}
+
+/** Whether a time depends only on tasks with time limits. */
+export function isKnownTime(at: number, now: number): boolean {
+  return at < now + UNLIMITED_MS / 2;
+}
+
+export function covers(free: ScalarMilliAmounts, { cpus, disk, gpus, mem }: ScalarMilliAmounts): boolean {
+  return (gpus === 0 || gpus <= free.gpus) && cpus <= free.cpus && mem <= free.mem && (disk === 0 || disk <= free.disk);
+}
+
+export class Timeline {
+  readonly #steps: [Step, ...Step[]];
+  /** The start of the first slot that waits for a task without a limit, or 0. */
+  #unknownStart = 0;
+  /** The earliest time at which that slot could be due, and from which a task without a limit runs. */
+  #unknownFrom = Infinity;
+  #unlimitedFrom: number | undefined;
+
+  constructor(
+    private readonly total: ScalarMilliAmounts,
+    private readonly uses: readonly Use[],
+    private readonly now: number,
+  ) {
+    const { cpus, disk, gpus, mem } = total;
+    const [spareCpus, spareMem] = [cpus * (1 - GPU_RESERVE), mem * (1 - GPU_RESERVE)];
+    const step = { at: now, cpus, mem, disk, gpus, spareCpus, spareMem, sparing: 0 };
+    const later: Step[] = [];
+    for (const use of uses.toSorted((a, b) => b.endsAt - a.endsAt || 0)) {
+      if (use.endsAt < (later.at(-1)?.at ?? Infinity)) later.push(copyStep(step, use.endsAt));
+      this.#take(step, use, 1);
+      if (use.endsAt < Infinity && !isKnownTime(use.endsAt, now)) this.#unlimitedFrom = now;
+    }
+    this.#steps = [step, ...later.reverse()];
+  }
+
+  get freeNow(): ScalarMilliAmounts {
+    return this.#steps[0];
+  }
+
+  /** Returns the first start from `from` to `latest` at which the load fits for its duration, or infinity. */
+  earliest(load: Load, durationMs: number, from: number, latest: number): number {
+    const steps = this.#steps;
+    let start = from;
+    for (let i = 0, step: Step | undefined = steps[0]; step !== undefined && start <= latest; step = steps[++i]) {
+      const until = steps[i + 1]?.at ?? Infinity;
+      if (until <= start) continue;
+      if (!this.#holds(step, load)) start = until;
+      // A slot with an unknown start may be due at any time, so the load must also fit beside it.
+      else if (until >= start + durationMs && (until > this.#unknownStart || start + durationMs <= this.#unknownFrom))
+        return start;
+    }
+    return Infinity;
+  }
+
+  fits(load: Load, start: number, end: number): boolean {
+    return this.earliest(load, end - start, start, start) === start;
+  }
+
+  /** Whether the load fits beside the apps and the tasks without a limit that were launched before `launchedAt`. */
+  fitsBesideOlder(load: Load, launchedAt: number): boolean {
+    const { now, total, uses } = this;
+    const stays = ({ endsAt }: Use) =>
+      endsAt === Infinity || (!isKnownTime(endsAt, now) && endsAt < launchedAt + UNLIMITED_MS);
+    return new Timeline(total, uses.filter(stays), now).fits(load, now, now);
+  }
+
+  /** Adds a slot, or with a `count` of -1 removes one that has a known start. */
+  reserve(load: Load, start: number, end: number, count = 1): void {
+    if (!isKnownTime(start, this.now)) {
+      this.#unknownStart = Math.min(start, this.#unknownStart || start);
+      this.#unknownFrom = Math.min(this.#unknownFrom, this.#unlimitedFrom ?? this.now);
+    } else if (!isKnownTime(end, this.now)) this.#unlimitedFrom = Math.min(start, this.#unlimitedFrom ?? start);
+    for (const step of this.#steps.slice(this.#split(start), this.#split(end))) {
+      this.#take(step, load, count);
+      if (load.sparesGpus === true) step.sparing += count;
+    }
+  }
+
+  /** Returns the index of the step that begins at this time, which it creates if necessary. */
+  #split(at: number): number {
+    if (at === Infinity) return this.#steps.length;
+    const index = this.#steps.findLastIndex((step) => step.at <= at);
+    const step = this.#steps[index];
+    if (step === undefined || step.at === at) return Math.max(0, index);
+    this.#steps.splice(index + 1, 0, copyStep(step, at));
+    return index + 1;
+  }
+
+  #holds(step: Step, load: Load): boolean {
+    if (!covers(step, load.amounts)) return false;
+    if (load.sparesGpus !== true && step.sparing === 0) return true;
+    return (
+      this.#beyondReserve(load, 'cpus') <= Math.max(0, step.spareCpus) &&
+      this.#beyondReserve(load, 'mem') <= Math.max(0, step.spareMem)
+    );
+  }
+
+  #take(step: Step, load: Load, count: number): void {
+    const { cpus, disk, gpus, mem } = load.amounts;
+    step.cpus -= count * cpus;
+    step.mem -= count * mem;
+    step.disk -= count * disk;
+    step.gpus -= count * gpus;
+    step.spareCpus -= count * this.#beyondReserve(load, 'cpus');
+    step.spareMem -= count * this.#beyondReserve(load, 'mem');
+  }
+
+  /** A load that is larger than all that is outside the reserve counts as exactly that, so that it can run alone. */
+  #beyondReserve({ amounts, sparesGpus }: Load, name: 'cpus' | 'mem'): number {
+    const { total } = this;
+    if (total.gpus === 0 || (amounts.gpus === 0 && sparesGpus !== true)) return 0;
+    const own = Math.ceil((total[name] * GPU_RESERVE * amounts.gpus) / total.gpus);
+    return Math.max(0, Math.min(total[name] * (1 - GPU_RESERVE), amounts[name] - own));
+  }
+}
+
+function copyStep({ cpus, disk, gpus, mem, spareCpus, spareMem, sparing }: Step, at: number): Step {
+  return { at, cpus, mem, disk, gpus, spareCpus, spareMem, sparing };
+}
