@@ -5,6 +5,8 @@ import type * as mesos from './gen/mesos.js';
 export const PRIORITY_LABEL = 'mesoctl.priority';
 /** `true` allows the master to kill the task for a claim. */
 export const PREEMPTIBLE_LABEL = 'mesoctl.preemptible';
+/** `true` lets a preemptible command task without persistent volumes use the unused guarantees of other roles. */
+export const BORROWS_LABEL = 'mesoctl.borrows';
 /** The tasks of a framework that have the same value are preempted together or not at all. */
 export const GANG_LABEL = 'mesoctl.gang';
 /** The seconds after its launch by which a task without `max_completion_time` should terminate. It is not enforced. */
@@ -14,6 +16,11 @@ export const LONG_RUNNING_LABEL = 'mesoctl.long_running';
 
 /** The text attribute of an offer that contains resources held for its framework's claim: `ready` or `backfill`. */
 export const CLAIM_OFFER_ATTRIBUTE = 'mesoctl.claim';
+
+/** The prefix of an offer's scalar attributes, such as `mesoctl.lent.gpus`, that borrowers may use beyond its resources. */
+export const LENT_ATTRIBUTE_PREFIX = 'mesoctl.lent.';
+/** A framework label. `true` means that it claims what it needs, so its roles' guarantees are lent while it wants offers. */
+export const RECLAIMS_LABEL = 'mesoctl.reclaims';
 
 export const PRIORITY = { min: 1, default: 50, max: 100 } as const;
 

@@ -5,6 +5,7 @@
 import type * as mesos from './gen/mesos.js';
 
 const RESOURCE_NAME = 'mesoctl.offers';
+const BORROW_RESOURCE_NAME = 'mesoctl.borrow';
 
 /** A budget expires, so a lost or late call cannot starve a framework. */
 export const OFFER_BUDGET_MS = 10_000;
@@ -13,15 +14,29 @@ export interface OfferBudget {
   readonly role: string;
   /** The number of further offers. Zero removes the budget. */
   readonly offers: number;
+  /** Whether offers may have lent resources. It applies until the role's next budget. */
+  readonly borrows?: boolean;
 }
 
-export function toOfferBudgetRequest({ offers, role }: OfferBudget): mesos.Request {
-  return { resources: [{ name: RESOURCE_NAME, type: 'SCALAR', scalar: { value: offers }, allocation_info: { role } }] };
+export function toOfferBudgetRequest({ borrows, offers, role }: OfferBudget): mesos.Request {
+  const scalar = (name: string, value: number): mesos.Resource => ({
+    name,
+    type: 'SCALAR',
+    scalar: { value },
+    allocation_info: { role },
+  });
+  return { resources: [scalar(RESOURCE_NAME, offers), ...(borrows === true ? [scalar(BORROW_RESOURCE_NAME, 1)] : [])] };
 }
 
 export function offerBudgetsIn(requests: readonly mesos.Request[]): readonly OfferBudget[] {
-  return requests
-    .flatMap(({ resources = [] }) => resources)
-    .filter(({ name }) => name === RESOURCE_NAME)
-    .map(({ allocation_info, scalar }) => ({ role: allocation_info?.role ?? '*', offers: scalar?.value ?? 0 }));
+  return requests.flatMap(({ resources = [] }) => {
+    const borrows = resources.some(({ name, scalar }) => name === BORROW_RESOURCE_NAME && scalar?.value === 1);
+    return resources
+      .filter(({ name }) => name === RESOURCE_NAME)
+      .map(({ allocation_info, scalar }) => ({
+        role: allocation_info?.role ?? '*',
+        offers: scalar?.value ?? 0,
+        borrows,
+      }));
+  });
 }

@@ -124,6 +124,7 @@ const extensionCalls: Payloads = ({ agentId, member, role, spareFrameworkId, tas
       resources: [{ name: 'none', type: 'SCALAR', scalar: { value: 1 } }],
     },
     RELEASE_CLAIM: { framework_id: { value: spareFrameworkId }, role },
+    SET_RUN_LIMITS: { limits: { role, max_priority: 50 }, dry_run: true },
     SET_PREEMPTIBLE: { role, preemptible: true, dry_run: true },
     OWN_DRIVER_VOLUMES: { volumes: [{ name: `volume-${role}`, role }], dry_run: true },
     RESOLVE_IMAGE: { name: 'not an image', role },

@@ -1,8 +1,9 @@
 /**
  * Implements `quota set` and `quota remove`. The master replaces a role's whole quota, so it is read first and
  * unmentioned amounts are preserved. A command changes the amounts of all its roles atomically, and then their
- * preemptible marks.
+ * preemptible marks and run limits.
  */
+
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
@@ -15,9 +16,16 @@ import { fetchClusterDisplayName } from '../cluster/cluster-name.js';
 import { sendChange } from '../cluster/send-change.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../input/confirm.js';
-import { readPreemptibleRoles, sendPreemptible } from './preemptible-roles.js';
 import { type AmountChanges, applyAmountChanges, formatQuotaAmounts } from './quota-amounts.js';
 import { explainQuotaRejection } from './quota-refusal.js';
+import { readRoleSettings, sendPreemptible, sendRunLimits } from './role-settings.js';
+import {
+  applyRunLimitFlags,
+  formatRunLimits,
+  type RunLimitFlags,
+  type RunLimitsJson,
+  runLimitsToJson,
+} from './run-limits.js';
 
 /** JSON output, specified by docs/schemas/quota-set.json. `quota remove` prints a list of these. */
 interface QuotaChange {
@@ -26,6 +34,8 @@ interface QuotaChange {
   readonly before: Quota | null;
   /** The new quota, or null if it is removed. */
   readonly after: Quota | null;
+  /** The run limits that `quota set` has stored, or that `quota remove` has removed. */
+  readonly run_limits?: readonly RunLimitsJson[] | undefined;
   /** Set if the command sets or removes the mark. */
   readonly preemptible?: boolean | undefined;
   readonly force: boolean;
@@ -36,6 +46,7 @@ export interface SetQuotaOptions {
   readonly role: string;
   readonly guarantees: AmountChanges;
   readonly limits: AmountChanges;
+  readonly runLimits?: RunLimitFlags | undefined;
   readonly preemptible?: boolean | undefined;
   readonly force: boolean;
   readonly dryRun: boolean;
@@ -60,12 +71,19 @@ export async function setQuota(options: SetQuotaOptions, session: ClusterSession
   };
   check(role, wanted);
   const hasAmounts = Object.keys({ ...guarantees, ...limits }).length > 0;
-  // The mark is validated first, so that a rejection of either call changes nothing.
-  if (preemptible !== undefined) await sendPreemptible(role, preemptible, true, session);
+  const runLimits =
+    options.runLimits && applyRunLimitFlags(role, options.runLimits, (await readRoleSettings(session)).runLimits);
+  const sendSettings = async (isDryRun: boolean) => {
+    if (preemptible !== undefined) await sendPreemptible(role, preemptible, isDryRun, session);
+    if (runLimits !== undefined) await sendRunLimits(runLimits, isDryRun, session);
+  };
+  // The settings are validated first, so that a rejection of any call changes nothing.
+  await sendSettings(true);
   if (hasAmounts) await send(quotas, new Map([[role, wanted]]), { force, dryRun }, session);
-  if (preemptible !== undefined && !dryRun) await sendPreemptible(role, preemptible, false, session);
-  const change: QuotaChange = { role, before, after: orNull(wanted), preemptible, force, dry_run: dryRun };
-  const text = `${hasAmounts ? setText(change) : ''}${preemptibleText(change)}`;
+  if (!dryRun) await sendSettings(false);
+  const run_limits = runLimits && [runLimitsToJson(runLimits)];
+  const change: QuotaChange = { role, before, after: orNull(wanted), preemptible, run_limits, force, dry_run: dryRun };
+  const text = `${hasAmounts ? setText(change) : ''}${preemptibleText(change)}${runLimitsText(change, dryRun ? 'would set' : 'Set')}`;
   await session.console.print(json ? `${JSON.stringify(change, null, 2)}\n` : text);
   if (!dryRun) session.console.hint(`Next: ${LIST}`);
 }
@@ -75,15 +93,17 @@ export async function removeQuotas(options: RemoveQuotaOptions, session: Cluster
   const { dryRun, json } = options;
   const roles = [...new Set(options.roles)];
   const quotas = await readQuotas(session);
-  const marked = await readPreemptibleRoles(session);
+  const { marked, runLimits } = await readRoleSettings(session);
   const changes = roles.map((role): QuotaChange => {
     const before = quotas.get(role) ?? null;
-    if (before === null && !marked.has(role)) throw noQuota(role, quotas);
+    const own = runLimits.filter((one) => one.role === role);
+    if (before === null && !marked.has(role) && own.length === 0) throw noQuota(role, quotas);
     return {
       role,
       before,
       after: null,
       preemptible: marked.has(role) ? false : undefined,
+      run_limits: own.length === 0 ? undefined : own.map(runLimitsToJson),
       force: false,
       dry_run: dryRun,
     };
@@ -92,10 +112,19 @@ export async function removeQuotas(options: RemoveQuotaOptions, session: Cluster
     const text = `Remove ${roles.length} quotas on ${await fetchClusterDisplayName(session)}?`;
     if (!(await confirm({ text, items: changes.map(lineOf) }, options, session))) return 1;
   }
+  const removeRunLimits = async (isDryRun: boolean) => {
+    for (const { account, role } of runLimits)
+      if (roles.includes(role)) await sendRunLimits({ role, account }, isDryRun, session);
+  };
+  await removeRunLimits(true);
   const none: Quota = { guarantees: {}, limits: {} };
   await send(quotas, new Map(roles.map((role) => [role, none])), { force: false, dryRun }, session);
   for (const role of roles) if (marked.has(role)) await sendPreemptible(role, false, dryRun, session);
-  const lines = changes.map((change) => `${change.before === null ? '' : setText(change)}${preemptibleText(change)}`);
+  if (!dryRun) await removeRunLimits(false);
+  const lines = changes.map(
+    (change) =>
+      `${change.before === null ? '' : setText(change)}${preemptibleText(change)}${runLimitsText(change, dryRun ? 'would remove' : 'Removed')}`,
+  );
   await session.console.print(json ? `${JSON.stringify(changes, null, 2)}\n` : lines.join(''));
   return 0;
 }
@@ -153,6 +182,10 @@ function setText(change: QuotaChange): string {
   if (after === null) return `${dry_run ? 'would remove' : 'Removed'} the quota of ${lineOf(change)}\n`;
   const was = before === null ? '' : ` (was ${quotaText(before)})`;
   return `${verb} the quota of ${replaceControlChars(role)}: ${quotaText(after)}${was}\n`;
+}
+
+function runLimitsText({ run_limits = [] }: QuotaChange, verb: string): string {
+  return run_limits.map((limits) => `${verb} the run limits of ${formatRunLimits(limits)}\n`).join('');
 }
 
 function preemptibleText({ dry_run, preemptible, role }: QuotaChange): string {

@@ -44,9 +44,12 @@ export const QUOTA_COLUMNS: readonly Column<QuotaRow>[] = [
     isState: true,
     isProse: true,
     width: 4,
-    text: ({ limit, preemptible, used, resource }) => {
+    text: ({ borrowed, lent, limit, preemptible, used, resource }) => {
       const excess = limit !== undefined && used > limit && `${formatAmount(resource, used - limit)} above the limit`;
-      return [excess, preemptible && 'preemptible'].filter(Boolean).join(', ') || '-';
+      const loans = Object.entries({ lent, borrowed }).map(
+        ([verb, amount]) => amount && `${formatAmount(resource, amount)} ${verb}`,
+      );
+      return [excess, ...loans, preemptible && 'preemptible'].filter(Boolean).join(', ') || '-';
     },
   },
 ];

@@ -1,12 +1,16 @@
 /** Converts quotas into table rows, one per role and resource, and into JSON records (docs/schemas/quota-list.json). */
+
+import { groupBy } from '../../base/group-by.js';
 import { STANDARD_RESOURCE_NAMES } from '../../offers/resources/resource-kind.js';
 import { type QuotaAmounts, toQuotaAmounts } from '../../views/fields/cluster/quota.js';
 import type { Severity } from '../../views/fields/rows.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
+import type { RoleSettings } from './role-settings.js';
+import { type RunLimitsJson, runLimitsToJson } from './run-limits.js';
 
 export interface QuotaRow {
   readonly role: string;
-  /** Name of the resource. Empty in the only row of a role that is preemptible and has no amounts. */
+  /** Name of the resource. Empty in the only row of a role that has settings and no amounts. */
   readonly resource: string;
   readonly guarantee: number | undefined;
   readonly limit: number | undefined;
@@ -17,6 +21,8 @@ export interface QuotaRow {
   /** Fraction of the guarantee that is used or offered, from 0 to 1. Undefined without a guarantee. */
   readonly met: number | undefined;
   readonly severity: Severity;
+  readonly lent: number | undefined;
+  readonly borrowed: number | undefined;
   readonly preemptible: boolean;
 }
 
@@ -28,16 +34,33 @@ export interface RoleQuotaJson {
   readonly offered: QuotaAmounts;
   /** Fraction of each guarantee that is used or offered, from 0 to 1. */
   readonly met: QuotaAmounts;
+  readonly lent?: QuotaAmounts;
+  readonly borrowed?: QuotaAmounts;
+  readonly run_limits?: readonly RunLimitsJson[];
   readonly preemptible: boolean;
 }
 
-type MarkedRole = api.Role & { readonly preemptible?: boolean };
+type MarkedRole = api.Role & { readonly preemptible?: boolean; readonly runLimits?: readonly RunLimitsJson[] };
 
-/** Adds the marks to the roles. A marked role that is not in use is missing from `roles`. */
-export function withPreemptible(roles: readonly api.Role[], marked: ReadonlySet<string>): readonly MarkedRole[] {
+/** Adds the settings to the roles. A role that is not in use is missing from `roles`. */
+export function withSettings(roles: readonly api.Role[], { marked, runLimits }: RoleSettings): readonly MarkedRole[] {
   const byName = new Map<string, MarkedRole>(roles.map((role) => [role.name, role]));
-  for (const name of marked) byName.set(name, { name, quota: byName.get(name)?.quota ?? {}, preemptible: true });
+  const extend = (name: string, more: Partial<MarkedRole>) =>
+    byName.set(name, { ...byName.get(name), ...more, name, quota: byName.get(name)?.quota ?? {} });
+  for (const name of marked) extend(name, { preemptible: true });
+  for (const [name, own] of groupBy(runLimits, ({ role }) => role))
+    extend(name, { runLimits: own.map(runLimitsToJson) });
   return [...byName.values()];
+}
+
+function byResourceName(amounts: api.Amounts = {}): QuotaAmounts {
+  const entries = Object.entries({
+    cpus: amounts.cpus,
+    mem: amounts.mem_mb,
+    disk: amounts.disk_mb,
+    gpus: amounts.gpus,
+  });
+  return Object.fromEntries(entries.flatMap(([name, amount]) => (amount ? [[name, amount] as const] : [])));
 }
 
 /** Returns the rows in the order of the role hierarchy. */
@@ -45,7 +68,7 @@ export function quotaRows(roles: readonly MarkedRole[]): readonly QuotaRow[] {
   return sorted(roles).flatMap(rowsOf);
 }
 
-function rowsOf({ name: role, preemptible = false, quota = {} }: MarkedRole): readonly QuotaRow[] {
+function rowsOf({ borrowed, lent, name: role, preemptible = false, quota = {} }: MarkedRole): readonly QuotaRow[] {
   const { guarantees, limits, consumed, offered } = amountsIn(quota);
   const resources = resourcesOf(quota);
   return (resources.length === 0 ? [''] : resources).map((resource) => {
@@ -55,12 +78,13 @@ function rowsOf({ name: role, preemptible = false, quota = {} }: MarkedRole): re
     const held = offered[resource] ?? 0;
     const met = guarantee === undefined ? undefined : metOf(guarantee, used + held);
     const severity = limit !== undefined && used > limit ? 'bad' : met !== undefined && met < 1 ? 'waiting' : 'normal';
-    return { role, resource, guarantee, limit, used, offered: held, met, severity, preemptible };
+    const loans = { lent: byResourceName(lent)[resource], borrowed: byResourceName(borrowed)[resource] };
+    return { role, resource, guarantee, ...loans, limit, used, offered: held, met, severity, preemptible };
   });
 }
 
 export function roleQuotasToJson(roles: readonly MarkedRole[]): readonly RoleQuotaJson[] {
-  return sorted(roles).map(({ name, preemptible = false, quota = {} }) => {
+  return sorted(roles).map(({ borrowed, lent, runLimits, name, preemptible = false, quota = {} }) => {
     const { guarantees, limits, consumed, offered } = amountsIn(quota);
     const names = resourcesOf(quota);
     const whole = (amounts: QuotaAmounts) =>
@@ -77,6 +101,9 @@ export function roleQuotasToJson(roles: readonly MarkedRole[]): readonly RoleQuo
       offered: whole(offered),
       met: Object.fromEntries(met),
       preemptible,
+      ...(lent && { lent: byResourceName(lent) }),
+      ...(borrowed && { borrowed: byResourceName(borrowed) }),
+      ...(runLimits && { run_limits: runLimits }),
     };
   });
 }

@@ -6,8 +6,9 @@ import { validateRole } from '../../wire/validation/roles.js';
 import { type SessionFlags, withSession } from '../cluster/session.js';
 import { setQuota } from './change-quota.js';
 import { parseAmountChanges } from './quota-amounts.js';
+import { RUN_LIMIT_FLAGS, type RunLimitFlags } from './run-limits.js';
 
-export interface SetQuotaFlags extends SessionFlags {
+export interface SetQuotaFlags extends SessionFlags, RunLimitFlags {
   readonly guarantee?: readonly string[] | undefined;
   readonly limit?: readonly string[] | undefined;
   readonly preemptible?: boolean | undefined;
@@ -22,11 +23,12 @@ export async function runSetQuota(role: string, flags: SetQuotaFlags): Promise<v
     throw new MesoError('BAD_INPUT', rejection.message, { suggestions: ['mesoctl role list'] });
   const guarantees = parseAmountChanges('--guarantee', flags.guarantee);
   const limits = parseAmountChanges('--limit', flags.limit);
-  if (Object.keys(guarantees).length + Object.keys(limits).length === 0 && flags.preemptible === undefined)
-    throw new MesoError('BAD_INPUT', 'nothing to set: specify --guarantee, --limit or --preemptible', {
+  const runLimits = RUN_LIMIT_FLAGS.some((flag) => flags[flag] !== undefined) ? flags : undefined;
+  if (Object.keys({ ...guarantees, ...limits }).length === 0 && (flags.preemptible ?? runLimits) === undefined)
+    throw new MesoError('BAD_INPUT', 'nothing to set: specify --guarantee, --limit or --preemptible, or a run limit', {
       suggestions: [sh`mesoctl quota set ${role} --limit cpus=8,mem=16G`, sh`mesoctl quota remove ${role}`],
     });
   const { force, json, preemptible } = flags;
-  const options = { role, guarantees, limits, preemptible, force, json, dryRun: flags['dry-run'] };
+  const options = { role, guarantees, limits, runLimits, preemptible, force, json, dryRun: flags['dry-run'] };
   await withSession(flags, (session) => setQuota(options, session));
 }

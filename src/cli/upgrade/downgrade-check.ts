@@ -45,6 +45,7 @@ const CONTENT_LABELS: Readonly<Record<api.Response_Releases_Content, string>> = 
   CERTIFICATES: 'certificates',
   DRIVERS: 'driver addresses',
   PREEMPTIBLE_ROLES: 'preemptible roles',
+  RUN_LIMITS: 'run limits',
   STORE: 'the store',
   SECRETS: 'secrets',
   TEAMS: 'teams',

@@ -7,7 +7,7 @@ export default class QuotaList extends BaseCommand {
   static override summary = "List quotas: each role's guarantees, limits, usage and offered resources.";
   static override description = [
     'A quota covers a role and its descendants. USED is in use or reserved, and OFFERED is in outstanding offers;',
-    'both count towards the guarantee (MET).',
+    'both count towards the guarantee (MET). NOTE shows what is lent to the preemptible runs of other roles.',
   ].join('\n');
   static override examples = [
     'mesoctl quota list',

@@ -4,7 +4,7 @@ import { Args } from '../../cli/oclif.js';
 
 /** Removes the quotas of roles. */
 export default class QuotaRemove extends BaseCommand {
-  static override summary = 'Remove the quota guarantees, limits and preemptible marks of roles.';
+  static override summary = 'Remove the quota guarantees, limits, run limits and preemptible marks of roles.';
   static override description = 'Removing multiple quotas is atomic and requires confirmation.';
   static override examples = [
     'mesoctl quota remove eng/web',

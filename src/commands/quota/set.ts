@@ -16,6 +16,7 @@ export default class QuotaSet extends BaseCommand {
     'mesoctl quota set eng/web --limit cpus=4 --dry-run   validate without applying',
     'mesoctl quota set eng --limit mem=none               remove the memory limit',
     'mesoctl quota set spark --preemptible                let claims kill the tasks of spark',
+    'mesoctl quota set ml --account-limit gpus=4 --max-kill-after 2d',
   ];
   static override helpExtras = {
     next: 'mesoctl quota list · mesoctl quota remove ROLE · mesoctl why role ROLE',
@@ -30,6 +31,15 @@ export default class QuotaSet extends BaseCommand {
     guarantee: Flags.string({ summary: 'guaranteed resources: cpus=8,mem=16G', ...amounts }),
     limit: Flags.string({ summary: 'maximum resources', ...amounts }),
     preemptible: Flags.boolean({ summary: "allow all of the role's tasks to be preempted", allowNo: true }),
+    'max-priority': Flags.string({ summary: 'highest priority of runs and apps', helpValue: 'N|none' }),
+    'default-kill-after': Flags.string({ summary: 'time limit of runs that set none', helpValue: 'DURATION|none' }),
+    'max-kill-after': Flags.string({ summary: 'longest time limit of runs', helpValue: 'DURATION|none' }),
+    'account-limit': Flags.string({ summary: "maximum resources of each account's runs", ...amounts }),
+    account: Flags.string({
+      summary: 'set the four run limits for this account only',
+      helpValue: 'NAME',
+      exclusive: ['guarantee', 'limit', 'preemptible'],
+    }),
     force: Flags.boolean({
       summary: 'allow a limit below current usage, or guarantees above cluster capacity',
       default: false,

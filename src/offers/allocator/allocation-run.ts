@@ -60,6 +60,8 @@ export class AllocationRun {
   #offers: OfferDecision[] = [];
   /** Offer decisions not yet returned to the caller: agent slot -> client slot -> tagged resources. */
   readonly #held = new Map<number, Map<number, Resources>>();
+  /** The lent part of the decisions for the agent that is being visited. */
+  readonly #lent = new Map<FrameworkRoleClient, Resources>();
   readonly #offeredShared = new Map<number, Resources>();
   readonly #offerAmounts: CategorizedQuantitiesBuffer;
   readonly #guaranteed: CategorizedQuantitiesBuffer;
@@ -171,7 +173,10 @@ export class AllocationRun {
 
   #emit(agent: AgentState, client: FrameworkRoleClient, resources: Resources): void {
     this.#cost += OFFER_COST;
-    this.#offers.push({ frameworkId: client.frameworkId, agentId: agent.id, role: client.role.path, resources });
+    const decision = { frameworkId: client.frameworkId, agentId: agent.id, role: client.role.path, resources };
+    const lent = client.borrows ? this.#lent.get(client) : undefined;
+    if (lent !== undefined) this.#lent.delete(client);
+    this.#offers.push(lent === undefined ? decision : { ...decision, lent });
   }
 
   // Stage 1.
@@ -266,17 +271,19 @@ export class AllocationRun {
   }
 
   #offerShare(agent: AgentState, client: FrameworkRoleClient, visible: Resources): void {
-    const offer = this.#withinQuota(client, this.#withinFraction(agent, client, visible));
+    const offer = this.#withinQuota(client, this.#withinFraction(agent, client, visible), client.borrows);
     if (offer !== visible && findOfferBlocker(agent, client, offer, this.#offerContext) !== undefined) return;
+    const ordinary = client.borrows ? this.#withinQuota(client, offer, false) : offer;
+    if (ordinary !== offer) this.#lent.set(client, offer.subtract(ordinary).allocatedTo(client.role.path));
     this.#commit(agent, client, offer, this.#held.has(agent.slot));
     this.quota?.onOffered(this.#offerAmounts.take(offer).quotaScalars, 2);
   }
 
-  #withinQuota(client: FrameworkRoleClient, visible: Resources): Resources {
+  #withinQuota(client: FrameworkRoleClient, visible: Resources, borrows: boolean): Resources {
     const { quota } = this;
     if (quota === undefined) return visible;
     const { ledger, random } = this.context;
-    const target = quota.boundByHeadroom(quota.remainingLimits(client.role));
+    const target = quota.shareAllowance(client.role, borrows);
     return shrinkQuotaResources(visible, target, ledger.names, random);
   }
 

@@ -3,6 +3,7 @@
  * of fair sharing, filters and suppression. Agents and clients have integer slots, so per-pair state is stored as bits.
  * The ledger keeps these records consistent.
  */
+import { RECLAIMS_LABEL } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
 import { hasCapability, rolesOfFramework } from '../../wire/validation/framework-info.js';
@@ -139,6 +140,9 @@ export class FrameworkRoleClient {
   acceptsShared = false;
   acceptsRevocable = false;
   acceptsRefined = false;
+  /** Whether its offers may have lent resources, and whether it claims its own guarantee when it needs it. */
+  borrows = false;
+  reclaims = false;
   /** The framework's minimum offer size for this role. Undefined selects the cluster default. */
   minAllocatable: MinAllocatable | undefined;
   #constraints: AgentPredicate | undefined;
@@ -169,6 +173,7 @@ export class FrameworkRoleClient {
     this.acceptsShared = hasCapability(info, 'SHARED_RESOURCES');
     this.acceptsRevocable = hasCapability(info, 'REVOCABLE_RESOURCES');
     this.acceptsRefined = hasCapability(info, 'RESERVATION_REFINEMENT');
+    this.reclaims = info.labels?.labels?.some(({ key, value }) => key === RECLAIMS_LABEL && value === 'true') === true;
     this.minAllocatable = frameworkMinAllocatable(info, role);
     this.#constraints = compileConstraints(framework.offerConstraints, role);
     this.#constraintOutcome = NO_OUTCOMES;

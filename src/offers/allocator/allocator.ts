@@ -5,6 +5,7 @@
  *
  * Quantities have the units of `Resources`. Times are monotonic milliseconds.
  */
+
 import type { Instant } from '../../base/clock.js';
 import type { Rejection } from '../../base/rejection.js';
 import type * as wire from '../../wire/gen/allocator.js';
@@ -14,6 +15,7 @@ import type { OfferBudget } from '../../wire/offer-budget.js';
 import type { AllocatorClaims, ClaimRescind } from '../claims/types.js';
 import type { ExplainMasterState, ExplainQuery, ExplainResult, IncrementalExplain } from '../explain/types.js';
 import type { Resources } from '../resources/resources.js';
+import type { Lending } from './lending.js';
 import type { DeclineRecord } from './refuse-filters.js';
 
 export interface AllocatorOptions {
@@ -64,6 +66,8 @@ export interface OfferDecision {
   readonly resources: Resources;
   /** Set if the offer contains resources that are held for a claim: whole pieces, or a part to use until then. */
   readonly claim?: 'ready' | 'backfill';
+  /** The part of `resources` that only borrowers may use. */
+  readonly lent?: Resources | undefined;
 }
 
 /** An inverse offer to make, asking a framework to vacate an agent before maintenance. */
@@ -88,6 +92,7 @@ export interface AllocationResult {
 
 export interface Allocator {
   readonly claims: AllocatorClaims;
+  readonly lending: Pick<Lending, 'countBorrower' | 'isDue' | 'selectDue' | 'setBorrowing'>;
 
   addFramework(framework: AllocatorFramework, used: ReadonlyMap<string, Resources>): void;
   /** Removes a framework. Its offers and allocations must be recovered first. */
@@ -236,6 +241,9 @@ export interface RoleUsage {
   readonly consumed: ReadonlyMap<string, number>;
   /** The unreserved, non-revocable part of `offered` and `held`, which counts against quota. */
   readonly offeredQuota: ReadonlyMap<string, number>;
+  /** Its part of the guarantees that are on loan, and how much of them its borrowers may have to return. Unset without loans. */
+  readonly lent?: ReadonlyMap<string, number> | undefined;
+  readonly borrowed?: ReadonlyMap<string, number>;
   /** The quota guarantee, if one is set. */
   readonly guarantee: ReadonlyMap<string, number> | undefined;
   readonly limit: ReadonlyMap<string, number> | undefined;

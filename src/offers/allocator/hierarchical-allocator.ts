@@ -62,6 +62,7 @@ const NOTHING: AllocationResult = { offers: [], inverseOffers: [], more: false }
 /** The `Allocator` implementation, exported so that subclasses can observe its calls. */
 export class HierarchicalAllocator implements Allocator {
   readonly claims: ClaimTable;
+  readonly lending: Allocator['lending'];
   readonly #random: Random;
   readonly #sorterRandom: SorterRandom | undefined;
   readonly #ledger: Ledger;
@@ -86,6 +87,7 @@ export class HierarchicalAllocator implements Allocator {
     this.#minimum = toMinAllocatable(options.minAllocatable);
     this.#ledger = new Ledger({ ...options, random: sorterRandom, minimum: this.#minimum });
     this.claims = new ClaimTable(this.#ledger, this.#minimum, (agentId) => this.#inverseOffers.has(agentId));
+    this.lending = this.#ledger.lending;
     this.#roleOrder =
       options.roleSorter === 'drf'
         ? new DrfRoleOrder(this.#ledger.tree)

@@ -6,11 +6,13 @@
  * Invariants for every agent that is not overcommitted: available + charged (excluding shared volumes) = total, and
  * each charge appears exactly once in the sums of its client, its role and the role's ancestors.
  */
+
 import { AssertionError, assert, assertPresent } from '../../base/assert.js';
 import type { Random } from '../../base/random.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { Resources } from '../resources/resources.js';
 import { AgentState, FrameworkRoleClient, type FrameworkState, type RoleNode } from './allocator-state.js';
+import { Lending } from './lending.js';
 import type { MinAllocatable } from './min-allocatable.js';
 import {
   type CategorizedQuantities,
@@ -45,6 +47,7 @@ export class Ledger {
   readonly names: ScalarNameIndex;
   readonly totals = new ClusterTotals();
   readonly tree: RoleTree;
+  readonly lending: Lending;
   readonly filters = new RefuseFilters();
   readonly frameworks = new Map<string, FrameworkState>();
   teams: ReadonlySet<string> = new Set();
@@ -87,6 +90,7 @@ export class Ledger {
           : new RandomSiblingSorter(options.random),
       options.minimum.map((all) => all.map(([name, milli]) => [this.names.indexOf(name), milli] as const)),
     );
+    this.lending = new Lending(this.tree, this.totals, this.names);
   }
 
   // Clients.
@@ -147,6 +151,7 @@ export class Ledger {
   updateClient(client: FrameworkRoleClient, framework: FrameworkState): void {
     const hadOwnMinimum = client.minAllocatable !== undefined;
     client.describe(framework, this.teams);
+    this.tree.quota.observer?.onClientsChanged(client.role);
     this.setBudget(client, undefined);
     this.#countOwnMinimum(client, hadOwnMinimum, client.minAllocatable !== undefined);
     if (client.isConstrained) this.#constrained.add(client);

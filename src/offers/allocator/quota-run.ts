@@ -88,21 +88,40 @@ export class AllocationRunQuotaState {
     return target;
   }
 
+  /** Returns how much the role may receive in stage 2. With `borrows`, that includes lent resources. */
+  shareAllowance(role: RoleNode, borrows = false): Float64Array {
+    return this.#addLending(this.boundByHeadroom(this.remainingLimits(role)), role, borrows);
+  }
+
+  /** Raises `target` in place. Ordinary tasks gain too, because what borrowers use can serve as headroom. */
+  #addLending(target: Float64Array, role: RoleNode, borrows: boolean): Float64Array {
+    const { lending } = this.ledger;
+    if (!lending.isActive) return target;
+    for (const [index, milli] of target.entries()) {
+      const ordinary = lending.ordinaryAllowance(role, index);
+      const lendable = Math.min(remainingLimit(role, index), lending.lendable(index));
+      target[index] = Math.max(milli, borrows ? lendable : Math.min(lendable, ordinary));
+    }
+    return target;
+  }
+
   /**
    * Returns how much quota allows the role to receive, by name index: its unmet guarantee plus the spare headroom, capped
    * by its limits.
    */
-  allowance(role: RoleNode): Float64Array {
+  allowance(role: RoleNode, borrows = false): Float64Array {
     const limits = this.remainingLimits(role);
     const spare = this.boundByHeadroom(limits.slice());
     const missing = this.findMissing(role);
-    return spare.map((milli, index) => Math.min(limits[index] ?? 0, milli + (missing?.[index] ?? 0)));
+    const own = spare.map((milli, index) => Math.min(limits[index] ?? 0, milli + (missing?.[index] ?? 0)));
+    return this.#addLending(own, role, borrows);
   }
 
   /** Whether limits and headroom prevent every role from receiving a minimum offer of unreserved resources. */
   get isSpent(): boolean {
     const { minimum, openRoles, rolesWithOwnMinimum } = this.#tracker;
     if (openRoles === 0) return true;
+    if (this.ledger.lending.isActive) return false;
     if (rolesWithOwnMinimum > 0 || this.requiredHeadroom.isEmpty || minimum.length === 0) return false;
     return minimum.every((all) =>
       all.some(([index, milli]) => this.availableHeadroom.get(index) - this.requiredHeadroom.get(index) < milli),

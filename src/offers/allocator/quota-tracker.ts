@@ -23,6 +23,7 @@ export class QuotaTracker {
    * Number of active roles with a framework that overrides the minimum offer size, and so may accept smaller offers.
    */
   rolesWithOwnMinimum = 0;
+  observer: { onConsumed(role: RoleNode): void; onClientsChanged(role: RoleNode): void } | undefined;
   readonly #roles = new Set<RoleNode>();
 
   constructor(readonly minimum: MinAllocatableByIndex) {}
@@ -51,6 +52,7 @@ export class QuotaTracker {
 
   /** Updates `role` after one of its frameworks became active or inactive. */
   onActivity(role: RoleNode): void {
+    this.observer?.onClientsChanged(role);
     this.#updateOpenState(role);
   }
 
@@ -66,6 +68,7 @@ export class QuotaTracker {
       if (fits !== undefined && this.#updateFits(at, fits)) this.#updateSubtree(at);
       if (headroom !== undefined || childHeadroom !== undefined || guaranteed !== undefined) this.#updateHeadroom(at);
     }
+    this.observer?.onConsumed(role);
   }
 
   #updateHeadroom(role: RoleNode): void {

@@ -15,6 +15,7 @@ type Amounts = ReadonlyMap<string, number>;
 
 export function describeRoles(ledger: Ledger): RoleUsage[] {
   const fairShareOf = fairShares(ledger);
+  const onLoan = ledger.names.names.map((_, index) => ledger.lending.onLoan(index));
   return Array.from(ledger.tree.all(), (node) => ({
     name: node.path,
     weight: node.weight,
@@ -31,7 +32,21 @@ export function describeRoles(ledger: Ledger): RoleUsage[] {
     dominantShare: ledger.dominantShare((index) => node.allocated.get(index)),
     fairShare: fairShareOf.get(node),
     ...describeQuota(ledger, node.quota),
+    ...(onLoan.some(Boolean) && describeLoans(ledger, node, onLoan)),
   }));
+}
+
+/** A loan has no single owner, so it is divided in proportion to the unmet guarantees. */
+function describeLoans(
+  ledger: Ledger,
+  role: RoleNode,
+  onLoan: readonly number[],
+): Pick<RoleUsage, 'borrowed' | 'lent'> {
+  const part = (index: number) => (role.quotaState.headroom?.get(index) ?? 0) / ledger.tree.quota.required.get(index);
+  return {
+    lent: amounts(ledger, (index) => Math.round((onLoan[index] ?? 0) * part(index))),
+    borrowed: amounts(ledger, (index) => Math.min(onLoan[index] ?? 0, ledger.lending.beyondGuarantee(role, index))),
+  };
 }
 
 export function totalScalarsByName(ledger: Ledger): Amounts {

@@ -2,8 +2,8 @@
 import type { Allocator, RoleUsage } from '../allocator/allocator.js';
 import { isQuotaResource } from '../allocator/eligibility.js';
 import { toMilli } from '../resources/resource-value.js';
-import type { Resources } from '../resources/resources.js';
-import { parentRole } from '../resources/roles.js';
+import { Resources } from '../resources/resources.js';
+import { isStrictSubroleOf, parentRole } from '../resources/roles.js';
 import type { ClaimRequest } from './types.js';
 
 interface RoleQuota extends Pick<RoleUsage, 'guarantee' | 'limit'> {
@@ -14,12 +14,16 @@ interface RoleQuota extends Pick<RoleUsage, 'guarantee' | 'limit'> {
 export class PreemptionQuota {
   readonly #quotas = new Map<string, RoleQuota>();
   readonly #piece: Resources;
+  /** The resources of the piece of which the claimant's guarantees are on loan. */
+  readonly #lent = new Set<string>();
   readonly #claimant: readonly RoleQuota[];
   /** What the claim may take without using the headroom of other roles, by resource name, in thousandths. */
   readonly #spare: Map<string, number>;
 
   constructor(allocator: Pick<Allocator, 'claims' | 'roles'>, claim: ClaimRequest) {
-    for (const { consumed, guarantee, limit, name } of allocator.roles()) {
+    for (const { consumed, guarantee, lent, limit, name } of allocator.roles()) {
+      if (name === claim.role || isStrictSubroleOf(claim.role, name))
+        for (const resource of lent?.keys() ?? []) if (claim.piece.scalarMilli(resource) > 0) this.#lent.add(resource);
       if (guarantee === undefined && limit === undefined) continue;
       const milli = new Map(Array.from(consumed, ([resource, amount]) => [resource, toMilli(amount)]));
       this.#quotas.set(name, { guarantee, limit, consumed: milli });
@@ -65,8 +69,26 @@ export class PreemptionQuota {
     return Math.max(0, ...own.map((quota) => this.#piecesWithin(quota, quota.guarantee)).filter(Number.isFinite));
   }
 
-  /** Returns whether a role keeps its guarantees if it loses `resources` to the claimant. */
-  keepsGuarantee(role: string, resources: Resources): boolean {
+  /**
+   * Returns whether the victim's role may lose `resources`, in addition to `earlier`. A borrower is not protected while its
+   * role is above the guarantee of a lent resource, or a large task could keep a loan forever.
+   */
+  mayLose(
+    { borrows, role }: { readonly borrows?: boolean; readonly role: string },
+    resources: Resources,
+    earlier = Resources.empty,
+  ): boolean {
+    const isBorrowed = (name: string) =>
+      resources.filter(isQuotaResource).scalarMilli(name) > 0 &&
+      this.#pathOf(role).every(
+        (quota) =>
+          this.#claimant.includes(quota) ||
+          (quota.consumed.get(name) ?? 0) - earlier.scalarMilli(name) > toMilli(quota.guarantee?.get(name) ?? 0),
+      );
+    return (borrows === true && [...this.#lent].some(isBorrowed)) || this.#keepsGuarantee(role, earlier.add(resources));
+  }
+
+  #keepsGuarantee(role: string, resources: Resources): boolean {
     const lost = resources.filter(isQuotaResource);
     const keeps = ({ consumed, guarantee = new Map() }: RoleQuota) =>
       [...guarantee].every(([name, amount]) => {

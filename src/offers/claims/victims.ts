@@ -13,6 +13,8 @@ export interface Candidate {
   readonly role: string;
   readonly priority: number;
   readonly startedAtMs: number;
+  /** Whether it may use lent resources. */
+  readonly borrows?: boolean;
   /** The role-tagged resources that it would release, by agent id. */
   readonly uses: ReadonlyMap<string, Resources>;
 }
@@ -165,7 +167,7 @@ function totalOf({ uses }: Candidate): Resources {
 }
 
 /** Sorts by lowest priority, then youngest. Priorities mean nothing between roles, so their rank within the role is compared. */
-function sortCandidates<C extends Candidate>(candidates: readonly C[]): readonly C[] {
+export function sortCandidates<C extends Candidate>(candidates: readonly C[]): readonly C[] {
   const ranked = [...groupBy(candidates, ({ role }) => role).values()].flatMap((ofRole) => {
     const priorities = [...new Set(ofRole.map(({ priority }) => priority))].sort((a, b) => a - b);
     return ofRole.map((candidate) => ({ candidate, rank: priorities.indexOf(candidate.priority) }));
@@ -240,7 +242,7 @@ class Selection<C extends Candidate> {
         if (this.#fitting >= target) return;
         const shortlist = shortlists.get(agentId) ?? { candidates: [], total: Resources.empty };
         const ofRole = shortlist.total.filter(({ allocationRole }) => allocationRole === candidate.role);
-        if (this.#quota.keepsGuarantee(candidate.role, ofRole.add(total))) {
+        if (this.#quota.mayLose(candidate, total, ofRole)) {
           shortlist.candidates.push(candidate);
           shortlist.total = shortlist.total.add(resources);
           shortlists.set(agentId, yield* this.#tryShortlist(agentId, shortlist, target));
@@ -271,7 +273,7 @@ class Selection<C extends Candidate> {
   }
 
   #add(candidate: C): boolean {
-    if (this.#victims.has(candidate) || !this.#quota.keepsGuarantee(candidate.role, totalOf(candidate))) return false;
+    if (this.#victims.has(candidate) || !this.#quota.mayLose(candidate, totalOf(candidate))) return false;
     this.#change(candidate, true);
     return true;
   }

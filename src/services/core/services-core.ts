@@ -7,11 +7,13 @@
 import { assert, unreachable } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
+import { isDeepEqual } from '../spec/configuration.js';
 import { handleAgentReturns } from './agents/agent-returns.js';
 import { applyAgentUpdates } from './agents/maintenance-drain.js';
 import { ScopeTracker } from './apps/scope-tracker.js';
 import { handleChangeRequest } from './changes/requests.js';
 import { handleSecretListChange } from './changes/secret-updates.js';
+import { RunLimitTable } from './model/run-limits.js';
 import type { ServicesView } from './model/view.js';
 import { handleFailedAccept } from './offers/not-accepted.js';
 import { OfferManager } from './offers/offer-manager.js';
@@ -164,6 +166,11 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         break;
       case 'teams':
         state.teams = event.teams;
+break;
+      case 'run-limits':
+        if (isDeepEqual(context.runLimits.all, event.limits)) break;
+        context.runLimits = new RunLimitTable(event.limits);
+        options.jobs?.limitsChanged(jobsHost);
         break;
       case 'probed':
         for (const result of event.results) handleProbeResult(context, result);

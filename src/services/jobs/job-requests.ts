@@ -30,7 +30,7 @@ import type { JobTable } from './job-table.js';
 import { type ArrayRest, findArrayRest } from './member-rules.js';
 import { newRun } from './run.js';
 import { conditionsOfRetry, withConditions } from './run-conditions.js';
-import type { RunTracker } from './run-tracker.js';
+import { type RunTracker, withRunLimits } from './run-tracker.js';
 import { withNextDueTime } from './served-times.js';
 
 export interface JobRequestContext {
@@ -113,6 +113,10 @@ function putJob(
   if (isSpecErrors(schedules)) return refuseInvalid(schedules.errors);
   const errors = [...validateJobDependencies(spec)];
   if (errors.length > 0) return refuseInvalid(errors);
+  // A job from before a limit can still be suspended and rescheduled.
+  const overLimit = host.runLimits.findExceeded(spec.run, account);
+  if (overLimit !== undefined && !isDeepEqual(before?.spec.run, spec.run))
+    return refuse(422, `cannot store job "${spec.id}": ${overLimit}`);
   if (isDryRun) return { type: 'done' };
   const refusal = context.isGraphChecked === true ? undefined : checkGraph(new Map([[spec.id, spec]]), context);
   if (refusal !== undefined) return refusal;
@@ -177,6 +181,14 @@ function switchJob(job: Job, { account, isEnabled }: SwitchJob, context: JobRequ
 }
 
 function setPriority(job: Job, { account, priority }: SetPriority, context: JobRequestContext): JobChangeResult {
+  const {
+    id,
+    run: { role },
+  } = job.spec;
+  for (const owner of new Set(Array.from(context.table.liveOf(id).values(), (run) => run.account))) {
+    const overLimit = context.host.runLimits.findExceeded({ role, priority }, owner);
+    if (overLimit !== undefined) return refuse(422, `cannot change the runs of job "${id}": ${overLimit}`);
+  }
   const withPriority = (spec: JobSpec): JobSpec => ({ ...spec, run: { ...spec.run, priority } });
   const result = putJob(
     { type: 'put-job', spec: withPriority(job.spec), account, isTemporary: job.isTemporary },
@@ -247,6 +259,8 @@ function prepareRun(
   };
   const errors = [...validateBatchSettings(own)];
   if (errors.length > 0) return refuseInvalid(errors);
+  const overLimit = host.runLimits.findExceeded(own, account);
+  if (overLimit !== undefined) return refuse(422, `cannot start job "${spec.id}": ${overLimit}`);
   const isAsIs = args === undefined && env === undefined && settings === undefined;
   const created = newRun({
     id: manualRunId(spec.id, now, random),
@@ -258,7 +272,7 @@ function prepareRun(
     dueAt: now,
     startBy: now + own.maxLaunchDelaySeconds * 1000,
   });
-  const run = withConditions(created, after, table);
+  const run = withConditions(withRunLimits(created, host), after, table);
   return typeof run === 'string' ? refuse(422, run) : { type: 'run', run };
 }
 

@@ -135,6 +135,10 @@ export class JobScheduler implements JobSchedulerHooks {
     return this.#tracker.isWaiting(taskId);
   }
 
+  limitsChanged(host: JobSchedulerContext): void {
+    this.#tracker.limitsChanged(host);
+  }
+
   volumesChanged(host: JobSchedulerContext): void {
     this.#tracker.volumesChanged(host);
   }
@@ -223,11 +227,13 @@ export class JobScheduler implements JobSchedulerHooks {
     this.#tracker.applyMemberLimit(host);
     this.#table.members.runTimers(host, this.#unsettledMs);
     this.#reconcileIfDue(host);
+    this.#tracker.limiter.run(host);
     this.queue.run(host);
   }
 
   nextDeadlineMs(): number | undefined {
     const { monotonicMs, unixMs } = this.#now;
+    if (this.#tracker.limiter.hasWork) return monotonicMs;
     const dueAt = this.#due.nextDeadlineMs();
     // A clock that is far ahead can exhaust a schedule, so the clock is also checked while no job is due.
     const dueInMs = Math.min(CLOCK_CHECK_MS, Math.max(0, (dueAt ?? Number.POSITIVE_INFINITY) - unixMs));

@@ -34,7 +34,7 @@ const RUNTIME_MARGIN_SECONDS = 60;
 /** The longest `max_completion_time` whose nanoseconds are a safe integer. */
 const MAX_ENFORCED_SECONDS = 9_000_000;
 
-interface RunCounts {
+export interface RunCounts {
   /** The number of tasks that may start now. */
   readonly ready: number;
   /** The number of tasks that are placed and have not terminated. */

@@ -21,6 +21,7 @@ import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { TaskToReconcile } from '../core/protocol/protocol.js';
 import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand } from '../placement/placement.js';
+import { AccountLimiter } from './account-limiter.js';
 import type { JobTable } from './job-table.js';
 import {
   applyMemberChange,
@@ -40,7 +41,14 @@ const UNREACHABLE_MS = 10 * 60_000;
 /** Grace period after reconnecting, in which the master can report that an unreachable agent has returned. */
 const RECONCILIATION_MS = 60_000;
 
+/** Applies the default and maximum settings to a run that has no task. */
+export function withRunLimits(run: Run, { runLimits }: JobSchedulerContext): Run {
+  const spec = run.state === 'waiting' && run.index === undefined ? runLimits.apply(run.spec, run.account) : run.spec;
+  return spec === run.spec ? run : { ...run, spec };
+}
+
 export class RunTracker {
+  readonly limiter: AccountLimiter;
   readonly #table: JobTable;
   readonly #clockSteps: ClockStepDetector | undefined;
   readonly #alarms = new Timers<string>();
@@ -59,6 +67,7 @@ export class RunTracker {
   constructor(table: JobTable, clockSteps: ClockStepDetector | undefined) {
     this.#clockSteps = clockSteps;
     this.#table = table;
+    this.limiter = new AccountLimiter(table.queue);
   }
 
   get launching(): number {
@@ -67,7 +76,7 @@ export class RunTracker {
 
   /** Stores a run or a member. A member's change may also stop the other members, or end the run. */
   put(changed: Run, host: JobSchedulerContext): void {
-    const run = withUnusedTaskId(changed, host.restoredAt);
+    const run = withUnusedTaskId(withRunLimits(changed, host), host.restoredAt);
     if (run.index === undefined) {
       this.#table.putRun(run, host);
       this.#follow(run, host);
@@ -122,6 +131,13 @@ export class RunTracker {
       this.#watch({ ...one, state: 'stopped' }, host);
     }
     this.#updateQueue({ ...run, state: 'stopped' }, host);
+  }
+
+  limitsChanged(host: JobSchedulerContext): void {
+    this.limiter.reset();
+    for (const run of [...this.#table.live()])
+      if (withRunLimits(run, host) === run) this.#updateQueue(run, host);
+      else this.put(run, host);
   }
 
   volumesChanged(host: JobSchedulerContext): void {
@@ -359,20 +375,21 @@ export class RunTracker {
 
   /** Reports to the queue how many of the run's tasks are live, and how many may start now. */
   #updateQueue(run: Run, host: JobSchedulerContext): void {
-    const { members, queue } = this.#table;
+    const { members } = this.#table;
+    const { limiter } = this;
     this.#startable.delete(run.id);
     if (isRunFinished(run)) {
-      queue.delete(run.id);
+      limiter.delete(run);
       return;
     }
     const live = run.members?.active ?? Number(run.place !== undefined);
     const hold = hasWaitingTask(run) ? this.#findHold(run, host) : undefined;
-    if (hold !== undefined || !hasWaitingTask(run)) queue.update(run, { ready: 0, live, hold }, host);
-    else if (run.members === undefined) queue.update(run, { ready: 1, live }, host);
+    if (hold !== undefined || !hasWaitingTask(run)) limiter.update(run, { ready: 0, live, hold }, host);
+    else if (run.members === undefined) limiter.update(run, { ready: 1, live }, host);
     else {
       const startable = findStartableMembers(run, members.of(run), members.limit.isPaused(run), host.now.unixMs);
       this.#startable.set(run.id, startable);
-      queue.update(run, { ready: startable.count, live, hold: startable.hold }, host);
+      limiter.update(run, { ready: startable.count, live, hold: startable.hold }, host);
     }
   }
 

@@ -31,6 +31,12 @@ function adviseOnQueue({ jobId, reason, role }: QueuedRun): Advice {
       return step('Wait. The number after % in --array sets this limit, up to 1,000.', sh`mesoctl job show ${jobId}`);
     case 'task-limit':
       return step('Wait until other arrays or gangs have finished, or stop some.', queue);
+    case 'account-limit':
+      return step(
+        'Wait for other runs of the account, request less, or ask for a higher limit.',
+        queue,
+        'mesoctl quota list',
+      );
     case 'behind':
       return step('Wait, or raise its priority.', queue, sh`mesoctl job priority ${jobId} PRIORITY`);
     case 'limit':

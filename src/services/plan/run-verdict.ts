@@ -29,6 +29,7 @@ const CODES_OF_WAITS: Readonly<Partial<Record<QueuedRun['reason']['type'], Verdi
   secret: 'secret-unavailable',
   volume: 'volume-unavailable',
   limit: 'over-quota',
+  'account-limit': 'over-quota',
 };
 
 export function judgeJob({ run, spec }: JobFacts): Verdict {

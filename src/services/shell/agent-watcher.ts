@@ -1,5 +1,5 @@
 /**
- * Feeds the leading master's agent list to the core: a snapshot after each connection, then changes. The maintenance
+ * Feeds the leading master's agents and run limits to the core: a snapshot after each connection, then changes. The maintenance
  * schedule is polled, because it has no event stream and is planned well ahead.
  */
 import { getErrorMessage } from '../../base/error.js';
@@ -70,7 +70,9 @@ export class AgentWatcher {
 
   async #follow(): Promise<void> {
     const { logger, operator, signal } = this.#options;
-    for await (const events of operator.watchInBatches({ kinds: ['AGENTS'] }, signal, { waitForMaster: true }))
+    for await (const events of operator.watchInBatches({ kinds: ['AGENTS'], run_limits: true }, signal, {
+      waitForMaster: true,
+    }))
       for (const event of events) {
         if (event.type === 'DISCONNECTED')
           logger.debug({ reason: getErrorMessage(event.error) }, 'agent watch disconnected; reconnecting');
@@ -104,6 +106,9 @@ export class AgentWatcher {
   }
 
   #handleEvent(event: extension.Event): void {
+    // The framework subscribes only after SUBSCRIBED, so no run starts before the limits are known.
+    if (event.type === 'SUBSCRIBED' || event.type === 'RUN_LIMITS_UPDATED')
+      this.#options.post({ kind: 'run-limits', limits: event.run_limits ?? [] });
     switch (event.type) {
       case 'SUBSCRIBED': {
         const { api_version = 0, term = 0 } = event.subscribed?.info ?? {};

@@ -243,6 +243,7 @@ class StreamModel implements ClusterModel {
         if (event.counted !== undefined) this.#historyRecorder.onCounts(event.counted, event.time);
         break;
       case 'SECRETS_UPDATED':
+      case 'RUN_LIMITS_UPDATED':
       case 'TEAMS_UPDATED':
       case 'HEARTBEAT':
       case 'UNKNOWN':

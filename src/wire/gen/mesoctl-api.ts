@@ -56,6 +56,7 @@ export interface Call {
   resolve_image?: mesoctl_images.ResolveImage | undefined;
   set_team?: mesoctl_teams.SetTeam | undefined;
   delete_team?: mesoctl_teams.DeleteTeam | undefined;
+  set_run_limits?: mesoctl_claims.SetRunLimits | undefined;
 }
 export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -96,10 +97,11 @@ export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => 
   { no: 36, name: "resolve_image", label: 'optional', kind: 'message', message: mesoctl_images.ResolveImage },
   { no: 37, name: "set_team", label: 'optional', kind: 'message', message: mesoctl_teams.SetTeam },
   { no: 38, name: "delete_team", label: 'optional', kind: 'message', message: mesoctl_teams.DeleteTeam },
+  { no: 39, name: "set_run_limits", label: 'optional', kind: 'message', message: mesoctl_claims.SetRunLimits },
 ]);
 
-export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE' | 'CLAIM' | 'RELEASE_CLAIM' | 'LIST_CLAIMS' | 'SET_PREEMPTIBLE' | 'LIST' | 'OWN_DRIVER_VOLUMES' | 'RESOLVE_IMAGE' | 'SET_TEAM' | 'DELETE_TEAM' | 'LIST_TEAMS';
-export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35, CLAIM: 36, RELEASE_CLAIM: 37, LIST_CLAIMS: 38, SET_PREEMPTIBLE: 39, LIST: 40, OWN_DRIVER_VOLUMES: 41, RESOLVE_IMAGE: 42, SET_TEAM: 43, DELETE_TEAM: 44, LIST_TEAMS: 45 }, 'UNKNOWN');
+export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE' | 'CLAIM' | 'RELEASE_CLAIM' | 'LIST_CLAIMS' | 'SET_PREEMPTIBLE' | 'LIST' | 'OWN_DRIVER_VOLUMES' | 'RESOLVE_IMAGE' | 'SET_TEAM' | 'DELETE_TEAM' | 'LIST_TEAMS' | 'SET_RUN_LIMITS';
+export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35, CLAIM: 36, RELEASE_CLAIM: 37, LIST_CLAIMS: 38, SET_PREEMPTIBLE: 39, LIST: 40, OWN_DRIVER_VOLUMES: 41, RESOLVE_IMAGE: 42, SET_TEAM: 43, DELETE_TEAM: 44, LIST_TEAMS: 45, SET_RUN_LIMITS: 46 }, 'UNKNOWN');
 
 /** Makes roles owners of driver volumes, as the launch of a task does. */
 export interface Call_OwnDriverVolumes {
@@ -217,11 +219,14 @@ export interface Call_Subscribe {
    * Snapshot.omitted. Concurrent changes of agents and tasks are not sent. Masters before 0.3.0 list everything.
    */
   max_healthy?: number | undefined;
+  /** adds Event.run_limits; masters before 0.3.0 ignore it */
+  run_limits?: boolean | undefined;
 }
 export const Call_Subscribe: MessageType<Call_Subscribe> = messageType('mesoctl.api.v1.Call.Subscribe', () => [
   { no: 1, name: "kinds", label: 'repeated', kind: 'enum', enum: Kind },
   { no: 2, name: "snapshot_only", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
   { no: 3, name: "max_healthy", label: 'optional', kind: 'scalar', scalar: 'uint32' },
+  { no: 4, name: "run_limits", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Kills a task of any framework. Its scheduler receives the normal status updates. */
@@ -325,6 +330,8 @@ export interface Response {
   resolve_image?: mesoctl_images.ResolvedImage | undefined;
   /** LIST_TEAMS: sorted by name; SET_TEAM: the stored team */
   teams?: mesoctl_teams.Team[] | undefined;
+  /** LIST_CLAIMS: sorted by role and account */
+  run_limits?: mesoctl_claims.RunLimits[] | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -354,6 +361,7 @@ export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Respo
   { no: 25, name: "list", label: 'optional', kind: 'message', message: Response_List },
   { no: 26, name: "resolve_image", label: 'optional', kind: 'message', message: mesoctl_images.ResolvedImage },
   { no: 27, name: "teams", label: 'repeated', kind: 'message', message: mesoctl_teams.Team },
+  { no: 28, name: "run_limits", label: 'repeated', kind: 'message', message: mesoctl_claims.RunLimits },
 ]);
 
 export interface Response_List {
@@ -396,8 +404,8 @@ export const Response_Releases: MessageType<Response_Releases> = messageType('me
   { no: 5, name: "unreachable_agents", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
-export type Response_Releases_Content = 'UNKNOWN' | 'ACCOUNTS' | 'CERTIFICATES' | 'DRIVERS' | 'STORE' | 'SECRETS' | 'PREEMPTIBLE_ROLES' | 'TEAMS';
-export const Response_Releases_Content: EnumType<Response_Releases_Content> = enumType('mesoctl.api.v1.Response.Releases.Content', { UNKNOWN: 0, ACCOUNTS: 1, CERTIFICATES: 2, DRIVERS: 3, STORE: 4, SECRETS: 5, PREEMPTIBLE_ROLES: 6, TEAMS: 7 }, 'UNKNOWN');
+export type Response_Releases_Content = 'UNKNOWN' | 'ACCOUNTS' | 'CERTIFICATES' | 'DRIVERS' | 'STORE' | 'SECRETS' | 'PREEMPTIBLE_ROLES' | 'TEAMS' | 'RUN_LIMITS';
+export const Response_Releases_Content: EnumType<Response_Releases_Content> = enumType('mesoctl.api.v1.Response.Releases.Content', { UNKNOWN: 0, ACCOUNTS: 1, CERTIFICATES: 2, DRIVERS: 3, STORE: 4, SECRETS: 5, PREEMPTIBLE_ROLES: 6, TEAMS: 7, RUN_LIMITS: 8 }, 'UNKNOWN');
 
 export interface Response_AgentRelease {
   version: string;
@@ -1128,6 +1136,10 @@ export interface Role {
   limit?: Amounts | undefined;
   /** unset if the role has no quota; since API version 5 */
   quota?: RoleQuota | undefined;
+  /** its part of the guarantees that are on loan */
+  lent?: Amounts | undefined;
+  /** how much of those its tasks may have to return */
+  borrowed?: Amounts | undefined;
 }
 export const Role: MessageType<Role> = messageType('mesoctl.api.v1.Role', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -1141,6 +1153,8 @@ export const Role: MessageType<Role> = messageType('mesoctl.api.v1.Role', () => 
   { no: 9, name: "guarantee", label: 'optional', kind: 'message', message: Amounts },
   { no: 10, name: "limit", label: 'optional', kind: 'message', message: Amounts },
   { no: 11, name: "quota", label: 'optional', kind: 'message', message: RoleQuota },
+  { no: 12, name: "lent", label: 'optional', kind: 'message', message: Amounts },
+  { no: 13, name: "borrowed", label: 'optional', kind: 'message', message: Amounts },
 ]);
 
 /** A role's quota and its usage, including descendant roles. The maps are keyed by resource name. */
@@ -1218,6 +1232,8 @@ export interface Event {
   counted?: Counts | undefined;
   secrets_updated?: mesoctl_secrets.SecretsUpdated | undefined;
   teams_updated?: mesoctl_teams.TeamsUpdated | undefined;
+  /** SUBSCRIBED and RUN_LIMITS_UPDATED: the complete list */
+  run_limits?: mesoctl_claims.RunLimits[] | undefined;
 }
 export const Event: MessageType<Event> = messageType('mesoctl.api.v1.Event', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Event_Type },
@@ -1238,10 +1254,11 @@ export const Event: MessageType<Event> = messageType('mesoctl.api.v1.Event', () 
   { no: 16, name: "counted", label: 'optional', kind: 'message', message: Counts },
   { no: 17, name: "secrets_updated", label: 'optional', kind: 'message', message: mesoctl_secrets.SecretsUpdated },
   { no: 18, name: "teams_updated", label: 'optional', kind: 'message', message: mesoctl_teams.TeamsUpdated },
+  { no: 19, name: "run_limits", label: 'repeated', kind: 'message', message: mesoctl_claims.RunLimits },
 ]);
 
-export type Event_Type = 'UNKNOWN' | 'SUBSCRIBED' | 'SNAPSHOT' | 'SNAPSHOT_END' | 'HEARTBEAT' | 'AGENTS_UPDATED' | 'AGENT_REMOVED' | 'AGENTS_USED' | 'FRAMEWORKS_UPDATED' | 'FRAMEWORK_REMOVED' | 'FRAMEWORKS_USED' | 'TASKS_UPDATED' | 'TASKS_REMOVED' | 'OFFERS_MADE' | 'OFFERS_ENDED' | 'ROLES_UPDATED' | 'COUNTED' | 'SECRETS_UPDATED' | 'TEAMS_UPDATED';
-export const Event_Type: EnumType<Event_Type> = enumType('mesoctl.api.v1.Event.Type', { UNKNOWN: 0, SUBSCRIBED: 1, SNAPSHOT: 2, SNAPSHOT_END: 3, HEARTBEAT: 4, AGENTS_UPDATED: 5, AGENT_REMOVED: 6, AGENTS_USED: 7, FRAMEWORKS_UPDATED: 8, FRAMEWORK_REMOVED: 9, FRAMEWORKS_USED: 10, TASKS_UPDATED: 11, TASKS_REMOVED: 12, OFFERS_MADE: 13, OFFERS_ENDED: 14, ROLES_UPDATED: 15, COUNTED: 16, SECRETS_UPDATED: 17, TEAMS_UPDATED: 18 }, 'UNKNOWN');
+export type Event_Type = 'UNKNOWN' | 'SUBSCRIBED' | 'SNAPSHOT' | 'SNAPSHOT_END' | 'HEARTBEAT' | 'AGENTS_UPDATED' | 'AGENT_REMOVED' | 'AGENTS_USED' | 'FRAMEWORKS_UPDATED' | 'FRAMEWORK_REMOVED' | 'FRAMEWORKS_USED' | 'TASKS_UPDATED' | 'TASKS_REMOVED' | 'OFFERS_MADE' | 'OFFERS_ENDED' | 'ROLES_UPDATED' | 'COUNTED' | 'SECRETS_UPDATED' | 'TEAMS_UPDATED' | 'RUN_LIMITS_UPDATED';
+export const Event_Type: EnumType<Event_Type> = enumType('mesoctl.api.v1.Event.Type', { UNKNOWN: 0, SUBSCRIBED: 1, SNAPSHOT: 2, SNAPSHOT_END: 3, HEARTBEAT: 4, AGENTS_UPDATED: 5, AGENT_REMOVED: 6, AGENTS_USED: 7, FRAMEWORKS_UPDATED: 8, FRAMEWORK_REMOVED: 9, FRAMEWORKS_USED: 10, TASKS_UPDATED: 11, TASKS_REMOVED: 12, OFFERS_MADE: 13, OFFERS_ENDED: 14, ROLES_UPDATED: 15, COUNTED: 16, SECRETS_UPDATED: 17, TEAMS_UPDATED: 18, RUN_LIMITS_UPDATED: 19 }, 'UNKNOWN');
 
 export interface Event_Subscribed {
   info: Response_Info;

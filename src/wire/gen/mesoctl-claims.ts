@@ -165,3 +165,34 @@ export const SetPreemptible: MessageType<SetPreemptible> = messageType('mesoctl.
   { no: 2, name: "preemptible", label: 'required', kind: 'scalar', scalar: 'bool' },
   { no: 3, name: "dry_run", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
+
+/** Limits on the runs of a role and its descendants, which the services scheduler enforces (docs/batch.md#run-limits). */
+export interface RunLimits {
+  role: string;
+  /** if set, the values replace those of the role for this account */
+  account?: string | undefined;
+  max_priority?: number | undefined;
+  /** in seconds */
+  default_timeout?: number | undefined;
+  max_timeout?: number | undefined;
+  /** what one account may run at a time: cpus, mem, disk, gpus */
+  account_limit?: { [key: string]: mesos.Value_Scalar } | undefined;
+}
+export const RunLimits: MessageType<RunLimits> = messageType('mesoctl.claims.v1.RunLimits', () => [
+  { no: 1, name: "role", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "account", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 3, name: "max_priority", label: 'optional', kind: 'scalar', scalar: 'uint32' },
+  { no: 4, name: "default_timeout", label: 'optional', kind: 'scalar', scalar: 'uint32' },
+  { no: 5, name: "max_timeout", label: 'optional', kind: 'scalar', scalar: 'uint32' },
+  { no: 6, name: "account_limit", label: 'map', key: 'string', kind: 'message', message: mesos.Value_Scalar },
+]);
+
+/** Replaces the limits of one role and account. Limits without a value are deleted. */
+export interface SetRunLimits {
+  limits: RunLimits;
+  dry_run?: boolean | undefined;
+}
+export const SetRunLimits: MessageType<SetRunLimits> = messageType('mesoctl.claims.v1.SetRunLimits', () => [
+  { no: 1, name: "limits", label: 'required', kind: 'message', message: RunLimits },
+  { no: 2, name: "dry_run", label: 'optional', kind: 'scalar', scalar: 'bool' },
+]);

@@ -1,13 +1,16 @@
 /** Stateless validation of the calls for claims and preemption. Source: mesoctl/claims.proto. */
+
 import { type Rejection, reject } from '../../base/rejection.js';
 import { CLAIM_LIMITS, PRIORITY } from '../claims.js';
 import type * as api from '../gen/mesoctl-api.js';
 import type { Claim } from '../gen/mesoctl-claims.js';
 import type * as mesos from '../gen/mesos.js';
+import { validateRunLimits } from '../run-limits.js';
 import { validateRole } from './roles.js';
 
-export function validateClaimCall({ claim, set_preemptible, type }: api.Call): Rejection | undefined {
+export function validateClaimCall({ claim, set_preemptible, set_run_limits, type }: api.Call): Rejection | undefined {
   if (type === 'SET_PREEMPTIBLE' && set_preemptible !== undefined) return validateRole(set_preemptible.role);
+  if (type === 'SET_RUN_LIMITS' && set_run_limits !== undefined) return validateRunLimits(set_run_limits.limits);
   return type === 'CLAIM' && claim !== undefined ? validateClaim(claim) : undefined;
 }
 

@@ -77,6 +77,7 @@ const PAYLOADS: PayloadFieldByCallType<api.Call_Type, api.Call> = {
   CLAIM: 'claim',
   RELEASE_CLAIM: 'release_claim',
   LIST_CLAIMS: null,
+  SET_RUN_LIMITS: 'set_run_limits',
   SET_PREEMPTIBLE: 'set_preemptible',
   OWN_DRIVER_VOLUMES: 'own_driver_volumes',
   RESOLVE_IMAGE: 'resolve_image',

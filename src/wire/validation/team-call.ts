@@ -1,7 +1,9 @@
 /** Validates a team against the constraints documented in mesoctl/teams.proto. Errors name the key of the team file. */
+
 import { type Rejection, reject } from '../../base/rejection.js';
 import { quotedExcerpt } from '../decode-error.js';
 import type { CiRule, Team, TeamPolicy } from '../gen/mesoctl-teams.js';
+import { validateRunLimits } from '../run-limits.js';
 import { validateQuotaConfigs } from './quota.js';
 import { SYSTEM_USER, USER_NAME } from './security-call.js';
 
@@ -32,6 +34,7 @@ export function validateTeam(team: Team): Rejection | undefined {
     matchAll('domains', domains, DOMAIN, 'a lowercase domain without "*". It includes its subdomains') ??
     ci.map(validateCiRule).find(Boolean) ??
     validatePolicy(policy) ??
+    validateRunLimits({ ...quota?.run_limits, role: name }) ??
     validateQuotaConfigs([{ role: name, ...quota }])
   );
 }

@@ -1,6 +1,6 @@
 /** SET_PREEMPTIBLE in a cluster with masters of several releases. */
 import { expect, it } from 'vitest';
-import { setPreemptible } from '../../../src/daemon/master/http/extension/preemptible-roles.js';
+import { setPreemptible } from '../../../src/daemon/master/http/extension/role-settings.js';
 import { RecordCache, type RecordValue } from '../../../src/daemon/master/registry/record-store.js';
 import type { RaftMembersView } from '../../../src/raft/node/protocol.js';
 import type { Caller } from '../../../src/security/caller.js';

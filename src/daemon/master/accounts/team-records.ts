@@ -4,6 +4,7 @@
  * Invariants: no two teams share a user, a domain, a `listen` port or the name of a driver volume. The leader never
  * allocates a user twice, because files of a deleted team may remain on agents.
  */
+
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { ROOT_PRINCIPAL, SERVICES_PRINCIPAL } from '../../../security/caller.js';
 import { isBoundTo } from '../../../security/rules/shares.js';
@@ -14,6 +15,7 @@ import type { SetTeam, Team } from '../../../wire/gen/mesoctl-teams.js';
 import { GROUP_PREFIX } from '../../../wire/validation/team-call.js';
 import type { AccountOrigin, TeamChange, TeamPlanner } from '../core/teams.js';
 import type { RecordStore } from '../registry/record-store.js';
+import { readRunLimits, toRunLimitsRecord } from '../registry/run-limit-records.js';
 import { asMember, isRestrictedUser, TEAM_RECORD_TABLE, USER_RECORD_TABLE } from './account-records.js';
 import { MAX_USERS } from './master-accounts.js';
 
@@ -42,6 +44,7 @@ export class TeamRecords implements TeamPlanner {
     if (isRejection(accounts)) return conflict(accounts.message);
     const changes = [
       TEAM_RECORD_TABLE.record(name, team),
+      ...(wanted.quota ? [toRunLimitsRecord({ ...wanted.quota.run_limits, role: name, account: undefined })] : []),
       ...(isAllocatedUser(host_user) ? [{ kind: 'team-user', id: host_user, value: Buffer.from(name) }] : []),
       ...accounts.map((account) => USER_RECORD_TABLE.record(account.user.name, account)),
     ];
@@ -52,7 +55,13 @@ export class TeamRecords implements TeamPlanner {
 
   planDelete(name: string): TeamChange | Rejection {
     if (this.#records.get('team', name) === undefined) return reject('not-found', `team ${name} not found`);
-    return { records: { changes: [TEAM_RECORD_TABLE.record(name, undefined)] }, response: { type: 'DELETE_TEAM' } };
+    const limits = readRunLimits(this.#records).flatMap(({ account, role }) =>
+      role === name ? toRunLimitsRecord({ role, account }) : [],
+    );
+    return {
+      records: { changes: [TEAM_RECORD_TABLE.record(name, undefined), ...limits] },
+      response: { type: 'DELETE_TEAM' },
+    };
   }
 
   #findUnusedUser(): string | undefined {

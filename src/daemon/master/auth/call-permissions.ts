@@ -131,6 +131,7 @@ export const MASTER_EXTENSION_CALL_PERMISSIONS: CallPermissions<api.Call_Type> =
   CLAIM: 'own',
   RELEASE_CLAIM: 'own',
   LIST_CLAIMS: 'filtered',
+  SET_RUN_LIMITS: requiresAction('administer'),
   SET_PREEMPTIBLE: authorizedPerObject('update_quotas'),
   OWN_DRIVER_VOLUMES: authorizedPerObject('register_frameworks'),
   RESOLVE_IMAGE: authorizedPerObject('register_frameworks'),

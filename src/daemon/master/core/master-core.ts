@@ -28,13 +28,14 @@ import { handleDriverDeactivated, handleDriverMessageLoss } from './schedulers/d
 import { handleMalformedCall } from './schedulers/refuse-call.js';
 import { handleSchedulerBacklog, handleSchedulerClosed, handleSubscribe } from './schedulers/subscribe.js';
 import { Context } from './step/context.js';
-import { handleWatch, handleWatchBacklog, handleWatchClosed } from './watchers/subscribe.js';
+import { handleWatch, handleWatchBacklog, handleWatchClosed, publishRunLimits } from './watchers/subscribe.js';
 
 const BEFORE_ELECTION: ReadonlySet<MasterEvent['kind']> = new Set<MasterEvent['kind']>([
   'elected',
   'whitelist',
   'preemptible-roles',
   'teams',
+  'run-limits',
   'tick',
 ]);
 
@@ -153,6 +154,10 @@ class MasterSteps implements MasterCore {
         break;
       case 'preemptible-roles':
         setPreemptibleRoles(context, event.roles);
+        break;
+      case 'run-limits':
+        context.runLimits = event.limits;
+        publishRunLimits(context);
         break;
       case 'teams':
         setTeams(context, event.teams);

@@ -11,6 +11,7 @@ import type { ExtendedCall } from '../../../wire/acknowledgement-batches.js';
 import type * as maintenance from '../../../wire/gen/maintenance.js';
 import type * as master from '../../../wire/gen/master.js';
 import type * as extension from '../../../wire/gen/mesoctl-api.js';
+import type { RunLimits } from '../../../wire/gen/mesoctl-claims.js';
 import type * as link from '../../../wire/gen/mesoctl-link.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -127,6 +128,8 @@ export type MasterEvent =
   | { readonly kind: 'registry-applied'; readonly changeId: number; readonly results: readonly RegistryResult[] }
   /** The complete set of roles that the registry marks as preemptible. */
   | { readonly kind: 'preemptible-roles'; readonly roles: ReadonlySet<string> }
+  /** All run limits in the registry. The core only publishes them. */
+  | { readonly kind: 'run-limits'; readonly limits: readonly RunLimits[] }
   /** All teams in the registry. */
   | { readonly kind: 'teams'; readonly teams: Teams }
   /** The agent whitelist changed. Hostnames are lowercase, and null means no whitelist. */

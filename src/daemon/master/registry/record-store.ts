@@ -47,6 +47,8 @@ export type RecordKind =
   | 'cluster'
   /** The roles whose tasks are all preemptible, by name. The value has no meaning. */
   | 'preemptible-role'
+  /** The limits on runs, by role and account. */
+  | 'run-limits'
   /** The roles that own each driver volume, by its name. */
   | 'driver-volume'
   | (typeof TEAM_KINDS)[number]

@@ -15,6 +15,7 @@ import type { MetricSources } from '../metrics/master-metrics.js';
 import { MasterMetrics } from '../metrics/master-metrics.js';
 import { DriverVolumeRecords } from '../registry/driver-volume-records.js';
 import type { RaftRegistry } from '../registry/raft-registry.js';
+import { readRunLimits } from '../registry/run-limit-records.js';
 import { SecretStore } from '../secrets/secret-store.js';
 import { storeLimits } from '../store/limits.js';
 import { StoreService } from '../store/store-service.js';
@@ -117,6 +118,7 @@ export function createShell(
       { kind: 'whitelist', hostnames: master.whitelist },
       preemptibleRolesEvent(registry),
       teamsEvent(registry),
+      runLimitsEvent(registry),
     ],
     onLeadership: (leadership) => {
       master.announcer?.onLeadership(leadership, shell.masterInfo);
@@ -137,8 +139,13 @@ export function createShell(
     if (changed.some(({ kind }) => kind === 'preemptible-role'))
       shell.handlerContext.post(preemptibleRolesEvent(registry));
     if (changed.some(({ kind }) => kind === 'team')) shell.handlerContext.post(teamsEvent(registry));
+    if (changed.some(({ kind }) => kind === 'run-limits')) shell.handlerContext.post(runLimitsEvent(registry));
   });
   return shell;
+}
+
+function runLimitsEvent({ records }: RaftRegistry): MasterEvent {
+  return { kind: 'run-limits', limits: readRunLimits(records) };
 }
 
 function teamsEvent({ records }: RaftRegistry): MasterEvent {

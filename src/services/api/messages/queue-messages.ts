@@ -30,8 +30,16 @@ const CLAIM_OBSTACLES = {
 
 /** Whether the run needs a change of its definition or of the cluster, however much other work finishes. */
 export function canNeverStart({ needs, reason }: QueuedRun): boolean {
+  if (reason.type === 'account-limit') return exceedsAccountLimit(needs, reason);
   if (reason.type === 'limit') return reason.isPermanent === true;
   return reason.type === 'too-large' || (reason.type === 'no-claims' && needs.isGang);
+}
+
+function exceedsAccountLimit(
+  needs: QueuedRun['needs'],
+  { limit, resource }: WaitReason & { type: 'account-limit' },
+): boolean {
+  return Math.round(1000 * (needs[resource] * (needs.isGang ? needs.count : 1) - limit)) > 0;
 }
 
 const QUOTA_STEPS = {
@@ -58,6 +66,13 @@ export function describeWaitReason({ needs, reason, role, since }: QueuedRun): s
       return `runs at most ${formatCount(reason.limit)} of its indexes at a time`;
     case 'task-limit':
       return "waits because its account has reached its share of the cluster's limit on array and gang tasks";
+    case 'account-limit': {
+      const limit = formatTaskSize({ ...needs, [reason.resource]: reason.limit }, [reason.resource]);
+      const verb = exceedsAccountLimit(needs, reason)
+        ? 'needs more than'
+        : "waits because its account's other tasks take";
+      return `${verb} the account limit of ${limit} in role ${reason.role}`;
+    }
     case 'backoff':
       return `retries at ${formatTimeAfter(reason.until, since)}`;
     case 'secret':

@@ -94,6 +94,8 @@ export type RunHold =
   | { readonly type: 'array-limit'; readonly limit: number }
   /** The account's arrays and gangs have their share of the cluster's member records (member-limit.ts). */
   | { readonly type: 'task-limit' }
+  /** The account's running tasks and earlier runs leave too little of its limit in `role`. */
+  | { readonly type: 'account-limit'; readonly role: string; readonly resource: keyof TaskSize; readonly limit: number }
   | { readonly type: 'backoff'; readonly until: number }
   | { readonly type: 'secret' | 'volume'; readonly message: string }
   /** The runs that this one replaces are still stopping. */

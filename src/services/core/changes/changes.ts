@@ -90,7 +90,9 @@ function tryChange(
     return { type: 'stale' };
   const clash = request.apps.map((app) => clashOf(context, app)).find((why) => why !== undefined);
   if (clash !== undefined) return refuse(409, clash);
-  const [refusal] = request.apps.flatMap((app) => validateResidentAppChange(state, app) ?? []);
+  const [refusal] = request.apps.flatMap(
+    (app) => validateResidentAppChange(state, app) ?? validatePriority(context, app, by) ?? [],
+  );
   if (refusal !== undefined) return refusal;
   const locks = conflictsOf(context, request);
   if (cancels !== undefined) locks.add(cancels);
@@ -181,6 +183,18 @@ function clashOf({ state }: ServicesContext, { id, spec }: AppChange): string | 
     return undefined;
   const kind = before.spec.pod === undefined ? 'an app' : 'a pod';
   return `${id} is ${kind}: ${before.isDeleting ? 'wait until its deletion has finished' : 'delete it first'}, or choose another id`;
+}
+
+/** An app from before a limit keeps its priority, so that it can still be scaled and updated. */
+function validatePriority(
+  { runLimits, state }: ServicesContext,
+  { id, spec }: AppChange,
+  { principal }: ChangeAuthorAndMessage,
+): AppChangeResult | undefined {
+  const before = state.apps.get(id)?.spec;
+  if (spec === null || (before?.role === spec.role && before.priority === spec.priority)) return undefined;
+  const cause = runLimits.findExceeded({ role: spec.role, priority: spec.priority }, principal);
+  return cause === undefined ? undefined : refuse(422, `cannot deploy ${id}: ${cause}`);
 }
 
 function refuse(status: 409 | 422, message: string): AppChangeResult {

@@ -15,6 +15,7 @@ import type { PlacedTask, PlacementDemand, RoleClaim } from '../../placement/pla
 import type { ResourceProfile } from '../../placement/resource-profile.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { RunSpec } from '../../spec/job-spec.js';
+import type { RunLimitTable } from '../model/run-limits.js';
 import type { SecretCatalogView } from '../model/secret-catalog.js';
 import type { JobChange, JobChangeResult, JobEvent, JobRecord, JobRecordId, JobsView } from './job-protocol.js';
 import type { KillRequest, ServicesEffect, ServicesEvent, TaskToReconcile } from './protocol.js';
@@ -34,6 +35,7 @@ export interface JobSchedulerContext {
   readonly capacity: ClusterCapacity;
   readonly claims: ClaimsView;
   readonly launches: LaunchHooks;
+  readonly runLimits: RunLimitTable;
   /** Requests the masters' list of secrets. Until it arrives, every secret is unavailable. */
   watchSecrets(): void;
   /** Returns a refusal if the id is within a project of another role. */
@@ -91,6 +93,8 @@ export interface JobSchedulerHooks {
   notAccepted(event: Extract<ServicesEvent, { readonly kind: 'not-accepted' }>, host: JobSchedulerContext): void;
   /** Re-evaluates the waiting runs after the list of secrets has changed. */
   secretsChanged(host: JobSchedulerContext): void;
+  /** Re-evaluates the active runs after the run limits have changed. */
+  limitsChanged(host: JobSchedulerContext): void;
   /** Re-evaluates the waiting runs after a shared volume has changed. */
   volumesChanged(host: JobSchedulerContext): void;
   /** Re-evaluates a run after the agents that it avoids have changed. Ignores other ids. */

@@ -73,6 +73,8 @@ export type StoredRecordId =
 /* ---------------------------------------------------------------- events */
 
 export type ServicesEvent =
+  /** The masters' complete list of run limits. */
+  | { readonly kind: 'run-limits'; readonly limits: readonly claims.RunLimits[] }
   /**
    * Stored records, delivered before any other event, in one or more batches: apps first, then versions, then the rest.
    * `hasMore` means that another batch follows.

@@ -29,6 +29,7 @@ import type {
   LaunchedWork,
   RunOutlook,
 } from '../protocol/job-hooks.js';
+import { RunLimitTable } from '../model/run-limits.js';
 import type { JobRecord, JobsView } from '../protocol/job-protocol.js';
 import type { ProjectRecord } from '../protocol/project-protocol.js';
 import type { ServicesEvent, StoreOrigin } from '../protocol/protocol.js';
@@ -187,6 +188,7 @@ export class ServicesContext {
   #lastVersionMs = 0;
   #isWatchingSecrets = false;
   origin: StoreOrigin = {};
+  runLimits = new RunLimitTable();
   #now: Instant = { monotonicMs: 0, unixMs: 0 };
 
   /** The handlers are injected, because their implementations depend on this class. */
@@ -349,6 +351,9 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
     },
     get restoredAt() {
       return context.origin.restoredAt;
+    },
+    get runLimits() {
+      return context.runLimits;
     },
     get capacity() {
       return context.capacity;

@@ -24,6 +24,6 @@ export function toQuotaConfigs(quotas: ReadonlyMap<string, Quota>): quota.QuotaC
   }));
 }
 
-function scalarsOf(amounts: QuotaAmounts): Record<string, mesos.Value_Scalar> {
+export function scalarsOf(amounts: QuotaAmounts): Record<string, mesos.Value_Scalar> {
   return Object.fromEntries(Object.entries(amounts).map(([name, value]) => [name, { value }]));
 }

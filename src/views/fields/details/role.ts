@@ -16,7 +16,15 @@ export function roleDetails({ role, note, severity }: RoleRow): Details {
     const mark = of(guarantee) / scale;
     return { allocated: of(allocated) / scale, offered: of(offered) / scale, ...(mark > 0 && mark < 1 && { mark }) };
   };
-  const columns = { Allocated: allocated, Offered: offered, Reserved: reserved, Guarantee: guarantee, Limit: limit };
+  const columns = {
+    Allocated: allocated,
+    Offered: offered,
+    Reserved: reserved,
+    Guarantee: guarantee,
+    Limit: limit,
+    Lent: role.lent,
+    Borrowed: role.borrowed,
+  };
   const shares = `share ${formatShare(role.dominant_share ?? 0)}, fair share ${formatShare(role.fair_share ?? 0)}`;
   return {
     name: role.name,

@@ -46,6 +46,7 @@ function rolesOf({ info }: AllocatorFramework): readonly string[] {
 export class BookkeepingAllocator implements Allocator {
   /** An empty table. Tests of claims use the real allocator. */
   readonly claims = newAllocator().claims;
+  readonly lending = newAllocator().lending;
   readonly #agents = new Map<string, Agent>();
   readonly #frameworks = new Map<string, Framework>();
   #whitelist: ReadonlySet<string> | null = null;

@@ -92,7 +92,8 @@ function toCandidate({ now, state }: Context, members: Members): TaskCandidate |
     if (!agent.pendingKills.get(task.frameworkId)?.has(task.id))
       startedAtMs = Math.min(startedAtMs, task.launchedAtUnixMs ?? startedAtMs);
   }
-  return { role, priority, startedAtMs, tasks, uses: sumByAgent(holders) };
+  const borrows = tasks.every((task) => preemption.borrowers.has(task));
+  return { role, priority, startedAtMs, borrows, tasks, uses: sumByAgent(holders) };
 }
 
 export function sumByAgent(holders: readonly (TaskRecord | ExecutorRecord)[]): ReadonlyMap<string, Resources> {

@@ -75,7 +75,7 @@ export function* preemptForClaim(
           ),
       },
     );
-    for (const task of victims.flatMap(({ tasks }) => tasks)) preemptTask(context, task, claim, caller);
+    for (const task of victims.flatMap(({ tasks }) => tasks)) preemptVictim(context, task, claim, caller);
     // The run holds the pinned agents, and rescinds their offers.
     context.allocation.requestNow(nowMs, '');
   }
@@ -97,12 +97,22 @@ function describePlans({ state }: Context) {
   };
 }
 
-function preemptTask(context: Context, task: TaskRecord, { message, request }: ClaimRecord, caller: Caller): void {
-  const { config, outbox, state } = context;
-  const owner = `framework ${state.frameworks.get(request.frameworkId)?.info.name.slice(0, 255)} in role ${request.role}`;
+function preemptVictim(context: Context, task: TaskRecord, { message, request }: ClaimRecord, caller: Caller): void {
+  const owner = `framework ${context.state.frameworks.get(request.frameworkId)?.info.name.slice(0, 255)} in role ${request.role}`;
   const claimant = message.name ? `${message.name} of ${owner}` : owner;
   // The victim's team may not be allowed to view the work of another role.
-  const named = task.resources.allocationRole === request.role ? claimant : owner;
+  preemptTask(context, task, caller, claimant, task.resources.allocationRole === request.role ? claimant : owner);
+}
+
+/** The logs name `claimant`, and the task's status has `named`. */
+export function preemptTask(
+  context: Context,
+  task: TaskRecord,
+  caller: Caller,
+  claimant: string,
+  named = claimant,
+): void {
+  const { config, outbox, state } = context;
   const preemption = { message: `Preempted for ${named}`, max_grace_ms: config.preemptionGraceMs };
   markTerminating(context, task, preemption);
   const { deadlines } = state.preemption;

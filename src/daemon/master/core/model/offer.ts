@@ -2,13 +2,14 @@
 import type { TimerHandle } from '../../../../base/timers.js';
 import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
-import { CLAIM_OFFER_ATTRIBUTE } from '../../../../wire/claims.js';
+import { CLAIM_OFFER_ATTRIBUTE, LENT_ATTRIBUTE_PREFIX } from '../../../../wire/claims.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { PagedItem } from './paged.js';
 import type { AgentView, OfferView } from './view.js';
 
 interface OfferedAgent extends Pick<AgentView, 'info' | 'ip' | 'port'> {
   readonly scheme: string;
+  readonly preemptsTasks: boolean;
   readonly wireId: mesos.AgentID;
   readonly unavailability: mesos.Unavailability | undefined;
 }
@@ -36,6 +37,8 @@ export class OfferRecord extends PagedItem implements OfferView {
   readonly role: string;
   /** Offered resources in post-refinement format, tagged with allocation_info. */
   readonly resources: Resources;
+  /** The part of `resources` that only borrowers may use. The message has it in attributes instead. */
+  readonly lent: Resources | undefined;
   readonly madeAtUnixMs: number;
   readonly expiresAtUnixMs: number | undefined;
   /** The framework's capabilities when the offer was made. UPDATE_FRAMEWORK can change them while it is outstanding. */
@@ -59,6 +62,7 @@ export class OfferRecord extends PagedItem implements OfferView {
     this.#agent = fields.agent;
     this.#executorIds = fields.executorIds;
     this.#claim = decision.claim;
+    this.lent = decision.lent;
   }
 
   /**
@@ -68,7 +72,8 @@ export class OfferRecord extends PagedItem implements OfferView {
   get message(): mesos.Offer {
     const agent = this.#agent;
     const multiRole = this.#hasMultiRole;
-    const visible = multiRole ? this.resources : this.resources.unallocated();
+    const ordinary = this.lent === undefined ? this.resources : this.resources.subtract(this.lent);
+    const visible = multiRole ? ordinary : ordinary.unallocated();
     return {
       id: { value: this.id },
       framework_id: { value: this.frameworkId },
@@ -76,7 +81,7 @@ export class OfferRecord extends PagedItem implements OfferView {
       hostname: agent.info.hostname,
       resources: this.#hasRefinement ? visible.toWire() : visible.toPreRefinement(),
       executor_ids: this.#executorIds,
-      attributes: attributesOf(agent, this.#claim),
+      attributes: attributesOf(agent, this.#claim, agent.preemptsTasks ? this.lent : undefined),
       unavailability: agent.unavailability,
       url: agentUrl(agent),
       allocation_info: multiRole ? { role: this.role } : undefined,
@@ -86,9 +91,17 @@ export class OfferRecord extends PagedItem implements OfferView {
 }
 
 /** Marks held resources in the offer itself, because it can overtake the CLAIM response that names its agent. */
-function attributesOf({ info }: OfferedAgent, claim: OfferDecision['claim']): mesos.Attribute[] | undefined {
-  if (claim === undefined) return info.attributes;
-  return [...(info.attributes ?? []), { name: CLAIM_OFFER_ATTRIBUTE, type: 'TEXT', text: { value: claim } }];
+function attributesOf(
+  { info }: OfferedAgent,
+  claim: OfferDecision['claim'],
+  lent: Resources | undefined,
+): mesos.Attribute[] | undefined {
+  if (claim === undefined && lent === undefined) return info.attributes;
+  const attributes = [...(info.attributes ?? [])];
+  if (claim !== undefined) attributes.push({ name: CLAIM_OFFER_ATTRIBUTE, type: 'TEXT', text: { value: claim } });
+  for (const { disk, name, scalar } of lent?.toWire() ?? [])
+    if (disk === undefined) attributes.push({ name: LENT_ATTRIBUTE_PREFIX + name, type: 'SCALAR', scalar });
+  return attributes;
 }
 
 export function agentUrl({ info: { hostname }, ip, port, scheme }: OfferedAgent): mesos.URL {

@@ -5,6 +5,7 @@
 import type { Resources } from '../../../../offers/resources/resources.js';
 import { parentRole } from '../../../../offers/resources/roles.js';
 import {
+  BORROWS_LABEL,
   EXPECTED_SECONDS_LABEL,
   GANG_LABEL,
   LONG_RUNNING_LABEL,
@@ -54,6 +55,9 @@ export class PreemptionIndex {
   readonly executorStarts = new WeakMap<ExecutorRecord, number>();
   /** The victims that still hold resources. The value is set for the tasks that this leader has preempted. */
   readonly terminating = new Map<TaskRecord | ExecutorRecord, link.Preemption | undefined>();
+  /** The tasks for which `isBorrower` holds. The caller adds a task here before `add`. */
+  readonly borrowers = new Set<TaskRecord>();
+  isRecallScheduled = false;
   readonly #classes = new Map<string, PriorityClass>();
   readonly #classOf = new Map<TaskRecord, PriorityClass>();
   readonly #gangs = new TaskGroups();
@@ -72,7 +76,8 @@ export class PreemptionIndex {
     const gangName = findLabel(labels, GANG_LABEL);
     if (gangName) {
       // Teams share frameworks, so the role keeps one team's task from joining another's gang.
-      const gang = `${task.frameworkId} ${role} ${gangName}`;
+      // Nor may an ordinary member keep borrowers from being preempted.
+      const gang = `${task.frameworkId} ${role} ${this.borrowers.has(task)} ${gangName}`;
       this.#gangs.add(gang, task);
       this.#gangOf.set(task, gang);
     }
@@ -124,6 +129,20 @@ export class PreemptionIndex {
     tasks.remove(task.agentId, task);
     if (tasks.size === 0) this.#classes.delete(`${role} ${priority}`);
   }
+}
+
+/** Whether the task may use lent resources. It must have consented, and nothing may ever prevent its preemption. */
+export function isBorrower(
+  { executorId, labels, resources }: Pick<TaskRecord, 'executorId' | 'labels' | 'resources'>,
+  agent: { readonly preemptsTasks: boolean },
+): boolean {
+  return (
+    findLabel(labels, BORROWS_LABEL) === 'true' &&
+    findLabel(labels, PREEMPTIBLE_LABEL) === 'true' &&
+    executorId === undefined &&
+    agent.preemptsTasks &&
+    resources.persistentVolumes().isEmpty
+  );
 }
 
 function findLabel(labels: TaskRecord['labels'], name: string): string | undefined {

@@ -2,10 +2,12 @@
  * Runs the allocator on schedule and sends its decisions as OFFERS events of at most MAX_OFFERS_PER_EVENT offers. A
  * long run is split into slices by calling `allocate` repeatedly with the same arguments.
  */
+
 import { assertPresent } from '../../../../base/assert.js';
 import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
 import type { ClaimRescind } from '../../../../offers/claims/types.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { scheduleRecall } from '../claims/recall-loans.js';
 import { sendToFramework } from '../events/framework.js';
 import { publishChange } from '../events/publish.js';
 import { ALLOCATION_PAIRS_PER_STEP, BUSY_STEP_ALLOCATION_LIMIT, MAX_OFFERS_PER_EVENT } from '../limits.js';
@@ -38,6 +40,7 @@ export function allocateSlice(context: Context, eventCount: number): boolean {
   publishChange(context, { type: 'sums-changed' });
   if (!more) {
     context.allocation.endRun();
+    scheduleRecall(context);
     if (run.agentIds !== undefined) requestQuotaAllocation(context);
   }
   return !context.allocation.isIdle;

@@ -83,7 +83,8 @@ export function* listClaims(context: Context, { caller, requestId }: CallEvent):
     claims.push(yield* describeClaim(context, claim, viewer));
   }
   const preemptible_roles = [...state.preemption.preemptibleRoles].filter((role) => viewer.seesQuota(role)).sort();
-  outbox.respondExtension(requestId, { type: 'LIST_CLAIMS', claims, preemptible_roles });
+  const run_limits = context.runLimits.filter(({ role }) => viewer.seesQuota(role));
+  outbox.respondExtension(requestId, { type: 'LIST_CLAIMS', claims, preemptible_roles, run_limits });
 }
 
 function refuse({ outbox }: Context, { requestId }: CallEvent, error: Rejection): void {

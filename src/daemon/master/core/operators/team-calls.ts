@@ -28,15 +28,21 @@ export function setTeams(context: Context, teams: Teams): void {
   }
 }
 
-export function listTeams({ approver, outbox, state, teams }: Context, { caller, requestId }: CallEvent): void {
+export function listTeams(
+  { approver, outbox, runLimits, state, teams }: Context,
+  { caller, requestId }: CallEvent,
+): void {
+  const limitsOf = new Map(runLimits.filter(({ account }) => account === undefined).map((one) => [one.role, one]));
   const visible = [...teams.values()]
     .filter(({ name }) => approver.approves(caller, 'view_roles', { value: name }))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map((team) => {
-      const quota = approver.approves(caller, 'get_quotas', { value: team.name })
-        ? state.quotas.get(team.name)
-        : undefined;
-      return { ...team, quota: quota && { guarantees: quota.guarantees, limits: quota.limits } };
+      if (!approver.approves(caller, 'get_quotas', { value: team.name })) return team;
+      const [quota, run_limits] = [state.quotas.get(team.name), limitsOf.get(team.name)];
+      return {
+        ...team,
+        quota: (quota ?? run_limits) && { guarantees: quota?.guarantees, limits: quota?.limits, run_limits },
+      };
     });
   outbox.respondExtension(requestId, { type: 'LIST_TEAMS', teams: visible });
 }
@@ -72,7 +78,8 @@ function planSet(context: Context, { call, caller }: CallEvent): Plan | Rejectio
   const origin = { created_at: context.now.unixMs / 1000, created_by: caller.principal };
   const change = context.teamPlanner?.planSet(payload, origin) ?? NOT_SECURED;
   if (isRejection(change)) return change;
-  const quotas = team.quota === undefined ? [] : [{ role: team.name, ...team.quota }];
+  const quotas =
+    team.quota === undefined ? [] : [{ role: team.name, guarantees: team.quota.guarantees, limits: team.quota.limits }];
   const error =
     validateRolesListed(context.config, [team.name]) ?? validateQuotaUpdate(context, { quota_configs: quotas, force });
   return error === undefined

@@ -336,6 +336,8 @@ export function toApiRole(role: RoleUsage): api.Role {
     guarantee: role.guarantee === undefined ? undefined : named(role.guarantee),
     limit: role.limit === undefined ? undefined : named(role.limit),
     quota: role.guarantee === undefined && role.limit === undefined ? undefined : toApiQuota(role),
+    ...(role.lent?.size ? { lent: named(role.lent) } : {}),
+    ...(role.borrowed?.size ? { borrowed: named(role.borrowed) } : {}),
   };
 }
 

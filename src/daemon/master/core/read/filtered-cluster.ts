@@ -260,7 +260,9 @@ const wrapCluster = defineFilteredView<Omit<MasterView, 'maintenanceSchedule'>, 
     roles: (view, authorizer) => () =>
       view.roles().flatMap((role) => {
         if (!authorizer.seesRole(role.name)) return [];
-        return authorizer.seesQuota(role.name) ? role : { ...role, guarantee: undefined, limit: undefined };
+        return authorizer.seesQuota(role.name)
+          ? role
+          : { ...role, guarantee: undefined, limit: undefined, lent: undefined };
       }),
     gauges: (view, authorizer) => (nowUnixMs) =>
       new Map([...view.gauges(nowUnixMs)].filter(([name]) => seesGauge(name, authorizer))),

@@ -19,6 +19,8 @@ export interface AcceptCallContext {
   offered: Resources;
   /** The part of `offered` that earlier operations have not consumed. */
   remaining: Resources;
+  /** The unused lent resources. They are not in `remaining`, so only a borrower's launch can reach them. */
+  lent: Resources;
   /** Resized volumes. They return to the allocator, and later operations of the call cannot use them. */
   withheld: Resources;
   readonly normalizer: TaskNormalizer;

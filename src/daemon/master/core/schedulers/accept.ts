@@ -54,7 +54,7 @@ function recoverUnused(
   untilMs: number | undefined,
 ): void {
   const { context, framework, agent } = scope;
-  const left = scope.remaining.add(scope.withheld);
+  const left = scope.remaining.add(scope.withheld).add(scope.lent);
   const made = left.subtract(Resources.sum(offers.map(({ resources }) => resources)));
   const of = { id: offers[0].id, frameworkId: framework.id, agentId: agent.id };
   recoverOfferedResources(context, { resources: left.subtract(made), ...of }, untilMs);
@@ -124,6 +124,7 @@ function applyOperations(
   const agent = assertPresent(context.state.agents.get(agentId), 'the agent of an offer must exist');
   framework.count('offers/accepted', offers.length);
   const offered = Resources.sum(offers.map((offer) => offer.resources));
+  const lent = Resources.sum(offers.map((offer) => offer.lent ?? Resources.empty));
   const scope: AcceptCallContext = {
     context,
     framework,
@@ -131,7 +132,8 @@ function applyOperations(
     caller: resolveSchedulerCaller(caller, framework.info),
     role,
     offered,
-    remaining: offered,
+    remaining: offered.subtract(lent),
+    lent,
     withheld: Resources.empty,
     normalizer: normalizerOf(context, framework, role),
     paid: [],

@@ -15,6 +15,7 @@ import { publishChange } from '../events/publish.js';
 import { countOperation } from '../metrics/framework-counts.js';
 import { ExecutorRecord } from '../model/agent-allocation.js';
 import type { FrameworkRecord } from '../model/framework.js';
+import { isBorrower } from '../model/preemption-index.js';
 import { createTaskFromInfo, TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import { validateScopeLabel } from '../tasks/scope-members.js';
@@ -42,7 +43,26 @@ export function launchTasks(scope: AcceptCallContext, operation: mesos.Offer_Ope
     for (const task of tasks) refuseTask(scope, task, 'REASON_TASK_INVALID', invalid.message);
     return;
   }
-  for (const task of prepared) if (!isRejection(task)) launchTask(scope, task);
+  for (const task of prepared) if (!isRejection(task)) launchWithLoan(scope, task);
+}
+
+/** A borrower uses lent resources first, which leaves the others to the ordinary tasks of the call. */
+function launchWithLoan(scope: AcceptCallContext, task: NormalizedTask): void {
+  const { agent, lent, remaining, used } = scope;
+  const { info, resources } = task;
+  const borrows =
+    !lent.isEmpty &&
+    isBorrower({ executorId: info.executor?.executor_id, labels: info.labels?.labels, resources }, agent);
+  const launches = used.length;
+  if (borrows) {
+    scope.lent = lent.shrinkEach((entry) => {
+      const [needed] = resources.filter(({ kind }) => kind.key === entry.kind.key).entries;
+      return { ...entry, milli: Math.max(0, entry.milli - (needed?.milli ?? 0)) };
+    });
+    scope.remaining = remaining.add(lent.subtract(scope.lent));
+  }
+  launchTask(scope, task);
+  if (borrows && used.length === launches) Object.assign(scope, { lent, remaining });
 }
 
 function launchTask(scope: AcceptCallContext, prepared: NormalizedTask): void {

@@ -86,6 +86,8 @@ export function handleRequest(context: Context, framework: FrameworkRecord, requ
   if (resolveRoles(context, framework, roles) === undefined) return;
   const { monotonicMs } = context.now;
   for (const budget of budgets) context.allocator.setOfferBudget(framework.id, budget, monotonicMs + OFFER_BUDGET_MS);
+  for (const { borrows, role } of budgets)
+    context.allocator.lending.setBorrowing(framework.id, role, borrows === true && context.config.claims);
   context.allocation.requestAtInterval(monotonicMs);
   context.allocation.requestAtInterval(monotonicMs, monotonicMs + OFFER_BUDGET_MS);
 }

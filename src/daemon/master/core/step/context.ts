@@ -10,6 +10,7 @@ import { AllocationSchedule } from '../../../../offers/allocator/allocation-sche
 import type { Allocator } from '../../../../offers/allocator/allocator.js';
 import type { Approver } from '../../../../security/rules/approver.js';
 import { NO_TEAMS } from '../../../../security/rules/teams.js';
+import type { RunLimits } from '../../../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { MAX_DECODED_TASKS } from '../limits.js';
 import { Counters } from '../metrics/counters.js';
@@ -52,6 +53,7 @@ export class Context {
   readonly #ownerOf: MasterCoreOptions['ownerOf'];
   now: Instant;
   teams = NO_TEAMS;
+  runLimits: readonly RunLimits[] = [];
 
   constructor(options: MasterCoreOptions) {
     this.config = options.config;

@@ -14,6 +14,7 @@ import type { AgentRecord } from '../model/agent.js';
 import { AgentAllocation, type ExecutorRecord } from '../model/agent-allocation.js';
 import { trimOldest } from '../model/bounded-history.js';
 import type { FrameworkRecord } from '../model/framework.js';
+import { isBorrower } from '../model/preemption-index.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import { joinScopes, leaveScopes } from './scope-members.js';
@@ -65,6 +66,10 @@ export function addTaskWithoutAccounting(
   ownDriverVolumes(context, task.resources, task.container);
   task.location = 'live';
   task.holdsResources = !task.isTerminal;
+  if (task.holdsResources && context.config.claims && isBorrower(task, agent)) {
+    context.state.preemption.borrowers.add(task);
+    context.allocator.lending.countBorrower(task.resources, 1);
+  }
   if (task.holdsResources) context.state.preemption.add(task);
   countLive(context, framework, task.state, 1);
   publishChange(context, { type: 'task-added', task });
@@ -192,6 +197,10 @@ export function resizeTask(context: Context, framework: FrameworkRecord, task: T
   const before = task.resources;
   if (before.equals(resources)) return;
   task.setResources(resources);
+  if (context.state.preemption.borrowers.has(task)) {
+    context.allocator.lending.countBorrower(before, -1);
+    context.allocator.lending.countBorrower(resources, 1);
+  }
   encodeIfManyTasks(context, framework, task);
   if (task.holdsResources) {
     const allocation = assertPresent(
@@ -212,6 +221,7 @@ function releaseResources(context: Context, framework: FrameworkRecord, task: Ta
   if (!task.holdsResources) return;
   task.holdsResources = false;
   context.state.preemption.remove(task);
+  if (context.state.preemption.borrowers.delete(task)) context.allocator.lending.countBorrower(task.resources, -1);
   const allocation = assertPresent(framework.allocations.get(task.agentId), 'the allocation of a live task must exist');
   changeUsage(context, framework, allocation, task.resources, -1);
   returnToAllocator(context, framework.id, task.agentId, task.resources);

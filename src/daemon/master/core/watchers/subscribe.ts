@@ -60,17 +60,33 @@ function groupOf(context: Context, caller: Caller, view: MasterView): Subscriber
 function begin(context: Context, watcher: Watcher, info: api.Response_Info): void {
   const { group } = watcher;
   const isInProgress = watcher.snapshot !== undefined;
-  publishEvent(context, group, watcher, { type: 'SUBSCRIBED', subscribed: subscribed(context, group, info) });
+  const limits = watcher.interests.has('RUN_LIMITS') && visibleRunLimits(context, group);
+  publishEvent(context, group, watcher, {
+    type: 'SUBSCRIBED',
+    subscribed: subscribed(context, group, info),
+    ...limits,
+  });
   watcher.snapshot = generateSnapshot(context, watcher, () => finishSnapshot(context, watcher));
   // If a snapshot was in progress, its scheduled work continues with the new one.
   if (!isInProgress) continueSnapshot(context, watcher);
 }
 
+export function publishRunLimits(context: Context): void {
+  for (const group of context.watchers.activeGroups)
+    if (group.watches('RUN_LIMITS'))
+      publishEvent(context, group, 'RUN_LIMITS', { type: 'RUN_LIMITS_UPDATED', ...visibleRunLimits(context, group) });
+}
+
+function visibleRunLimits({ runLimits }: Context, { authorizer }: SubscriberGroup): Pick<api.Event, 'run_limits'> {
+  return { run_limits: runLimits.filter(({ role }) => authorizer?.seesQuota(role) !== false) };
+}
+
 /** Returns the requested kinds. A subscription to all default kinds also includes the counts. */
-function interestsOf({ kinds = [] }: api.Call_Subscribe): ReadonlySet<WatchInterest> {
+function interestsOf({ kinds = [], run_limits }: api.Call_Subscribe): ReadonlySet<WatchInterest> {
   const wanted = new Set<WatchInterest>(
     kinds.length === 0 ? DEFAULT_WATCHED_KINDS : kinds.filter((kind) => kind !== 'UNKNOWN_KIND'),
   );
+  if (run_limits === true) wanted.add('RUN_LIMITS');
   return DEFAULT_WATCHED_KINDS.every((kind) => wanted.has(kind)) ? wanted.add('COUNTS') : wanted;
 }
 

@@ -19,8 +19,8 @@ import { requireLeader } from '../leader-only.js';
 import { ownDriverVolumes } from './driver-volumes.js';
 import { ListQueries } from './list.js';
 import { changeMembers, isMembershipCall, listMembers } from './members.js';
-import { setPreemptible } from './preemptible-roles.js';
 import { describeClusterVersions } from './releases.js';
+import { setPreemptible, setRunLimits } from './role-settings.js';
 import { handleSecretCall, isSecretCall } from './secret-calls.js';
 import { getLeaseHolder, handleStoreCall, isStoreCall } from './store-calls.js';
 import { createWhyHandler, type WhyHandler } from './why.js';
@@ -83,6 +83,7 @@ async function answer(
   if (isAccountCall(call)) return handleAccountCall(context, call, caller);
   if (isStoreCall(call)) return handleStoreCall(context, { exchange, call, format });
   if (isSecretCall(call)) return handleSecretCall(context.secrets, call, exchange);
+  if (call.type === 'SET_RUN_LIMITS') return setRunLimits(context, call, exchange);
   if (call.type === 'SET_PREEMPTIBLE') return setPreemptible(context, call, exchange);
   if (call.type === 'OWN_DRIVER_VOLUMES') return ownDriverVolumes(context, call, caller);
   if (call.type === 'WHY') {

@@ -21,6 +21,7 @@ const CONTENT_OF_RECORD: Readonly<Record<RecordKind, api.Response_Releases_Conte
   'preemptible-role': 'PREEMPTIBLE_ROLES',
   team: 'TEAMS',
   'team-user': 'TEAMS',
+  'run-limits': 'RUN_LIMITS',
   secret: 'SECRETS',
   'secret-key': 'SECRETS',
   'secret-state': 'SECRETS',

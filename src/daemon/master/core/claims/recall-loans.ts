@@ -1,0 +1,44 @@
+/** Takes lent resources back for frameworks that do not claim. Their only sign of demand is that they want offers. */
+import { sortCandidates } from '../../../../offers/claims/victims.js';
+import { Resources } from '../../../../offers/resources/resources.js';
+import { ANONYMOUS_CALLER } from '../../../../security/caller.js';
+import { rescindOffer } from '../offers/outstanding-offers.js';
+import type { Context } from '../step/context.js';
+import { type TaskCandidate, toCandidates } from './candidates.js';
+import { preemptTask } from './preemption.js';
+
+/** A framework that finds what it needs within this time, and then suppresses its offers, costs no borrower its work. */
+const RECALL_AFTER_MS = 5000;
+const CLAIMANT = 'the quota guarantee of another role';
+
+/** Called after each allocation run. */
+export function scheduleRecall(context: Context): void {
+  const { allocator, state } = context;
+  if (state.preemption.isRecallScheduled || !allocator.lending.isDue) return;
+  state.preemption.isRecallScheduled = true;
+  context.after(RECALL_AFTER_MS, () => context.work.add(recallLoans(context)));
+}
+
+function* recallLoans(context: Context): Generator<void, void> {
+  const { allocator, state } = context;
+  const { borrowers, terminating } = state.preemption;
+  const candidates: TaskCandidate[] = [];
+  // Agents that have not re-registered may have free resources.
+  if (allocator.lending.isDue && state.recoveredAgents.size === 0) {
+    for (const candidate of toCandidates(context, [[...borrowers]])) {
+      if (candidate !== undefined) candidates.push(candidate);
+      yield;
+    }
+    for (const offer of [...state.offers.values()]) if (offer.lent !== undefined) rescindOffer(context, offer);
+  }
+  const victims = allocator.lending.selectDue(
+    sortCandidates(
+      candidates.filter(({ tasks }) => tasks.every((task) => borrowers.has(task) && !terminating.has(task))),
+    ),
+    ({ uses }) => Resources.sum(uses.values()),
+    Resources.sum(Array.from(terminating.keys(), ({ resources }) => resources)),
+  );
+  for (const task of victims.flatMap(({ tasks }) => tasks)) preemptTask(context, task, ANONYMOUS_CALLER, CLAIMANT);
+  state.preemption.isRecallScheduled = false;
+  scheduleRecall(context);
+}

@@ -1,0 +1,99 @@
+/** SET_PREEMPTIBLE and SET_RUN_LIMITS. Each setting is a registry record of its own, because UPDATE_QUOTA replaces a role's whole quota. */
+
+import { assertPresent } from '../../../../base/assert.js';
+import { type Rejection, reject } from '../../../../base/rejection.js';
+import type { Exchange } from '../../../../http/exchange.js';
+import { FORBIDDEN } from '../../../../security/rules/approver.js';
+import type * as api from '../../../../wire/gen/mesoctl-api.js';
+import { validateRolesListed } from '../../core/validation/listed-roles.js';
+import { areBytesEqual, type RecordValue } from '../../registry/record-store.js';
+import {
+  describeOlderMaster,
+  PREEMPTION_FEATURE_LEVEL,
+  RUN_LIMITS_FEATURE_LEVEL,
+} from '../../registry/registry-codec.js';
+import { failedResultToRejection, proposalErrorToRejection } from '../../registry/registry-result.js';
+import { toRunLimitsRecord } from '../../registry/run-limit-records.js';
+import type { MasterHandlerContext } from '../handler-context.js';
+
+const MAX_RECORDS = 10_000;
+
+type SettingContext = Pick<MasterHandlerContext, 'approver'> & {
+  readonly config: Pick<MasterHandlerContext['config'], 'roles'>;
+  readonly registry: Pick<MasterHandlerContext['registry'], 'members' | 'records'>;
+};
+type SettingExchange = Pick<Exchange, 'caller' | 'extendAuditLine'>;
+
+interface Change {
+  readonly role: string;
+  readonly record: RecordValue;
+  readonly isDryRun: boolean | undefined;
+  /** The change as it follows "cannot". */
+  readonly operation: string;
+  readonly feature: readonly [level: number, name: string];
+}
+
+export async function setPreemptible(
+  context: SettingContext,
+  call: api.Call,
+  exchange: SettingExchange,
+): Promise<api.Response | Rejection> {
+  const { dry_run, preemptible, role } = assertPresent(call.set_preemptible, 'a validated call must have its payload');
+  exchange.extendAuditLine({ preemptible, dry_run: dry_run || undefined });
+  if (!context.approver.approves(exchange.caller, 'update_quotas', { value: role })) return FORBIDDEN;
+  const error = await store(context, {
+    role,
+    record: { kind: 'preemptible-role', id: role, value: preemptible ? Uint8Array.of(1) : undefined },
+    isDryRun: dry_run,
+    operation: `make role ${role} preemptible`,
+    feature: [PREEMPTION_FEATURE_LEVEL, 'preemption'],
+  });
+  return error ?? { type: 'SET_PREEMPTIBLE' };
+}
+
+export async function setRunLimits(
+  context: SettingContext,
+  call: api.Call,
+  exchange: SettingExchange,
+): Promise<api.Response | Rejection> {
+  const { dry_run, limits } = assertPresent(call.set_run_limits, 'a validated call must have its payload');
+  const record = toRunLimitsRecord(limits);
+  exchange.extendAuditLine({ object: record.id, dry_run: dry_run || undefined });
+  if (!context.approver.approves(exchange.caller, 'update_quotas', { value: limits.role })) return FORBIDDEN;
+  const error = await store(context, {
+    role: limits.role,
+    record,
+    isDryRun: dry_run,
+    operation: `limit the runs of role ${limits.role}`,
+    feature: [RUN_LIMITS_FEATURE_LEVEL, 'run limits'],
+  });
+  return error ?? { type: 'SET_RUN_LIMITS' };
+}
+
+async function store(context: SettingContext, change: Change): Promise<Rejection | undefined> {
+  const { records } = context.registry;
+  const { isDryRun, record } = change;
+  const before = records.all(record.kind).get(record.id);
+  if (areBytesEqual(before, record.value)) return undefined;
+  try {
+    const error = before === undefined ? await validateNew(context, change) : undefined;
+    if (error !== undefined || isDryRun === true) return error;
+    const result = await records.change([record]);
+    return result.ok ? undefined : failedResultToRejection(result);
+  } catch (error) {
+    return proposalErrorToRejection(error);
+  }
+}
+
+async function validateNew(
+  { config, registry }: SettingContext,
+  { feature, operation, record, role }: Change,
+): Promise<Rejection | undefined> {
+  const cause =
+    registry.records.all(record.kind).size >= MAX_RECORDS
+      ? `the cluster already has ${MAX_RECORDS} such settings. Use a parent role instead`
+      : describeOlderMaster(await registry.members(), ...feature);
+  return cause === undefined
+    ? validateRolesListed(config, [role])
+    : reject('conflict', `cannot ${operation}: ${cause}`);
+}

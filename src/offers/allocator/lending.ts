@@ -1,0 +1,201 @@
+/**
+ * Accounts for the lending of unused guarantees (DESIGN.md, "Lending"). A *borrower* is a task that may use them, and
+ * all other consumption is *ordinary*. Amounts are thousandths by name index.
+ *
+ * Invariant: no offer lets ordinary consumption and the guarantees that it leaves unmet exceed the cluster.
+ */
+import type { Resources } from '../resources/resources.js';
+import { parentRole } from '../resources/roles.js';
+import type { RoleNode } from './allocator-state.js';
+import { CategorizedQuantitiesBuffer, type ClusterTotals, Quantities, type ScalarNameIndex } from './quantities.js';
+import type { RoleTree } from './role-tree.js';
+
+const ROOT = '';
+
+/** The unmet guarantees of a subtree: the larger of its own, and of the sum of its children's. */
+class Headroom {
+  readonly total = new Quantities();
+  readonly ofChildren = new Quantities();
+
+  update(index: number, shortfall: number, parent: Headroom): void {
+    const now = Math.max(shortfall, this.ofChildren.get(index));
+    parent.ofChildren.add(index, now - this.total.get(index));
+    this.total.set(index, now);
+  }
+}
+
+class RoleState {
+  /** The headroom if no borrower ran. */
+  readonly ordinary = new Headroom();
+  /** The headroom that is not lent, because a framework that would not claim it back wants offers. */
+  readonly kept = new Headroom();
+  hasKeeper = false;
+  keepersWithin = 0;
+}
+
+export class Lending {
+  /** What borrowers use in each subtree. The key is a path, because removing an agent prunes roles before its tasks. */
+  readonly #used = new Map<string, Quantities>();
+  readonly #states = new WeakMap<RoleNode, RoleState>();
+  /** The roles in which an active framework asks for lent resources. */
+  readonly #asking = new Set<RoleNode>();
+  readonly #amounts: CategorizedQuantitiesBuffer;
+
+  constructor(
+    private readonly tree: RoleTree,
+    private readonly totals: ClusterTotals,
+    private readonly names: ScalarNameIndex,
+  ) {
+    this.#amounts = new CategorizedQuantitiesBuffer(names);
+  }
+
+  /** False while lending has no effect on offers. */
+  get isActive(): boolean {
+    return this.#used.size + this.#asking.size > 0 && !this.tree.quota.isEmpty;
+  }
+
+  /** Sets whether the framework's offers in the role may have lent resources. */
+  setBorrowing(frameworkId: string, role: string, borrows: boolean): void {
+    const client = this.tree.find(role)?.clients.get(frameworkId);
+    if (client === undefined || client.borrows === borrows) return;
+    this.#start();
+    client.borrows = borrows;
+    this.onClientsChanged(client.role);
+  }
+
+  /** Records that a borrower has taken (1) or released (-1) its role-tagged resources. */
+  countBorrower(resources: Resources, sign: 1 | -1): void {
+    this.#start();
+    this.#add(this.#used, resources, sign);
+    this.onConsumed(this.tree.findOrHypothetical(resources.allocationRole ?? '*'));
+  }
+
+  onClientsChanged(role: RoleNode): void {
+    const active = [...role.clients.values()].filter((client) => client.active);
+    if (active.some(({ borrows }) => borrows)) this.#asking.add(role);
+    else this.#asking.delete(role);
+    const state = this.#stateOf(role);
+    const hasKeeper = active.some(({ reclaims }) => !reclaims);
+    for (let at = role; at.parent !== undefined; at = at.parent)
+      this.#stateOf(at).keepersWithin += Number(hasKeeper) - Number(state.hasKeeper);
+    state.hasKeeper = hasKeeper;
+    this.onConsumed(role);
+  }
+
+  onConsumed(role: RoleNode): void {
+    for (let at = role; at.parent !== undefined; at = at.parent) {
+      const { guaranteed, headroom } = at.quotaState;
+      if (headroom === undefined) continue;
+      const [state, parent] = [this.#stateOf(at), this.#stateOf(at.parent)];
+      for (let index = 0; index < headroom.values.length; index++) {
+        const guarantee = guaranteed?.[index] ?? 0;
+        const shortfall = guarantee - at.consumed(index);
+        state.ordinary.update(index, Math.min(guarantee, shortfall + this.usedBy(at, index)), parent.ordinary);
+        state.kept.update(index, state.keepersWithin > 0 ? shortfall : 0, parent.kept);
+      }
+    }
+  }
+
+  /** Returns what borrowers use in the subtree, within or beyond its guarantee. */
+  usedBy({ path }: RoleNode, index: number): number {
+    return this.#used.get(path)?.get(index) ?? 0;
+  }
+
+  kept(index: number): number {
+    return this.#stateOf(this.tree.root).kept.ofChildren.get(index);
+  }
+
+  /** Returns the free amount that may be lent. It is negative while loans are due. */
+  lendable(index: number): number {
+    return this.#free(index) - this.kept(index);
+  }
+
+  /** Returns how much more ordinary consumption the invariant allows the role. */
+  ordinaryAllowance(role: RoleNode, index: number): number {
+    const { root } = this.tree;
+    const unmet = this.#stateOf(root).ordinary.ofChildren.get(index);
+    let allowance = Math.max(0, this.#free(index) + this.usedBy(root, index) - unmet);
+    for (let at = role; at.parent !== undefined; at = at.parent) {
+      const { ofChildren, total } = this.#stateOf(at).ordinary;
+      allowance += total.get(index) - ofChildren.get(index);
+    }
+    return allowance;
+  }
+
+  /** Returns how much of all guarantees is on loan. O(top-level roles). */
+  onLoan(index: number): number {
+    const lacking = this.tree.quota.required.get(index) - this.#free(index);
+    if (lacking <= 0 || !this.isActive) return 0;
+    let beyond = 0;
+    for (const role of this.tree.root.children.values()) beyond += this.beyondGuarantee(role, index);
+    return Math.min(lacking, beyond);
+  }
+
+  /** Returns what the subtree's borrowers use beyond the guarantees on its path, without the `released` amounts. */
+  beyondGuarantee(role: RoleNode, index: number, released?: ReadonlyMap<string, Quantities>): number {
+    let beyond = this.usedBy(role, index);
+    for (let at = role; at.parent !== undefined; at = at.parent) {
+      const { childHeadroom, guaranteed } = at.quotaState;
+      const used =
+        at.allocatedQuota.get(index) + at.reservations.get(index) - (released?.get(at.path)?.get(index) ?? 0);
+      beyond = Math.min(beyond, used + (childHeadroom?.get(index) ?? 0) - (guaranteed?.[index] ?? 0));
+    }
+    return Math.max(0, beyond);
+  }
+
+  /** Whether the guarantees that are not lent lack free resources. */
+  get isDue(): boolean {
+    return this.isActive && this.names.names.some((_, index) => this.lendable(index) < 0);
+  }
+
+  /** Returns the first of the borrowers that must terminate for those guarantees, in addition to `terminating`. */
+  selectDue<B>(borrowers: Iterable<B>, resourcesOf: (borrower: B) => Resources, terminating: Resources): B[] {
+    const due = this.names.names.map((_, index) => Math.min(-this.lendable(index), this.onLoan(index)));
+    const released = new Map<string, Quantities>();
+    for (const part of terminating.byAllocationRole().values()) this.#add(released, part, 1);
+    return [...borrowers].filter((borrower) => {
+      const resources = resourcesOf(borrower);
+      const role = this.tree.findOrHypothetical(resources.allocationRole ?? '*');
+      const { quotaScalars } = this.#amounts.take(resources);
+      const isSelected = due.some(
+        (milli, index) =>
+          milli > (released.get(ROOT)?.get(index) ?? 0) &&
+          quotaScalars.get(index) > 0 &&
+          this.beyondGuarantee(role, index, released) > 0,
+      );
+      if (isSelected) this.#add(released, resources, 1);
+      return isSelected;
+    });
+  }
+
+  /** A cluster pays for the accounting only from its first borrower on. */
+  #start(): void {
+    if (this.tree.quota.observer !== undefined) return;
+    this.tree.quota.observer = this;
+    for (const role of this.tree.all()) this.onClientsChanged(role);
+  }
+
+  /** Adds the resources of one role to the sums of that role, its ancestors and the root. */
+  #add(sums: Map<string, Quantities>, resources: Resources, sign: 1 | -1): void {
+    const { quotaScalars } = this.#amounts.take(resources);
+    for (let path = resources.allocationRole ?? ROOT; ; path = parentRole(path) ?? ROOT) {
+      const sum = sums.get(path) ?? new Quantities();
+      sum.addAll(quotaScalars, sign);
+      if (sum.isZero) sums.delete(path);
+      else sums.set(path, sum);
+      if (path === ROOT) return;
+    }
+  }
+
+  #free(index: number): number {
+    return Math.max(0, this.totals.all.get(index) - this.totals.revocable.get(index) - this.tree.root.consumed(index));
+  }
+
+  #stateOf(role: RoleNode): RoleState {
+    const known = this.#states.get(role);
+    if (known !== undefined) return known;
+    const state = new RoleState();
+    this.#states.set(role, state);
+    return state;
+  }
+}

@@ -1,0 +1,89 @@
+/** The masters' limits on runs (docs/batch.md#run-limits). Those of a role and of all its ancestors apply. Pure. */
+import { formatDuration } from '../../../base/text/duration.js';
+import { formatAmount } from '../../../offers/resources/amount-text.js';
+import { toMilli } from '../../../offers/resources/resource-value.js';
+import { parentRole } from '../../../offers/resources/roles.js';
+import type { RunLimits } from '../../../wire/gen/mesoctl-claims.js';
+import { runLimitsId } from '../../../wire/run-limits.js';
+import { SCALAR_NAMES } from '../../placement/capacity.js';
+import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
+import { priorityOf } from '../../spec/priority.js';
+
+/** The longest grace period under a maximum time limit, which a task that ignores SIGTERM could otherwise extend. */
+const MAX_GRACE_SECONDS = 300;
+
+type LimitedSpec = Pick<RunSpec, 'role'> & Partial<RunSpec>;
+
+export class RunLimitTable {
+  readonly #byId: ReadonlyMap<string, RunLimits>;
+  /** Runs that share a definition keep sharing it, because placement caches its results by identity. */
+  readonly #applied = new WeakMap<JobSpec, { readonly account: string | undefined; readonly spec: JobSpec }>();
+
+  constructor(readonly all: readonly RunLimits[] = []) {
+    this.#byId = new Map(all.map((limits) => [runLimitsId(limits), limits]));
+  }
+
+  /** Returns the account's limits in the role and in its ancestors, nearest first. */
+  of(role: string | undefined, account: string | undefined): readonly RunLimits[] {
+    if (role === undefined || this.#byId.size === 0) return [];
+    const common = this.#byId.get(runLimitsId({ role }));
+    const own = this.#byId.get(runLimitsId({ role, account })) ?? common;
+    const above = this.of(parentRole(role), account);
+    if (own === undefined) return above;
+    const merged = {
+      role,
+      max_priority: own.max_priority ?? common?.max_priority,
+      default_timeout: own.default_timeout ?? common?.default_timeout,
+      max_timeout: own.max_timeout ?? common?.max_timeout,
+      account_limit: { ...common?.account_limit, ...own.account_limit },
+    };
+    return [merged, ...above];
+  }
+
+  /** Describes the first limit that the settings exceed, with the fix. */
+  findExceeded(spec: LimitedSpec, account: string | undefined): string | undefined {
+    const { nodes = 1, priority = 0, timeoutSeconds = 0 } = spec;
+    for (const limits of this.of(spec.role, account)) {
+      const { account_limit, max_priority = Infinity, max_timeout = Infinity, role } = limits;
+      const exceeds = (what: string, limit: string) =>
+        `${what} exceeds the ${limit} in role ${role}. Lower it, or ask an administrator for a higher limit`;
+      if (priority > max_priority) return exceeds(`priority ${priority}`, `maximum priority of ${max_priority}`);
+      if (timeoutSeconds > max_timeout)
+        return exceeds(
+          `the time limit of ${formatDuration(timeoutSeconds * 1000)}`,
+          `maximum of ${formatDuration(max_timeout * 1000)}`,
+        );
+      for (const name of SCALAR_NAMES) {
+        const [each, max] = [spec[name] ?? 0, account_limit?.[name]?.value];
+        if (max !== undefined && toMilli(each) * nodes > toMilli(max))
+          return exceeds(
+            `the request for ${formatAmount(name, each * nodes)} ${name}`,
+            `account limit of ${formatAmount(name, max)} ${name}`,
+          );
+      }
+    }
+    return undefined;
+  }
+
+  /** Adds the default time limit, and lowers the values that exceed a maximum. Returns `spec` if that changes nothing. */
+  apply(spec: JobSpec, account: string | undefined): JobSpec {
+    const { run } = spec;
+    const all = this.of(run.role, account);
+    if (all.length === 0) return spec;
+    const known = this.#applied.get(spec);
+    if (known !== undefined && known.account === account) return known.spec;
+    const lowest = (key: 'max_priority' | 'max_timeout') => Math.min(...all.map((one) => one[key] ?? Infinity));
+    const [priority, maxTimeout] = [lowest('max_priority'), lowest('max_timeout')];
+    const wanted = run.timeoutSeconds ?? all.find((one) => one.default_timeout)?.default_timeout;
+    const timeoutSeconds = Math.min(wanted ?? Infinity, maxTimeout);
+    const hasLongGrace = maxTimeout < Infinity && (run.taskKillGracePeriodSeconds ?? 0) > MAX_GRACE_SECONDS;
+    const changes = {
+      ...(priorityOf(run) > priority && { priority }),
+      ...(timeoutSeconds !== (run.timeoutSeconds ?? Infinity) && { timeoutSeconds }),
+      ...(hasLongGrace && { taskKillGracePeriodSeconds: MAX_GRACE_SECONDS }),
+    };
+    const limited = Object.keys(changes).length === 0 ? spec : { ...spec, run: { ...run, ...changes } };
+    this.#applied.set(spec, { account, spec: limited });
+    return limited;
+  }
+}

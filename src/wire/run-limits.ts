@@ -1,0 +1,38 @@
+/** The identity and the stateless validation of run limits. Source: mesoctl/claims.proto. */
+import { type Rejection, reject } from '../base/rejection.js';
+import { PRIORITY } from './claims.js';
+import type { RunLimits } from './gen/mesoctl-claims.js';
+import { validateRole } from './validation/roles.js';
+
+const RESOURCE_NAMES = ['cpus', 'mem', 'disk', 'gpus'];
+const MAX_AMOUNT = 1e12;
+
+/** Returns the id of the registry record. A role contains no space. */
+export function runLimitsId({ account, role }: RunLimits): string {
+  return account === undefined ? role : `${role} ${account}`;
+}
+
+export function hasRunLimits({ account_limit = {}, default_timeout, max_priority, max_timeout }: RunLimits): boolean {
+  return (max_priority ?? default_timeout ?? max_timeout ?? Object.keys(account_limit)[0]) !== undefined;
+}
+
+export function validateRunLimits(limits: RunLimits): Rejection | undefined {
+  const [cause] = listErrors(limits);
+  return (
+    validateRole(limits.role) ?? (cause === undefined ? undefined : reject('invalid', `invalid run limits: ${cause}`))
+  );
+}
+
+function* listErrors(limits: RunLimits): Iterable<string> {
+  const { account, account_limit = {}, default_timeout = 1, max_priority = 1, max_timeout = 2 ** 32 - 1 } = limits;
+  if (account !== undefined && !/^\P{Cc}{1,255}$/u.test(account))
+    yield 'the account must have 1 to 255 printable characters';
+  if (!Number.isInteger(max_priority) || max_priority < PRIORITY.min || max_priority > PRIORITY.max)
+    yield `the maximum priority must be an integer from ${PRIORITY.min} to ${PRIORITY.max}`;
+  if ([default_timeout, max_timeout].some((seconds) => seconds < 1 || seconds >= 2 ** 32))
+    yield 'a time limit must be between a second and 136 years';
+  if (default_timeout > max_timeout) yield 'the default time limit must not exceed the maximum';
+  for (const [name, { value }] of Object.entries(account_limit))
+    if (!RESOURCE_NAMES.includes(name) || !(value >= 0 && value <= MAX_AMOUNT))
+      yield `an account limit takes amounts of ${RESOURCE_NAMES.join(', ')} from 0 to ${MAX_AMOUNT}`;
+}
