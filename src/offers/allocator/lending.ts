@@ -4,11 +4,13 @@
  *
  * Invariant: no offer lets ordinary consumption and the guarantees that it leaves unmet exceed the cluster.
  */
+
 import type { Resources } from '../resources/resources.js';
 import { parentRole } from '../resources/roles.js';
 import type { RoleNode } from './allocator-state.js';
 import { CategorizedQuantitiesBuffer, type ClusterTotals, Quantities, type ScalarNameIndex } from './quantities.js';
 import type { RoleTree } from './role-tree.js';
+import { shrinkQuotaResources } from './shrink.js';
 
 const ROOT = '';
 
@@ -120,6 +122,20 @@ export class Lending {
       allowance += total.get(index) - ofChildren.get(index);
     }
     return allowance;
+  }
+
+  /** Whether borrowers use the resource, and guarantees leave only a part of it to ordinary consumption. */
+  restricts(index: number): boolean {
+    const { root } = this.tree;
+    return this.usedBy(root, index) > 0 && this.#stateOf(root).ordinary.ofChildren.get(index) > 0;
+  }
+
+  /** Returns the part of the role's charged, role-tagged `resources` that only borrowers may use. */
+  lentPart(role: RoleNode, resources: Resources): Resources {
+    this.countBorrower(resources, 1);
+    const allowance = Float64Array.from(this.names.names, (_, index) => this.ordinaryAllowance(role, index));
+    this.countBorrower(resources, -1);
+    return resources.subtract(shrinkQuotaResources(resources, allowance, this.names));
   }
 
   /** Returns how much of all guarantees is on loan. O(top-level roles). */

@@ -102,8 +102,8 @@ export function spareHeadroom(ledger: Ledger, claim: Claim, claims: readonly Cla
   const consumed = consumedBy(ledger, role, Resources.empty);
   const spare = new Map<string, number>();
   const others = claims.filter((other) => other !== claim && !other.rank.isGuaranteed);
-  for (const [index, headroom] of headroomOfOthers(role).values.entries()) {
-    if (headroom === 0) continue;
+  for (const [index, headroom] of headroomAgainst(ledger, claim).entries()) {
+    if (headroom === 0 || (claim.request.borrows !== true && ledger.lending.restricts(index))) continue;
     const name = ledger.names.names[index] ?? '';
     const left = unreservedTotal(ledger, index) - ledger.tree.root.allocatedQuota.get(index) - headroom;
     const planned = others.reduce((sum, { pinned, request }) => sum + pinned * request.piece.scalarMilli(name), 0);
@@ -113,6 +113,28 @@ export function spareHeadroom(ledger: Ledger, claim: Claim, claims: readonly Cla
     spare.set(name, guaranteed > 0 ? Math.max(guaranteed, unclaimed) : unclaimed);
   }
   return spare;
+}
+
+/** See `AllocatorClaims.spareOrdinary`. Pieces on reservations need no quota, so those resources are left to the holds. */
+export function spareOrdinary(
+  { lending, names }: Ledger,
+  { client: { role }, holds, request }: Claim,
+): ReadonlyMap<string, number> {
+  const spare = new Map<string, number>();
+  for (const [index, name] of request.borrows === true ? [] : names.names.entries()) {
+    if (!lending.restricts(index) || role.reservations.get(index) > 0) continue;
+    const held = [...holds.values()].reduce((sum, { secured }) => sum + secured.scalarMilli(name), 0);
+    spare.set(name, lending.ordinaryAllowance(role, index) + held);
+  }
+  return spare;
+}
+
+/** Returns the unused guarantees that the claim must leave, by name index. */
+function headroomAgainst({ lending }: Ledger, { client, request }: Claim): Float64Array {
+  const { values } = headroomOfOthers(client.role);
+  return request.borrows === true && client.borrows
+    ? values.map((milli, index) => Math.min(milli, lending.kept(index)))
+    : values;
 }
 
 function unreservedTotal({ totals, tree }: Ledger, index: number): number {
@@ -145,10 +167,10 @@ function findHeadroomBlocker(
   const longRunning = amountsOf(ledger, claim.longRunning);
   const claimed = demandOf(
     ledger,
-    others.filter((other) => !other.rank.isGuaranteed),
+    others.filter((other) => !other.rank.isGuaranteed && other.request.borrows === claim.request.borrows),
   );
   let blocker: ClaimBlocker | undefined;
-  for (const [index, headroom] of headroomOfOthers(claim.client.role).values.entries()) {
+  for (const [index, headroom] of headroomAgainst(ledger, claim).entries()) {
     if (headroom === 0 || demand(index) === 0) continue;
     const left = unreservedTotal(ledger, index) - headroom - longRunning(index);
     if (demand(index) > left) return 'HEADROOM';

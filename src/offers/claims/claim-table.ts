@@ -20,6 +20,7 @@ import {
   quotaDemand,
   rankClaim,
   spareHeadroom,
+  spareOrdinary,
 } from './admission.js';
 import { AgentSearch } from './agent-search.js';
 import { Claim, type ClaimPlacement, compareClaims, Hold } from './claim.js';
@@ -144,6 +145,11 @@ export class ClaimTable implements AllocatorClaims {
   spareHeadroom(key: ClaimKey): ReadonlyMap<string, number> {
     const claim = this.#find(key);
     return claim === undefined ? new Map() : spareHeadroom(this.ledger, claim, [...this.#claims.values()]);
+  }
+
+  spareOrdinary(key: ClaimKey): ReadonlyMap<string, number> {
+    const claim = this.#find(key);
+    return claim === undefined ? new Map() : spareOrdinary(this.ledger, claim);
   }
 
   canPin(key: ClaimKey, pieces: ReadonlyMap<string, number>, victims: Resources): boolean {
@@ -292,7 +298,8 @@ export class ClaimTable implements AllocatorClaims {
 
   #fill(hold: Hold): void {
     this.#toFill.delete(hold);
-    if (hold.isPaused || (!this.ledger.tree.quota.isEmpty && hold.canSaveQuota)) this.#empty(hold);
+    const isRecalled = hold.claim.request.borrows === true && this.ledger.lending.isDue;
+    if (hold.isPaused || isRecalled || (!this.ledger.tree.quota.isEmpty && hold.canSaveQuota)) this.#empty(hold);
     hold.lacksQuota = !this.#holding.fill(hold);
     // Quota can become free on any agent, so a hold that it restricts is tried again in every pass.
     if (hold.lacksQuota) this.#toServe.add(hold.claim);
@@ -536,7 +543,9 @@ function* sumLongRunning(ledger: Ledger, claim: Claim): Work {
 }
 
 function hasSamePieces(a: ClaimRequest, b: ClaimRequest): boolean {
-  return a.piece.equals(b.piece) && a.together === b.together && a.onePerAgent === b.onePerAgent;
+  return (
+    a.piece.equals(b.piece) && a.together === b.together && a.borrows === b.borrows && a.onePerAgent === b.onePerAgent
+  );
 }
 
 /** Empties the set and returns its former members. */

@@ -56,7 +56,7 @@ export class Holding {
     hold.acceptedPieces = undefined;
     const wanted = claim.piece.take(agent.available, hold.pieces, hold.secured);
     if (wanted.isEmpty || hold.isPaused) return true;
-    const allowed = this.#withinQuota(claim.client.role, wanted, hold.pinned > 0);
+    const allowed = this.#withinQuota(claim.client.role, wanted, hold.pinned > 0, claim.request.borrows);
     this.ledger.charge(agent, claim.client, allowed);
     this.#setHeld(hold, hold.held.add(allowed));
     return allowed === wanted;
@@ -204,11 +204,11 @@ export class Holding {
   }
 
   /** Returns the free resources that accompany held ones: the ports, or everything if no task could run on the rest. */
-  #extras({ agent, claim: { client } }: Hold): Resources {
+  #extras({ agent, claim: { client, request } }: Hold): Resources {
     const rest = agent.available.filter((entry) => isClaimable(client, entry));
     return canRunTask(agent.available)
       ? rest.filter(({ kind }) => kind.name === 'ports' && kind.type === 'RANGES')
-      : this.#withinQuota(client.role, rest, false);
+      : this.#withinQuota(client.role, rest, false, request.borrows);
   }
 
   #offer(hold: Hold, extras: Resources, pieces: number, nowMs: number): void {
@@ -217,6 +217,8 @@ export class Holding {
     this.ledger.charge(agent, claim.client, extras);
     this.ledger.countOffer(frameworkId, 1);
     const resources = held.add(extras).allocatedTo(role);
+    const mayBorrow = claim.request.borrows === true && !this.ledger.tree.quota.isEmpty;
+    const lent = mayBorrow ? this.ledger.lending.lentPart(claim.client.role, resources) : Resources.empty;
     hold.offer = { resources, held, pieces, atMs: nowMs };
     hold.offeredAtMs.set(claim.client, nowMs);
     this.#setHeld(hold, Resources.empty);
@@ -226,19 +228,21 @@ export class Holding {
       role,
       resources,
       claim: pieces > 0 ? 'ready' : 'backfill',
+      ...(!lent.isEmpty && { lent }),
     });
   }
 
   /** A pinned hold ignores the headroom of guarantees. Its plan has accounted for it, and its victims are killed already. */
-  #withinQuota(role: RoleNode, resources: Resources, isPinned: boolean): Resources {
+  #withinQuota(role: RoleNode, resources: Resources, isPinned: boolean, borrows = false): Resources {
     const { ledger } = this;
     if (ledger.tree.quota.isEmpty) return resources;
     const quota = new AllocationRunQuotaState(ledger);
-    return shrinkQuotaResources(
-      resources,
-      isPinned ? quota.remainingLimits(role) : quota.allowance(role),
-      ledger.names,
-    );
+    const allowance = isPinned ? quota.remainingLimits(role) : quota.allowance(role, borrows);
+    // What a borrower has released may still be lent.
+    for (const [index, milli] of isPinned && !borrows ? allowance.entries() : [])
+      if (ledger.lending.restricts(index))
+        allowance[index] = Math.min(milli, ledger.lending.ordinaryAllowance(role, index));
+    return shrinkQuotaResources(resources, allowance, ledger.names);
   }
 
   #setHeld(hold: Hold, held: Resources): void {

@@ -19,6 +19,7 @@ export class PreemptionQuota {
   readonly #claimant: readonly RoleQuota[];
   /** What the claim may take without using the headroom of other roles, by resource name, in thousandths. */
   readonly #spare: Map<string, number>;
+  readonly #spareOrdinary: Map<string, number>;
 
   constructor(allocator: Pick<Allocator, 'claims' | 'roles'>, claim: ClaimRequest) {
     for (const { consumed, guarantee, lent, limit, name } of allocator.roles()) {
@@ -31,11 +32,14 @@ export class PreemptionQuota {
     this.#piece = claim.piece;
     this.#claimant = this.#pathOf(claim.role);
     this.#spare = new Map(allocator.claims.spareHeadroom(claim));
+    this.#spareOrdinary = new Map(allocator.claims.spareOrdinary(claim));
   }
 
   /** Adds `times` the role-tagged resources to the consumption of their roles. */
-  charge(resources: Resources, times: number): void {
+  charge(resources: Resources, times: number, isOrdinary = false): void {
     for (const { allocationRole, kind, milli } of resources.entries.filter(isQuotaResource)) {
+      const ordinary = isOrdinary ? this.#spareOrdinary.get(kind.name) : undefined;
+      if (ordinary !== undefined) this.#spareOrdinary.set(kind.name, ordinary - times * milli);
       const spare = this.#spare.get(kind.name);
       if (spare !== undefined) this.#spare.set(kind.name, spare - times * milli);
       for (const { consumed } of this.#pathOf(allocationRole))
@@ -48,6 +52,11 @@ export class PreemptionQuota {
     for (const { consumed } of this.#pathOf(role).filter((quota) => this.#claimant.includes(quota)))
       for (const { kind, milli } of piece.entries)
         consumed.set(kind.name, (consumed.get(kind.name) ?? 0) + pieces * milli);
+  }
+
+  /** Returns how many pieces need no lent resources. */
+  piecesWithoutLoan(): number {
+    return this.#piecesIn(this.#spareOrdinary);
   }
 
   /** Returns how many pieces the claimant's limits and the unused guarantees of other roles allow. */

@@ -23,6 +23,8 @@ export interface ClaimRequest extends ClaimKey {
   /** The number of pieces that the framework still waits for, at least 1. */
   readonly count: number;
   readonly together: boolean;
+  /** Whether the pieces are for borrowers, and so may use lent resources. */
+  readonly borrows?: boolean | undefined;
   readonly onePerAgent: boolean;
   /** Constraints that apply in addition to the framework's own offer constraints. */
   readonly constraints?: scheduler.OfferConstraints_RoleConstraints | undefined;
@@ -127,6 +129,8 @@ export interface AllocatorClaims {
    * resources of which other roles have unused guarantees.
    */
   spareHeadroom(key: ClaimKey): ReadonlyMap<string, number>;
+  /** Like `spareHeadroom`, for the resources that borrowers use. Only victims that are no borrowers add to it. */
+  spareOrdinary(key: ClaimKey): ReadonlyMap<string, number>;
   /** Whether `pin` would succeed. */
   canPin(key: ClaimKey, pieces: ReadonlyMap<string, number>, victims: Resources): boolean;
   /**

@@ -206,7 +206,8 @@ class Selection<C extends Candidate> {
   /** Returns the victims for as many pieces as possible, and the pieces by agent. Both are empty if fewer than `min` fit. */
   *select({ candidates, freesQuota, maxPieces }: Attempt<C>, min: number): Sliced<Omit<PreemptionPlan<C>, 'released'>> {
     const fitting = () => Math.min(maxPieces, this.#fitting);
-    const allowed = () => (freesQuota ? Math.min(fitting(), this.#quota.piecesAllowed()) : fitting());
+    const allowed = () =>
+      Math.min(fitting(), this.#quota.piecesWithoutLoan(), freesQuota ? this.#quota.piecesAllowed() : Infinity);
     yield* this.#spare([...this.#victims], () => true);
     yield* this.#freeAgents(candidates, maxPieces);
     for (const candidate of candidates) {
@@ -284,7 +285,7 @@ class Selection<C extends Candidate> {
     for (const [agentId, resources] of candidate.uses) {
       const freed = this.#agents.get(agentId)?.freed ?? Resources.empty;
       this.#setFreed(agentId, isVictim ? freed.add(resources) : freed.subtract(resources));
-      this.#quota.charge(resources, isVictim ? -1 : 1);
+      this.#quota.charge(resources, isVictim ? -1 : 1, candidate.borrows !== true);
     }
   }
 

@@ -166,7 +166,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         break;
       case 'teams':
         state.teams = event.teams;
-break;
+        break;
       case 'run-limits':
         if (isDeepEqual(context.runLimits.all, event.limits)) break;
         context.runLimits = new RunLimitTable(event.limits);

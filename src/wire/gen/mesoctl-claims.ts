@@ -35,6 +35,8 @@ export interface Claim {
   preferred_agents?: mesos.AgentID[] | undefined;
   /** the pieces are for a service */
   long_running?: boolean | undefined;
+  /** the pieces are for tasks that may use lent resources */
+  borrows?: boolean | undefined;
 }
 export const Claim: MessageType<Claim> = messageType('mesoctl.claims.v1.Claim', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
@@ -54,6 +56,7 @@ export const Claim: MessageType<Claim> = messageType('mesoctl.claims.v1.Claim', 
   { no: 21, name: "position", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 22, name: "preferred_agents", label: 'repeated', kind: 'message', message: mesos.AgentID },
   { no: 23, name: "long_running", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 24, name: "borrows", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Replaces the label `mesoctl.priority` of the framework's current tasks in the claim's role, until the leader changes. */

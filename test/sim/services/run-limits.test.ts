@@ -37,9 +37,9 @@ describe('an account limit', () => {
     const sim = new LimitedQueue(cpus(3), { account: 'carol', ...cpus(4) });
     sim.submit('sweep', { cpus: 1, array: '1-9', priority: 90 }, ALICE);
     sim.submit('bob', { cpus: 3 }, { account: 'bob' });
-    sim.submit('carol', { cpus: 4 }, { account: 'carol' });
+    sim.submit('carol', { cpus: 2, array: '1-2' }, { account: 'carol' });
     sim.advance(10_000);
-    expect(sim.names).toEqual(['sweep', 'sweep', 'sweep', 'bob', 'carol']);
+    expect(sim.names).toEqual(['sweep', 'sweep', 'sweep', 'bob', 'carol', 'carol']);
     expect(sim.waits).toEqual([
       "sweep waits because its account's other tasks take the account limit of 3 cpus in role *",
     ]);
@@ -113,7 +113,7 @@ describe('the maximum priority and the time limits', () => {
   ])('refuse a request with "%s"', (text, change) => {
     const sim = new LimitedQueue(LIMITS, { account: 'boss', max_priority: 100 });
     sim.submit('job', {}, ALICE);
-    expect(sim.world.submitJobChange(change)).toMatchObject({ status: 422, message: expect.stringContaining(text) });
+    expect(sim.world.answerTo(change)).toMatchObject({ status: 422, message: expect.stringContaining(text) });
   });
 
   it('refuse a higher priority of an app, but let an older app scale', () => {

@@ -44,7 +44,9 @@ export class TeamRecords implements TeamPlanner {
     if (isRejection(accounts)) return conflict(accounts.message);
     const changes = [
       TEAM_RECORD_TABLE.record(name, team),
-      ...(wanted.quota ? [toRunLimitsRecord({ ...wanted.quota.run_limits, role: name, account: undefined })] : []),
+      ...(wanted.quota?.run_limits
+        ? [toRunLimitsRecord({ ...wanted.quota.run_limits, role: name, account: undefined })]
+        : []),
       ...(isAllocatedUser(host_user) ? [{ kind: 'team-user', id: host_user, value: Buffer.from(name) }] : []),
       ...accounts.map((account) => USER_RECORD_TABLE.record(account.user.name, account)),
     ];

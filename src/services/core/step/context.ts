@@ -21,6 +21,7 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import type { TakenPorts } from '../../spec/network/service-ports.js';
 import { projectNameOf } from '../../spec/project-spec.js';
+import { RunLimitTable } from '../model/run-limits.js';
 import type {
   ClaimCandidate,
   ClaimsView,
@@ -29,7 +30,6 @@ import type {
   LaunchedWork,
   RunOutlook,
 } from '../protocol/job-hooks.js';
-import { RunLimitTable } from '../model/run-limits.js';
 import type { JobRecord, JobsView } from '../protocol/job-protocol.js';
 import type { ProjectRecord } from '../protocol/project-protocol.js';
 import type { ServicesEvent, StoreOrigin } from '../protocol/protocol.js';

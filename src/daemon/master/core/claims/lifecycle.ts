@@ -51,6 +51,7 @@ function toRequest(context: Context, call: Claim): PreemptingClaim {
     priority: call.priority ?? PRIORITY.default,
     piece: Resources.of(call.resources ?? []).unallocated(),
     count: call.count ?? 1,
+    borrows: call.borrows === true,
     together: call.together === true,
     onePerAgent: call.one_per_agent === true,
     constraints: call.constraints,
