@@ -37,6 +37,7 @@ export const EXIT_STATUSES: readonly (readonly [status: string, meaning: string]
   ['6', 'rejected in the current state'],
   ['7', '--timeout expired; the operation may continue'],
   ['8', 'outcome unknown: the leader was lost after the request was sent'],
+  ['9', 'team diff found a difference'],
   ['78', 'master start, agent join: restarting will not help; see the message for the fix'],
   ['125', 'the command of task launch, task exec or dev could not be run'],
   ['126, 127', 'the command is not executable, or was not found'],

@@ -30,6 +30,7 @@ const TOOL_NOUNS: ReadonlySet<string> = new Set([
   'volume',
   'services',
   'store',
+  'team',
   'user',
   'token',
   'security',

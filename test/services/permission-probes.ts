@@ -387,6 +387,7 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['GET /v2/queue', 'APP'],
   ['DELETE /v2/queue/APP/delay'],
   ['GET /mesoctl/v1/apps', 'APP'],
+  ['GET /mesoctl/v1/needs', 'APP'],
   ['GET /mesoctl/v1/apps/APP'],
   ['GET /mesoctl/v1/histories/APP'],
   ['GET /mesoctl/v1/problems'],

@@ -4,7 +4,9 @@
  *
  * @duration 120s
  */
+
 import { expect } from 'vitest';
+import { isRoot } from '../e2e/agent-fixture.js';
 import { RELEASE_0_2_SECRETS } from './released.js';
 import {
   buildBeforeAll,
@@ -16,8 +18,15 @@ import {
   upgradeOtherMasters,
 } from './rolling-upgrade.js';
 
+const NEEDS_ROOT = 'only agents that run as root take the tasks of a team';
+
 describeRollingUpgrade(buildBeforeAll(RELEASE_0_2_SECRETS), ({ cluster, step, shutdown }) => {
-  step('one master is upgraded, leads, follows and is downgraded', () => upgradeFirstMaster(cluster(), shutdown));
+  step('one master is upgraded, leads, follows and is downgraded', () =>
+    upgradeFirstMaster(cluster(), shutdown, async () => {
+      const team = { name: 'api', policy: { networks: ['bridge'] } };
+      await expect(cluster().callExtension('SET_TEAM', { team })).rejects.toThrow(/409.*runs a release without teams/s);
+    }),
+  );
 
   step('the other masters are upgraded, each while it leads', () => upgradeOtherMasters(cluster(), shutdown));
 
@@ -29,9 +38,29 @@ describeRollingUpgrade(buildBeforeAll(RELEASE_0_2_SECRETS), ({ cluster, step, sh
       expect(await downgradeAndUpgrade(cluster(), daemon, shutdown)).toBe(true);
   });
 
+  step('adopting a role as a team restarts nothing, and rules out the release as a master', async ({ skip }) => {
+    skip(!isRoot, NEEDS_ROOT);
+    expect(await cluster().adopt('api')).toMatch(/api\.test.*host_user: .*without_image: true/s);
+    const [follower] = await followersOf(cluster());
+    expect(await downgradeAndUpgrade(cluster(), follower, shutdown)).toBe(false);
+  });
+
   step('the rollout that the release started is promoted, and keeps its canary', () =>
     cluster().workload.finishRollout(),
   );
 
   step('a new task gets the secret that the release stored', () => cluster().run('new', 'app', 'restart', 'api'));
+
+  step('an agent of the release gets no task of the team until it is upgraded', async ({ skip }) => {
+    skip(!isRoot, NEEDS_ROOT);
+    const rolling = cluster();
+    const before = await rolling.untilRunning('api', 1);
+    await Promise.all(rolling.agents.map((agent) => rolling.replace(agent, 'old', shutdown)));
+    await rolling.run('new', 'app', 'scale', 'api', '2', '--detach');
+    const why = async () => JSON.stringify(await rolling.callExtension('WHY', { role: 'api' }));
+    await expect.poll(why, { interval: 500, timeout: 120_000 }).toContain('"capability":"TEAMS"');
+    expect(await rolling.untilRunning('api', 1)).toEqual(before);
+    await Promise.all(rolling.agents.map((agent) => rolling.replace(agent, 'new', shutdown)));
+    expect(await rolling.untilRunning('api', 2)).toContain(before[0]);
+  });
 });

@@ -207,6 +207,22 @@ export class RollingCluster {
     return this.#client.callExtension(await this.leader(), type, payload);
   }
 
+  /** Turns a role into a team, and returns the team's file. */
+  async adopt(role: string): Promise<string> {
+    const stdin = await this.run('new', 'team', 'print', role, '--adopt');
+    await this.#client.run(mesoctlPath, ['team', 'apply', '-'], { stdin });
+    return stdin;
+  }
+
+  /** Waits until an app has this many running tasks, and returns their ids. */
+  untilRunning(app: string, count: number): Promise<readonly string[]> {
+    return this.#client.until(`${app} has ${count} running tasks`, async () => {
+      const { tasks } = await this.#client.services('GET', `/v2/apps/${app}/tasks`);
+      const ids = tasks.filter(({ state }: Json) => state === 'TASK_RUNNING').map(({ id }: Json) => id);
+      return ids.length === count && ids;
+    });
+  }
+
   /** Runs a command of that version; resolves with its stdout. */
   run(age: Age, ...args: readonly string[]): Promise<string> {
     return this.#client.run(age === 'new' ? mesoctlPath : this.#released.binPath, args);
@@ -247,7 +263,7 @@ export class RollingCluster {
   }
 
   async #deployRoutedApp(): Promise<void> {
-    await this.#client.run(this.#released.binPath, ['secret', 'set', 'api-key'], { stdin: 'example' });
+    await this.#client.run(this.#released.binPath, ['secret', 'set', 'api-key', '--role', 'api'], { stdin: 'example' });
     const flags = [
       '--cpus',
       '0.1',
@@ -260,7 +276,17 @@ export class RollingCluster {
       '--secret',
       'KEY=api-key',
     ];
-    await this.run('old', 'app', 'run', 'api', ...flags, '--', 'test "$KEY" = example && exec sleep 100000');
+    await this.run(
+      'old',
+      'app',
+      'run',
+      'api',
+      '--role',
+      'api',
+      ...flags,
+      '--',
+      'test "$KEY" = example && exec sleep 100000',
+    );
   }
 
   async #readSecretAndRoutes(): Promise<Json> {

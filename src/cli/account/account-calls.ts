@@ -25,11 +25,11 @@ export async function callAccountApi<Field extends keyof Response>(
     const answer = await withinTimeout(timeoutMs, what, (signal) => client.callExtension(call, { signal }));
     return answer[field] ?? undefined;
   } catch (error) {
-    throw explain(error);
+    throw explain(error, call);
   }
 }
 
-function explain(error: unknown): unknown {
+function explain(error: unknown, { type }: Call): unknown {
   if (!(error instanceof MesoError)) return error;
   const { details } = error;
   if (error.code === 'NO_MASTER' && !process.env.MESOCTL_ADMIN_SOCKET) {
@@ -41,10 +41,14 @@ function explain(error: unknown): unknown {
   }
   const reason = typeof details.reason === 'string' ? details.reason : undefined;
   if (isUnknownCall(error))
-    return new MesoError('REFUSED', `the masters are too old to support accounts: ${reason}`, {
-      cause: error,
-      details,
-    });
+    return new MesoError(
+      'REFUSED',
+      `the masters are too old to support ${type.includes('TEAM') ? 'teams' : 'accounts'}: ${reason}`,
+      {
+        cause: error,
+        details,
+      },
+    );
   // An authentication error already says where to log in, which the master's reason does not.
   if (reason === undefined || LOGIN_REQUIRED_CODES.has(error.code)) return error;
   // Use the master's message, because it says how to fix the problem.

@@ -13,7 +13,10 @@ export const userSettingsFlags = {
   'run-as': Flags.string({ summary: 'restrict tasks to these users on agents; "" allows any', helpValue: 'USER,...' }),
 };
 
-export const accessLevelFlagOptions = { summary: 'access level of the user', options: ACCESS_LEVELS } as const;
+export const accessLevelFlagOptions = {
+  summary: 'access level; a member has only the rights that teams give it',
+  options: [...ACCESS_LEVELS, 'member'],
+} as const;
 
 export const driverTokenFlag = {
   driver: Flags.boolean({

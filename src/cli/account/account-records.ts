@@ -39,6 +39,7 @@ export function userToJson(user: User) {
     level: accessLevelName(user.level),
     roles: user.roles ?? [],
     run_as: user.run_as ?? [],
+    ...(user.member === true && { member: true, view_roles: user.view_roles ?? [] }),
     has_password: user.has_password ?? false,
     created_at: toJsonTimestamp(user.created_at),
     created_by: user.created_by ?? null,
@@ -68,6 +69,7 @@ export function callerToJson(caller: WhoAmI) {
     level: accessLevelName(caller.level),
     roles: caller.roles ?? [],
     run_as: caller.run_as ?? [],
+    ...(caller.view_roles?.length ? { view_roles: caller.view_roles } : {}),
     expires_at: toJsonTimestamp(caller.expires_at),
     security: caller.security,
   };
@@ -91,6 +93,12 @@ export function nodeToJson(node: Node) {
 /** Joins the allowed names with commas, or returns `any` if there is no restriction. */
 export function formatAllowedNames(names: readonly string[] | undefined): string {
   return names === undefined || names.length === 0 ? 'any' : names.join(',');
+}
+
+/** Formats an account's roles, followed by those that it may only view. A member without a team has none. */
+export function formatRoles({ level, roles, view_roles = [] }: Pick<WhoAmI, 'level' | 'roles' | 'view_roles'>): string {
+  if (level === 'UNKNOWN_LEVEL') return 'none';
+  return [formatAllowedNames(roles), ...view_roles.map((role) => `view:${role}`)].join(',');
 }
 
 /** Formats a time relative to `now`: `in 89d`, `2h ago` or `never`. Both times are in Unix seconds. */

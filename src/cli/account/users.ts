@@ -13,6 +13,7 @@ import {
   accessLevelName,
   formatAllowedNames,
   formatRelativeTime,
+  formatRoles,
   parseAccessLevel,
   tokenToJson,
   userToJson,
@@ -23,7 +24,7 @@ import { driverTokenInstructions } from './tokens.js';
 export interface UserSettings {
   readonly name: string;
   /** Access level. Undefined leaves it unchanged. */
-  readonly level: AccessLevelName | undefined;
+  readonly level: AccessLevelName | 'member' | undefined;
   /** Comma-separated roles that the user may use. An empty string allows all roles. */
   readonly role: string | undefined;
   readonly runAs: string | undefined;
@@ -47,7 +48,7 @@ export async function createUser(
     return;
   }
   console.printMessage(
-    `Created ${name} (${accessLevelName(user.level)}). The token is shown only once (expires ${formatRelativeTime(token.expires_at, session.nowMs() / 1000)}).`,
+    `Created ${name} (${formatLevel(user)}). The token is shown only once (expires ${formatRelativeTime(token.expires_at, session.nowMs() / 1000)}).`,
   );
   await console.print(`${secret}\n`);
   warnIfMayBeRoot(user, session);
@@ -76,7 +77,7 @@ async function setUser(
   const set_user: SetUser = {
     name,
     create,
-    level: level && parseAccessLevel(level),
+    ...(level === 'member' ? { member: true } : { level: level && parseAccessLevel(level) }),
     roles: namesFrom(role),
     run_as: namesFrom(runAs),
     password: password === undefined ? undefined : password ? await promptNewPassword(name, session.console) : '',
@@ -97,15 +98,20 @@ function namesFrom(text: string | undefined): { readonly names: string[] } | und
   };
 }
 
-function warnIfMayBeRoot({ level, name, roles = [], run_as = [] }: User, { console }: AccountSession): void {
-  if (level === 'VIEW' || run_as.length > 0) return;
+function warnIfMayBeRoot({ level, member, name, roles = [], run_as = [] }: User, { console }: AccountSession): void {
+  if (member === true || level === 'VIEW' || run_as.length > 0) return;
   const risk = roles.length === 0 ? '' : " Such tasks can read other teams' sandboxes, whatever their role.";
   console.printMessage(
     `${name} may run tasks as any user on any agent, including root.${risk} To restrict this: ${sh`mesoctl user set ${name} --run-as USER,...`}`,
   );
 }
 
-function sentenceOf({ level, name, roles, run_as }: User): string {
+function formatLevel({ level, member }: User): string {
+  return accessLevelName(level) ?? (member === true ? 'member' : '');
+}
+
+function sentenceOf({ level, member, name, roles, run_as }: User): string {
+  if (member === true) return `${name}: has only the rights that teams give it`;
   const runs = level === 'VIEW' ? 'cannot run tasks' : `runs tasks as ${formatAllowedNames(run_as)}`;
   return `${name}: ${accessLevelName(level)}, roles ${formatAllowedNames(roles)}, ${runs}`;
 }
@@ -167,9 +173,9 @@ async function readUsers(session: AccountSession): Promise<readonly User[]> {
 function tableOf(users: readonly User[], now: number): string {
   const rows = users.map((user) => [
     replaceControlChars(user.name),
-    accessLevelName(user.level) ?? '',
-    formatAllowedNames(user.roles),
-    user.level === 'VIEW' ? '' : formatAllowedNames(user.run_as),
+    formatLevel(user),
+    formatRoles(user),
+    user.level === 'VIEW' || user.level === 'UNKNOWN_LEVEL' ? '' : formatAllowedNames(user.run_as),
     user.has_password === true ? 'yes' : '',
     user.created_at === undefined ? '' : formatRelativeTime(user.created_at, now),
   ]);

@@ -5,7 +5,13 @@ import type { WhoAmI } from '../../wire/gen/mesoctl-security.js';
 import { formatJsonOrYaml, type OutputFormat } from '../output/output-format.js';
 import { formatTable } from '../output/table.js';
 import { type AccountSession, callAccountApi, formatMasterAddress } from './account-calls.js';
-import { accessLevelName, callerToJson, formatAllowedNames, formatRelativeTime } from './account-records.js';
+import {
+  accessLevelName,
+  callerToJson,
+  formatAllowedNames,
+  formatRelativeTime,
+  formatRoles,
+} from './account-records.js';
 
 export async function whoAmI(format: OutputFormat, session: AccountSession): Promise<void> {
   const { console, nowMs } = session;
@@ -29,12 +35,15 @@ export async function whoAmI(format: OutputFormat, session: AccountSession): Pro
   return undefined;
 }
 
-function cellsOf({ expires_at, level, principal = '', roles, run_as }: WhoAmI, now: number): readonly string[] {
+function cellsOf(
+  { expires_at, level, principal = '', roles, run_as, view_roles }: WhoAmI,
+  now: number,
+): readonly string[] {
   const runAs = level === 'VIEW' ? '' : formatAllowedNames(run_as);
   return [
     replaceControlChars(principal),
     accessLevelName(level) ?? '',
-    formatAllowedNames(roles),
+    formatRoles({ level, roles, view_roles }),
     runAs,
     formatRelativeTime(expires_at, now),
   ];

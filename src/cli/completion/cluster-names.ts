@@ -129,10 +129,20 @@ async function fetchNames(
 
 type Findable = Exclude<
   EntityCompletionQuery['kind'],
-  'PROJECTS' | 'APPS' | 'JOBS' | 'MACHINES' | 'MASTERS' | 'SANDBOX_PATHS' | 'SECRETS' | 'USERS' | 'TOKENS' | 'NODES'
+  | 'PROJECTS'
+  | 'APPS'
+  | 'JOBS'
+  | 'MACHINES'
+  | 'MASTERS'
+  | 'SANDBOX_PATHS'
+  | 'SECRETS'
+  | 'TEAMS'
+  | 'USERS'
+  | 'TOKENS'
+  | 'NODES'
 >;
 
-/** Returns the users, tokens or nodes of a secured cluster, or undefined for any other `kind`. */
+/** Returns the users, teams, tokens or nodes of a secured cluster, or undefined for any other `kind`. */
 async function accountNames(
   client: Pick<OperatorClient, 'callExtension'>,
   kind: EntityCompletionQuery['kind'],
@@ -142,6 +152,10 @@ async function accountNames(
     case 'USERS': {
       const { users = [] } = await client.callExtension({ type: 'LIST_USERS' }, { signal });
       return users.map(({ level, name }) => ({ names: [name], description: level.toLowerCase() }));
+    }
+    case 'TEAMS': {
+      const { teams = [] } = await client.callExtension({ type: 'LIST_TEAMS' }, { signal });
+      return teams.map(({ name }) => ({ names: [name], description: '' }));
     }
     case 'TOKENS': {
       const { tokens = [] } = await client.callExtension({ type: 'LIST_TOKENS', list_tokens: {} }, { signal });

@@ -25,6 +25,7 @@ export type DynamicCompletionKind =
   | 'MACHINES'
   | 'CONTEXTS'
   | 'USERS'
+  | 'TEAMS'
   | 'TOKENS'
   | 'NODES'
   | 'PROJECTS'
@@ -104,6 +105,7 @@ const LIVE_KINDS: Readonly<Record<string, DynamicCompletionKind>> = {
   MACHINE: 'MACHINES',
   CONTEXT: 'CONTEXTS',
   ACCOUNT: 'USERS',
+  TEAM: 'TEAMS',
   TOKEN: 'TOKENS',
   NODE: 'NODES',
   PROJECT: 'PROJECTS',

@@ -14,8 +14,8 @@ import { verifyNode } from '../certificates/verify-node.js';
 import type { NodeIdentity } from '../identity.js';
 
 export const TICKET_LIFE_MS = 5 * 60_000;
-/** Maximum length of an encoded ticket. */
-export const MAX_TICKET_BYTES = 4096;
+/** Maximum length of an encoded ticket. It has room for the roles of a member of 200 teams. */
+export const MAX_TICKET_BYTES = 16_384;
 /** The JWT audience of tickets that are valid at the masters. */
 export const MASTERS_AUDIENCE = 'masters';
 

@@ -17,6 +17,7 @@ export { hostPatternsOf, matchRequest, wildcardOf } from '../spec/network/match-
 export { RouteOwners } from '../spec/network/route-owners.js';
 export { isServiceName } from '../spec/network/scope.js';
 export { servicePortsOf } from '../spec/network/service-ports.js';
+export { findTeamRouteViolation } from '../spec/network/team-routes.js';
 export { DEFINITION_FEATURE_LEVEL, featureLevelOf, JOURNAL_FEATURE_LEVEL } from '../spec/rules/definition-features.js';
 export { validateFileMap } from '../spec/rules/file-rules.js';
 export type { InstanceCount } from '../spec/rules/instance-count.js';

@@ -1,6 +1,8 @@
 /** Response types of the `/mesoctl/v1` API, used by `mesoctl app`, `mesoctl job`, `top` and the web UI. */
 
+import type { ContainerNeed } from '../../security/rules/team-policy.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import type { RouteAddress } from '../spec/network/routes.js';
 import type { ProjectSummary } from './projects.js';
 import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, Rollout, VersionTarget } from './records/apps.js';
 import type { EndedTask, Instance, TaskFailure } from './records/instances.js';
@@ -182,6 +184,15 @@ export interface RunMembersPage {
   readonly members: readonly RunMember[];
   /** The `from` of the next page. A page may be short or empty although more follow. */
   readonly next?: number | undefined;
+}
+
+/** GET /mesoctl/v1/needs returns `{workloads: WorkloadNeeds[]}`. */
+export interface WorkloadNeeds {
+  /** The kind and the id, such as `app /shop/web`. */
+  readonly name: string;
+  readonly role: string;
+  readonly needs: readonly ContainerNeed[];
+  readonly routes: readonly RouteAddress[];
 }
 
 /** One secret of one app or job. GET /mesoctl/v1/secret-uses returns `{uses: SecretUse[]}`; `?name=` selects one secret. */

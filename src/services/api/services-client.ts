@@ -30,6 +30,7 @@ import type {
   SecretUse,
   UsedFeaturesReport,
   VolumesReport,
+  WorkloadNeeds,
 } from './reports.js';
 
 /** An event from the scheduler's event stream. `type` is a Marathon or mesoctl event name. */
@@ -123,6 +124,12 @@ export class ServicesClient {
     const query = name === undefined ? '' : `?${new URLSearchParams({ name })}`;
     const response = await this.#requestOptional(`/mesoctl/v1/secret-uses${query}`, signal);
     return (response as { readonly uses: readonly SecretUse[] } | undefined)?.uses ?? [];
+  }
+
+  /** Returns undefined if the scheduler predates teams. */
+  async needs(signal: AbortSignal): Promise<readonly WorkloadNeeds[] | undefined> {
+    const response = await this.#requestOptional('/mesoctl/v1/needs', signal);
+    return (response as { readonly workloads: readonly WorkloadNeeds[] } | undefined)?.workloads;
   }
 
   /** Fetches the features that prevent a downgrade. A scheduler that predates this route has none. */

@@ -10,7 +10,7 @@ import type { Action } from '../../security/rules/actions.js';
 import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { matchesRolePattern } from '../../security/rules/matching.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
-import { findRoleViolation } from '../../security/rules/team-policy.js';
+import { type ContainerNeed, findRoleViolation } from '../../security/rules/team-policy.js';
 import { NO_TEAMS, soleTeamName, type Teams, teamOf } from '../../security/rules/teams.js';
 import type { Release } from '../api/records/projects.js';
 import { workloadOf } from '../core/read/project-definitions.js';
@@ -193,7 +193,11 @@ export class Permissions {
   /** Refuses early what the masters would refuse at every launch. */
   whyNotUnderTeamPolicy(workload: AppSpec | RunSpec): string | undefined {
     if (this.teams.size === 0 || !this.mayUseRole(workload.role)) return undefined;
-    return findRoleViolation(this.teams, workload.role, needsOfWorkload(workload, this.#defaultUser));
+    return findRoleViolation(this.teams, workload.role, this.needsOf(workload));
+  }
+
+  needsOf(workload: AppSpec | RunSpec): readonly ContainerNeed[] {
+    return needsOfWorkload(workload, this.#defaultUser);
   }
 
   /**

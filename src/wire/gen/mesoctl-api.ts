@@ -1140,6 +1140,8 @@ export interface Role {
   lent?: Amounts | undefined;
   /** how much of those its tasks may have to return */
   borrowed?: Amounts | undefined;
+  /** in SUBSCRIBE: the team that has this role's name */
+  team?: mesoctl_teams.Team | undefined;
 }
 export const Role: MessageType<Role> = messageType('mesoctl.api.v1.Role', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -1155,6 +1157,7 @@ export const Role: MessageType<Role> = messageType('mesoctl.api.v1.Role', () => 
   { no: 11, name: "quota", label: 'optional', kind: 'message', message: RoleQuota },
   { no: 12, name: "lent", label: 'optional', kind: 'message', message: Amounts },
   { no: 13, name: "borrowed", label: 'optional', kind: 'message', message: Amounts },
+  { no: 14, name: "team", label: 'optional', kind: 'message', message: mesoctl_teams.Team },
 ]);
 
 /** A role's quota and its usage, including descendant roles. The maps are keyed by resource name. */

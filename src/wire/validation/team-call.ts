@@ -17,14 +17,26 @@ const NORMALIZED_PATH = /^(?:\/|(?:\/(?!\.\.?(?:\/|$))[^/\0]+)+)$/;
 /** Without one of these claims, a rule would match the jobs of every customer of the issuer. */
 const IDENTIFYING_CLAIMS = ['repository_id', 'project_id', 'sub'];
 
+interface TeamError {
+  readonly key: string;
+  readonly why: string;
+}
+
 export function validateTeam(team: Team): Rejection | undefined {
+  const error = findTeamError(team);
+  return error && reject('invalid', `${error.key}: ${error.why}`);
+}
+
+export function findTeamError(team: Team): TeamError | undefined {
   const { ci = [], domains, listen = [], members, name, policy, quota, share } = team;
   if (Buffer.byteLength(JSON.stringify(team)) > MAX_TEAM_BYTES)
-    return reject('invalid', `the team has more than ${MAX_TEAM_BYTES} bytes: list groups instead of accounts`);
+    return { key: 'members', why: `the team has more than ${MAX_TEAM_BYTES} bytes: list groups instead of accounts` };
   if (share !== undefined && !(share > 0 && share <= 100))
     return invalid('share', `${share}%`, 'above 0% and at most 100%');
   const range = listen.find(({ begin, end }) => begin < 1 || begin > end || end > 65_535);
   if (range !== undefined) return invalid('listen', `${range.begin}-${range.end}`, 'a range of ports from 1 to 65535');
+  const quotaError =
+    validateRunLimits({ ...quota?.run_limits, role: name }) ?? validateQuotaConfigs([{ role: name, ...quota }]);
   const accounts = [...(members?.operate ?? []), ...(members?.view ?? [])].filter(
     (entry) => entry === GROUP_PREFIX || !entry.startsWith(GROUP_PREFIX),
   );
@@ -34,24 +46,28 @@ export function validateTeam(team: Team): Rejection | undefined {
     matchAll('domains', domains, DOMAIN, 'a lowercase domain without "*". It includes its subdomains') ??
     ci.map(validateCiRule).find(Boolean) ??
     validatePolicy(policy) ??
-    validateRunLimits({ ...quota?.run_limits, role: name }) ??
-    validateQuotaConfigs([{ role: name, ...quota }])
+    (quotaError && { key: 'quota', why: quotaError.message })
   );
 }
 
-function validateCiRule({ claims = {}, issuer }: CiRule): Rejection | undefined {
+function validateCiRule({ claims = {}, issuer }: CiRule): TeamError | undefined {
   if (!IDENTIFYING_CLAIMS.some((claim) => claims[claim]))
-    return reject('invalid', `ci: each rule needs one of the claims ${IDENTIFYING_CLAIMS.join(', ')}`);
+    return { key: 'ci', why: `each rule needs one of the claims ${IDENTIFYING_CLAIMS.join(', ')}` };
   return matchAll('ci', [issuer], /^\S+$/, 'the name of an issuer');
 }
 
-function validatePolicy(policy: TeamPolicy): Rejection | undefined {
+function validatePolicy(policy: TeamPolicy): TeamError | undefined {
   const { driver_volumes = [], host_paths = [], host_user, networks = [], seccomp } = policy;
-  if (networks.length === 0) return reject('invalid', 'networks: a team needs at least one, such as bridge');
+  if (networks.length === 0) return { key: 'networks', why: 'a team needs at least one, such as bridge' };
   // Leading zeros would give one user several names.
   if (host_user !== undefined && (!SYSTEM_USER.test(host_user) || /^(?:root$|[0+-])/.test(host_user)))
     return invalid('host_user', host_user, 'the name or number of a user other than root');
   const paths = host_paths.map(({ path }) => path);
+  for (const [key, values] of Object.entries({
+    host_paths: paths,
+    driver_volumes: driver_volumes.map(({ driver }) => driver),
+  }))
+    if (new Set(values).size < values.length) return { key, why: 'an entry appears twice' };
   const volumes = driver_volumes.flatMap(({ names = [] }) => names);
   return (
     matchAll('host_paths', paths, NORMALIZED_PATH, 'an absolute path without ".", ".." or a trailing "/"') ??
@@ -66,6 +82,6 @@ function matchAll(key: string, values: readonly string[] | undefined, pattern: R
   return value === undefined ? undefined : invalid(key, value, expected);
 }
 
-function invalid(key: string, value: string, expected: string): Rejection {
-  return reject('invalid', `${key}: ${quotedExcerpt(value)} must be ${expected}`);
+function invalid(key: string, value: string, expected: string): TeamError {
+  return { key, why: `${quotedExcerpt(value)} must be ${expected}` };
 }

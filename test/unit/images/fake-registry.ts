@@ -46,10 +46,10 @@ export class FakeRegistry {
     this.#server = tls === undefined ? createServer(answer) : createTlsServer(tls, answer);
   }
 
-  static async start(tls?: TlsFiles): Promise<FakeRegistry> {
+  static async start(tls?: TlsFiles, ip = '127.0.0.1', port = 0): Promise<FakeRegistry> {
     const registry = new FakeRegistry(tls);
-    await new Promise<void>((resolve) => registry.#server.listen(0, '127.0.0.1', resolve));
-    registry.#name = `127.0.0.1:${(registry.#server.address() as AddressInfo).port}`;
+    await new Promise<void>((resolve) => registry.#server.listen(port, ip, resolve));
+    registry.#name = `${ip}:${(registry.#server.address() as AddressInfo).port}`;
     return registry;
   }
 

@@ -14,7 +14,7 @@ import {
   issueNodeCertificate,
 } from '../../../src/security/certificates/certificate.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
-import { MAX_TICKET_BYTES, verifyTicket } from '../../../src/security/tickets/tickets.js';
+import { verifyTicket } from '../../../src/security/tickets/tickets.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { validateExtensionCall } from '../../../src/wire/validation/extension-call.js';
 import { MemoryRecordStore } from '../../harness/memory-record-store.js';
@@ -202,7 +202,8 @@ describe('tickets', () => {
     );
     const { ticket = '' } = isRejection(answered) ? {} : (answered.ticket ?? {});
     expect(ticket.length).toBeGreaterThan(100);
-    expect(ticket.length).toBeLessThan(MAX_TICKET_BYTES);
+    // Agents of earlier releases accept no more.
+    expect(ticket.length).toBeLessThan(4096);
   });
 });
 

@@ -33,7 +33,7 @@ import {
 } from '../../../src/security/certificates/certificate.js';
 import { unverifiedNodeName } from '../../../src/security/certificates/verify-node.js';
 import type { NodeRole } from '../../../src/security/identity.js';
-import { issueTicket, MASTERS_AUDIENCE, MAX_TICKET_BYTES } from '../../../src/security/tickets/tickets.js';
+import { issueTicket, MASTERS_AUDIENCE } from '../../../src/security/tickets/tickets.js';
 import { MemoryRecordStore } from '../../harness/memory-record-store.js';
 import { silentLogger } from '../http/fixture.js';
 
@@ -406,7 +406,7 @@ describe('the keys of a master', () => {
     const { identity } = (await MasterKeys.open({ config, clock: systemClock })).ring;
     const { ticket } = await issueTicket(SERVICES_CALLER, { audience: MASTERS_AUDIENCE, identity, nowMs: Date.now() });
     // A ticket also holds the roles and users that its account is bound to.
-    expect(ticket.length).toBeLessThan(MAX_TICKET_BYTES * 0.6);
+    expect(ticket.length).toBeLessThan(2450);
   });
 
   it('keep a revocation that arrives during renewal', async () => {

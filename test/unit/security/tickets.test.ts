@@ -55,7 +55,7 @@ const refused = (why: RegExp) =>
 test('a ticket authenticates its bearer as the caller it was issued for', async () => {
   const { ticket, expiresAtMs } = await issued();
   expect(expiresAtMs).toBe(NOW + TICKET_LIFE_MS);
-  expect(ticket.length).toBeLessThan(MAX_TICKET_BYTES / 2);
+  expect(ticket.length).toBeLessThan(2048);
   expect(await read(ticket)).toEqual({ ...ann, proof: 'ticket', expiresAtMs });
 });
 

@@ -61,11 +61,17 @@ export class LeaseManager {
   }
 
   /** Acquires a lease, or renews it if the request has a token. */
-  take(take: store.TakeLease, writer: registry.StoreWriter): Promise<store.Lease | Rejection> {
+  take(
+    take: store.TakeLease,
+    writer: registry.StoreWriter,
+    limits = this.#options.limits,
+  ): Promise<store.Lease | Rejection> {
     return this.#serialized(take, async () => {
       await this.#options.registry.readBarrier();
       this.#assertLeading();
-      return take.token === undefined ? this.#take(take, writer) : this.#renew(take, Number(take.token), writer);
+      return take.token === undefined
+        ? this.#take(take, writer, limits)
+        : this.#renew(take, Number(take.token), writer);
     });
   }
 
@@ -125,12 +131,15 @@ export class LeaseManager {
     return lease;
   }
 
-  async #take(take: store.TakeLease, writer: registry.StoreWriter): Promise<store.Lease | Rejection> {
+  async #take(
+    take: store.TakeLease,
+    writer: registry.StoreWriter,
+    limits: registry.StoreLimits,
+  ): Promise<store.Lease | Rejection> {
     const { holder = '', name, namespace, ttl_ms = 0, value } = take;
     const last = await this.#read(take, writer);
     if (isRejection(last)) return last;
     if (last !== undefined && last.holder !== holder && !this.#isExpired(take, last)) return taken(take, last);
-    const { limits } = this.#options;
     const wanted = { namespace, name, holder, value, ttl_ms, instead_of: last?.token ?? 0, writer, limits };
     const result = await this.#propose(take, { take_lease: wanted });
     if (!result.ok) return failedResultToRejection(result);

@@ -1,8 +1,10 @@
 /** Limits of the store (docs/extension-api.md#the-store). Per-call limits are in wire/validation/store-call.ts. */
 
 import { BYTES_PER_MB } from '../../../base/byte-units.js';
+import { teamShareOf } from '../../../security/rules/shares.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
+import type { Team } from '../../../wire/gen/mesoctl-teams.js';
 import { SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 
 /** Returns the store's limits. `totalBytes` is `--store-limit`, which covers all namespaces. */
@@ -28,6 +30,22 @@ export function limitsForBuiltInScheduler(limits: registry.StoreLimits): registr
     namespace_bytes: bytes,
     namespace_keys: 2 * limits.namespace_keys,
     total_bytes: bytes,
+  };
+}
+
+/**
+ * Returns the limits for an account in these teams. Namespaces have no role, so teams cannot be counted separately. They
+ * stop at half of each total, which leaves room for the apps and jobs of all teams.
+ */
+export function limitsForTeams(limits: registry.StoreLimits, teams: readonly Team[]): registry.StoreLimits {
+  if (teams.length === 0) return limits;
+  const share = Math.max(...teams.map((team) => teamShareOf(Number(limits.total_bytes), team)));
+  return {
+    ...limits,
+    namespace_bytes: Math.min(Number(limits.namespace_bytes), share),
+    total_bytes: Math.floor(Number(limits.total_bytes) / 2),
+    namespaces: Math.floor(limits.namespaces / 2),
+    leases: Math.floor(limits.leases / 2),
   };
 }
 

@@ -4,6 +4,7 @@
  *
  * Callers must check that this master leads, except for `holderOf`, which works on any master.
  */
+
 import { assertPresent } from '../../../base/assert.js';
 import type { Clock } from '../../../base/clock.js';
 import { MesoError } from '../../../base/error.js';
@@ -11,12 +12,13 @@ import { isRejection, type Rejection, reject } from '../../../base/rejection.js'
 import type { Caller } from '../../../security/caller.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
+import type { Team } from '../../../wire/gen/mesoctl-teams.js';
 import { type LeaseKey, parseLeaseHeader, SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 import type { Registry } from '../registry/registry.js';
 import { failedResultToRejection } from '../registry/registry-result.js';
 import { mayUseNamespace, rejectNotOwner } from '../registry/store-operations.js';
 import { LeaseManager } from './lease-manager.js';
-import { computeNamespaceCapacity, limitsForBuiltInScheduler, MAX_CONCURRENT_READS } from './limits.js';
+import { computeNamespaceCapacity, limitsForBuiltInScheduler, limitsForTeams, MAX_CONCURRENT_READS } from './limits.js';
 import { StoreWatches, type WatchRequest } from './store-watches.js';
 import { WriteRateLimiter } from './write-rate-limiter.js';
 
@@ -79,6 +81,7 @@ export class StoreService {
   async write(
     { changes = [], lease, namespace }: store.Write,
     writer: registry.StoreWriter,
+    teams: readonly Team[] = [],
   ): Promise<number | Rejection> {
     const { clock, limits, registry } = this.#options;
     const bytes = changes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
@@ -89,7 +92,10 @@ export class StoreService {
       changes,
       lease: lease === undefined ? undefined : parseLeaseHeader(lease),
       writer,
-      limits: namespace === SERVICES_NAMESPACE && lease !== undefined ? limitsForBuiltInScheduler(limits) : limits,
+      limits:
+        namespace === SERVICES_NAMESPACE && lease !== undefined
+          ? limitsForBuiltInScheduler(limits)
+          : limitsForTeams(limits, teams),
     };
     const term = this.#term;
     const proposal = registry.proposeToStore([{ write_store: operation }]).catch((error: unknown) => {
@@ -122,8 +128,12 @@ export class StoreService {
   }
 
   /** Acquires or renews a lease. */
-  takeLease(take: store.TakeLease, writer: registry.StoreWriter): Promise<store.Lease | Rejection> {
-    return this.#leading.leases.take(take, writer);
+  takeLease(
+    take: store.TakeLease,
+    writer: registry.StoreWriter,
+    teams: readonly Team[] = [],
+  ): Promise<store.Lease | Rejection> {
+    return this.#leading.leases.take(take, writer, limitsForTeams(this.#options.limits, teams));
   }
 
   releaseLease(release: store.ReleaseLease, writer: registry.StoreWriter): Promise<Rejection | undefined> {

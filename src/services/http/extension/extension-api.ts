@@ -20,6 +20,7 @@ import {
   showJob,
   startRun,
 } from './jobs.js';
+import { listNeeds } from './needs.js';
 import { listProblems } from './problems.js';
 import { listQueue } from './queue.js';
 import { listRoutes } from './routes.js';
@@ -43,6 +44,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^problems$/, { get: listProblems }],
   [/^routes$/, { get: listRoutes }],
   [/^secret-uses$/, { get: listSecretUses }],
+  [/^needs$/, { get: listNeeds }],
   [/^defaults$/, { get: ({ permissions: { defaults } }) => jsonReply({ role: defaults.role, user: defaults.user }) }],
   [/^features$/, { get: () => jsonReply({ features: supportedDefinitionFeatures() }) }],
   [/^features\/used$/, { get: listUsedFeatures }],

@@ -1,9 +1,11 @@
 /** Describes a role: its share, and its resources compared with its quota. Pure. */
 
 import { formatCount, formatShare } from '../../../base/text/format.js';
+import { DEFAULT_TEAM_SHARE_PERCENT } from '../../../security/rules/shares.js';
 import type { Amounts } from '../../../wire/gen/mesoctl-api.js';
+import type { PortRange, Team } from '../../../wire/gen/mesoctl-teams.js';
 import type { RoleRow } from '../rows.js';
-import { type DetailBar, type Details, detailFields } from './details.js';
+import { type DetailBar, type DetailSection, type Details, detailFields } from './details.js';
 import { resourceSection } from './resources.js';
 
 export function roleDetails({ role, note, severity }: RoleRow): Details {
@@ -34,6 +36,46 @@ export function roleDetails({ role, note, severity }: RoleRow): Details {
       ['Weight', String(role.weight ?? 1)],
       ['Frameworks', formatCount(role.frameworks ?? 0)],
     ]),
-    sections: [resourceSection(columns, { barOf, optional: ['Guarantee', 'Limit'] })],
+    sections: [
+      resourceSection(columns, { barOf, optional: ['Guarantee', 'Limit'] }),
+      ...(role.team ? [teamSection(role.team)] : []),
+    ],
   };
+}
+
+function teamSection({
+  ci,
+  domains,
+  listen,
+  members,
+  policy,
+  share = DEFAULT_TEAM_SHARE_PERCENT,
+}: Team): DetailSection {
+  const lists = {
+    Operators: members?.operate,
+    Viewers: members?.view,
+    'CI issuers': ci?.map(({ issuer }) => issuer),
+    'Host user': [policy.host_user],
+    Domains: domains,
+    'Listen ports': listen?.map(formatPortRange),
+    Networks: policy.networks,
+    'Host paths': policy.host_paths?.map(({ path, writable }) => `${path} (${writable ? 'rw' : 'ro'})`),
+    'Driver volumes': policy.driver_volumes?.flatMap(({ driver, names = [] }) =>
+      names.map((name) => `${name} (${driver})`),
+    ),
+    'Also allowed': [
+      policy.without_image && 'no image',
+      policy.setuid && 'setuid',
+      policy.seccomp && `seccomp ${policy.seccomp}`,
+    ],
+    Share: [`${share}%`],
+  };
+  const entries = Object.entries(lists).map(
+    ([label, items = []]) => [label, items.filter(Boolean).join(', ')] as const,
+  );
+  return { kind: 'fields', title: 'Team', fields: detailFields(entries) };
+}
+
+export function formatPortRange({ begin, end }: PortRange): string {
+  return begin === end ? String(begin) : `${begin}-${end}`;
 }

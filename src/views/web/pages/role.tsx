@@ -35,6 +35,7 @@ export default function Role({ params: { role: name = '' } }: PageProps) {
         <div className="w8">
           {record !== undefined && <DetailPanel section={details?.sections[0]} />}
           {record !== undefined && <OfferExplanation title="Why no more offers?" query={{ role: name }} />}
+          {details?.sections[1] !== undefined && <DetailPanel section={details.sections[1]} />}
           <RoleFrameworks name={name} />
         </div>
         <QuotaEditor

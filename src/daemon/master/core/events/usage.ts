@@ -95,6 +95,7 @@ export function publishChangedRoles(context: Context, group: SubscriberGroup): v
   const gone = new Set(publishedRoles.keys());
   for (const use of cluster.roles()) {
     const role = toApiRole(use);
+    if (context.teams.has(role.name)) role.team = context.teams.get(role.name);
     gone.delete(role.name);
     if (sameMessage(publishedRoles.get(role.name), role)) continue;
     publishedRoles.set(role.name, role);

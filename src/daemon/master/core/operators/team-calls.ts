@@ -1,9 +1,11 @@
 /** SET_TEAM, DELETE_TEAM and LIST_TEAMS. A team and its quota change in one operation, in the queue of quota changes. */
+
 import { assertPresent } from '../../../../base/assert.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import type { Teams } from '../../../../security/rules/teams.js';
 import type { QuotaConfig } from '../../../../wire/gen/quota.js';
 import { publishEvent } from '../events/broadcast.js';
+import { publishChange } from '../events/publish.js';
 import type { MasterEvent } from '../protocol.js';
 import { applyQuotas, QUOTA_QUEUE_KEY, validateQuotaUpdate } from '../registry/quota.js';
 import type { Context } from '../step/context.js';
@@ -20,6 +22,7 @@ export function setTeams(context: Context, teams: Teams): void {
   if (removed.length > 0 || teams.size !== context.teams.size) context.allocator.updateTeams(new Set(teams.keys()));
   if (removed.length > 0) context.allocation.requestNow(context.now.monotonicMs, 'all');
   context.teams = teams;
+  if (changed.length + removed.length > 0) publishChange(context, { type: 'sums-changed' });
   for (const group of context.watchers.activeGroups) {
     const sees = (name: string) => group.authorizer?.seesRole(name) !== false;
     const teams_updated = { teams: changed.filter(({ name }) => sees(name)), removed: removed.filter(sees) };

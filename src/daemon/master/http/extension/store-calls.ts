@@ -3,15 +3,18 @@
  * caller, and namespace ownership is checked with the operation itself. The namespace `services` is reserved for the
  * masters.
  */
+
 import { getErrorMessage, MesoError } from '../../../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import type { Exchange } from '../../../../http/exchange.js';
 import { type Caller, SERVICES_CALLER } from '../../../../security/caller.js';
+import { teamsOf } from '../../../../security/rules/teams.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
 import type { MessageFormat } from '../../../../wire/media-type.js';
 import { parseLeaseHeader, SERVICES_NAMESPACE } from '../../../../wire/validation/store-call.js';
 import type { ReceivedCall } from '../../../http/handle-call.js';
+import { readTeams } from '../../accounts/account-records.js';
 import type { MasterHandlerContext } from '../handler-context.js';
 
 /** Names the lease under which a scheduler acts. Its calls are rejected once another holder has the lease. */
@@ -92,16 +95,18 @@ async function dispatch(
   const { exchange, format, writer } = by;
   const { lease_release: release, lease_take: take, store_read: read, store_watch: watch, store_write: write } = call;
   const { store } = context;
+  const { roles } = exchange.caller;
+  const teams = roles && teamsOf(readTeams(context.registry.records), roles);
   if (call.type === 'STORE_READ' && read !== undefined) {
     const entries = await store.read(read, writer);
     return isRejection(entries) ? entries : { type: call.type, store_entries: entries };
   }
   if (call.type === 'STORE_WRITE' && write !== undefined) {
-    const revision = await store.write(write, writer);
+    const revision = await store.write(write, writer, teams);
     return isRejection(revision) ? revision : { type: call.type, store_written: { revision } };
   }
   if (call.type === 'LEASE_TAKE' && take !== undefined) {
-    const lease = await store.takeLease(take, writer);
+    const lease = await store.takeLease(take, writer, teams);
     return isRejection(lease) ? lease : { type: call.type, lease };
   }
   if (call.type === 'LEASE_RELEASE' && release !== undefined)

@@ -1,0 +1,197 @@
+/** Implements `team create`, `apply`, `diff` and `delete`. */
+import { MesoError } from '../../base/error.js';
+import { diffLines } from '../../base/text/line-diff.js';
+import { sh } from '../../base/text/shell-word.js';
+import { isBoundTo } from '../../security/rules/shares.js';
+import { rolesOfTeam, type Teams } from '../../security/rules/teams.js';
+import { toQuotaConfigs } from '../../views/fields/cluster/quota.js';
+import { replaceControlChars } from '../../views/text/width.js';
+import type { SetTeam, Team } from '../../wire/gen/mesoctl-teams.js';
+import { validateTeam } from '../../wire/validation/team-call.js';
+import { callAccountApi } from '../account/account-calls.js';
+import { withSession } from '../cluster/session.js';
+import { type ConfirmOptions, confirm } from '../input/confirm.js';
+import { formatJsonOrYaml } from '../output/output-format.js';
+import { applyAmountChanges, parseAmountChanges } from '../quota/quota-amounts.js';
+import type { ServicesSessionFlags } from '../services/services-session.js';
+import { fetchTeams, withTeams } from './read-teams.js';
+import { DEFAULT_NETWORK, readTeamFiles, toTeamDocument } from './team-file.js';
+import { listNewViolations, readWorkloads, type TeamSession } from './team-workloads.js';
+
+type Flags = ServicesSessionFlags & { readonly json: boolean };
+type ChangeFlags = Flags & { readonly force: boolean; readonly 'dry-run': boolean };
+type CreateFlags = ChangeFlags &
+  Readonly<Record<'domain' | 'guarantee' | 'limit' | 'member' | 'viewer', string[] | undefined>>;
+
+const EXIT_DIFFERENT = 9;
+const MAX_LISTED = 50;
+const VERBS = { create: 'Created', update: 'Updated', keep: 'Unchanged:' } as const;
+
+export async function createTeam(name: string, flags: CreateFlags): Promise<void> {
+  const amountsOf = (flag: 'guarantee' | 'limit') =>
+    applyAmountChanges({}, parseAmountChanges(`--${flag}`, flags[flag]));
+  const [quota] = toQuotaConfigs(new Map([[name, { guarantees: amountsOf('guarantee'), limits: amountsOf('limit') }]]));
+  const team: Team = {
+    name,
+    // Without these flags, the role keeps a quota that it already has.
+    quota: (flags.guarantee ?? flags.limit) && { guarantees: quota?.guarantees, limits: quota?.limits },
+    members: { operate: flags.member, view: flags.viewer },
+    domains: flags.domain?.map((domain) => domain.toLowerCase()),
+    policy: { networks: [DEFAULT_NETWORK] },
+  };
+  const error = validateTeam(team);
+  if (error !== undefined) throw new MesoError('BAD_INPUT', `cannot create the team: ${error.message}`);
+  await withSession(flags, async (session) => {
+    const before = await fetchTeams(session);
+    if (before.has(name))
+      throw new MesoError('REFUSED', `team ${name} already exists`, {
+        suggestions: [`${sh`mesoctl team print ${name}`} >team.yaml`, 'mesoctl team apply team.yaml'],
+      });
+    await storeTeams([team], before, flags, session);
+  });
+}
+
+export async function applyTeams(paths: readonly string[], flags: ChangeFlags): Promise<void> {
+  const teams = await readTeamFiles(paths);
+  await withSession(flags, async (session) => storeTeams(teams, await fetchTeams(session), flags, session));
+}
+
+/** Returns the exit status. */
+export async function diffTeams(paths: readonly string[], flags: Flags): Promise<number> {
+  const teams = await readTeamFiles(paths);
+  return withSession(flags, async (session) => {
+    const before = await fetchTeams(session);
+    const changes = await Promise.all(teams.map((team) => describeChange(team, before)));
+    const lines = changes.flatMap(({ diff, name }) =>
+      diff.length === 0 ? [] : [`--- cluster/${name}`, `+++ file/${name}`, ...diff],
+    );
+    await session.console.print(
+      flags.json ? await formatJsonOrYaml('json', changes) : lines.map((line) => `${line}\n`).join(''),
+    );
+    return lines.length === 0 ? 0 : EXIT_DIFFERENT;
+  });
+}
+
+async function describeChange(team: Team, before: Teams) {
+  const { name } = team;
+  const print = (one: Team | undefined) => (one === undefined ? '' : formatJsonOrYaml('yaml', toTeamDocument(one)));
+  const stored = before.get(name);
+  const diff = diffLines(await print(stored), await print(stored ? withTeams(before, [team]).get(name) : team));
+  const action: keyof typeof VERBS = stored === undefined ? 'create' : diff.length > 0 ? 'update' : 'keep';
+  return { name, action, diff };
+}
+
+async function storeTeams(
+  teams: readonly Team[],
+  before: Teams,
+  flags: ChangeFlags,
+  session: TeamSession,
+): Promise<void> {
+  await checkWorkloads(teams, before, flags, session);
+  const changes = [];
+  // A domain or a guarantee can move to a team only after another has given it up, so refused teams are tried again.
+  for (let pending = teams; pending.length > 0; ) {
+    const refusals = new Map<Team, string>();
+    for (const team of pending)
+      try {
+        changes.push(await storeTeam(team, before, flags, session));
+      } catch (error) {
+        if (!(error instanceof MesoError) || error.code !== 'REFUSED') throw error;
+        refusals.set(team, error.message);
+      }
+    if (refusals.size === pending.length) throw new MesoError('REFUSED', [...new Set(refusals.values())].join('\n'));
+    pending = [...refusals.keys()];
+  }
+  if (flags.json) await session.console.print(await formatJsonOrYaml('json', changes));
+}
+
+async function storeTeam(team: Team, before: Teams, flags: ChangeFlags, session: TeamSession) {
+  const { console } = session;
+  const { 'dry-run': dry_run, force, json } = flags;
+  const change = await describeChange(team, before);
+  const { action, name } = change;
+  // The masters would refuse an unchanged limit that the role exceeds.
+  const quota = hasSame(team, before.get(name), (document) => document.quota) ? undefined : team.quota;
+  const set_team: SetTeam = { team: { ...team, quota }, create: action === 'create', force, dry_run };
+  const users = await callAccountApi({ type: 'SET_TEAM', set_team }, 'users', `the change to team ${name}`, session);
+  if (!json) await console.print(`${dry_run ? `Would ${action}` : VERBS[action]} team ${name}\n`);
+  for (const { name: user } of dry_run || json ? [] : (users ?? []))
+    console.printMessage(
+      `The account ${user} now gets its rights from teams. To issue a token: ${sh`mesoctl token create --user ${user}`}`,
+    );
+  return change;
+}
+
+function hasSame(
+  one: Team | undefined,
+  other: Team | undefined,
+  select: (document: ReturnType<typeof toTeamDocument>) => unknown,
+): boolean {
+  return (
+    one !== undefined &&
+    other !== undefined &&
+    JSON.stringify(select(toTeamDocument(one))) === JSON.stringify(select(toTeamDocument(other)))
+  );
+}
+
+/** Throws REFUSED if the teams would forbid something that a workload uses. Members can change while the scheduler is down. */
+async function checkWorkloads(
+  teams: readonly Team[],
+  before: Teams,
+  flags: ChangeFlags,
+  session: TeamSession,
+): Promise<void> {
+  const after = withTeams(before, teams);
+  const keepsGrants = ({ name }: Team) =>
+    hasSame(before.get(name), after.get(name), (document) => ({ ...document, ci: 0, members: 0, quota: 0, share: 0 }));
+  if (teams.every(keepsGrants)) return;
+  const violations = listNewViolations(await readWorkloads(flags, session), before, after);
+  if (violations.length === 0) return;
+  const effect = 'Their tasks and routes would stay, but new tasks that break a rule could not start';
+  if (flags.force)
+    return session.console.printMessage(`mesoctl: warning: workloads violate the teams:${formatList(violations)}`);
+  const adoptions = teams
+    .filter(({ name }) => !before.has(name))
+    .map(({ name }) => sh`mesoctl team print ${name} --adopt`);
+  throw new MesoError(
+    'REFUSED',
+    `nothing was changed, because workloads would violate the teams. ${effect}:${formatList(violations)}`,
+    {
+      details: { violations },
+      suggestions: [...adoptions.slice(0, 1), '--force to make the change anyway'],
+    },
+  );
+}
+
+function formatList(items: readonly string[]): string {
+  const more = items.length > MAX_LISTED ? [`and ${items.length - MAX_LISTED} more`] : [];
+  return [...items.slice(0, MAX_LISTED), ...more].map((item) => `\n  ${replaceControlChars(item)}`).join('');
+}
+
+/** Returns the exit status. The masters check tasks and volumes, but do not know the definitions of apps and jobs. */
+export async function deleteTeam(name: string, flags: Flags & ConfirmOptions, session: TeamSession): Promise<number> {
+  const send = (dry_run: boolean) =>
+    callAccountApi(
+      { type: 'DELETE_TEAM', delete_team: { name, dry_run } },
+      'teams',
+      `the deletion of team ${name}`,
+      session,
+    );
+  await send(true);
+  const own = (await readWorkloads(flags, session)).filter(({ role }) => isBoundTo(rolesOfTeam({ name }), role));
+  if (own.length > 0)
+    throw new MesoError(
+      'REFUSED',
+      `cannot delete team ${name}: delete its workloads first:${formatList(own.map((one) => one.name))}`,
+    );
+  const items = [
+    'its quota is removed and its members lose their rights in it',
+    'its secrets stay, and a new team of this name can read them',
+  ];
+  if (!(await confirm({ text: `Delete the team ${name}?`, items, hasDryRun: false }, flags, session))) return 1;
+  await send(false);
+  await session.console.print(
+    flags.json ? await formatJsonOrYaml('json', [{ name, action: 'delete', diff: [] }]) : `Deleted team ${name}\n`,
+  );
+  return 0;
+}

@@ -1,0 +1,103 @@
+/** Implements `team list` and `team print`. */
+import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
+import { isBoundTo } from '../../security/rules/shares.js';
+import { NO_TEAMS, rolesOfTeam, type Teams } from '../../security/rules/teams.js';
+import { toQuotaAmounts } from '../../views/fields/cluster/quota.js';
+import { replaceControlChars } from '../../views/text/width.js';
+import type { Level } from '../../wire/gen/mesoctl-security.js';
+import type { Team } from '../../wire/gen/mesoctl-teams.js';
+import { validateTeam } from '../../wire/validation/team-call.js';
+import { callAccountApi } from '../account/account-calls.js';
+import { withinTimeout } from '../cluster/session.js';
+import { formatJsonOrYaml, type OutputFormat } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
+import { formatQuotaAmounts } from '../quota/quota-amounts.js';
+import type { ServicesSessionFlags } from '../services/services-session.js';
+import { toTeamDocument } from './team-file.js';
+import { grantsFor, listNewViolations, readWorkloads, type TeamSession } from './team-workloads.js';
+
+export async function fetchTeams(session: TeamSession): Promise<Teams> {
+  const teams = await callAccountApi({ type: 'LIST_TEAMS' }, 'teams', 'the list of teams', session);
+  return new Map(teams?.map((team) => [team.name, team]));
+}
+
+export async function listTeams(format: OutputFormat, session: TeamSession): Promise<void> {
+  const { console } = session;
+  const teams = [...(await fetchTeams(session)).values()];
+  if (format === 'json' || format === 'yaml')
+    return console.print(await formatJsonOrYaml(format, teams.map(toTeamDocument)));
+  if (teams.length === 0) return console.printMessage('No teams. Try: mesoctl team create NAME --member ACCOUNT');
+  const rows = teams.map(({ domains, members, name, policy, quota }) => [
+    name,
+    policy.host_user ?? '',
+    formatQuotaAmounts(toQuotaAmounts(quota?.limits)),
+    ...[members?.operate, members?.view, domains].map((list = []) => replaceControlChars(list.join(','))),
+  ]);
+  const lines =
+    format === 'name'
+      ? teams.map(({ name }) => name)
+      : formatTable(['NAME', 'HOST USER', 'LIMIT', 'OPERATE', 'VIEW', 'DOMAINS'], rows);
+  return console.print(`${lines.join('\n')}\n`);
+}
+
+export async function printTeam(
+  name: string,
+  flags: ServicesSessionFlags & { readonly adopt: boolean; readonly json: boolean },
+  session: TeamSession,
+): Promise<void> {
+  const stored = (await fetchTeams(session)).get(name);
+  if (stored !== undefined && flags.adopt)
+    throw new MesoError('REFUSED', `cannot adopt role ${name}: it is already a team`, {
+      suggestions: [sh`mesoctl team print ${name}`],
+    });
+  if (stored === undefined && !flags.adopt)
+    throw new MesoError('NOT_FOUND', `team "${replaceControlChars(name)}" not found`, {
+      suggestions: ['mesoctl team list', sh`mesoctl team print ${name} --adopt`],
+    });
+  const team = stored ?? (await adoptRole(name, flags, session));
+  await session.console.print(await formatJsonOrYaml(flags.json ? 'json' : 'yaml', toTeamDocument(team)));
+}
+
+/** Returns the team that allows what the role uses now, and warns of what no team can allow. */
+async function adoptRole(name: string, flags: ServicesSessionFlags, session: TeamSession): Promise<Team> {
+  const { client, console, timeoutMs } = session;
+  const isOwn = (role: string) => isBoundTo(rolesOfTeam({ name }), role);
+  const users = (await callAccountApi({ type: 'LIST_USERS' }, 'users', 'the list of users', session)) ?? [];
+  const accountsWith = (wanted: Level) =>
+    users
+      .filter(({ level, roles = [] }) => level === wanted && roles.includes(name) && roles.every(isOwn))
+      .map((user) => user.name);
+  const { get_quota } = await withinTimeout(timeoutMs, 'the quotas', (signal) =>
+    client.call({ type: 'GET_QUOTA' }, { signal }),
+  );
+  const workloads = await readWorkloads(flags, session);
+  const team = {
+    name,
+    quota: get_quota?.status.configs?.find(({ role }) => role === name),
+    members: { operate: accountsWith('OPERATE'), view: accountsWith('VIEW') },
+    ...grantsFor(workloads.filter(({ role }) => isOwn(role))),
+  };
+  const error = validateTeam(team);
+  if (error !== undefined) throw new MesoError('BAD_INPUT', `cannot adopt the role: ${error.message}`);
+  const { host_user } = team.policy;
+  const sharer = workloads.find(
+    ({ needs, role }) => !isOwn(role) && needs.some((need) => need.key === 'host_user' && need.name === host_user),
+  );
+  const warnings = [
+    ...listNewViolations(workloads, NO_TEAMS, withTeams(NO_TEAMS, [team])),
+    ...(sharer ? [`${sharer.name} also runs as ${host_user}, so it can read the team's files on an agent`] : []),
+  ];
+  for (const warning of warnings) console.printMessage(`mesoctl: warning: ${replaceControlChars(warning)}`);
+  return team;
+}
+
+/** Predicts the teams after SET_TEAM. The user that the leader will allocate is only described. */
+export function withTeams(before: Teams, changed: readonly Team[]): Teams {
+  const after = new Map(before);
+  for (const team of changed) {
+    const host_user = team.policy.host_user ?? before.get(team.name)?.policy.host_user ?? 'a newly allocated user';
+    after.set(team.name, { ...team, policy: { ...team.policy, host_user } });
+  }
+  return after;
+}

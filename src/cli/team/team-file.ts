@@ -1,0 +1,161 @@
+/** Reads and prints team files (docs/teams.md#keys). */
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { MesoError } from '../../base/error.js';
+import { isRejection } from '../../base/rejection.js';
+import { isScalar } from '../../base/text/yaml.js';
+import { type ParsedYamlDocument, yamlErrorAtOffset } from '../../base/text/yaml-text.js';
+import { formatExactAmounts, parseAmount, validateResourceSpelling } from '../../offers/resources/amount-text.js';
+import { DEFAULT_TEAM_SHARE_PERCENT } from '../../security/rules/shares.js';
+import { mapSchema, parseWithCoercion, strictSchemaFactory } from '../../services/api/definition-formats.js';
+import { type FieldError, type FieldPath, formatWarning } from '../../services/api/definitions.js';
+import { formatPortRange } from '../../views/fields/details/role.js';
+import { MAX_REPORTED_ERRORS, nodeAt, plainValue } from '../../views/operations/parse-definitions.js';
+import type { Quota, Team } from '../../wire/gen/mesoctl-teams.js';
+import { findTeamError } from '../../wire/validation/team-call.js';
+import { readDefinitionSources } from '../app/definition-files.js';
+
+export const DEFAULT_NETWORK = 'bridge';
+
+const { fields } = strictSchemaFactory;
+const names = z.array(z.string().min(1)).default([]);
+
+const amounts = mapSchema(z.string()).transform((texts, context) =>
+  mapValues(texts, (text, name) => {
+    const value = validateResourceSpelling(name) ?? parseAmount(name, text);
+    if (!isRejection(value)) return { value };
+    context.addIssue({ code: 'custom', message: value.message, path: [name] });
+    return { value: 0 };
+  }),
+);
+
+const portRange = z
+  .string()
+  .regex(/^\d{1,5}(-\d{1,5})?$/, 'must be a port, or a range such as 9000-9010')
+  .transform((text) => {
+    const [begin = 0, end = begin] = text.split('-').map(Number);
+    return { begin, end };
+  });
+
+const teamSchema = fields({
+  kind: z.literal('team', 'must be team'),
+  name: z.string(),
+  quota: fields({ guarantee: amounts.optional(), limit: amounts.optional() }).optional(),
+  members: fields({ operate: names, view: names }).optional(),
+  ci: z.array(fields({ issuer: z.string(), claims: mapSchema(z.string()) })).optional(),
+  domains: z.array(z.string().toLowerCase()).optional(),
+  listen: z.array(portRange).optional(),
+  host_user: z.string().optional(),
+  host_paths: mapSchema(z.enum(['ro', 'rw'])).default({}),
+  driver_volumes: mapSchema(fields({ names, options: names })).default({}),
+  networks: z.array(z.string()).default([DEFAULT_NETWORK]),
+  without_image: z.boolean().optional(),
+  seccomp: z.string().optional(),
+  setuid: z.boolean().optional(),
+  share: z
+    .string()
+    .regex(/^\d+(\.\d+)?%$/, 'must be a percentage such as 10%')
+    .transform((text) => Number.parseFloat(text))
+    .optional(),
+}).transform(
+  ({ ci, domains, driver_volumes, host_paths, kind: _, listen, members, name, quota, share, ...policy }): Team => ({
+    ...{ name, members, ci, domains, listen, share },
+    quota: { guarantees: quota?.guarantee, limits: quota?.limit },
+    policy: {
+      ...policy,
+      host_paths: Object.entries(host_paths).map(([path, mode]) => ({ path, writable: mode === 'rw' })),
+      driver_volumes: Object.entries(driver_volumes).map(([driver, grant]) => ({ driver, ...grant })),
+    },
+  }),
+);
+
+/** Reads files, and the YAML and JSON files directly in directories. Throws BAD_INPUT with the errors of all of them. */
+export async function readTeamFiles(paths: readonly string[]): Promise<readonly Team[]> {
+  const teams = new Map<string, Team>();
+  const errors: string[] = [];
+  for (const { documents, file } of await readDefinitionSources((await Promise.all(paths.map(listFiles))).flat()))
+    for (const written of documents) {
+      const read = parseTeam(written, file, teams);
+      if ('name' in read) teams.set(read.name, read);
+      else errors.push(...read.map((error) => locate(error, written, file)));
+    }
+  if (errors.length > 0) throw new MesoError('BAD_INPUT', errors.slice(0, MAX_REPORTED_ERRORS).join('\n'));
+  if (teams.size === 0) throw new MesoError('BAD_INPUT', `no team is defined in ${paths.join(', ')}`);
+  return [...teams.values()];
+}
+
+async function listFiles(path: string): Promise<readonly string[]> {
+  // Reading the path as a file reports why it is unreadable.
+  const entries = await readdir(path).catch(() => undefined);
+  const files = entries?.filter((name) => /^[^.].*\.(ya?ml|json)$/.test(name));
+  return files?.sort().map((name) => join(path, name)) ?? [path];
+}
+
+function parseTeam(
+  written: ParsedYamlDocument,
+  file: string,
+  earlier: ReadonlyMap<string, Team>,
+): Team | readonly FieldError[] {
+  const textAt = (at: FieldPath) => {
+    const node = nodeAt(written, at);
+    return isScalar(node) && node.value !== null ? node.source : undefined;
+  };
+  const team = parseWithCoercion(teamSchema, plainValue(written, file), textAt);
+  if (!('name' in team)) return team;
+  const error = earlier.has(team.name) ? { key: 'name', why: `${team.name} is defined twice` } : findTeamError(team);
+  return error === undefined ? team : [{ at: [error.key], why: error.why }];
+}
+
+function locate(error: FieldError, written: ParsedYamlDocument, file: string): string {
+  const offset = nodeAt(written, error.at, true)?.range?.[0] ?? 0;
+  return yamlErrorAtOffset({ file, lines: written.lines }, offset, formatWarning(error)).message;
+}
+
+/** Returns the canonical document, without defaults. Teams with the same meaning have equal documents. */
+export function toTeamDocument({ ci, domains, listen, members, name, policy, quota, share }: Team) {
+  const { driver_volumes = [], host_paths = [], networks } = policy;
+  const formatAmounts = (of: Quota['limits'] = {}) =>
+    unlessEmpty(
+      mapValues(of, ({ value }, resource) => {
+        const [text] = formatExactAmounts(resource, value);
+        return Number.isNaN(Number(text)) ? text : Number(text);
+      }),
+    );
+  const volumes = Object.fromEntries(driver_volumes.map((grant) => [grant.driver, grant]));
+  const paths = Object.fromEntries(host_paths.map(({ path, writable }) => [path, writable]));
+  return {
+    kind: 'team',
+    name,
+    quota: unlessEmpty({ guarantee: formatAmounts(quota?.guarantees), limit: formatAmounts(quota?.limits) }),
+    members: unlessEmpty({ operate: sorted(members?.operate), view: sorted(members?.view) }),
+    ci: unlessEmpty(ci?.map(({ claims = {}, issuer }) => ({ issuer, claims: mapValues(claims, String) }))),
+    domains: sorted(domains),
+    listen: sorted(listen?.map(formatPortRange)),
+    host_user: policy.host_user,
+    host_paths: unlessEmpty(mapValues(paths, (writable) => (writable ? 'rw' : 'ro'))),
+    driver_volumes: unlessEmpty(
+      mapValues(volumes, (one) => ({ names: sorted(one.names), options: sorted(one.options) })),
+    ),
+    // The first network can be the default, so their order is kept.
+    networks: networks?.join() === DEFAULT_NETWORK ? undefined : networks,
+    without_image: policy.without_image || undefined,
+    seccomp: policy.seccomp,
+    setuid: policy.setuid || undefined,
+    share: share === undefined || share === DEFAULT_TEAM_SHARE_PERCENT ? undefined : `${share}%`,
+  };
+}
+
+function sorted(values: readonly string[] | undefined): readonly string[] | undefined {
+  return unlessEmpty([...new Set(values)].sort());
+}
+
+function unlessEmpty<T extends object>(value: T | undefined): T | undefined {
+  return Object.values(value ?? {}).some((item) => item !== undefined) ? value : undefined;
+}
+
+/** Also sorts the keys. */
+function mapValues<From, To>(map: Readonly<Record<string, From>>, convert: (value: From, key: string) => To) {
+  const entries = Object.entries(map).sort(([a], [b]) => (a < b ? -1 : 1));
+  return Object.fromEntries(entries.map(([key, value]) => [key, convert(value, key)]));
+}

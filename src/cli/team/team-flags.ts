@@ -1,0 +1,17 @@
+/** Arguments and flags of the `team` commands. */
+import { confirmAndDryRunFlags } from '../args/client-flags.js';
+import { Args, Flags } from '../oclif.js';
+
+export const teamArgs = { team: Args.string({ description: 'name of the team and of its role', required: true }) };
+
+export const teamFileArgs = {
+  file: Args.string({ description: 'team files or directories; - reads stdin', required: true }),
+};
+
+export const teamChangeFlags = {
+  force: Flags.boolean({
+    summary: 'accept workloads that violate the team, and a quota that does not fit',
+    default: false,
+  }),
+  'dry-run': confirmAndDryRunFlags['dry-run'],
+};

@@ -1,0 +1,116 @@
+/** Compares the workloads of a cluster with teams, and derives the team that allows a role's present use. */
+
+import { posix } from 'node:path';
+import { MesoError } from '../../base/error.js';
+import { groupBy } from '../../base/group-by.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import { isRootUser } from '../../security/rules/root-user.js';
+import { type ContainerNeed, findRoleViolation, needsOfTask } from '../../security/rules/team-policy.js';
+import { isInDomain, type Teams } from '../../security/rules/teams.js';
+import { findTeamRouteViolation } from '../../services/api/definition-rules.js';
+import type { WorkloadNeeds } from '../../services/api/reports.js';
+import type * as master from '../../wire/gen/master.js';
+import type { Team } from '../../wire/gen/mesoctl-teams.js';
+import { type ClusterSession, withinTimeout } from '../cluster/session.js';
+import { findServicesSession, type ServicesSessionFlags, send } from '../services/services-session.js';
+import { DEFAULT_NETWORK } from './team-file.js';
+
+export type TeamSession = ClusterSession<OperatorClient>;
+
+/** Returns all apps and jobs, and the tasks of other frameworks. */
+export async function readWorkloads(
+  flags: ServicesSessionFlags,
+  session: TeamSession,
+): Promise<readonly WorkloadNeeds[]> {
+  const state = await withinTimeout(session.timeoutMs, 'the tasks', (signal) => session.client.getState({ signal }));
+  const scheduler = await findServicesSession(flags, session);
+  if (scheduler === undefined) return needsOfTasks(state, undefined);
+  const definitions = await send(scheduler, (signal) => scheduler.services.needs(signal));
+  if (definitions === undefined)
+    throw new MesoError('REFUSED', 'the scheduler of apps and jobs runs a release without teams. Upgrade it first');
+  return [
+    ...definitions,
+    ...needsOfTasks(state, await send(scheduler, (signal) => scheduler.services.frameworkId(signal))),
+  ];
+}
+
+/** The masters do not retain a task's command, so its local URIs are missing. */
+function needsOfTasks(
+  state: master.Response_GetState,
+  skippedFrameworkId: string | undefined,
+): readonly WorkloadNeeds[] {
+  const keyOf = (...ids: readonly ({ readonly value: string } | undefined)[]) => ids.map((id) => id?.value).join('/');
+  const frameworks = new Map(
+    state.get_frameworks?.frameworks?.map(({ framework_info: info }) => [info.id?.value, info]),
+  );
+  const executors = new Map(
+    state.get_executors?.executors?.map(({ agent_id, executor_info: info }) => [
+      keyOf(agent_id, info.framework_id, info.executor_id),
+      info,
+    ]),
+  );
+  return (state.get_tasks?.tasks ?? []).flatMap((task) => {
+    const framework = frameworks.get(task.framework_id.value);
+    if (framework === undefined || task.framework_id.value === skippedFrameworkId) return [];
+    const executor = executors.get(keyOf(task.agent_id, task.framework_id, task.executor_id));
+    return {
+      name: `task ${task.task_id.value} of ${framework.name}`,
+      role: task.resources?.[0]?.allocation_info?.role ?? framework.role ?? '*',
+      needs: needsOfTask({ ...task, command: { user: task.user }, executor }, framework),
+      routes: [],
+    };
+  });
+}
+
+/** Returns a line for each use that `before` allows and `after` does not. */
+export function listNewViolations(workloads: readonly WorkloadNeeds[], before: Teams, after: Teams): readonly string[] {
+  const lines = workloads.flatMap(({ name, needs, role, routes }) =>
+    [
+      ...needs.map((need) => (teams: Teams) => findRoleViolation(teams, role, [need])),
+      ...routes.map((route) => (teams: Teams) => findTeamRouteViolation(teams, role, route)),
+    ].flatMap((check) => {
+      const violation = check(after);
+      return violation === undefined || check(before) !== undefined ? [] : `${name}: ${violation}`;
+    }),
+  );
+  return [...new Set(lines)];
+}
+
+/** Returns the grants that the workloads need. A team has one user and one profile, so it gets the most common ones. */
+export function grantsFor(workloads: readonly WorkloadNeeds[]): Pick<Team, 'domains' | 'listen' | 'policy'> {
+  const needs = workloads.flatMap((workload) => workload.needs);
+  const routes = workloads.flatMap((workload) => workload.routes);
+  const namesOf = (key: ContainerNeed['key']) =>
+    needs.flatMap((need) => (need.key === key && 'name' in need ? need.name : []));
+  const hosts = routes.flatMap((route) =>
+    route.scheme === 'tcp' || route.host === '*' ? [] : route.host.replace('*.', ''),
+  );
+  const paths = groupBy(
+    needs.filter((need) => need.key === 'host_paths'),
+    ({ path }) => posix.resolve('/', path),
+  );
+  const volumes = groupBy(
+    needs.filter((need) => need.key === 'driver_volumes'),
+    ({ driver }) => driver,
+  );
+  return {
+    domains: hosts.filter((host) => !hosts.some((other) => other !== host && isInDomain(host, other))),
+    listen: routes.flatMap((route) => (route.scheme === 'tcp' ? { begin: route.listen, end: route.listen } : [])),
+    policy: {
+      host_user: mostCommon(namesOf('host_user').filter((user) => !isRootUser(user))),
+      host_paths: Array.from(paths, ([path, uses]) => ({ path, writable: uses.some(({ writable }) => writable) })),
+      driver_volumes: Array.from(volumes, ([driver, uses]) => ({
+        driver,
+        names: uses.map(({ name }) => name),
+        options: uses.flatMap(({ options }) => options),
+      })),
+      networks: [...new Set([DEFAULT_NETWORK, ...namesOf('networks')])],
+      without_image: needs.some(({ key }) => key === 'without_image'),
+      seccomp: mostCommon(namesOf('seccomp')),
+    },
+  };
+}
+
+function mostCommon(names: readonly string[]): string | undefined {
+  return [...groupBy(names, (name) => name).values()].sort((a, b) => b.length - a.length)[0]?.[0];
+}

@@ -1,0 +1,22 @@
+import { clientFlagsWithTimeout } from '../../cli/args/client-flags.js';
+import { BaseCommand } from '../../cli/base-command.js';
+import { teamFileArgs } from '../../cli/team/team-flags.js';
+
+/** Compares team files with the cluster. */
+export default class TeamDiff extends BaseCommand {
+  static override summary = 'Show how team files differ from the teams of the cluster.';
+  static override examples = ['mesoctl team diff teams/'];
+  static override helpExtras = {
+    next: 'mesoctl team apply FILE',
+    exits: '0 no difference · 2 invalid file · 5 no leader · 9 a team differs',
+  };
+  static override baseFlags = clientFlagsWithTimeout;
+  static override strict = false;
+  static override args = teamFileArgs;
+
+  async run(): Promise<void> {
+    const { argv, flags } = await this.parse(TeamDiff);
+    const { diffTeams } = await import('../../cli/team/change-teams.js');
+    process.exitCode = await diffTeams(argv as string[], flags);
+  }
+}

@@ -1,0 +1,18 @@
+/** GET /mesoctl/v1/needs: what each app and job would need from a team. `team apply` judges them before a change. */
+import type { WorkloadNeeds } from '../../api/reports.js';
+import { routesOf } from '../../spec/network/routes.js';
+import type { ApiRequest } from '../api-request.js';
+import { forEachInTimeSlices } from '../in-slices.js';
+import { jsonReply, type Reply } from '../reply.js';
+
+export async function listNeeds({ permissions, services: { jobs, view } }: ApiRequest): Promise<Reply> {
+  const all = [
+    ...Array.from(view.apps.values(), ({ spec }) => ({ name: `app ${spec.id}`, spec, routes: routesOf(spec) })),
+    ...Array.from(jobs.jobs.values(), ({ spec }) => ({ name: `job ${spec.id}`, spec: spec.run, routes: [] })),
+  ];
+  const workloads: WorkloadNeeds[] = [];
+  await forEachInTimeSlices(all, ({ name, routes, spec }) => {
+    if (permissions.maySee(spec)) workloads.push({ name, role: spec.role, needs: permissions.needsOf(spec), routes });
+  });
+  return jsonReply({ workloads });
+}
