@@ -4,7 +4,7 @@ import { diffLines } from '../../base/text/line-diff.js';
 import { sh } from '../../base/text/shell-word.js';
 import { isBoundTo } from '../../security/rules/shares.js';
 import { rolesOfTeam, type Teams } from '../../security/rules/teams.js';
-import { toQuotaConfigs } from '../../views/fields/cluster/quota.js';
+import { scalarsOf, toQuotaAmounts } from '../../views/fields/cluster/quota.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import type { SetTeam, Team } from '../../wire/gen/mesoctl-teams.js';
 import { validateTeam } from '../../wire/validation/team-call.js';
@@ -14,7 +14,7 @@ import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import { formatJsonOrYaml } from '../output/output-format.js';
 import { applyAmountChanges, parseAmountChanges } from '../quota/quota-amounts.js';
 import type { ServicesSessionFlags } from '../services/services-session.js';
-import { fetchTeams, withTeams } from './read-teams.js';
+import { fetchQuota, fetchTeams, withTeams } from './read-teams.js';
 import { DEFAULT_NETWORK, readTeamFiles, toTeamDocument } from './team-file.js';
 import { listNewViolations, readWorkloads, type TeamSession } from './team-workloads.js';
 
@@ -28,13 +28,10 @@ const MAX_LISTED = 50;
 const VERBS = { create: 'Created', update: 'Updated', keep: 'Unchanged:' } as const;
 
 export async function createTeam(name: string, flags: CreateFlags): Promise<void> {
-  const amountsOf = (flag: 'guarantee' | 'limit') =>
-    applyAmountChanges({}, parseAmountChanges(`--${flag}`, flags[flag]));
-  const [quota] = toQuotaConfigs(new Map([[name, { guarantees: amountsOf('guarantee'), limits: amountsOf('limit') }]]));
+  const guarantees = parseAmountChanges('--guarantee', flags.guarantee);
+  const limits = parseAmountChanges('--limit', flags.limit);
   const team: Team = {
     name,
-    // Without these flags, the role keeps a quota that it already has.
-    quota: (flags.guarantee ?? flags.limit) && { guarantees: quota?.guarantees, limits: quota?.limits },
     members: { operate: flags.member, view: flags.viewer },
     domains: flags.domain?.map((domain) => domain.toLowerCase()),
     policy: { networks: [DEFAULT_NETWORK] },
@@ -47,7 +44,11 @@ export async function createTeam(name: string, flags: CreateFlags): Promise<void
       throw new MesoError('REFUSED', `team ${name} already exists`, {
         suggestions: [`${sh`mesoctl team print ${name}`} >team.yaml`, 'mesoctl team apply team.yaml'],
       });
-    await storeTeams([team], before, flags, session);
+    // As with `quota set`, the role keeps the amounts that the flags omit.
+    const quota = await fetchQuota(name, session);
+    quota.guarantees = scalarsOf(applyAmountChanges(toQuotaAmounts(quota.guarantees), guarantees));
+    quota.limits = scalarsOf(applyAmountChanges(toQuotaAmounts(quota.limits), limits));
+    await storeTeams([{ ...team, quota }], before, flags, session);
   });
 }
 

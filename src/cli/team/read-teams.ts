@@ -1,4 +1,5 @@
 /** Implements `team list` and `team print`. */
+
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { isBoundTo } from '../../security/rules/shares.js';
@@ -6,13 +7,14 @@ import { NO_TEAMS, rolesOfTeam, type Teams } from '../../security/rules/teams.js
 import { toQuotaAmounts } from '../../views/fields/cluster/quota.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import type { Level } from '../../wire/gen/mesoctl-security.js';
-import type { Team } from '../../wire/gen/mesoctl-teams.js';
+import type { Quota, Team } from '../../wire/gen/mesoctl-teams.js';
 import { validateTeam } from '../../wire/validation/team-call.js';
 import { callAccountApi } from '../account/account-calls.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, type OutputFormat } from '../output/output-format.js';
 import { formatTable } from '../output/table.js';
 import { formatQuotaAmounts } from '../quota/quota-amounts.js';
+import { readRoleSettings } from '../quota/role-settings.js';
 import type { ServicesSessionFlags } from '../services/services-session.js';
 import { toTeamDocument } from './team-file.js';
 import { grantsFor, listNewViolations, readWorkloads, type TeamSession } from './team-workloads.js';
@@ -20,6 +22,21 @@ import { grantsFor, listNewViolations, readWorkloads, type TeamSession } from '.
 export async function fetchTeams(session: TeamSession): Promise<Teams> {
   const teams = await callAccountApi({ type: 'LIST_TEAMS' }, 'teams', 'the list of teams', session);
   return new Map(teams?.map((team) => [team.name, team]));
+}
+
+/** Returns the quota and the run limits of a role that is not a team yet. */
+export async function fetchQuota(name: string, session: TeamSession): Promise<Quota> {
+  const { client, timeoutMs } = session;
+  const { get_quota } = await withinTimeout(timeoutMs, 'the quotas', (signal) =>
+    client.call({ type: 'GET_QUOTA' }, { signal }),
+  );
+  const { guarantees, limits } = get_quota?.status.configs?.find(({ role }) => role === name) ?? {};
+  const { runLimits } = await readRoleSettings(session);
+  return {
+    guarantees,
+    limits,
+    run_limits: runLimits.find(({ account, role }) => role === name && account === undefined),
+  };
 }
 
 export async function listTeams(format: OutputFormat, session: TeamSession): Promise<void> {
@@ -61,20 +78,17 @@ export async function printTeam(
 
 /** Returns the team that allows what the role uses now, and warns of what no team can allow. */
 async function adoptRole(name: string, flags: ServicesSessionFlags, session: TeamSession): Promise<Team> {
-  const { client, console, timeoutMs } = session;
+  const { console } = session;
   const isOwn = (role: string) => isBoundTo(rolesOfTeam({ name }), role);
   const users = (await callAccountApi({ type: 'LIST_USERS' }, 'users', 'the list of users', session)) ?? [];
   const accountsWith = (wanted: Level) =>
     users
       .filter(({ level, roles = [] }) => level === wanted && roles.includes(name) && roles.every(isOwn))
       .map((user) => user.name);
-  const { get_quota } = await withinTimeout(timeoutMs, 'the quotas', (signal) =>
-    client.call({ type: 'GET_QUOTA' }, { signal }),
-  );
   const workloads = await readWorkloads(flags, session);
   const team = {
     name,
-    quota: get_quota?.status.configs?.find(({ role }) => role === name),
+    quota: await fetchQuota(name, session),
     members: { operate: accountsWith('OPERATE'), view: accountsWith('VIEW') },
     ...grantsFor(workloads.filter(({ role }) => isOwn(role))),
   };

@@ -1,4 +1,5 @@
 /** Reads and prints team files (docs/teams.md#keys). */
+
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -10,6 +11,7 @@ import { formatExactAmounts, parseAmount, validateResourceSpelling } from '../..
 import { DEFAULT_TEAM_SHARE_PERCENT } from '../../security/rules/shares.js';
 import { mapSchema, parseWithCoercion, strictSchemaFactory } from '../../services/api/definition-formats.js';
 import { type FieldError, type FieldPath, formatWarning } from '../../services/api/definitions.js';
+import { DURATION } from '../../services/api/documents.js';
 import { formatPortRange } from '../../views/fields/details/role.js';
 import { MAX_REPORTED_ERRORS, nodeAt, plainValue } from '../../views/operations/parse-definitions.js';
 import type { Quota, Team } from '../../wire/gen/mesoctl-teams.js';
@@ -30,6 +32,13 @@ const amounts = mapSchema(z.string()).transform((texts, context) =>
   }),
 );
 
+const seconds = z.string().transform((text, context) => {
+  const value = DURATION.parse(text);
+  if (!isRejection(value)) return Math.ceil(value);
+  context.addIssue({ code: 'custom', message: value.message });
+  return 0;
+});
+
 const portRange = z
   .string()
   .regex(/^\d{1,5}(-\d{1,5})?$/, 'must be a port, or a range such as 9000-9010')
@@ -41,7 +50,14 @@ const portRange = z
 const teamSchema = fields({
   kind: z.literal('team', 'must be team'),
   name: z.string(),
-  quota: fields({ guarantee: amounts.optional(), limit: amounts.optional() }).optional(),
+  quota: fields({
+    guarantee: amounts.optional(),
+    limit: amounts.optional(),
+    max_priority: z.int().optional(),
+    default_kill_after: seconds.optional(),
+    max_kill_after: seconds.optional(),
+    account_limit: amounts.optional(),
+  }).optional(),
   members: fields({ operate: names, view: names }).optional(),
   ci: z.array(fields({ issuer: z.string(), claims: mapSchema(z.string()) })).optional(),
   domains: z.array(z.string().toLowerCase()).optional(),
@@ -61,7 +77,17 @@ const teamSchema = fields({
 }).transform(
   ({ ci, domains, driver_volumes, host_paths, kind: _, listen, members, name, quota, share, ...policy }): Team => ({
     ...{ name, members, ci, domains, listen, share },
-    quota: { guarantees: quota?.guarantee, limits: quota?.limit },
+    quota: {
+      guarantees: quota?.guarantee,
+      limits: quota?.limit,
+      run_limits: {
+        role: name,
+        max_priority: quota?.max_priority,
+        default_timeout: quota?.default_kill_after,
+        max_timeout: quota?.max_kill_after,
+        account_limit: quota?.account_limit,
+      },
+    },
     policy: {
       ...policy,
       host_paths: Object.entries(host_paths).map(([path, mode]) => ({ path, writable: mode === 'rw' })),
@@ -115,6 +141,7 @@ function locate(error: FieldError, written: ParsedYamlDocument, file: string): s
 /** Returns the canonical document, without defaults. Teams with the same meaning have equal documents. */
 export function toTeamDocument({ ci, domains, listen, members, name, policy, quota, share }: Team) {
   const { driver_volumes = [], host_paths = [], networks } = policy;
+  const { account_limit, default_timeout, max_priority, max_timeout } = quota?.run_limits ?? {};
   const formatAmounts = (of: Quota['limits'] = {}) =>
     unlessEmpty(
       mapValues(of, ({ value }, resource) => {
@@ -127,7 +154,14 @@ export function toTeamDocument({ ci, domains, listen, members, name, policy, quo
   return {
     kind: 'team',
     name,
-    quota: unlessEmpty({ guarantee: formatAmounts(quota?.guarantees), limit: formatAmounts(quota?.limits) }),
+    quota: unlessEmpty({
+      guarantee: formatAmounts(quota?.guarantees),
+      limit: formatAmounts(quota?.limits),
+      max_priority,
+      default_kill_after: default_timeout && DURATION.format(default_timeout),
+      max_kill_after: max_timeout && DURATION.format(max_timeout),
+      account_limit: formatAmounts(account_limit),
+    }),
     members: unlessEmpty({ operate: sorted(members?.operate), view: sorted(members?.view) }),
     ci: unlessEmpty(ci?.map(({ claims = {}, issuer }) => ({ issuer, claims: mapValues(claims, String) }))),
     domains: sorted(domains),
