@@ -11,6 +11,8 @@ const PORTS = { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 31_000
 export class ServicesBenchCluster {
   /** Task counts as observed by the agents. */
   readonly tasks = { launched: 0, running: 0, fewest: 0, most: 0 };
+  /** When the first task of each app or job was running, by `performance.now()`. */
+  readonly firstRunningMs = new Map<string, number>();
   #onLaunch: () => void = () => undefined;
   readonly #emulator: Emulator;
 
@@ -26,7 +28,11 @@ export class ServicesBenchCluster {
       hostname,
       agentsPerConnection: 100,
       resources: [scalar('cpus', 64), scalar('mem', 262_144), PORTS],
-      onUpdate: (_, state) => this.#count(state === 'TASK_RUNNING' ? 1 : -1),
+      onUpdate: (taskId, state) => {
+        const name = taskId.slice(0, taskId.indexOf('.'));
+        if (!this.firstRunningMs.has(name)) this.firstRunningMs.set(name, performance.now());
+        this.#count(state === 'TASK_RUNNING' ? 1 : -1);
+      },
     });
   }
 

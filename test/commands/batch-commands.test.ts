@@ -203,11 +203,13 @@ test('job queue lists runs in order with reasons, and only a run that cannot fit
   expect(await get('/mesoctl/v1/problems')).toContain('no agent has more than 2 cpus');
   expect(await get('/mesoctl/v1/problems')).not.toMatch(/"(early|late)"/);
   expect(await json('job-queue', 'job queue')).toMatchObject([
-    { job: 'late', position: 1, priority: 80, reason: 'claim' },
+    { job: 'late', position: 1, priority: 80, reason: 'claim', estimated_start_at: expect.any(String), usage_share: 1 },
     { job: 'early', position: 2, reason: 'behind' },
     { job: 'huge', reason: 'too-large' },
   ]);
-  expect(await output('job queue')).toMatch(/^POS +RUN +BY +PRIORITY +NEEDS +WAITED +REASON\n +1 +late\//);
+  expect(await output('job queue')).toMatch(
+    /^POS +RUN +BY +PRIORITY +NEEDS +WAITED +REASON +USAGE +STARTS IN\n +1 +late\//,
+  );
   expect(await output('job queue --role other')).toBe('');
   expect(await get('/metrics/prometheus')).toContain('mesoctl_services_queued_runs{role="*",reason="behind"} 1');
   await output('app run pressing -d --cpus 1 --priority 90', 'exec sleep 600');

@@ -71,6 +71,8 @@ export function queuedRunToJson(queued: QueuedRun): object {
     reason: reason.type,
     message: describeWaitReason(queued),
     expected_at: timeOf(reason.type === 'claim' ? reason.expectedAt : undefined),
+    estimated_start_at: timeOf(queued.estimatedStartAt),
+    usage_share: queued.usageShare ?? null,
   };
 }
 

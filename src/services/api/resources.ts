@@ -121,6 +121,13 @@ const runSummary = z
       .describe('A run is active in the first three states.'),
     attempt: count('Counts the attempts from 1.'),
     created_at: time('When it was submitted or became due.'),
+    estimated_start_at: time(
+      'By when its next task starts, unless work that ranks ahead arrives or an agent fails.',
+    ).optional(),
+    usage_share: z
+      .number()
+      .describe("While it is queued, its account's part of the role's recent usage, from 0 to 1.")
+      .optional(),
     started_at: time('When its first attempt began to run.').optional(),
     ended_at: time('When it ended.').optional(),
     exit_status: count('The exit status of its last task. Its tasks have those of an array or gang.').optional(),

@@ -144,6 +144,8 @@ export function toRunSummary(run: RunReport): RunSummary {
     state,
     attempt,
     created_at: new Date(run.dueAt).toISOString(),
+    estimated_start_at: toTime(run.queued?.estimatedStartAt),
+    usage_share: run.queued?.usageShare,
     started_at: toTime(run.startedAt),
     ended_at: toTime(run.endedAt),
     // A run that waits for a retry still has the status of its previous attempt.

@@ -3,7 +3,7 @@
 import { formatAgeSince, formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { dueTimeText } from '../../services/api/messages/due-time.js';
-import { shortRunName } from '../../services/api/messages/queue-messages.js';
+import { describePlan, shortRunName } from '../../services/api/messages/queue-messages.js';
 import { findDecidingRun } from '../../services/api/records/jobs.js';
 import type { JobReport, RunReport } from '../../services/api/reports.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
@@ -36,6 +36,8 @@ async function queryCluster(
       (await explainUnreachableTasks(run, client, signal)) ??
       (members ? undefined : explainImpairedTasks(client, { ...spec.run, name: jobId, taskIds: [taskId] }, signal))
     );
+  // The master would report the reserve of the GPUs as free.
+  if (queued?.plan?.sparesGpus === true) return undefined;
   const reason = queued?.reason.type ?? 'offers';
   if (queued?.reason.type === 'claim' && ['no-agents', 'over-share'].includes(queued.reason.state))
     return explainOtherClaims(spec.run.role, client, signal);
@@ -108,6 +110,7 @@ function describeRun(run: RunReport, nowMs: number): readonly (string | false | 
   return [
     `${state === 'running' ? `It started ${age} ago` : `It has waited for ${age}`}${message && `: ${message}`}.`,
     queued?.reason.type === 'behind' && `It has position ${queued.position} in the queue of role ${queued.role}.`,
+    queued && describePlan(queued, nowMs),
     members?.waiting !== members?.total && `So far, ${memberCountsText(run)}.`,
     queued?.avoidance,
     preemptions > 0 && `It was preempted ${formatCountWithNoun(preemptions, 'time')}.`,

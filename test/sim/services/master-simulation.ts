@@ -48,18 +48,27 @@ export class MasterSimulation {
   /** The ids of the tasks that have started on any agent, oldest first. */
   readonly started: string[] = [];
   offerCount = 0;
+  /** If false, the master ignores and omits the fields of claims that releases before 0.3.0 lack. */
+  hasSeveralClaims = true;
   /** Returns the status with which a launch on the agent with this number fails, if it does. */
   launchFailureOf = (_agent: number, _taskId: string): Partial<mesos.TaskStatus> | undefined => undefined;
-  readonly #scheduler = this.master.harness.scheduler({ roles: [ROLE], capabilities: [{ type: 'MULTI_ROLE' }] });
+  readonly #scheduler = this.master.harness.scheduler({
+    roles: [ROLE],
+    capabilities: [{ type: 'MULTI_ROLE' }, { type: 'GPU_RESOURCES' }],
+  });
 
-  /** Creates the agents n0, n1 and so on with these numbers of CPUs. */
-  constructor(cpus: readonly number[]) {
-    const changed = cpus.map((count, at) => {
+  /** Creates the agents n0, n1 and so on with these sizes or numbers of CPUs. */
+  constructor(sizes: readonly (number | { cpus: number; gpus: number })[]) {
+    const changed = sizes.map((size, at) => {
+      const { cpus, gpus } = typeof size === 'number' ? { cpus: size, gpus: 0 } : size;
       const host = `n${at}`;
       const { id } = this.master.harness
-        .agent({ hostname: host, resources: [...cpusMem(count, MEM), PORTS] })
+        .agent({
+          hostname: host,
+          resources: [...cpusMem(cpus, MEM), PORTS, { name: 'gpus', type: 'SCALAR', scalar: { value: gpus } }],
+        })
         .register();
-      return { id, host, isDraining: false, attributes: [], total: { cpus: count, mem: MEM, disk: 0, gpus: 0 } };
+      return { id, host, isDraining: false, attributes: [], total: { cpus, mem: MEM, disk: 0, gpus } };
     });
     this.world.post({ kind: 'agents', changed, gone: [], isWhole: true });
     this.#scheduler.subscribe();
@@ -175,10 +184,12 @@ export class MasterSimulation {
   }
 
   #claim({ id, request, role }: Extract<ServicesEffect, { readonly kind: 'claim' }>): void {
-    const key = { framework_id: { value: this.#scheduler.id }, role, id };
-    const { claim: status } = this.master.send(
+    const ignored = this.hasSeveralClaims ? {} : { id: 0, position: undefined, preferred_agents: [] };
+    const key = { framework_id: { value: this.#scheduler.id }, role, id, ...ignored };
+    const { claim } = this.master.send(
       request ? { type: 'CLAIM', claim: { ...request, ...key } } : { type: 'RELEASE_CLAIM', release_claim: key },
     );
+    const status = claim && { ...claim, max_claims: this.hasSeveralClaims ? claim.max_claims : undefined };
     this.world.post({
       kind: 'claim-result',
       role,

@@ -23,7 +23,13 @@ describe('the order within a role', () => {
     sim.advance(5 * MINUTE_MS);
     sim.submit('bob', {}, { account: 'bob', count: 10 });
     expect(sim.reasonOf('ann')).toMatchObject({ type: 'behind', because: 'usage' });
-    expect(sim.world.core.jobs.queue.list('*')[10]).toMatchObject({ jobId: 'ann', position: 11, account: 'ann' });
+    expect(sim.world.core.jobs.queue.list('*')[10]).toMatchObject({
+      jobId: 'ann',
+      position: 11,
+      account: 'ann',
+      usageShare: 1,
+    });
+    expect(sim.world.core.jobs.queue.list('*')[0]).toMatchObject({ account: 'bob', usageShare: 0 });
     expect(sim.end('ann')).toEqual(['bob', 'bob', 'bob', 'bob']);
     sim.submit('urgent', { priority: 80 }, { account: 'ann' });
     expect(sim.reasonOf('bob')).toMatchObject({ type: 'behind', because: 'priority' });

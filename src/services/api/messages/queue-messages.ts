@@ -99,6 +99,27 @@ export function describeWaitReason({ needs, reason, role, since }: QueuedRun): s
   }
 }
 
+/** Returns sentences about where and when the run is planned, if it is. */
+export function describePlan({ estimatedStartAt, plan }: QueuedRun, now: number): string | undefined {
+  if (plan === undefined) return undefined;
+  const { hosts, lacking, sparesGpus, yieldsTo } = plan;
+  const reserve = sparesGpus === true ? ', where the free CPUs or memory are kept for GPUs' : '';
+  const obstacle = lacking.length > 0 ? `, where it waits for ${lacking.join(' and ')}` : reserve;
+  const named = `${hosts.slice(0, MAX_NAMED).join(', ')}${hosts.length > MAX_NAMED ? ' and others' : ''}`;
+  const yields =
+    yieldsTo === undefined ? '' : ` An earlier start would make ${shortRunName(yieldsTo)} miss its estimate.`;
+  const start =
+    estimatedStartAt === undefined
+      ? 'Its start is unknown, because it depends on work with no known end.'
+      : `It starts by ${formatStartBy(estimatedStartAt, now)}.`;
+  return `It is planned on ${named}${obstacle}.${yields} ${start}`;
+}
+
+/** Rounds up to a minute, because the time is an upper bound. */
+function formatStartBy(at: number, now: number): string {
+  return formatTimeAfter(Math.ceil(at / 60_000) * 60_000, now);
+}
+
 /** Formats the amounts that are not zero, such as "8 gpus, 2 cpus, 4G mem". */
 export function formatTaskSize(size: TaskSize, names = RESOURCES.filter((name) => size[name] > 0)): string {
   return names

@@ -239,6 +239,8 @@ export function queueRow(queued: QueuedRun, index: number): QueueRow {
     priority,
     needs: `${needs.count > 1 ? `${needs.count} x ` : ''}${formatTaskSize(needs)}`,
     since: since / 1000,
+    startsBy: queued.estimatedStartAt === undefined ? null : queued.estimatedStartAt / 1000,
+    usagePercent: queued.usageShare === undefined ? null : Math.round(100 * queued.usageShare),
     note: describeWaitReason(queued),
   };
 }

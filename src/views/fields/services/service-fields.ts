@@ -257,6 +257,16 @@ export const JOB_COLUMNS: readonly Column<ListedJob>[] = [
   listColumn('verdict', 'text', 3, ({ verdict }) => verdict),
 ];
 
+const QUEUE_PLAN_COLUMNS: readonly Column<QueueRow>[] = [
+  listColumn('usage', 'number', 7, ({ usagePercent }) => usagePercent ?? undefined, {
+    text: ({ usagePercent }) => (usagePercent === null ? '-' : `${usagePercent}%`),
+  }),
+  listColumn('starts', 'left', 2, ({ startsBy }) => startsBy ?? undefined, {
+    heading: 'STARTS IN',
+    text: ({ startsBy }, context) => nextRunText({ nextAt: startsBy }, context),
+  }),
+];
+
 export const QUEUE_COLUMNS: readonly Column<QueueRow>[] = [
   listColumn('pos', 'number', 1, ({ position }) => position?.toString()),
   listColumn('run', 'text', 1, ({ name }) => name, { isState: true }),
@@ -266,9 +276,10 @@ export const QUEUE_COLUMNS: readonly Column<QueueRow>[] = [
   listColumn('needs', 'text', 6, ({ needs }) => needs),
   listColumn('waited', 'age', 3, ({ since }) => since),
   listColumn('reason', 'text', 1, ({ note }) => note, { isFlexible: true, width: 45 }),
+  ...QUEUE_PLAN_COLUMNS,
 ];
 
-function nextRunText({ nextAt }: JobRow, { now }: CellFormatContext): string {
+function nextRunText({ nextAt }: Pick<JobRow, 'nextAt'>, { now }: CellFormatContext): string {
   return formatAge(nextAt === null ? undefined : nextAt - now);
 }
 
@@ -350,6 +361,7 @@ export const QUEUE_FIELDS: readonly Field<QueueRow>[] = [
   column('priority', 'number', ({ priority }) => priority, { priority: 6, width: 8 }),
   column('needs', 'text', ({ needs }) => needs, { priority: 8, width: 12, maxWidth: 40, isWide: true }),
   column('waited', 'age', ({ since }) => since, { aliases: ['age', 'since'], priority: 3, width: 6 }),
+  ...QUEUE_PLAN_COLUMNS,
   noteColumn(({ note }) => note, { heading: 'REASON' }),
   severityField,
 ];

@@ -251,6 +251,9 @@ export interface QueueRow {
   readonly priority: number;
   readonly needs: string;
   readonly since: number;
+  readonly startsBy: number | null;
+  /** The account's part of the role's recent usage. */
+  readonly usagePercent: number | null;
   /** The reason for the wait. */
   readonly note: string;
 }

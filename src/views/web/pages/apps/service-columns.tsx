@@ -104,8 +104,15 @@ export const QUEUE_COLUMNS: readonly GridColumn<QueueRow>[] = [
       severity === 'bad' ? <StatusLabel severity="bad">Cannot start</StatusLabel> : position,
   },
   { heading: 'By', cardSlot: 'hidden', cell: ({ account }) => account },
+  {
+    heading: 'Usage',
+    cardSlot: 'hidden',
+    style: 'num',
+    cell: ({ usagePercent }) => usagePercent !== null && `${usagePercent}%`,
+  },
   { heading: 'Priority', cardSlot: 'left', style: 'num', label: 'priority', cell: ({ priority }) => priority },
   { heading: 'Needs', cardSlot: 'hidden', cell: ({ needs }) => needs },
   { heading: 'Waited', cardSlot: 'right', style: 'num', label: 'waited', cell: ({ since }) => <Age at={since} /> },
+  { heading: 'Starts in', cardSlot: 'hidden', style: 'num', cell: ({ startsBy }) => <TimeRemaining at={startsBy} /> },
   { heading: 'Reason', cardSlot: 'detail', style: 'name', cell: ({ note }) => note },
 ];

@@ -1,0 +1,208 @@
+/** Mixed waiting work in one role, with the real scheduler, master and allocator. */
+import { describe, expect, it } from 'vitest';
+import type { RunSpec } from '../../../src/services/spec/job-spec.js';
+import { cpusMem } from '../../unit/master/support/harness.js';
+import { MasterSimulation } from './master-simulation.js';
+
+const GPU_AGENT = { cpus: 16, gpus: 4 };
+
+const on = (hosts: string): Partial<RunSpec> => ({ constraints: [['hostname', 'LIKE', `n[${hosts}]`]] });
+const queued = (sim: MasterSimulation, id: string) =>
+  sim.world.core.jobs.queue.list().find(({ jobId }) => jobId === id);
+
+/** Returns the numbers of the agents of a job's live tasks. */
+function agentsOf(sim: MasterSimulation, name: string): readonly number[] {
+  return sim
+    .tasksOf(name)
+    .map((id) => sim.master.harness.agents.findIndex(({ tasks }) => tasks.has(id)))
+    .sort();
+}
+
+/** Finishes tasks, and allows for two exchanges with the master. */
+function end(sim: MasterSimulation, name: string, count = Infinity): void {
+  for (const id of sim.tasksOf(name).slice(0, count)) sim.finish(id);
+  sim.advance(750);
+}
+
+describe('behind a run that waits for another agent', () => {
+  function blocked(first: Partial<RunSpec> = {}): MasterSimulation {
+    const sim = new MasterSimulation([4, 4, 4]);
+    sim.submit('busy', { cpus: 4, ...on('0') });
+    sim.submit('first', { cpus: 4, priority: 90, ...on('0'), ...first });
+    sim.advance(5_000);
+    return sim;
+  }
+
+  it.each([true, false])('a gang starts as soon as its last agent is free (several claims: %s)', (hasSeveralClaims) => {
+    const sim = blocked();
+    sim.hasSeveralClaims = hasSeveralClaims;
+    sim.submit('pair', { cpus: 4, array: '1-2' });
+    sim.advance(5_000);
+    sim.submit('gang', { cpus: 4, nodes: 2, ...on('12') });
+    end(sim, 'pair', 1);
+    sim.advance(8_000);
+    expect(sim.master.list()).toHaveLength(hasSeveralClaims ? 2 : 1);
+    end(sim, 'pair');
+    expect(agentsOf(sim, 'gang')).toEqual([1, 2]);
+  });
+
+  it('a run preempts', () => {
+    const sim = blocked();
+    sim.submit('spare', { cpus: 4, preemptible: true, ...on('1') });
+    const victims = sim.tasksOf('spare');
+    sim.submit('second', { cpus: 4, ...on('1') });
+    sim.advance(8_000);
+    expect([agentsOf(sim, 'second'), sim.master.victims]).toEqual([[1], victims]);
+  });
+
+  it('small tasks do not overtake a gang of higher priority, however long the queue ahead is', () => {
+    const sim = blocked({ array: '1-500' });
+    sim.submit('small', { array: '1-32' });
+    sim.submit('gang', { cpus: 4, nodes: 2, priority: 80, ...on('12') });
+    for (let i = 0; i < 8; i++) end(sim, 'small', 1);
+    expect([agentsOf(sim, 'gang'), sim.tasksOf('small')]).toEqual([[1, 2], []]);
+  });
+
+  it('why job gives a run its own obstacle and estimate', async () => {
+    const sim = blocked();
+    sim.submit('hour', { cpus: 4, timeoutSeconds: 3_600, ...on('1') });
+    for (const id of ['second', 'third']) sim.submit(id, { cpus: 4, timeoutSeconds: 60, ...on('1') });
+    expect((await sim.whyJob('second')).summary).not.toContain('behind');
+    expect((await sim.whyJob('third')).summary).toMatch(
+      /^third is behind second.* planned on n1, where it waits for cpus\. It starts by /,
+    );
+    expect((await sim.whyJob('first')).summary).toContain('Its start is unknown');
+  });
+});
+
+it('plans a gang on the agents that are free soonest, and backfills only what ends before', () => {
+  const sim = new MasterSimulation([4, 4, 4]);
+  sim.submit('day', { cpus: 1, timeoutSeconds: 86_400, ...on('0') });
+  sim.submit('soon', { cpus: 4, timeoutSeconds: 30, ...on('1') });
+  sim.submit('gang', { cpus: 4, nodes: 2, timeoutSeconds: 60 });
+  sim.submit('long', { cpus: 4, timeoutSeconds: 36_000 });
+  sim.submit('short', { cpus: 4, timeoutSeconds: 10 });
+  expect(
+    sim.master
+      .list()[0]
+      ?.agents?.map(({ hostname }) => hostname)
+      .sort(),
+  ).toEqual(['n1', 'n2']);
+  expect([agentsOf(sim, 'long'), agentsOf(sim, 'short')]).toEqual([[], [2]]);
+  sim.advance(25_000);
+  expect(agentsOf(sim, 'gang')).toEqual([1, 2]);
+});
+
+it("chooses the agent that is free soonest for another framework's claim", () => {
+  const sim = new MasterSimulation([4, 4]);
+  sim.submit('day', { cpus: 1, timeoutSeconds: 86_400, ...on('0') });
+  sim.submit('soon', { cpus: 4, timeoutSeconds: 30 });
+  sim.master.claim('b', 4);
+  sim.advance(1_000);
+  expect(sim.master.list()[0]?.agents).toMatchObject([{ hostname: 'n1' }]);
+});
+
+it('starts a CPU run behind a run that waits for the GPU limit', () => {
+  const sim = new MasterSimulation([GPU_AGENT, GPU_AGENT]);
+  sim.master.harness.operatorCall({
+    type: 'UPDATE_QUOTA',
+    update_quota: { force: true, quota_configs: [{ role: 'a', limits: { gpus: { value: 4 } } }] },
+  });
+  sim.submit('one', { gpus: 1 });
+  sim.submit('four', { gpus: 4 });
+  sim.advance(8_000);
+  expect(queued(sim, 'four')?.reason.type).toBe('limit');
+  sim.submit('another', { gpus: 1 });
+  sim.submit('cpu');
+  expect(['another', 'cpu'].map((id) => sim.tasksOf(id).length)).toEqual([0, 1]);
+});
+
+it("lets an app displace another role's gang that waits again after a service was redeployed", () => {
+  const sim = new MasterSimulation([4, 4]);
+  const claimFor = (seconds: number) => {
+    for (let left = seconds; left > 0; left -= 10) {
+      sim.master.claim('b', 4, { count: 2, together: true });
+      const claimant = sim.master.scheduler('b');
+      claimant.decline(claimant.takeOffers(), 3_600);
+      sim.advance(10_000);
+    }
+  };
+  sim.advance(1_000);
+  sim.master.run('c', 0, 'old', { resources: cpusMem(1, 128) });
+  claimFor(620);
+  sim.submit('new', on('0'));
+  sim.finish('old');
+  claimFor(20);
+  // While the gang's task is young, fair sharing alone would not give the app the held agent.
+  sim.deploy('/web', { cpus: 2, instances: 1 });
+  claimFor(10);
+  expect(sim.tasksOf('web')).toHaveLength(1);
+});
+
+describe('estimates', () => {
+  it('hold when a run ahead could move into the slot because a task ends early', () => {
+    const sim = new MasterSimulation([4, 4]);
+    sim.submit('left', { cpus: 4, timeoutSeconds: 30, ...on('0') });
+    sim.submit('right', { cpus: 4, timeoutSeconds: 40 });
+    sim.submit('ahead', { cpus: 4, timeoutSeconds: 3_600 });
+    sim.submit('bound', { cpus: 4, timeoutSeconds: 3_600, ...on('1') });
+    const estimates = ['ahead', 'bound'].map((id) => [id, queued(sim, id)?.estimatedStartAt ?? 0] as const);
+    end(sim, 'right');
+    for (const [id, at] of estimates) {
+      expect(at - sim.world.unixMs).toBeLessThan(45_000);
+      sim.advance(at - sim.world.unixMs);
+      expect(sim.tasksOf(id)).toHaveLength(1);
+    }
+  });
+
+  it('include the grace period, and give way to a higher priority', () => {
+    const sim = new MasterSimulation([4]);
+    const minutesOf = (id: string) =>
+      Math.round(((queued(sim, id)?.estimatedStartAt ?? 0) - sim.world.unixMs) / 60_000);
+    sim.submit('busy', { cpus: 4, timeoutSeconds: 600, taskKillGracePeriodSeconds: 120 });
+    sim.submit('next', { cpus: 4, timeoutSeconds: 600 });
+    expect(minutesOf('next')).toBe(12);
+    sim.submit('urgent', { cpus: 4, timeoutSeconds: 300, priority: 80 });
+    expect(['urgent', 'next'].map(minutesOf)).toEqual([12, 17]);
+    end(sim, 'busy');
+    expect([agentsOf(sim, 'urgent'), minutesOf('next')]).toEqual([[0], 5]);
+  });
+});
+
+describe('on GPU agents', () => {
+  it('CPU runs fill the CPU agents first, and then leave CPUs for the GPUs', async () => {
+    const sim = new MasterSimulation([GPU_AGENT, 32]);
+    sim.submit('one', { cpus: 8 });
+    sim.submit('cpu', { cpus: 8, array: '1-4' });
+    sim.submit('more', { cpus: 1, ...on('0') });
+    sim.advance(30_000);
+    expect((await sim.whyJob('more')).summary).toContain('kept for GPUs');
+    sim.submit('gpu', { cpus: 2, gpus: 1, array: '1-4' });
+    expect(['one', 'cpu', 'more', 'gpu'].map((id) => agentsOf(sim, id))).toEqual([[1], [0, 1, 1, 1], [], [0, 0, 0, 0]]);
+  });
+
+  it('CPU runs do not take every CPU while the GPUs are busy', () => {
+    const sim = new MasterSimulation([GPU_AGENT]);
+    sim.submit('gpu', { gpus: 4 });
+    sim.submit('cpu', { array: '1-200' });
+    expect(sim.tasksOf('cpu')).toHaveLength(8);
+  });
+
+  it.each([
+    [4, [0]],
+    [12, []],
+  ])('a run of 12 CPUs starts only if no other agent could hold it (%i CPUs)', (cpus, agents) => {
+    const sim = new MasterSimulation([GPU_AGENT, cpus]);
+    sim.submit('busy');
+    sim.submit('large', { cpus: 12 });
+    expect(agentsOf(sim, 'large')).toEqual(agents);
+  });
+
+  it('runs are packed', () => {
+    const sim = new MasterSimulation([GPU_AGENT, GPU_AGENT]);
+    sim.submit('pair', { gpus: 1, array: '1-2' });
+    sim.submit('single', { gpus: 1 });
+    sim.submit('whole', { gpus: 4 });
+    expect(['pair', 'single', 'whole'].map((id) => sim.tasksOf(id).length)).toEqual([2, 1, 1]);
+  });
+});
