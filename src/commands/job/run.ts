@@ -19,7 +19,7 @@ export default class JobRun extends BaseCommand {
     'mesoctl job run import --retries 3 --mem 2G -- ./import --all',
     "mesoctl job run render --array 0-999%50 -- './render $MESOCTL_ARRAY_INDEX'",
     'mesoctl job run merge --after render -- ./merge',
-    'mesoctl job run train --nodes 4 --gpus 8 --kill-after 6h -- ./train',
+    'mesoctl job run train --nodes 4 --gpus 8 --cpus 32 --mem 256G --kill-after 6h -- ./train',
   ];
   static override usage = 'NAME [flags] [-- COMMAND [ARG...]]';
   static override helpExtras = {

@@ -257,11 +257,15 @@ export const JOB_COLUMNS: readonly Column<ListedJob>[] = [
   listColumn('verdict', 'text', 3, ({ verdict }) => verdict),
 ];
 
-const QUEUE_PLAN_COLUMNS: readonly Column<QueueRow>[] = [
-  listColumn('usage', 'number', 7, ({ usagePercent }) => usagePercent ?? undefined, {
+const QUEUE_PLAN_COLUMNS = [
+  column<QueueRow>('usage', 'number', ({ usagePercent }) => usagePercent ?? undefined, {
+    priority: 7,
+    width: 5,
     text: ({ usagePercent }) => (usagePercent === null ? '-' : `${usagePercent}%`),
   }),
-  listColumn('starts', 'left', 2, ({ startsBy }) => startsBy ?? undefined, {
+  column<QueueRow>('starts', 'left', ({ startsBy }) => startsBy ?? undefined, {
+    priority: 4,
+    width: 9,
     heading: 'STARTS IN',
     text: ({ startsBy }, context) => nextRunText({ nextAt: startsBy }, context),
   }),
