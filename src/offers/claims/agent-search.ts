@@ -60,7 +60,7 @@ export class AgentSearch {
   /** The number of pieces that fit on empty agents, and next to long-running tasks. Exact only if the search fails. */
   #fitEmpty = 0;
   #fitEventually = 0;
-  #timed = 0;
+  #timedLeft: number;
   readonly #pieces: number;
 
   constructor(
@@ -68,6 +68,8 @@ export class AgentSearch {
     private readonly context: SearchContext,
   ) {
     this.#pieces = claim.piecesToPlace;
+    // A claim without a position keeps the choice of earlier releases.
+    this.#timedLeft = claim.request.position === undefined ? 0 : MAX_TIMED_POSITIONS;
   }
 
   consider(agent: AgentState): void {
@@ -110,7 +112,7 @@ export class AgentSearch {
   /** Adds the time until the `nth` piece is free. That reads the agent's tasks, so it is done only if it can decide. */
   #withWait(position: Position, nth: number): Position {
     const { agent, preference } = position;
-    if (preference !== PREFERENCE.busy || this.#timed++ >= MAX_TIMED_POSITIONS) return position;
+    if (preference !== PREFERENCE.busy || this.#timedLeft-- <= 0) return position;
     const uses = this.claim.request.usesOn(agent.id, this.context.nowMs).filter(({ leftMs }) => leftMs < Infinity);
     let freed = Resources.empty;
     for (const { leftMs, resources } of uses.sort((a, b) => a.leftMs - b.leftMs)) {
@@ -125,7 +127,7 @@ export class AgentSearch {
   #position(agent: AgentState, hold: Hold | undefined, unused: readonly number[], nth: number): Position {
     const shortfall = this.claim.piece.shortfall(unused, nth);
     const preference = this.#preference(agent, hold, nth, shortfall === 0);
-    const isUntimed = preference === PREFERENCE.busy && this.#timed >= MAX_TIMED_POSITIONS;
+    const isUntimed = preference === PREFERENCE.busy && this.#timedLeft <= 0;
     return { agent, shortfall, preference, waitMs: isUntimed ? Number.POSITIVE_INFINITY : 0 };
   }
 

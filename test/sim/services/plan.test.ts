@@ -97,7 +97,7 @@ it("chooses the agent that is free soonest for another framework's claim", () =>
   const sim = new MasterSimulation([4, 4]);
   sim.submit('day', { cpus: 1, timeoutSeconds: 86_400, ...on('0') });
   sim.submit('soon', { cpus: 4, timeoutSeconds: 30 });
-  sim.master.claim('b', 4);
+  sim.master.claim('b', 4, { position: 0 });
   sim.advance(1_000);
   expect(sim.master.list()[0]?.agents).toMatchObject([{ hostname: 'n1' }]);
 });
@@ -133,7 +133,6 @@ it("lets an app displace another role's gang that waits again after a service wa
   sim.submit('new', on('0'));
   sim.finish('old');
   claimFor(20);
-  // While the gang's task is young, fair sharing alone would not give the app the held agent.
   sim.deploy('/web', { cpus: 2, instances: 1 });
   claimFor(10);
   expect(sim.tasksOf('web')).toHaveLength(1);

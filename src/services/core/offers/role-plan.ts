@@ -301,7 +301,8 @@ export class RolePlan {
     const rank = slot?.rank ?? this.ranks.get(key) ?? Infinity;
     const pool = slot?.work.agents ?? this.loads.poolOf(this.context, profile, nodes);
     const first = this.#slots.find(
-      ({ agents, patience, rank: other, work }) => other < rank && overlaps(pool, patience ? work.agents : agents),
+      ({ agents, patience, rank: other, work }) =>
+        other < rank && overlaps(pool, patience && agents.length === 0 ? work.agents : agents),
     );
     const ahead = slot?.isDue === true ? undefined : this.#candidates.get(first?.work.id ?? '');
     if (slot === undefined || slot.agents.length === 0) return { ahead };

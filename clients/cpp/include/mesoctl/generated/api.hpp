@@ -1333,6 +1333,10 @@ struct RunSummary {
   std::int64_t attempt{};
   /// When it was submitted or became due.
   std::string created_at{};
+  /// By when its next task starts, unless work that ranks ahead arrives or an agent fails.
+  std::optional<std::string> estimated_start_at{};
+  /// While it is queued, its account's part of the role's recent usage, from 0 to 1.
+  std::optional<double> usage_share{};
   /// When its first attempt began to run.
   std::optional<std::string> started_at{};
   /// When it ended.
@@ -1781,6 +1785,10 @@ struct Run {
   std::int64_t attempt{};
   /// When it was submitted or became due.
   std::string created_at{};
+  /// By when its next task starts, unless work that ranks ahead arrives or an agent fails.
+  std::optional<std::string> estimated_start_at{};
+  /// While it is queued, its account's part of the role's recent usage, from 0 to 1.
+  std::optional<double> usage_share{};
   /// When its first attempt began to run.
   std::optional<std::string> started_at{};
   /// When it ended.

@@ -982,6 +982,10 @@ class RunSummary(TypedDict):
     """Counts the attempts from 1."""
     created_at: str
     """When it was submitted or became due."""
+    estimated_start_at: NotRequired[str]
+    """By when its next task starts, unless work that ranks ahead arrives or an agent fails."""
+    usage_share: NotRequired[float]
+    """While it is queued, its account's part of the role's recent usage, from 0 to 1."""
     started_at: NotRequired[str]
     """When its first attempt began to run."""
     ended_at: NotRequired[str]
@@ -1285,6 +1289,10 @@ class Run(TypedDict):
     """Counts the attempts from 1."""
     created_at: str
     """When it was submitted or became due."""
+    estimated_start_at: NotRequired[str]
+    """By when its next task starts, unless work that ranks ahead arrives or an agent fails."""
+    usage_share: NotRequired[float]
+    """While it is queued, its account's part of the role's recent usage, from 0 to 1."""
     started_at: NotRequired[str]
     """When its first attempt began to run."""
     ended_at: NotRequired[str]

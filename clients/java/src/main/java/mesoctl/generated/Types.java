@@ -2133,6 +2133,10 @@ public final class Types {
     public long attempt() { return readField("attempt", LONG); }
     /** When it was submitted or became due. */
     public String createdAt() { return readField("created_at", STRING); }
+    /** By when its next task starts, unless work that ranks ahead arrives or an agent fails. */
+    public String estimatedStartAt() { return readField("estimated_start_at", STRING); }
+    /** While it is queued, its account's part of the role's recent usage, from 0 to 1. */
+    public Double usageShare() { return readField("usage_share", DOUBLE); }
     /** When its first attempt began to run. */
     public String startedAt() { return readField("started_at", STRING); }
     /** When it ended. */
@@ -2609,6 +2613,10 @@ public final class Types {
     public long attempt() { return readField("attempt", LONG); }
     /** When it was submitted or became due. */
     public String createdAt() { return readField("created_at", STRING); }
+    /** By when its next task starts, unless work that ranks ahead arrives or an agent fails. */
+    public String estimatedStartAt() { return readField("estimated_start_at", STRING); }
+    /** While it is queued, its account's part of the role's recent usage, from 0 to 1. */
+    public Double usageShare() { return readField("usage_share", DOUBLE); }
     /** When its first attempt began to run. */
     public String startedAt() { return readField("started_at", STRING); }
     /** When it ended. */
