@@ -95,7 +95,10 @@ function hyperqueue(directory: string): BatchSystem {
 }
 
 function slurm(directory: string): BatchSystem {
-  const cluster = new SlurmCluster(directory, slots);
+  // Slurm's guide to high throughput schedules every 2 s, which would leave the slots of a single node idle.
+  const scheduler = `SchedulerType=sched/builtin
+    SchedulerParameters=batch_sched_delay=0,sched_min_interval=0,default_queue_depth=${slots}`;
+  const cluster = new SlurmCluster(directory, [{ cpus: slots, gpus: 0 }], scheduler);
   return {
     cluster,
     indexVariable: 'SLURM_ARRAY_TASK_ID',

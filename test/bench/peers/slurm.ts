@@ -1,5 +1,5 @@
 /**
- * One slurmctld, one slurmd and their munged. They run as `nobody` on their default ports, so the caller must have called
+ * One slurmctld, a slurmd for each node, and their munged. They run as `nobody` on fixed ports, so the caller must have called
  * `enterNetworkNamespace`. Written for Slurm 22.05.
  */
 import { execFile, execFileSync } from 'node:child_process';
@@ -15,12 +15,22 @@ import { isInOwnNetworkNamespace } from './network-namespace.js';
 const NOBODY = 65_534;
 const AS_NOBODY = [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'];
 
+interface SlurmNode {
+  readonly cpus: number;
+  readonly gpus: number;
+}
+
 export class SlurmCluster {
   readonly #home: string;
   readonly #env: NodeJS.ProcessEnv;
   readonly #daemons: StartedProcess[] = [];
 
-  constructor(directory: string, slots: number) {
+  /** `scheduler` has the lines of slurm.conf that choose and tune the scheduler. */
+  constructor(
+    directory: string,
+    private readonly nodes: readonly SlurmNode[],
+    scheduler: string,
+  ) {
     assert(isInOwnNetworkNamespace(), 'Slurm must run in the network namespace of the benchmark');
     // Slurm resolves addresses with AI_ADDRCONFIG, which fails if 127.0.0.1 is the only IPv4 address.
     execFileSync('ip', ['address', 'replace', '127.0.0.2/8', 'dev', 'lo']);
@@ -28,21 +38,30 @@ export class SlurmCluster {
     this.#home = home;
     this.#env = { PATH: process.env.PATH, HOME: home, SLURM_CONF: join(home, 'slurm.conf') };
     mkdirSync(home);
-    writeFileSync(join(home, 'slurm.conf'), settingsOf(home, slots));
+    writeFileSync(join(home, 'slurm.conf'), settingsOf(home, nodes, scheduler));
+    // Slurm counts only the GPUs that have a device file.
+    const devices = nodes.flatMap(({ gpus }, node) =>
+      Array.from({ length: gpus }, (_, gpu) => ({ node, path: join(home, `gpu${node}${gpu}`) })),
+    );
+    for (const { path } of devices) writeFileSync(path, '');
+    writeFileSync(
+      join(home, 'gres.conf'),
+      devices.map(({ node, path }) => `NodeName=node${node} Name=gpu File=${path}\n`).join(''),
+    );
     writeFileSync(join(home, 'key-file'), randomBytes(128), { mode: 0o600 });
     for (const path of [home, join(home, 'key-file')]) chownSync(path, NOBODY, NOBODY);
   }
 
-  /** Starts the daemons, and resolves once the node can run jobs. */
+  /** Starts the daemons, and resolves once the nodes can run jobs. */
   async start(): Promise<void> {
     const options = { pollMs: 200, explain: () => this.logs() };
     const paths = ['socket', 'key-file', 'pid-file', 'seed-file'].map((name) => `--${name}=${join(this.#home, name)}`);
     this.#startDaemon('munged', '--foreground', '--num-threads=10', ...paths);
     await until('munged listens', () => existsSync(join(this.#home, 'socket')), options);
     this.#startDaemon('slurmctld', '-D');
-    this.#startDaemon('slurmd', '-D', '-N', 'node');
+    for (const node of this.nodes.keys()) this.#startDaemon('slurmd', '-D', '-N', `node${node}`);
     await until(
-      'the Slurm node is idle',
+      'the Slurm nodes are idle',
       async () => (await this.run('sinfo', '-h', '-o%T').catch(String)) === 'idle',
       options,
     );
@@ -67,7 +86,7 @@ export class SlurmCluster {
     this.#daemons.push(
       new StartedProcess({
         name,
-        logPath: join(cwd, `${name}.log`),
+        logPath: join(cwd, `${name}-${this.#daemons.length}.log`),
         command: 'setpriv',
         args: [...AS_NOBODY, name, ...args],
         env,
@@ -77,7 +96,12 @@ export class SlurmCluster {
   }
 }
 
-function settingsOf(home: string, slots: number): string {
+function settingsOf(home: string, nodes: readonly SlurmNode[], scheduler: string): string {
+  // Slurm prefers the lowest weight, so CPU jobs go to nodes without GPUs first.
+  const nodeLines = nodes.map(
+    ({ cpus, gpus }, node) =>
+      `NodeName=node${node} NodeAddr=127.0.0.1 Port=${7000 + node} CPUs=${cpus} ${gpus > 0 ? `Gres=gpu:${gpus} Weight=2` : 'Weight=1'}`,
+  );
   return `
     ClusterName=bench
     SlurmctldHost=${hostname().split('.')[0]}(127.0.0.1)
@@ -85,17 +109,19 @@ function settingsOf(home: string, slots: number): string {
     SlurmdUser=nobody
     AuthInfo=socket=${home}/socket
     StateSaveLocation=${home}/state
-    SlurmdSpoolDir=${home}
+    SlurmdSpoolDir=${home}/%n
     SlurmctldPidFile=${home}/slurmctld.pid
-    SlurmdPidFile=${home}/slurmd.pid
+    SlurmdPidFile=${home}/%n.pid
     MailProg=/bin/true
     ProctrackType=proctrack/pgid
     TaskPlugin=task/none
     SelectType=select/cons_tres
     SelectTypeParameters=CR_CPU
     SlurmdParameters=config_overrides
-    NodeName=node NodeAddr=127.0.0.1 CPUs=${slots}
-    PartitionName=all Nodes=node Default=YES
+    GresTypes=gpu
+    ${nodeLines.join('\n')}
+    ${scheduler}
+    PartitionName=all Nodes=ALL Default=YES
     MaxArraySize=100001
 
     # These follow Slurm's High Throughput Computing Administration Guide.
@@ -106,11 +132,8 @@ function settingsOf(home: string, slots: number): string {
     MessageTimeout=30
     MinJobAge=2
     PriorityType=priority/basic
-    SchedulerType=sched/builtin
     SlurmctldPort=6820-6823
     SlurmctldDebug=error
     SlurmdDebug=error
-    # The guide's example schedules every 2 s, which would leave the slots of a single node idle.
-    SchedulerParameters=batch_sched_delay=0,sched_min_interval=0,default_queue_depth=${slots}
   `;
 }
