@@ -44,7 +44,7 @@ export interface HttpRequest {
 export interface HttpResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** Response body. The caller must consume or destroy it. */
+  /** Response body. The caller must consume or destroy it. After status 101, the caller owns its `socket`. */
   readonly body: IncomingMessage;
   readonly address: Address;
 }
@@ -145,9 +145,13 @@ function send(options: HttpRequest): Promise<HttpResponse> {
     };
     call.on('socket', (socket) => watch.onSocket(socket));
     call.once('finish', () => watch.onSent());
-    call.once('response', (message) => {
+    const onResponse = (message: IncomingMessage) => {
       cleanUp();
       resolve({ status: message.statusCode ?? 0, headers: message.headers, body: message, address });
+    };
+    call.once('response', onResponse).once('upgrade', (message, socket, head) => {
+      if (head.length > 0) socket.unshift(head);
+      onResponse(message);
     });
     call.on('error', (error) => {
       cleanUp();

@@ -452,7 +452,14 @@ function printable(text: string): string {
   return clean.length > 200 ? `${clean.slice(0, 200)}...` : clean;
 }
 
-function endWith(socket: Socket, rejection: UpgradeRejection): void {
+/** Completes an upgrade. `head` becomes the first input of the new protocol. */
+export function acceptUpgrade(socket: Socket, protocol: string, head: Buffer): void {
+  socket.write(`HTTP/1.1 101 Switching Protocols\r\nUpgrade: ${protocol}\r\nConnection: Upgrade\r\n\r\n`);
+  if (head.length > 0) socket.unshift(head);
+}
+
+/** Writes an error response to a socket that `node:http` does not manage, and closes it. */
+export function endWith(socket: Socket, rejection: UpgradeRejection): void {
   const body = rejection.message;
   const head = [
     `HTTP/1.1 ${rejection.status} ${STATUS_CODES[rejection.status] ?? 'Error'}`,

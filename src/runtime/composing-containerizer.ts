@@ -3,7 +3,6 @@
  * container keeps its containerizer even if that is now disabled.
  */
 import type { Duplex } from 'node:stream';
-import type { Address } from '../net/address.js';
 import type { LabelledCause } from '../wire/failure-cause.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type {
@@ -15,6 +14,7 @@ import type {
   ContainerToRecover,
   ExecUserScope,
   HelperProcessCgroup,
+  PortTarget,
   RecoveredContainer,
   VolumeFailures,
   VolumeUpdate,
@@ -119,7 +119,7 @@ export class ComposingContainerizer implements Containerizer {
     return this.#ownerOf(containerId).userScopeOf(containerId);
   }
 
-  dial(containerId: string, address: Address): Duplex {
+  dial(containerId: string, address: PortTarget): Duplex {
     return this.#ownerOf(containerId).dial(containerId, address);
   }
 

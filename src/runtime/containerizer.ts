@@ -330,7 +330,7 @@ export interface Containerizer {
    * Connects to a loopback port in the container's network namespace. The stream fails if nothing listens or the
    * container is unknown. The caller must set a deadline.
    */
-  dial(containerId: string, address: Address): Duplex;
+  dial(containerId: string, address: PortTarget): Duplex;
   /** Returns where user names are resolved for processes that join this container. */
   userScopeOf(containerId: string): ExecUserScope;
   /** Returns resource statistics, or undefined if the container is not running. */
@@ -350,4 +350,10 @@ export interface ContainerScopes {
   readonly hasNamedScope: boolean;
   /** A name of the task's own service, whose names resolve to the container itself. */
   readonly serviceName?: string | undefined;
+}
+
+/** A loopback address in a container's network. */
+export interface PortTarget extends Address {
+  /** Whether the connection is a user's. These have a limit of their own, so that they cannot block checks. */
+  readonly isForwarded?: boolean;
 }

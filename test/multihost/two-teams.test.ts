@@ -18,6 +18,7 @@ import { createSteps } from '../harness/steps.js';
 import { AGENTS, IMAGE, INTRANET, MASTERS, MultihostCluster, PORTS, type User } from './cluster.js';
 import { declareDatabaseSteps } from './database-steps.js';
 import { declareDrainSteps } from './drain-steps.js';
+import { declareForwardSteps } from './forward-steps.js';
 import { declareScopeSteps } from './scope-steps.js';
 
 const EXIT = { notFound: 3, notAllowed: 4 } as const;
@@ -246,6 +247,7 @@ test('an MPI program runs as a gang, with one process in the member on each agen
 describe('agent drain', () => declareDrainSteps(() => cluster));
 
 describe('PostgreSQL with a persistent volume', () => declareDatabaseSteps(() => cluster));
+describe('port forwarding', () => declareForwardSteps(() => cluster));
 
 describe('scopes and VIPs', () => declareScopeSteps(() => cluster));
 

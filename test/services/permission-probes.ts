@@ -264,6 +264,7 @@ function routeDetails(server: Probe['server'], name: string, target: Target): Pa
   if (file !== undefined) return { path: `${file}?path=${server === 'agent' ? ofAgent : '/master/log'}` };
   const details: Readonly<Record<string, Partial<ProbeRequest>>> = {
     'GET /ui/download': { path: `/ui/download?task=${frameworkId}/${taskId}&path=stdout`, shows: `log of ${role}` },
+    'GET /forward': { path: `/forward?container_id=${target.containerId}&port=80` },
     'GET /volumes': { shows: target.ids.ORPHAN },
     'GET /volumes/usage': { path: `/volumes/usage?role=${role}&id=none` },
     'POST /volumes/export': { path: `/volumes/export?role=${role}&id=none` },

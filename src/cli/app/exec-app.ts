@@ -8,9 +8,9 @@ import { INSTANCE_LABEL_LENGTH } from '../../views/fields/services/log-tasks.js'
 import { instanceTaskId, refuseUnknownContainer } from '../../views/fields/services/pod-containers.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
-import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
+import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { type ExecOptions, runInContainer, validateExecArgs } from '../task/exec-task.js';
-import { findContainer } from '../task/task-container.js';
+import { findContainer, type TaskContainer } from '../task/task-container.js';
 
 type Instance = NonNullable<AppReport['instances']>[number];
 
@@ -20,25 +20,32 @@ export function execInApp(
   flags: ServicesSessionFlags & { readonly container?: string | undefined },
 ): Promise<number> {
   validateExecArgs(options, 'app');
-  return withServicesSession(flags, async ({ cluster, console, services }) => {
-    const { intended, report } = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
-      const { app, instance } = findAppAndInstance(await services.apps(signal, options.reference), options.reference);
-      return { report: (await services.app(app.id, signal)) ?? app, intended: instance };
-    });
-    refuseUnknownContainer(report, flags.container);
-    const chosen = chooseInstance(report, intended);
-    const task = await findContainer(
-      { reference: instanceTaskId(chosen, flags.container), framework: undefined },
-      cluster,
-    ).catch((error) => {
-      throw translateTaskNotFoundError(error, chosen);
-    });
-    if (intended === undefined && (report.instances?.length ?? 0) > 1)
-      console.printMessage(
-        `mesoctl: using instance ${appDisplayName(report.id)}/${instanceUuid(chosen.id).slice(0, INSTANCE_LABEL_LENGTH)} on ${task.hostname}`,
-      );
-    return runInContainer(options, task, cluster);
+  return withServicesSession(flags, async (session) => {
+    const task = await findAppContainer(options.reference, session, flags.container);
+    if (task.choice !== undefined)
+      session.console.printMessage(`mesoctl: using instance ${task.choice} on ${task.hostname}`);
+    return runInContainer(options, task, session.cluster);
   });
+}
+
+/** Finds a container of APP or APP/INSTANCE. `choice` names the instance if it was chosen from several. */
+export async function findAppContainer(
+  reference: string,
+  { cluster, services }: ServicesSession,
+  container?: string,
+): Promise<TaskContainer & { readonly choice: string | undefined }> {
+  const { intended, report } = await withinTimeout(cluster.timeoutMs, 'the app', async (signal) => {
+    const { app, instance } = findAppAndInstance(await services.apps(signal, reference), reference);
+    return { report: (await services.app(app.id, signal)) ?? app, intended: instance };
+  });
+  refuseUnknownContainer(report, container);
+  const chosen = chooseInstance(report, intended);
+  const taskReference = { reference: instanceTaskId(chosen, container), framework: undefined };
+  const task = await findContainer(taskReference, cluster).catch((error) => {
+    throw translateTaskNotFoundError(error, chosen);
+  });
+  const name = `${appDisplayName(report.id)}/${instanceUuid(chosen.id).slice(0, INSTANCE_LABEL_LENGTH)}`;
+  return { ...task, choice: intended === undefined && (report.instances?.length ?? 0) > 1 ? name : undefined };
 }
 
 /**

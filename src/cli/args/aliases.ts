@@ -31,6 +31,7 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   launch: ['task', 'launch'],
   logs: ['task', 'logs'],
   exec: ['task', 'exec'],
+  'port-forward': ['app', 'forward'],
   attach: ['task', 'attach'],
   kill: ['task', 'kill'],
   stop: ['task', 'kill'],

@@ -2,45 +2,24 @@
 import type { Socket } from 'node:net';
 import { getErrorMessage } from '../../base/error.js';
 import type { Endpoint } from '../../net/address.js';
-import { createSocketServer, listen } from '../../net/listen.js';
+import { type LocalListener, startLocalListener } from './local-listener.js';
 import { openTunnelToLeader, type TunnelClientAndAccess } from './open-tunnel.js';
 
-const BACKLOG = 511;
 /** Time that a client has to read the rest of a response after its tunnel has closed, in ms. */
 const FLUSH_DEADLINE_MS = 10_000;
 
-export interface ProxyListener {
-  readonly bound: Endpoint;
-  /** Closes the listener and all its connections. */
-  close(): void;
-}
-
-/** Starts listening, or rejects with Node's error. Aborting `finished` cancels tunnels that are still opening. */
-export async function startProxyListener(
+/** Starts listening. Aborting `finished` cancels tunnels that are still opening. */
+export function startProxyListener(
   at: Endpoint,
   cluster: TunnelClientAndAccess,
   finished: AbortSignal,
   onError: (detail: string) => void,
-): Promise<ProxyListener> {
-  const sockets = new Set<Socket>();
-  const server = createSocketServer((socket) => {
-    sockets.add(socket.once('close', () => sockets.delete(socket)));
-    void serve(socket, cluster, finished);
-  });
-  const bound = await listen(server, { ...at, backlog: BACKLOG }, onError);
-  return {
-    bound,
-    close() {
-      server.close();
-      for (const socket of sockets) socket.destroy();
-    },
-  };
+): Promise<LocalListener> {
+  const advice = '--listen 127.0.0.1:0 for any free port';
+  return startLocalListener(at, (socket) => serve(socket, cluster, finished), { advice, onError });
 }
 
 async function serve(socket: Socket, cluster: TunnelClientAndAccess, finished: AbortSignal): Promise<void> {
-  socket.on('error', () => socket.destroy());
-  // Do not read until the tunnel is open.
-  socket.pause();
   try {
     const tunnel = await openTunnelToLeader(cluster, finished);
     tunnel.on('error', () => tunnel.destroy()).on('close', () => closeAfterFlush(socket));

@@ -5,9 +5,8 @@
  * Invariants: a client whose tunnel cannot be opened receives the reason as an HTTP response, and closing either side
  * closes the other.
  */
-import { MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { type Endpoint, formatAddress } from '../../net/address.js';
+import { formatAddress } from '../../net/address.js';
 import { isLoopback } from '../../net/ip.js';
 import type { WhoAmI } from '../../wire/gen/mesoctl-security.js';
 import { callAccountApi } from '../account/account-calls.js';
@@ -28,12 +27,10 @@ export async function runProxy(options: ListenFlags, session: ClusterSession<Ope
   const interrupts = new InterruptSignalListener(1);
   const finished = interrupts.stage(0);
   const logError = (detail: string) => console.printMessage(`mesoctl: ${detail}`);
-  const port = await startProxyListener(at, { access, client }, finished, logError).catch(
-    (error: NodeJS.ErrnoException) => {
-      interrupts.close();
-      throw listenError(error, at);
-    },
-  );
+  const port = await startProxyListener(at, { access, client }, finished, logError).catch((error: unknown) => {
+    interrupts.close();
+    throw error;
+  });
   try {
     const { bound } = port;
     await console.print(`${formatAddress({ host: bound.ip, port: bound.port })}\n`);
@@ -44,14 +41,6 @@ export async function runProxy(options: ListenFlags, session: ClusterSession<Ope
     port.close();
   }
   return 128 + (interrupts.first?.signal ?? 0);
-}
-
-function listenError(error: NodeJS.ErrnoException, { ip, port }: Endpoint): MesoError {
-  const where = formatAddress({ host: ip, port });
-  if (error.code !== 'EADDRINUSE') return new MesoError('BAD_INPUT', `cannot listen on ${where}: ${error.message}`);
-  return new MesoError('PORT_IN_USE', `${where} is in use`, {
-    suggestions: ['--listen 127.0.0.1:0 for any free port'],
-  });
 }
 
 function permissionsText(caller: WhoAmI, isLocal: boolean): string {

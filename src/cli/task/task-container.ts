@@ -1,4 +1,4 @@
-/** Locates a running task's container and agent for `task exec` and `task attach`. */
+/** Locates a running task's container and agent for `exec`, `attach` and `forward`. */
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -73,8 +73,12 @@ export async function findContainer(
 const OLD_AGENT_STATUSES: readonly unknown[] = [501, 406];
 
 /** Returns an upgrade error if the agent is too old for the call, and undefined for other failures. */
-export function agentTooOldError(error: unknown, hostname: string): MesoError | undefined {
-  if (!(error instanceof MesoError) || !OLD_AGENT_STATUSES.includes(error.details.status)) return undefined;
+export function agentTooOldError(
+  error: unknown,
+  hostname: string,
+  statuses = OLD_AGENT_STATUSES,
+): MesoError | undefined {
+  if (!(error instanceof MesoError) || !statuses.includes(error.details.status)) return undefined;
   return new MesoError('REFUSED', `the agent on ${hostname} is too old for this command: upgrade it first`, {
     cause: error,
     details: error.details,

@@ -3,9 +3,14 @@ import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
-import type { Address } from '../../net/address.js';
 import { dial } from '../../net/dial.js';
-import type { ContainerCheckpoint, ContainerizerEvents, ContainerProcess, ContainerSpec } from '../containerizer.js';
+import type {
+  ContainerCheckpoint,
+  ContainerizerEvents,
+  ContainerProcess,
+  ContainerSpec,
+  PortTarget,
+} from '../containerizer.js';
 import type { ContainerStreams } from '../streams/container-streams.js';
 import type { ContainerIdAndInitPid } from './container-init.js';
 import type { DockerEngine, EngineContainer } from './engine/engine.js';
@@ -92,7 +97,7 @@ export class ContainerAccess {
   }
 
   /** Connects to an address in the container's network. See `Containerizer.dial`. */
-  dial(inspected: EngineContainer, address: Address): Duplex {
+  dial(inspected: EngineContainer, address: PortTarget): Duplex {
     const { HostConfig, NetworkSettings } = inspected;
     if (HostConfig.NetworkMode === 'host') return dial(address);
     const own = Object.values(NetworkSettings.Networks ?? {}).find(({ IPAddress }) => IPAddress)?.IPAddress;

@@ -13,7 +13,6 @@ import { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { SIGKILL } from '../../base/signals.js';
-import type { Address } from '../../net/address.js';
 import type { LabelledCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { limitBelowUsageError } from '../cgroups/memory.js';
@@ -28,6 +27,7 @@ import type {
   ContainerSpec,
   ContainerToRecover,
   ExecUserScope,
+  PortTarget,
   RecoveredContainer,
   VolumeFailures,
   VolumeUpdate,
@@ -192,7 +192,7 @@ export class DockerContainerizer implements NonMesosContainerizer {
     return 'docker';
   }
 
-  dial(containerId: string, address: Address): Duplex {
+  dial(containerId: string, address: PortTarget): Duplex {
     const inspected = this.#find(containerId);
     if (inspected !== undefined) return this.#access.dial(inspected, address);
     return new Duplex().destroy(new MesoError('NOT_FOUND', `the container ${containerId} is not running`));

@@ -7,10 +7,9 @@ import type { Duplex } from 'node:stream';
 import { SIGKILL, SIGTERM } from '../../base/signals.js';
 import { deferred } from '../../base/system/deferred.js';
 import { Semaphore } from '../../base/system/semaphore.js';
-import type { Address } from '../../net/address.js';
 import { dial } from '../../net/dial.js';
 import type { Cgroup } from '../cgroups/cgroup.js';
-import type { ContainerProcess, ContainerSpec } from '../containerizer.js';
+import type { ContainerProcess, ContainerSpec, PortTarget } from '../containerizer.js';
 import type {
   ContainerExitInfo,
   ContainerLimitation,
@@ -91,7 +90,7 @@ export class Container implements RunningContainer {
     return this.#ended.promise;
   }
 
-  dial(address: Address): Duplex {
+  dial(address: PortTarget): Duplex {
     return this.hasOwnNetwork ? new PortConnection(this.recordDir, address) : dial(address);
   }
 

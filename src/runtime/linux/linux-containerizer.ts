@@ -10,7 +10,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { withoutUndefined } from '../../base/json-object.js';
 import { deferred } from '../../base/system/deferred.js';
-import type { Address } from '../../net/address.js';
 import type { LabelledCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isSystemContainer } from '../../wire/system-container.js';
@@ -30,6 +29,7 @@ import type {
   ContainerToRecover,
   ExecUserScope,
   HelperProcessCgroup,
+  PortTarget,
   RecoveredContainer,
   VolumeFailures,
   VolumeUpdate,
@@ -230,7 +230,7 @@ class RunningContainerizer implements LinuxContainerizer {
     return this.#preparation.docker.has(containerId) ? 'image' : 'host';
   }
 
-  dial(containerId: string, address: Address): Duplex {
+  dial(containerId: string, address: PortTarget): Duplex {
     const container = this.#find(containerId);
     return container === undefined ? new Duplex().destroy(notRunning(containerId)) : container.dial(address);
   }

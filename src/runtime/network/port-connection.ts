@@ -9,8 +9,11 @@ import { Duplex } from 'node:stream';
 import { getSystemErrorName } from 'node:util';
 import type { Address } from '../../net/address.js';
 import { dialUnixSocketIn } from '../../net/dial.js';
+import type { PortTarget } from '../containerizer.js';
 
 const SOCKET_NAME = 'ports';
+const FORWARD_SOCKET_NAME = 'forward';
+export const MAX_FORWARDED_CONNECTIONS = 64;
 const OUTCOME_BYTES = 4;
 
 /** Returns whether the container recorded in `recordDir` has its own network. */
@@ -28,7 +31,7 @@ export class PortConnection extends Duplex {
   /** `recordDir` is the directory that contains the supervisor's `ports` socket. */
   constructor(
     recordDir: string | Promise<string>,
-    private readonly target: Address,
+    private readonly target: PortTarget,
   ) {
     super({ allowHalfOpen: false });
     if (typeof recordDir === 'string') this.#begin(recordDir);
@@ -61,7 +64,9 @@ export class PortConnection extends Duplex {
 
   #begin(recordDir: string): void {
     if (this.destroyed) return;
-    const socket = dialUnixSocketIn(recordDir, SOCKET_NAME);
+    const socket = dialUnixSocketIn(recordDir, this.target.isForwarded ? FORWARD_SOCKET_NAME : SOCKET_NAME);
+    // This stream's own `allowHalfOpen` decides when to stop writing.
+    socket.allowHalfOpen = true;
     this.#socket = socket;
     socket.write(Buffer.of(this.target.host === '::1' ? 6 : 4, this.target.port & 0xff, this.target.port >> 8));
     socket.on('data', (chunk: Buffer) => this.#onData(chunk));

@@ -495,7 +495,7 @@ static void finish(struct container *c) {
   streams_finish(&c->streams, c->plan->detachable ? FLUSH_TIMEOUT_MS : -1);
   if (c->plan->streams) unlinkat(c->record, STREAM_SOCKET, 0);
   if (c->plan->privileges.bytes != NULL) unlinkat(c->record, PRIVILEGES_FILE, 0);
-  if (has_own_network(c->plan)) unlinkat(c->record, PORTS_SOCKET, 0);
+  if (has_own_network(c->plan)) ports_unlink(c->record);
   struct status_record *status = &c->status;
   status->launched = true;
   /* Without a report, init and the task were killed. */

@@ -100,7 +100,7 @@ int record_write_status(int dir, const struct status_record *record) {
 }
 
 void record_remove(int dir, const char *path) {
-  static const char *const names[] = {"container.tmp", "container", "status.tmp", "status", PRIVILEGES_FILE, STREAM_SOCKET, PORTS_SOCKET};
+  static const char *const names[] = {"container.tmp", "container", "status.tmp", "status", PRIVILEGES_FILE, STREAM_SOCKET, PORTS_SOCKET, FORWARD_SOCKET};
   for (size_t i = 0; i < sizeof names / sizeof *names; i++) unlinkat(dir, names[i], 0);
   rmdir(path);
 }

@@ -10,12 +10,16 @@ import { probeHttp } from '../../../src/daemon/agent/shell/checks/http-probe.js'
 import type { TaskPortDialer } from '../../../src/daemon/agent/shell/checks/task-network.js';
 import { probeTcp } from '../../../src/daemon/agent/shell/checks/tcp-probe.js';
 import { NetworkNamespaces } from '../../../src/runtime/network/namespaces.js';
-import { hasOwnNetwork, PortConnection } from '../../../src/runtime/network/port-connection.js';
+import {
+  hasOwnNetwork,
+  MAX_FORWARDED_CONNECTIONS,
+  PortConnection,
+} from '../../../src/runtime/network/port-connection.js';
 import { type BareContainer, startBare } from './bare-container.js';
 import { openDescriptors, until } from './fixture.js';
 
 const id = randomUUID();
-const [HTTP, ECHO, HTTP_SIX, HASTY, CLOSED] = [8000, 8001, 8002, 8003, 8004];
+const [HTTP, ECHO, HTTP_SIX, HASTY, CLOSED, SINK] = [8000, 8001, 8002, 8003, 8004, 8005];
 const SERVER = `
   const http = require('node:http'), net = require('node:net');
   const answer = (request, response) => request.url === '/quit' ? process.exit() : response.end('hello');
@@ -23,6 +27,8 @@ const SERVER = `
   http.createServer(answer).listen(${HTTP}, '127.0.0.1', up);
   http.createServer(answer).listen(${HTTP_SIX}, '::1', up);
   net.createServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket)).listen(${ECHO}, '127.0.0.1', up);
+  const sink = (socket) => socket.end().resume().on('end', () => console.error(socket.bytesRead));
+  net.createServer({ allowHalfOpen: true }, sink).listen(${SINK}, '127.0.0.1', up);
   net.createServer((socket) => socket.end('go away')).listen(${HASTY}, '127.0.0.1', up);`;
 
 describe("ports in a container's network namespace", () => {
@@ -33,7 +39,7 @@ describe("ports in a container's network namespace", () => {
 
   beforeAll(async () => {
     container = await startBare(dir, [process.execPath, '-e', SERVER], { network: await namespaces.make(id) });
-    await until('the servers listen', () => container.output('stdout') === 'up\n'.repeat(4));
+    await until('the servers listen', () => container.output('stdout') === 'up\n'.repeat(5));
   });
   afterAll(async () => {
     if (hasOwnNetwork(container.recordDir)) dial(HTTP).end('GET /quit HTTP/1.1\r\nHost: x\r\n\r\n');
@@ -55,6 +61,25 @@ describe("ports in a container's network namespace", () => {
     expect(await probeTcp(network, target, 5_000)).toEqual({ kind: 'connected', succeeded: true });
     expect(await probeHttp(network, page, 5_000)).toEqual(answered);
     expect(await probeHttp(network, { ...page, host: '::1', port: HTTP_SIX }, 5_000)).toEqual(answered);
+  });
+
+  it('are probed while users have all of their connections open', async () => {
+    const forwarded = { host: '127.0.0.1', port: ECHO, isForwarded: true };
+    const open = Array.from(
+      { length: MAX_FORWARDED_CONNECTIONS },
+      () => new PortConnection(container.recordDir, forwarded),
+    );
+    await Promise.all(open.map((connection) => once(connection, 'connect')));
+    expect(await probeTcp(network, target, 5_000)).toEqual({ kind: 'connected', succeeded: true });
+    await Promise.all(open.map((connection) => text(connection.end())));
+  });
+
+  it('receive everything that is sent after the server has finished sending', async () => {
+    const connection = Object.assign(dial(SINK), { allowHalfOpen: true });
+    await once(connection.resume(), 'end');
+    connection.end(Buffer.alloc(4e6));
+    await until('the server has counted', () => container.output('stderr').endsWith('\n'));
+    expect(container.output('stderr')).toBe('4000000\n');
   });
 
   it('report ECONNREFUSED when closed, like host ports', async () => {

@@ -88,6 +88,8 @@ test('every agent route has the expected realm and permission', () => {
     '/files/browse': 'readonly: by object access_sandboxes access_mesos_logs',
     '/files/download': 'readonly: by object access_sandboxes access_mesos_logs',
     '/files/read': 'readonly: by object access_sandboxes access_mesos_logs',
+    '/forward':
+      'readwrite: by object launch_nested_container_sessions_under_parent_with_user launch_nested_container_sessions_as_user',
     '/monitor/statistics': 'readonly: get_endpoints /monitor/statistics',
     '/volumes': 'readonly: filtered',
     '/volumes/export': 'readwrite: by object access_sandboxes',

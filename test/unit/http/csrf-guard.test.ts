@@ -131,6 +131,7 @@ const AGENT_READ_ONLY_PATHS = [
   '/containerizer/debug',
   '/containers',
   '/fetches',
+  '/forward',
   '/monitor/statistics',
   '/volumes',
   '/volumes/usage',

@@ -41,6 +41,7 @@ export interface AgentHandlerContext {
   status: Containerizer['status'];
   diagnose?: Containerizer['diagnose'];
   signal: Containerizer['signal'];
+  dial: Containerizer['dial'];
   /** Returns the container's usage history, which is empty for an unknown container. */
   findUsage(containerId: string): readonly UsagePoint[];
   /** Returns a container's fetch progress, or undefined if nothing is being fetched. */

@@ -6,6 +6,8 @@ import type { HttpLimits } from '../../../http/http-limits.js';
 import { Router } from '../../../http/router.js';
 import { HttpServer } from '../../../http/server.js';
 import type { Endpoint } from '../../../net/address.js';
+import { ALLOW_ALL_APPROVER } from '../../../security/rules/approver.js';
+import { FORWARD_PROTOCOL } from '../../../wire/tunnel-protocol.js';
 import { openAudit } from '../../http/audit/open-audit.js';
 import type { ShutdownCoordinator } from '../../lifecycle/lifecycle.js';
 import { allowedHostHeaderNames } from '../../lifecycle/own-address.js';
@@ -13,6 +15,7 @@ import type { AgentAccessControl } from '../auth/open-access.js';
 import type { ExecutorDriverServer } from '../drivers/open-drivers.js';
 import { AGENT_PROCESS_NAME, SIGNED_LIBPROCESS_NAME_PATTERN } from '../drivers/process-names.js';
 import type { AgentHandlerContext } from './handler-context.js';
+import { createForwardUpgradeRoute } from './port-forwarding.js';
 import { addAgentRoutes } from './routes.js';
 
 export interface ListenOptions {
@@ -41,9 +44,11 @@ export async function listenAsAgent(options: ListenOptions): Promise<Endpoint> {
   addAgentRoutes(router, context);
   const audit = await openAudit({ config, logger, isSecured, clock: systemClock, member: agentId });
   if (audit !== undefined) lifecycle.defer('audit log', () => audit.close());
+  const forwarding = createForwardUpgradeRoute(context, access.approver ?? ALLOW_ALL_APPROVER, audit?.auditor);
   const listenAt = async (port: number) => {
     const server = new HttpServer({
       router,
+      upgrades: new Map([[FORWARD_PROTOCOL, forwarding]]),
       hostGuard: createHostGuard(allowedHostHeaderNames(config)),
       logger,
       limits: options.limits,

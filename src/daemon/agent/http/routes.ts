@@ -24,6 +24,7 @@ import {
   listSandboxes,
 } from './legacy-endpoints.js';
 import { createAgentOperatorApiRoute } from './operator-api.js';
+import { addForwardCheckRoute } from './port-forwarding.js';
 import { addVolumeRoutes } from './volume-routes.js';
 
 const READ_ROUTES: Readonly<Record<string, readonly [access: RouteAccess, handler: AgentHandler]>> = {
@@ -63,6 +64,7 @@ export function addAgentRoutes(router: Router, context: AgentHandlerContext): vo
     { realm: 'readonly', permission: authorizedPerObject('access_sandboxes', 'access_mesos_logs') },
   );
   addVolumeRoutes(router, context);
+  addForwardCheckRoute(router, context);
   addVerbosityRoute(router, context.verbosity);
   router.add('/api/v1', createAgentOperatorApiRoute(context));
   router.add('/api/mesoctl/v1', createCallApiRoute(createAgentExtensionApi(context)));

@@ -30,6 +30,8 @@ export function createHandlerContext(agent: AgentComponents): AgentHandlerContex
     diagnose: async (containerId) => agent.containerizer?.diagnose?.(containerId),
     status: async (containerId) => agent.containerizer?.status(containerId),
     signal: async (containerId, signalNumber) => agent.containerizer?.signal(containerId, signalNumber),
+    dial: (containerId, target) =>
+      assertPresent(agent.containerizer, 'the containerizer must exist after recovery').dial(containerId, target),
     findUsage: (containerId) => agent.shell?.usage.find(containerId) ?? [],
     fetchProgress: (containerId) => agent.fetcher.progressOf(containerId),
     transfers: agent.transfers,

@@ -8,7 +8,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Duplex, Readable } from 'node:stream';
-import type { Address } from '../../../net/address.js';
+import type { PortTarget } from '../../containerizer.js';
 import { describeErrno } from '../../launcher/failure.js';
 import { PortConnection } from '../../network/port-connection.js';
 import { type ChildProcess, startProcess } from '../../process/start-process.js';
@@ -30,7 +30,7 @@ export class ContainerPortConnector {
   constructor(private readonly directory: string) {}
 
   /** Connects to an address in the container's network. See `Containerizer.dial`. */
-  dial(container: ContainerIdAndInitPid, address: Address): Duplex {
+  dial(container: ContainerIdAndInitPid, address: PortTarget): Duplex {
     return new PortConnection(
       this.#ensureHelper(container).process.then(() => this.#directoryOf(container)),
       address,

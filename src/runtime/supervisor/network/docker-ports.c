@@ -37,7 +37,7 @@ static int listen_in(const char *directory) {
   int record = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
   if (record < 0) return -1;
   /* Remove a previous agent's socket. */
-  unlinkat(record, PORTS_SOCKET, 0);
+  ports_unlink(record);
   int result = ports_listen(record);
   close_quietly(record);
   return result;

@@ -17,7 +17,7 @@
 
 /* One direction of a connection. It reads only when its buffer has been forwarded. */
 struct flow {
-  uint8_t bytes[CHUNK_BYTES];
+  uint8_t *bytes;
   size_t at, end;
   bool eof, shut_down; /* EOF was read; EOF was forwarded */
 };
@@ -28,13 +28,30 @@ struct link {
   struct flow request, reply;
 };
 
-static int listener = -1;
+/* A socket in the container's record, and its range of `links`. */
+struct listener {
+  const char *name;
+  size_t first, end;
+  int socket;
+};
+
+static struct listener listeners[PORT_LISTENERS] = {{PORTS_SOCKET, 0, CHECK_LINKS, -1}, {FORWARD_SOCKET, CHECK_LINKS, PORT_LINKS, -1}};
 static struct link links[PORT_LINKS];
+/* The buffers are separate, so that those of unused links occupy no memory. */
+static uint8_t buffers[PORT_LINKS][2][CHUNK_BYTES];
 
 int ports_listen(int record) {
-  for (size_t i = 0; i < PORT_LINKS; i++) links[i].agent = links[i].port = -1;
-  listener = listen_at(record, PORTS_SOCKET, LISTEN_BACKLOG);
-  return listener < 0 ? -1 : 0;
+  for (size_t i = 0; i < PORT_LINKS; i++)
+    links[i] = (struct link){.agent = -1, .port = -1, .request.bytes = buffers[i][0], .reply.bytes = buffers[i][1]};
+  for (size_t i = 0; i < PORT_LISTENERS; i++) {
+    listeners[i].socket = listen_at(record, listeners[i].name, LISTEN_BACKLOG);
+    if (listeners[i].socket < 0) return -1;
+  }
+  return 0;
+}
+
+void ports_unlink(int record) {
+  for (size_t i = 0; i < PORT_LISTENERS; i++) unlinkat(record, listeners[i].name, 0);
 }
 
 static bool has_bytes(const struct flow *flow) {
@@ -45,22 +62,24 @@ static bool wants_more(const struct flow *flow) {
   return !flow->eof && !has_bytes(flow);
 }
 
-static struct link *find_free(void) {
-  for (size_t i = 0; i < PORT_LINKS; i++)
+static struct link *find_free(const struct listener *listener) {
+  for (size_t i = listener->first; i < listener->end; i++)
     if (links[i].agent < 0) return &links[i];
   return NULL;
 }
 
 void ports_prepare_poll(struct pollfd polls[PORT_SOURCES]) {
-  polls[0] = (struct pollfd){.fd = find_free() == NULL ? -1 : listener, .events = POLLIN};
+  for (size_t i = 0; i < PORT_LISTENERS; i++)
+    polls[2 * PORT_LINKS + i] = (struct pollfd){.fd = find_free(&listeners[i]) == NULL ? -1 : listeners[i].socket, .events = POLLIN};
   for (size_t i = 0; i < PORT_LINKS; i++) {
     const struct link *link = &links[i];
     int from_agent = wants_more(&link->request) ? POLLIN : 0, to_agent = has_bytes(&link->reply) ? POLLOUT : 0;
     int from_port = link->is_connected && wants_more(&link->reply) ? POLLIN : 0;
     int to_port = !link->is_connected || has_bytes(&link->request) ? POLLOUT : 0;
-    /* poll always reports a hangup. An idle port is left out, or its hangup would spin while the agent is slow. */
-    polls[1 + 2 * i] = (struct pollfd){.fd = link->agent, .events = (short)(from_agent | to_agent)};
-    polls[2 + 2 * i] = (struct pollfd){.fd = from_port | to_port ? link->port : -1, .events = (short)(from_port | to_port)};
+    /* poll always reports a hangup. An idle side is left out, or its hangup would spin while the other side is slow. */
+    bool is_agent_idle = link->reply.shut_down && !from_agent;
+    polls[2 * i] = (struct pollfd){.fd = is_agent_idle ? -1 : link->agent, .events = (short)(from_agent | to_agent)};
+    polls[2 * i + 1] = (struct pollfd){.fd = from_port | to_port ? link->port : -1, .events = (short)(from_port | to_port)};
   }
 }
 
@@ -72,7 +91,7 @@ static void end_link(struct link *link) {
 
 static void receive(struct flow *flow, int from) {
   if (!wants_more(flow)) return;
-  ssize_t got = recv(from, flow->bytes, sizeof flow->bytes, MSG_DONTWAIT);
+  ssize_t got = recv(from, flow->bytes, CHUNK_BYTES, MSG_DONTWAIT);
   if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
   flow->at = 0;
   flow->end = got > 0 ? (size_t)got : 0;
@@ -135,7 +154,8 @@ static void finish_connecting(struct link *link) {
 }
 
 static void serve_link(struct link *link, short agent, short port) {
-  if (agent & (POLLHUP | POLLERR)) {
+  /* After the end of the reply, a hangup only marks the end of the request, whose last bytes may be unread. */
+  if ((agent & POLLERR) || ((agent & POLLHUP) && !link->reply.shut_down)) {
     end_link(link);
     return;
   }
@@ -149,9 +169,9 @@ static void serve_link(struct link *link, short agent, short port) {
   if (link->request.shut_down && link->reply.shut_down) end_link(link);
 }
 
-static void accept_agent(void) {
-  struct link *link = find_free();
-  int agent = link == NULL ? -1 : accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+static void accept_agent(const struct listener *listener) {
+  struct link *link = find_free(listener);
+  int agent = link == NULL ? -1 : accept4(listener->socket, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
   if (agent < 0) return;
   link->agent = agent;
   link->is_connected = false;
@@ -163,7 +183,8 @@ static void accept_agent(void) {
 
 void ports_serve(const struct pollfd polls[PORT_SOURCES]) {
   for (size_t i = 0; i < PORT_LINKS; i++)
-    if (links[i].agent >= 0 && (polls[1 + 2 * i].revents || polls[2 + 2 * i].revents))
-      serve_link(&links[i], polls[1 + 2 * i].revents, polls[2 + 2 * i].revents);
-  if (polls[0].revents) accept_agent();
+    if (links[i].agent >= 0 && (polls[2 * i].revents || polls[2 * i + 1].revents))
+      serve_link(&links[i], polls[2 * i].revents, polls[2 * i + 1].revents);
+  for (size_t i = 0; i < PORT_LISTENERS; i++)
+    if (polls[2 * PORT_LINKS + i].revents) accept_agent(&listeners[i]);
 }

@@ -10,17 +10,23 @@
 
 #include <poll.h>
 
-/* Name of the socket in the container's record. */
+/* Names of the sockets in the container's record. */
 #define PORTS_SOCKET "ports"
+#define FORWARD_SOCKET "forward"
 #define PORT_REQUEST_BYTES 3
-/* Maximum concurrent connections. Others wait in the backlog. */
-#define PORT_LINKS 8
-#define PORT_SOURCES (1 + 2 * PORT_LINKS)
+/* Maximum concurrent connections of checks and of users. Each kind has a socket, in whose backlog further ones wait. */
+#define CHECK_LINKS 8
+#define FORWARD_LINKS 64
+#define PORT_LINKS (CHECK_LINKS + FORWARD_LINKS)
+#define PORT_LISTENERS 2
+#define PORT_SOURCES (PORT_LISTENERS + 2 * PORT_LINKS)
 
 /*
  * Listens in the directory `record`. Call it in the container's network namespace. Returns -1 with errno on failure.
  */
 int ports_listen(int record);
+/* Removes the sockets from the directory `record`. */
+void ports_unlink(int record);
 /* Fills in the descriptors and events to poll. */
 void ports_prepare_poll(struct pollfd polls[PORT_SOURCES]);
 void ports_serve(const struct pollfd polls[PORT_SOURCES]);

@@ -7,7 +7,12 @@
  */
 import type { Socket } from 'node:net';
 import type { RouteAccess } from '../../../../http/auth/access.js';
-import type { UpgradeHandler, UpgradeRejection, UpgradeRoute } from '../../../../http/server.js';
+import {
+  acceptUpgrade,
+  type UpgradeHandler,
+  type UpgradeRejection,
+  type UpgradeRoute,
+} from '../../../../http/server.js';
 import { hostAndPort } from '../../../../net/address.js';
 import { TUNNEL_PROTOCOL } from '../../../../wire/tunnel-protocol.js';
 import { setTunnelCredentials } from '../../../auth/requests/tunnel-callers.js';
@@ -15,12 +20,6 @@ import type { MasterHandlerContext } from '../handler-context.js';
 
 /** Any authenticated caller may open a tunnel. Each request in it is authorized separately. */
 const ACCESS: RouteAccess = { realm: 'extension', permission: 'by-call' };
-const SWITCHED = [
-  'HTTP/1.1 101 Switching Protocols',
-  `Upgrade: ${TUNNEL_PROTOCOL}`,
-  'Connection: Upgrade',
-  '\r\n',
-].join('\r\n');
 
 export class TunnelUpgradeRoute implements UpgradeRoute {
   readonly access = ACCESS;
@@ -39,8 +38,7 @@ export class TunnelUpgradeRoute implements UpgradeRoute {
     if (rejection !== undefined) return rejection;
     setTunnelCredentials(socket, { caller, authorization: request.headers.authorization });
     this.#open.add(socket.once('close', () => this.#open.delete(socket)));
-    socket.write(SWITCHED);
-    if (head.length > 0) socket.unshift(head);
+    acceptUpgrade(socket, TUNNEL_PROTOCOL, head);
     this.#serve(socket);
     return undefined;
   };

@@ -1,0 +1,22 @@
+/** Relays the bytes of two connections to each other. */
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+
+const KEEPALIVE_MS = 30_000;
+/** A closed peer looks half-closed until it is sent something, so such a connection may not stay idle forever. */
+const HALF_CLOSED_IDLE_MS = 600_000;
+
+/** Each direction ends on its own, so a client can finish sending and still receive. A failure closes both sides. */
+export function spliceConnections(client: Socket, server: Duplex): void {
+  client.setKeepAlive(true, KEEPALIVE_MS).setTimeout(0);
+  const relay = (from: Duplex, to: Duplex) => {
+    const onClose = () => void ((from.readableEnded && from.writableFinished) || to.destroy());
+    from.allowHalfOpen = true;
+    from.once('end', () => client.setTimeout(HALF_CLOSED_IDLE_MS, () => client.destroy()));
+    from.on('error', () => undefined).once('close', onClose);
+    if (from.destroyed) to.destroy();
+    else from.pipe(to);
+  };
+  relay(client, server);
+  relay(server, client);
+}
