@@ -108,6 +108,7 @@ export class EmulatedAgent {
       ip: this.#ip,
       capabilities: CAPABILITIES,
       preempts_tasks: true,
+      supports_teams: true,
       resolves_images: true,
     };
     if (this.#id === undefined) {

@@ -1,6 +1,7 @@
 /** An executor keeps its team across an agent restart, and takes no task of another team. */
 import { expect, test } from 'vitest';
 import { findContainerTeam } from '../../../src/daemon/agent/auth/objects.js';
+import { resolveProcessUser } from '../../../src/daemon/agent/shell/container-spec.js';
 import { CoreHarness, containerCheckpoint, runTasks, taskInfo } from './core-harness.js';
 
 const SHOP = { name: 'shop', policy: { host_user: '2001020000', networks: ['bridge'] } };
@@ -14,6 +15,14 @@ test("the policy of a task's launch survives an agent restart", () => {
   agent.post({ kind: 'container-launched', containerId: value, pid: 100 });
   expect(agent.launches).toMatchObject([{ team: SHOP }]);
   expect(findContainerTeam(agent.restart().core.view, { value: 'nested', parent: { value } })).toMatchObject(SHOP);
+});
+
+test("a team's task never falls back to the user in the agent's FrameworkInfo", () => {
+  const agent = new CoreHarness();
+  agent.frame(runTasks([taskInfo('t')], { team: SHOP }));
+  expect(agent.launches.map((launch) => [launch.framework.user, resolveProcessUser(launch)])).toEqual([
+    ['root', '2001020000'],
+  ]);
 });
 
 test.each([

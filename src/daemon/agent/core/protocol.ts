@@ -371,6 +371,7 @@ export interface TaskContainerContext {
   readonly agentId: string;
   readonly framework: mesos.FrameworkInfo;
   readonly task: mesos.TaskInfo;
+  readonly team?: ConfinedTeam | undefined;
   /** The built-in executor's container that this one is nested in. Undefined for a top-level container. */
   readonly within?: ParentContainerInfo | undefined;
 }
@@ -379,7 +380,6 @@ export interface TaskContainerContext {
 export interface LaunchRequest extends TaskContainerContext {
   /** The custom executor to run. If undefined, the task's command runs. */
   readonly executor?: mesos.ExecutorInfo | undefined;
-  readonly team?: ConfinedTeam | undefined;
   /** The size of the parent container, including this one. */
   readonly outerSize?: ContainerRequestsAndLimits | undefined;
 }

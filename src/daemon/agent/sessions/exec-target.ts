@@ -40,7 +40,7 @@ export function findExecTarget(view: AgentView, containerId: string, deps: ExecT
     // The built-in executor's container has no process to join.
     if (executor !== undefined && isBuiltInExecutor(executor)) return undefined;
     const run = executor ?? [...tasks.values()].find(isMatch);
-    if (run !== undefined) return describeExecTarget(run, framework, deps);
+    if (run !== undefined) return describeExecTarget(run, framework, executors.get(run.executorId)?.team, deps);
   }
   return undefined;
 }
@@ -48,6 +48,7 @@ export function findExecTarget(view: AgentView, containerId: string, deps: ExecT
 function describeExecTarget(
   run: ExecutorView | TaskView,
   framework: mesos.FrameworkInfo,
+  team: ExecutorView['team'],
   { agentId, config, endpoint, imageOf, sandboxPath, workDir }: ExecTargetDeps,
 ): ExecTarget {
   const isTask = 'taskId' in run;
@@ -67,7 +68,7 @@ function describeExecTarget(
     containerId: run.container.id,
     environment: taskEnvironment({ agentId, config, endpoint, framework, sandboxDir, task, executor, within, image }),
     sandboxDir,
-    user: resolveProcessUser({ executor, framework, task }),
+    user: resolveProcessUser({ executor, framework, task, team }),
     workingDir: resolveTaskWorkingDir({ executor, task }, image),
     streams: buildAttachStreamsSpec(executor ?? task),
     volumes: [

@@ -111,13 +111,19 @@ function namesOf({ executor, task }: LaunchRequest): readonly string[] {
   return name === undefined ? [id.value] : [name, id.value];
 }
 
-/** Returns the command's user, or else the framework's, if either is set. */
+/**
+ * Returns the command's user, or else the framework's, if either is set. A team's user replaces the framework's, because
+ * after a master failover the agent's FrameworkInfo may differ from the one that was authorized.
+ */
 export function commandOrFrameworkUser({
   executor,
   framework,
   task,
-}: Pick<LaunchRequest, 'executor' | 'framework' | 'task'>): string | undefined {
-  return [(executor ?? task).command?.user, framework.user].find((user) => user !== undefined && user !== '');
+  team,
+}: Pick<LaunchRequest, 'executor' | 'framework' | 'task' | 'team'>): string | undefined {
+  return [(executor ?? task).command?.user, team?.policy.host_user, framework.user].find(
+    (user) => user !== undefined && user !== '',
+  );
 }
 
 /** Returns the user that the process runs as. Undefined if none is set or Docker Engine chooses it. */

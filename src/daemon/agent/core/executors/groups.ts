@@ -79,7 +79,7 @@ function startGroupTasks(
   const outerSize = computeExecutorContainerSize(context, executor);
   for (const task of tasks) {
     armMaxCompletionTimer(context, task);
-    const launch = { ...buildTaskContainerContext(context, framework, task), outerSize, team: executor.team };
+    const launch = { ...buildTaskContainerContext(context, framework, task), outerSize };
     context.out.emit({ type: 'now', kind: 'launch', launch });
   }
 }

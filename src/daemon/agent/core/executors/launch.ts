@@ -81,7 +81,6 @@ function startLaunch(
     kind: 'launch',
     launch: {
       ...buildTaskContainerContext(context, framework, task),
-      team: executor.team,
       ...(custom === undefined ? {} : { executor: withSecretValues(custom, container.secrets) }),
     },
   });

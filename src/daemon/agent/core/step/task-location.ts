@@ -30,6 +30,7 @@ export function buildTaskContainerContext(
     agentId: context.state.agentInfo.id?.value ?? '',
     framework: framework.info,
     task: withSecretValues(task, secrets),
+    team: context.state.frameworks.get(run.frameworkId)?.executors.get(executorId)?.team,
     ...(parentId === undefined ? {} : { within: { ...outer, containerId: parentId } }),
   };
 }
