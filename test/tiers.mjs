@@ -204,6 +204,7 @@ export const SYSTEM_TIERS = [
       ...SERVERS,
       ...['docker.io', 'iptables', 'amqp-tools', 'python3-rq', 'rabbitmq-server', 'sqlite3'],
     ],
+    longNeeds: ['chromium-headless-shell'],
     conda: { traefik: 3, 'docker-compose': 5 },
     sources: [
       'examples/mpi/',
@@ -219,6 +220,7 @@ export const SYSTEM_TIERS = [
       'src/cli/context/',
     ],
     seconds: 400,
+    hasLongForm: true,
     hasPrivateNetwork: true,
   },
   {

@@ -7,6 +7,7 @@
 import { afterAll, beforeAll, describe } from 'vitest';
 import { TeamCluster } from './team-cluster.js';
 import { declareMemberSteps } from './team-member-steps.js';
+import { declarePolicySteps } from './team-policy-steps.js';
 
 let cluster: TeamCluster;
 
@@ -17,4 +18,5 @@ beforeAll(async () => {
 
 afterAll(() => cluster?.stop());
 
+describe('the policy of a team', () => declarePolicySteps(() => cluster));
 describe('team files and members', () => declareMemberSteps(() => cluster));

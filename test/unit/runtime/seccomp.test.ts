@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compileFilter, type SeccompTarget } from '../../../src/runtime/seccomp/filter.js';
 import { parseProfile, SECCOMP_ACTION_CODES, type SeccompArgCondition } from '../../../src/runtime/seccomp/profile.js';
+import { TEAM_PROFILE } from '../../../src/runtime/seccomp/team-profile.js';
 import { ALL_CAPABILITIES } from '../../../src/wire/capability-sets.js';
 
 const CALLS = ['read', 'write', 'open', 'close', 'clone', 'personality', 'socket', 'execve'];
@@ -231,5 +232,43 @@ describe('a seccomp profile', () => {
       ['read', ALLOW],
       ['clone3', ENOSYS],
     ]);
+  });
+});
+
+describe('the built-in profile of teams', () => {
+  const denied = [
+    'setns',
+    'mount',
+    'fsopen',
+    'keyctl',
+    'add_key',
+    'bpf',
+    'io_uring_setup',
+    'userfaultfd',
+    'perf_event_open',
+  ];
+  const names = [...CALLS, ...denied, 'unshare', 'clone3'];
+  const filter = compileFilter(
+    TEAM_PROFILE,
+    { ...MACHINE, calls: new Map(names.map((name, i) => [name, i])) },
+    ALL_CAPABILITIES,
+  );
+  const call = (name: string, ...args: bigint[]) => run(filter, { number: names.indexOf(name), args });
+
+  it.each(denied)('denies %s', (name) => {
+    expect(call(name)).toBe(EPERM);
+  });
+
+  it('allows threads and processes, but no new namespace', () => {
+    const [thread, child] = [0x003d_0f00n, 0x0120_0011n];
+    expect([call('clone', thread), call('clone', child), call('clone3')]).toEqual([ALLOW, ALLOW, ENOSYS]);
+    for (const bit of [7n, 17n, 25n, 26n, 27n, 28n, 29n, 30n])
+      expect([call('clone', child | (1n << bit)), call('unshare', 1n << bit)]).toEqual([EPERM, EPERM]);
+  });
+
+  it('allows only Unix, IP and a few netlink sockets', () => {
+    const numbers = Array.from({ length: 50 }, (_, i) => BigInt(i));
+    expect(numbers.filter((family) => call('socket', family) === ALLOW)).toEqual([1n, 2n, 10n, 16n]);
+    expect(numbers.filter((protocol) => call('socket', 16n, 3n, protocol) === ALLOW)).toEqual([0n, 4n, 15n]);
   });
 });
