@@ -47,6 +47,7 @@ export function buildReasonDetail(
     case 'OFFER_FRACTION':
       return fractionDetail(context, pair);
     case 'IN_USE':
+      return withLoans(context, pair, heldDetail(context, code, pair));
     case 'OFFERED':
       return heldDetail(context, code, pair);
     case 'CLAIMED':
@@ -249,6 +250,21 @@ function limitOwner(role: RoleNode, index: number, remaining: Float64Array): Rol
     if (limit !== undefined && Math.max(0, limit - at.consumed(index)) <= (remaining[index] ?? 0)) return at;
   }
   return undefined;
+}
+
+function withLoans(
+  { ledger, quota }: ExplainQueryContext,
+  { client }: AgentClientPair,
+  detail: ReasonDetail,
+): ReasonDetail {
+  const missing = quota?.findMissing(client.role);
+  const lent = ledger.names.names.filter(
+    (name, index) =>
+      (missing?.[index] ?? 0) > 0 &&
+      detail.shortages?.some((one) => one.name === name) &&
+      ledger.lending.onLoan(index) > 0,
+  );
+  return lent.length === 0 ? detail : { ...detail, lent };
 }
 
 /** Lists the roles with unmet guarantees, and their shortfall in the requested resources. */

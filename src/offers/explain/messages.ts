@@ -107,7 +107,7 @@ export function formatReason(context: ReasonMessageContext): string {
     case 'OFFER_FRACTION':
       return `one offer holds at most ${formatShare(detail.fraction ?? 1)} of an agent: on ${context.isSingle ? context.best : `the closest match, ${context.best},`} that is ${formatShortfalls(detail.shortages)}`;
     case 'IN_USE':
-      return `${agents} ${is} in use: ${nearest(context)} has only ${formatShortfalls(detail.shortages)}${usedText(detail.holders)}`;
+      return `${agents} ${is} in use: ${nearest(context)} has only ${formatShortfalls(detail.shortages)}${usedText(detail.holders)}${lentText(detail.lent)}`;
     case 'OFFERED':
       return offeredSentence(context, agents, is);
     case 'CLAIMED':
@@ -512,4 +512,10 @@ function subjectOf({ frameworkId, isRole, subjectName }: ReasonMessageContext): 
 
 function capital(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}`;
+}
+
+function lentText(names: readonly string[] | undefined): string {
+  return names === undefined
+    ? ''
+    : `; the role's guaranteed ${names.join(' and ')} are lent, and return when it needs them`;
 }

@@ -129,6 +129,8 @@ export interface ReasonDetail {
   readonly role?: string | undefined;
   readonly sinceUnixMs?: number | undefined;
   readonly untilUnixMs?: number | undefined;
+  /** IN_USE: the lacking resources of which the role's guarantee is on loan. */
+  readonly lent?: readonly string[] | undefined;
   /** FILTERED: the offer that was declined. */
   readonly offerId?: string | undefined;
   /** CONSTRAINT: the required value and the agent's actual value. */

@@ -46,6 +46,8 @@ export function appSpecOf(job: JobSpec): AppSpec {
   const spec: AppSpec = {
     id: `/${job.id.replaceAll('.', '/')}`,
     isRun: true,
+    // The master never preempts a task with a persistent volume.
+    borrows: (job.run.preemptible === true && !job.run.sharedVolumes?.length) || undefined,
     cmd: job.run.cmd,
     args: job.run.args,
     instances: 1,

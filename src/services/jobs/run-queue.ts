@@ -156,6 +156,10 @@ export class RunQueue implements QueueView, JobQueueHooks {
     return [...this.#groups.keys()];
   }
 
+  hasBorrowers(role: string): boolean {
+    return [...(this.#groups.get(role)?.values() ?? [])].some(({ profile }) => profile.borrows);
+  }
+
   isReady(runId: string): boolean {
     return this.#entries.get(runId)?.group !== undefined;
   }
@@ -251,6 +255,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
       priority: priorityOf(run.spec.run),
       claimKey: this.#entries.get(run.id)?.group?.key ?? '',
       isPreemptible: preemptible,
+      borrows: demand.spec.borrows,
       gangId: nodes === undefined ? undefined : demand.waiting[0]?.taskId,
       limitMs: limitMsOf(run),
       maxRuntime: maxRuntimeOf(run),

@@ -5,7 +5,7 @@ import { toMilli } from '../../offers/resources/resource-value.js';
 import type { TaskSize } from '../api/records/queues.js';
 import { isAgentLeaving, type OpenOffer, openOffer } from './open-offer.js';
 import type { PlacementInput } from './placement.js';
-import { agentSuitsProfile, fitsOffer, type ResourceProfile } from './resource-profile.js';
+import { agentSuitsProfile, fitsOffer, type ResourceProfile, usableAmountsOf } from './resource-profile.js';
 import type { SchedulerAgent } from './scheduler-agent.js';
 
 export const SCALAR_NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const;
@@ -51,7 +51,7 @@ function measureRoleOffers(
       let fitting = 0;
       for (const offer of offers) {
         if (!fitsOffer(profile, offer, region)) continue;
-        tasks += countTasks(profile, offer.remaining.free(profile.accepted));
+        tasks += countTasks(profile, usableAmountsOf(profile, offer));
         if (++fitting >= nodes && tasks >= maxLaunching) break;
       }
       return fitting < nodes ? 0 : Math.floor(tasks / nodes);

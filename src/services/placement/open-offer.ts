@@ -3,7 +3,9 @@
 import { type AcceptedReservationKinds, RemainingOffer, scalarToMilli } from '../../client/remaining-offer.js';
 import { CLAIM_OFFER_ATTRIBUTE } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { TaskSize } from '../api/records/queues.js';
 import { type AgentProperties, agentConstraintValue, agentPropertiesOf } from './field-value.js';
+import { lentAmountsOf } from './lent-resources.js';
 import { OfferDisks } from './offer-disks.js';
 import type { PlacementInput } from './placement.js';
 import { isReservedForInstance } from './reserved-resources.js';
@@ -16,6 +18,8 @@ export interface OpenOffer {
   readonly role: string;
   readonly agentProperties: AgentProperties;
   readonly remaining: RemainingOffer;
+  /** The thousandths of the original offer that only borrowers may use. */
+  readonly lent: TaskSize | undefined;
   readonly disks: OfferDisks;
   /** The offered shared volumes of this role that tasks may mount, by names such as "shop:pgdata". */
   readonly sharedVolumes: ReadonlyMap<string, mesos.Resource>;
@@ -49,7 +53,7 @@ const NS_PER_MS = 1e6;
 /** An offer with at most this many ports may be just the resources of a task that recently exited. */
 const FEW_PORTS = 8;
 
-type Content = Pick<OpenOffer, 'disks' | 'hasGpus' | 'kinds' | 'remaining' | 'agentProperties'>;
+type Content = Pick<OpenOffer, 'disks' | 'hasGpus' | 'kinds' | 'lent' | 'remaining' | 'agentProperties'>;
 
 /** Cache of parsed offers, for those held across passes. An entry is dropped when resources are taken from it. */
 const contents = new WeakMap<mesos.Offer, Content>();
@@ -115,6 +119,7 @@ function readOffer(offer: mesos.Offer): Content {
   const remaining = new RemainingOffer(resources);
   const content: Content = {
     remaining,
+    lent: lentAmountsOf(offer),
     disks: new OfferDisks(resources, remaining),
     agentProperties: agentPropertiesOf(offer),
     kinds: { reserved: hasAny(remaining, 'reserved'), unreserved: hasAny(remaining, 'unreserved') },

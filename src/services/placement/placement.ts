@@ -56,6 +56,7 @@ export interface SchedulingTraits {
   readonly claimKey: string;
   readonly isLongRunning?: boolean | undefined;
   readonly isPreemptible?: boolean | undefined;
+  readonly borrows?: boolean | undefined;
   /** Set if the waiting tasks are a gang, in the order of their ranks. It is unique for each attempt. */
   readonly gangId?: string | undefined;
   /** The time from a task's start until it has terminated at the latest: its time limit and its grace period. */

@@ -45,6 +45,7 @@ export interface ResourceProfile {
   readonly fixed: readonly Constraint[];
   /** True if the app has a region or zone constraint. Other apps run only in the master's region. */
   readonly namesRegion: boolean;
+  readonly borrows: true | undefined;
   readonly mayWasteGpus: boolean;
   /** True for a run without GPUs. It may use their agents, but not the CPUs and memory that are kept for them. */
   readonly sparesGpus: boolean;
@@ -97,6 +98,7 @@ function buildProfile(spec: AppSpec): ResourceProfile {
     needsScopeSupport: spec.scope !== undefined,
     needsContainerSettings: needsContainerSettings(spec),
     olderAgentNeeds: olderAgentNeedsOf(spec),
+    borrows: spec.borrows,
     mayWasteGpus: isUnrestricted || spec.isRun === true,
     sparesGpus: !isUnrestricted && spec.isRun === true,
   };
@@ -171,6 +173,14 @@ export function hasSharedVolumes({ sharedVolumes }: ResourceProfile, offer: Open
   return sharedVolumes.length === 0 || sharedVolumes.every((volume) => offer.sharedVolumes.has(volume));
 }
 
+/** Returns the offer's remaining amounts, without the lent ones unless the profile borrows. */
+export function usableAmountsOf({ accepted, borrows }: ResourceProfile, { lent, remaining }: OpenOffer) {
+  const free = remaining.free(accepted);
+  if (lent === undefined || borrows || !accepted.unreserved) return free;
+  const own = (name: keyof ScalarMilliAmounts) => Math.max(0, free[name] - lent[name]);
+  return { ...free, cpus: own('cpus'), mem: own('mem'), disk: own('disk'), gpus: own('gpus') };
+}
+
 /** Returns the first reason to reject the offer, in Marathon's order, or undefined if it fits. */
 export function offerRejectionReasonOf(
   profile: ResourceProfile,
@@ -184,11 +194,12 @@ export function offerRejectionReasonOf(
   if (!agentSuitsProfile(profile, agentProperties, offer, region)) return 'UnfulfilledConstraint';
   if (!hasSharedVolumes(profile, offer)) return 'NoCorrespondingReservationFound';
   if (offer.isLeaving) return 'AgentMaintenance';
-  const free = remaining.free(accepted);
+  const free = usableAmountsOf(profile, offer);
   if (amounts.cpus > free.cpus) return 'InsufficientCpus';
   if (amounts.mem > free.mem) return 'InsufficientMemory';
   if (amounts.disk > free.disk) return 'InsufficientDisk';
-  if (volumes.length > 0 && !offer.disks.holds(volumes, amounts.disk)) return 'InsufficientDisk';
+  if (volumes.length > 0 && !offer.disks.holds(volumes, amounts.disk + (offer.lent?.disk ?? 0)))
+    return 'InsufficientDisk';
   if (amounts.gpus > free.gpus) return 'InsufficientGpus';
   if (profile.anyPorts + namedPorts.length > free.ports) return 'InsufficientPorts';
   if (namedPorts.length > 0 && !namedPorts.every((port) => remaining.hasPort(port, accepted)))

@@ -9,19 +9,22 @@ import { jobIdFromRunId, scheduledRunId } from '../api/records/run-id.js';
 import type { Advice } from '../api/verdict.js';
 
 const MAX_SUGGESTED_PARENTS = 3;
+const MAY_BORROW = 'A run with --preemptible may borrow them.';
+const NOT_LENT = 'They are not lent to runs with volumes, or while another framework in their role wants offers.';
 
 /** Returns undefined for a run that has succeeded. */
 export function adviseOnRun(run: Run, queued: QueuedRun | undefined): Advice | undefined {
   const { jobId, members, state } = run;
   if (isRunFinished(run)) return state === 'succeeded' ? undefined : adviseOnOutcome(run);
   // During a backoff, the failure of the last attempt says more than the queue.
-  if (queued !== undefined && queued.reason.type !== 'backoff') return adviseOnQueue(queued);
+  if (queued !== undefined && queued.reason.type !== 'backoff')
+    return adviseOnQueue(queued, run.spec.run.preemptible === true);
   const show = sh`mesoctl job show ${jobId}`;
   if (state === 'waiting') return { text: suggestSetting(run) ?? 'Wait.', commands: [show] };
   return { text: 'Wait.', commands: [members === undefined ? sh`mesoctl job logs -f ${jobId}` : show] };
 }
 
-function adviseOnQueue({ jobId, reason, role }: QueuedRun): Advice {
+function adviseOnQueue({ jobId, reason, role }: QueuedRun, isPreemptible: boolean): Advice {
   const step = (text: string, ...commands: string[]) => ({ text, commands });
   const queue = sh`mesoctl job queue --role ${role}`;
   switch (reason.type) {
@@ -50,8 +53,10 @@ function adviseOnQueue({ jobId, reason, role }: QueuedRun): Advice {
     case 'no-claims':
       return step('Upgrade the masters, and start them without --no-claims.', 'mesoctl upgrade check');
     case 'claim':
-      if (reason.cause === 'QUOTA_HEADROOM')
-        return adviseOnQuota(role, reason.state === 'holding' ? 'headroom-used' : 'exceeds-headroom');
+      if (reason.cause === 'QUOTA_HEADROOM') {
+        const advice = adviseOnQuota(role, reason.state === 'holding' ? 'headroom-used' : 'exceeds-headroom');
+        return { ...advice, text: `${advice.text} ${isPreemptible ? NOT_LENT : MAY_BORROW}` };
+      }
       return step(
         reason.state === 'no-agents' || reason.cause === 'LONG_RUNNING'
           ? 'Wait, add agents, or request less.'

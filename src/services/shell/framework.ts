@@ -17,6 +17,7 @@ import { isFrameworkRemoved } from '../../client/response-error.js';
 import { SchedulerClient, type SchedulerClientOptions } from '../../client/scheduler-client.js';
 import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import { sameList } from '../../offers/resources/resource-value.js';
+import { RECLAIMS_LABEL } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { toOfferBudgetRequest } from '../../wire/offer-budget.js';
 import { parseTaskDigest } from '../../wire/task-digests.js';
@@ -242,6 +243,7 @@ export class FrameworkConnection {
       checkpoint: true,
       failover_timeout: FAILOVER_TIMEOUT_SECONDS,
       roles: roles.length === 0 ? ['*'] : roles,
+      labels: { labels: [{ key: RECLAIMS_LABEL, value: 'true' }] },
       capabilities: CAPABILITIES.map((type) => ({ type })),
     };
   }

@@ -30,6 +30,8 @@ export interface AppSpec extends ImageSettings {
   readonly id: string;
   /** True if this stands for a job's run during placement. It is never stored. */
   readonly isRun?: true | undefined;
+  /** True if that run may use the unused guarantees of other roles. */
+  readonly borrows?: true | undefined;
   readonly cmd?: string | undefined;
   readonly args?: readonly string[] | undefined;
   /** The number of instances. With `allAgents` it is the number on each agent, which is 1. */

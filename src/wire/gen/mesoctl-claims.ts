@@ -102,6 +102,8 @@ export interface ClaimStatus {
   max_claims?: number | undefined;
   /** with QUOTA_LIMIT: the resources whose limits are in the way */
   limited_resources?: string[] | undefined;
+  /** borrowers of another role are being preempted on its agents */
+  reclaiming?: boolean | undefined;
 }
 export const ClaimStatus: MessageType<ClaimStatus> = messageType('mesoctl.claims.v1.ClaimStatus', () => [
   { no: 1, name: "claim", label: 'required', kind: 'message', message: Claim },
@@ -114,6 +116,7 @@ export const ClaimStatus: MessageType<ClaimStatus> = messageType('mesoctl.claims
   { no: 8, name: "framework_name", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 9, name: "max_claims", label: 'optional', kind: 'scalar', scalar: 'uint32', default: 1 },
   { no: 10, name: "limited_resources", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 11, name: "reclaiming", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export type ClaimStatus_State = 'UNKNOWN' | 'WAITING' | 'HOLDING' | 'READY';

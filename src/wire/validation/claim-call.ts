@@ -42,6 +42,6 @@ function isPriority(value: number): boolean {
   return value >= PRIORITY.min && value <= PRIORITY.max;
 }
 
-function isPlain({ disk, provider_id, reservations, revocable, role = '*' }: mesos.Resource): boolean {
+export function isPlain({ disk, provider_id, reservations, revocable, role = '*' }: mesos.Resource): boolean {
   return role === '*' && !(disk || provider_id || reservations?.length || revocable);
 }

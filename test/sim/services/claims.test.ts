@@ -171,7 +171,8 @@ describe('with the unused guarantee of another role', () => {
     expect(await sim.whyJob('all')).toEqual({
       summary:
         'all needs 3 agents with 2 cpus, 128M mem: the resources are set aside for the guarantees of other roles. It has waited for 10s.',
-      first_step: 'Add agents, request less, or ask for lower guarantees of the other roles.',
+      first_step:
+        'Add agents, request less, or ask for lower guarantees of the other roles. A run with --preemptible may borrow them.',
       commands: ['mesoctl role list'],
     });
   });
@@ -199,7 +200,7 @@ describe('with the unused guarantee of another role', () => {
     expect(claims).toEqual([['HOLDING', 'QUOTA_HEADROOM', FREE_BUT_GUARANTEED, undefined]]);
     expect(await sim.whyJob('three')).toMatchObject({
       summary: `three needs an agent with 2 cpus, 128M mem: ${FREE_BUT_GUARANTEED}. It has waited for 14s.`,
-      first_step: WAIT_STEP,
+      first_step: `${WAIT_STEP} A run with --preemptible may borrow them.`,
     });
     sim.finish(sim.tasksOf('fill')[0] ?? '');
     sim.advance(5_000);

@@ -213,7 +213,11 @@ describe('claims', () => {
     expect(sim.launched).toHaveLength(4);
     sim.marks.set('a1', 'ready');
     expect(sim.end('spare', 1, PREEMPTED)).toEqual(['web']);
-    expect(labelsOf(sim.launched[0])).toEqual({ 'mesoctl.preemptible': 'true', 'mesoctl.priority': '10' });
+    expect(labelsOf(sim.launched[0])).toEqual({
+      'mesoctl.borrows': 'true',
+      'mesoctl.preemptible': 'true',
+      'mesoctl.priority': '10',
+    });
     expect(labelsOf(sim.launched[4])).toEqual({ 'mesoctl.long_running': 'true' });
     expect(sim.end('web', 1, PREEMPTED)).toEqual(['web']);
   });

@@ -87,7 +87,7 @@ export function describeWaitReason({ needs, reason, role, since }: QueuedRun): s
     case 'too-large':
       return `${need}, but ${describeShortage(reason, needs)}`;
     case 'claim':
-      return `${need}: ${describeClaim(reason, since)}`;
+      return `${need}: ${reason.isReclaiming ? "its role's lent guarantee is being returned, and " : ''}${describeClaim(reason, since)}`;
     case 'no-claims':
       return `${need}, but the leading master does not hold agents for waiting work: ${reason.message}`;
     case 'offers':

@@ -129,6 +129,8 @@ export interface ClaimProgress {
   readonly cause?: ClaimStatus_Reason | undefined;
   /** The leader's description of the state, or the error if the call failed. */
   readonly message?: string | undefined;
+  /** True while another role's tasks are being preempted to return this role's guarantee. */
+  readonly isReclaiming?: boolean | undefined;
   /** Number of chosen agents on which the resources are free and held. */
   readonly held: number;
   /** The other chosen agents, with the tasks that the claim waits for. Those may belong to any role or framework. */

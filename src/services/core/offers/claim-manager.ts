@@ -264,6 +264,7 @@ export class ClaimManager implements ClaimHandler {
       const isCovered = ahead.some(
         (one) =>
           one.pool === pool &&
+          one.candidate.profile.borrows === profile.borrows &&
           (one.candidate.nodes ?? 1) <= nodes &&
           covers(profile.amounts, one.candidate.profile.amounts),
       );

@@ -84,6 +84,7 @@ export function buildClaimRequest(
     position,
     long_running: candidate.isApp,
     preferred_agents: preferred.slice(0, count).map((value) => ({ value })),
+    ...(spec.borrows && { borrows: true }),
     together: nodes !== undefined,
     one_per_agent: onePerAgent,
     // The highest priorities matter most, because they protect tasks from this claim.
@@ -189,7 +190,16 @@ export function waitReasonOf(status: claims.ClaimStatus): WaitReason {
     }));
   const held = agents.length - awaited.length;
   const expectedAt = toUnixMs(expected_at);
-  return { type: 'claim', state: claimStateOf(status), cause: reason, message, held, awaited, expectedAt };
+  return {
+    type: 'claim',
+    state: claimStateOf(status),
+    cause: reason,
+    message,
+    held,
+    awaited,
+    expectedAt,
+    isReclaiming: status.reclaiming,
+  };
 }
 
 export function claimStateOf({ reason, state }: claims.ClaimStatus): ClaimProgress['state'] {

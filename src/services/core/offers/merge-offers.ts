@@ -1,8 +1,10 @@
 /** Joins the offers of one agent and role. The master offers held resources apart from the rest, and a task may need both. */
+
 import { groupBy } from '../../../base/group-by.js';
 import { scalarToMilli } from '../../../client/remaining-offer.js';
 import { fromMilli } from '../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { listLentAttributes } from '../../placement/lent-resources.js';
 
 export interface MergedOffers {
   readonly offers: readonly mesos.Offer[];
@@ -26,7 +28,8 @@ export function mergeOffers(all: readonly mesos.Offer[], isMerged: (role: string
       first.id.value,
       group.map(({ id }) => id.value),
     );
-    return { ...first, resources: sumScalars(group.flatMap(({ resources = [] }) => resources)) };
+    const attributes = [...(first.attributes ?? []), ...group.slice(1).flatMap(listLentAttributes)];
+    return { ...first, attributes, resources: sumScalars(group.flatMap(({ resources = [] }) => resources)) };
   });
   return { offers, parts };
 }

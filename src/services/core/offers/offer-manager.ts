@@ -12,6 +12,7 @@ import { taskIdOf } from '../../api/records/instances.js';
 import type { OfferRejectionCount } from '../../api/records/queues.js';
 import type { SlotGuard } from '../../placement/backfill/slot-guard.js';
 import { measureOffers } from '../../placement/capacity.js';
+import { withLentResources } from '../../placement/lent-resources.js';
 import { offeredAmountsOf } from '../../placement/open-offer.js';
 import type { PlacedTask, PlacementDemand, PlacementResult } from '../../placement/placement.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
@@ -99,7 +100,7 @@ export class OfferManager implements OfferHandler {
   readonly #rolesNeedingCapabilities = new Set<string>();
 
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): void {
-    for (const offer of offers) {
+    for (const offer of offers.map(withLentResources)) {
       this.#held.set(offer.id.value, { offer, until: context.now.monotonicMs + OFFER_HOLD_MS });
       this.#fresh.add(offer.id.value);
     }

@@ -64,6 +64,8 @@ export class RoleDemandTracker {
   readonly #urgent = new Set<string>();
   readonly #urgentAt = new Map<string, number>();
   readonly #suppressed = new Set<string>();
+  /** The roles whose last REVIVE asked for lent resources. */
+  readonly #borrowing = new Set<string>();
   #hasBudgets = false;
 
   get waiting(): Iterable<string> {
@@ -144,6 +146,7 @@ export class RoleDemandTracker {
    */
   restart(hasBudgets: boolean): void {
     this.#hasBudgets = hasBudgets;
+    this.requestRevive(this.#borrowing);
     this.#refilledAt.clear();
     this.#sampledAt.clear();
   }
@@ -182,13 +185,19 @@ export class RoleDemandTracker {
       state.sampleDeadlineMs ??= monotonicMs + SAMPLE_TIMEOUT_MS + MS_FOR_EACH_LAUNCH * context.state.launching;
       context.stepAt(state.sampleDeadlineMs);
     } else if (!this.#mayReviveAll(context, role)) return false;
-    else if (this.#sampledAt.delete(role)) {
-      budgets.push({ role, offers: 0 });
-      context.offerManager.claims.requestReview();
-    }
+    else budgets.push(...this.#askForAll(context, role));
     this.#suppressed.delete(role);
     this.#needsRevive.delete(role);
     return true;
+  }
+
+  /** Returns the budget that ends a sample, or that says whether the role borrows, if the master needs one. */
+  #askForAll({ offerManager, options }: ServicesContext, role: string): readonly OfferBudget[] {
+    const [wasSampled, wasBorrowing] = [this.#sampledAt.delete(role), this.#borrowing.delete(role)];
+    const borrows = this.#hasBudgets && options.jobs?.queue.hasBorrowers(role) === true;
+    if (wasSampled) offerManager.claims.requestReview();
+    if (borrows) this.#borrowing.add(role);
+    return wasSampled || wasBorrowing || borrows ? [{ role, offers: 0, borrows }] : [];
   }
 
   /** Returns until when the role's unused offers are worth holding for new demand, in monotonic ms. */

@@ -114,6 +114,8 @@ export interface JobQueueHooks {
   readonly roles: readonly string[];
   /** Increases whenever an offer that was declined may have become useful. */
   readonly demandVersion: number;
+  /** Whether a run that may use lent resources waits for offers in the role. */
+  hasBorrowers(role: string): boolean;
   /** Whether the run waits for offers. */
   isReady(runId: string): boolean;
   /** Returns the number of the role's placed tasks, and their resources. */

@@ -1,5 +1,6 @@
 /** The task labels that the master reads when it holds resources or preempts tasks. They are in no definition. */
 import {
+  BORROWS_LABEL,
   EXPECTED_SECONDS_LABEL,
   GANG_LABEL,
   LONG_RUNNING_LABEL,
@@ -13,6 +14,7 @@ import type { SchedulingTraits } from '../placement.js';
 const VALUES = new Map<string, (traits: SchedulingTraits) => string | number | boolean | undefined>([
   [PRIORITY_LABEL, ({ priority }) => priority !== PRIORITY.default && priority],
   [PREEMPTIBLE_LABEL, ({ isPreemptible }) => isPreemptible],
+  [BORROWS_LABEL, ({ borrows }) => borrows],
   [GANG_LABEL, ({ gangId }) => gangId],
   [LONG_RUNNING_LABEL, ({ isLongRunning }) => isLongRunning],
   [EXPECTED_SECONDS_LABEL, ({ maxRuntime }) => maxRuntime?.isEnforced === false && maxRuntime.seconds],

@@ -50,7 +50,12 @@ export function* describeClaim(
     const message = status.state === 'launched' ? 'the claimed tasks have been launched' : 'the resources are free';
     return { ...common, state: 'READY', message, agents, expected_at };
   }
-  const holding = { ...common, state: 'HOLDING', agents } as const;
+  const { borrowers, terminating } = context.state.preemption;
+  const pinned = status.agents.flatMap((one) => (one.pinned > 0 && context.state.agents.get(one.agentId)) || []);
+  const isReturning = (task: TaskRecord) =>
+    borrowers.has(task) && terminating.has(task) && task.resources.allocationRole !== request.role;
+  const reclaiming = pinned.some(({ tasks }) => [...tasks].some(isReturning)) || undefined;
+  const holding = { ...common, state: 'HOLDING', agents, reclaiming } as const;
   const busy = agents.filter(({ shortfall }) => shortfall?.length).length;
   if (status.isPaused) return { ...holding, reason: 'LONG_RUNNING', message: PAUSED_MESSAGE };
   if (busy > 0)

@@ -1,0 +1,105 @@
+/** Connects a services core to a real master core, as the scheduler's shell does. */
+
+import type { ServicesEffect } from '../../../src/services/core/protocol/protocol.js';
+import { RECLAIMS_LABEL } from '../../../src/wire/claims.js';
+import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { toOfferBudgetRequest } from '../../../src/wire/offer-budget.js';
+import type { FakeScheduler } from '../../unit/master/support/fake-scheduler.js';
+import type { Harness } from '../../unit/master/support/harness.js';
+import { FakeCluster } from './cluster.js';
+import type { ServicesSimulation } from './services-simulation.js';
+
+export const PORTS: mesos.Resource = {
+  name: 'ports',
+  type: 'RANGES',
+  ranges: { range: [{ begin: 31_000, end: 32_000 }] },
+};
+
+/** Ignores the scheduler's calls, which go to the real master instead. */
+export class UnusedCluster extends FakeCluster {
+  override offer(): void {}
+  override accept(): void {}
+  override reconcile(): void {}
+}
+
+export class MasterLink {
+  readonly scheduler: FakeScheduler;
+  offerCount = 0;
+  readonly #suppressed = new Set<string>();
+
+  constructor(
+    private readonly harness: Harness,
+    private readonly world: ServicesSimulation,
+    info: Partial<mesos.FrameworkInfo>,
+  ) {
+    this.scheduler = harness.scheduler({ ...info, labels: { labels: [{ key: RECLAIMS_LABEL, value: 'true' }] } });
+  }
+
+  /** Posts the master's events to the core, and returns whether there were any. */
+  deliver(): boolean {
+    const { scheduler, world } = this;
+    if (scheduler.events.length === 0) return false;
+    for (const { offers, rescind, update } of scheduler.events.splice(0)) {
+      this.offerCount += offers?.offers?.length ?? 0;
+      if (offers?.offers !== undefined) world.post({ kind: 'offers', offers: offers.offers });
+      if (rescind !== undefined) world.post({ kind: 'rescinded', offerId: rescind.offer_id.value });
+      if (update !== undefined) world.post({ kind: 'status', status: update.status });
+    }
+    return true;
+  }
+
+  perform(effect: ServicesEffect): void {
+    const { scheduler } = this;
+    if (effect.kind === 'accept') {
+      const offer_ids = effect.offerIds.map((value) => ({ value }));
+      const accept = { offer_ids, operations: [...effect.operations], filters: { refuse_seconds: 0 } };
+      scheduler.call({ type: 'ACCEPT', accept });
+    } else if (effect.kind === 'decline') {
+      const offer_ids = effect.offerIds.map((value) => ({ value }));
+      scheduler.call({ type: 'DECLINE', decline: { offer_ids, filters: { refuse_seconds: effect.refuseSeconds } } });
+    } else if (effect.kind === 'revive' || effect.kind === 'suppress') this.#changeOffers(effect);
+    else if (effect.kind === 'kill') scheduler.kill(effect.taskId, effect.agentId);
+    else if (effect.kind === 'acknowledge') scheduler.acknowledge(effect.status);
+    else if (effect.kind === 'reconcile') scheduler.reconcile(...effect.tasks);
+    else if (effect.kind === 'claim') this.#claim(effect);
+  }
+
+  setRoles(roles: readonly string[]): void {
+    const framework_info = { ...this.scheduler.info, roles: [...roles] };
+    this.scheduler.info = framework_info;
+    const suppressed_roles = roles.filter((role) => this.#suppressed.has(role));
+    this.scheduler.call({ type: 'UPDATE_FRAMEWORK', update_framework: { framework_info, suppressed_roles } });
+  }
+
+  subscribe(): void {
+    this.#suppressed.clear();
+    this.scheduler.subscribe();
+  }
+
+  #changeOffers(effect: Extract<ServicesEffect, { readonly kind: 'revive' | 'suppress' }>): void {
+    const { scheduler } = this;
+    if (effect.kind === 'revive' && effect.budgets.length > 0)
+      scheduler.call({ type: 'REQUEST', request: { requests: effect.budgets.map(toOfferBudgetRequest) } });
+    for (const role of effect.roles) this.#suppressed[effect.kind === 'revive' ? 'delete' : 'add'](role);
+    const roles = effect.roles.filter((role) => scheduler.info.roles?.includes(role));
+    if (roles.length === 0 && effect.roles.length > 0) return;
+    scheduler.call(
+      effect.kind === 'revive' ? { type: 'REVIVE', revive: { roles } } : { type: 'SUPPRESS', suppress: { roles } },
+    );
+  }
+
+  #claim({ id, request, role }: Extract<ServicesEffect, { readonly kind: 'claim' }>): void {
+    const key = { framework_id: { value: this.scheduler.id }, role, id };
+    const outcome = this.harness.extensionCall(
+      request ? { type: 'CLAIM', claim: { ...request, ...key } } : { type: 'RELEASE_CLAIM', release_claim: key },
+    );
+    if (outcome === undefined || !('extension' in outcome)) throw new Error(`CLAIM failed: ${JSON.stringify(outcome)}`);
+    const { claim: status } = outcome.extension;
+    this.world.post({
+      kind: 'claim-result',
+      role,
+      id,
+      result: status ? { type: 'status', status } : { type: 'released' },
+    });
+  }
+}
