@@ -342,7 +342,8 @@ export const FULL_APPS = [
   RESIDENT_POD,
   SECRETS_POD,
 ];
-export const FULL_JOBS = [JOB, SECRETS_JOB, SCOPED_JOB, ...BATCH_JOBS];
+const OUTPUT_JOB = { id: 'full-output', run: { cmd: 'report', workdir: '/srv', output: '%j.out', error: '%j.err' } };
+export const FULL_JOBS = [JOB, SECRETS_JOB, SCOPED_JOB, OUTPUT_JOB, ...BATCH_JOBS];
 
 export async function deployFullDefinitions(client: ClusterClient): Promise<void> {
   for (const app of [RESIDENT_APP, HOST_APP, DOCKER_APP, EXTERNAL_VOLUME_APP])
@@ -363,6 +364,7 @@ export async function deployFullDefinitions(client: ClusterClient): Promise<void
     await client.services('PUT', '/mesoctl/v1/jobs/full-scope', SCOPED_JOB);
   }
   if (features.includes('directories in files')) await client.services('POST', '/v2/apps', READ_ONLY_APP);
+  if (features.includes('output')) await client.services('PUT', '/mesoctl/v1/jobs/full-output', OUTPUT_JOB);
   if (features.includes('array')) {
     await client.services('POST', '/v2/apps', PRIORITY_APP);
     for (const job of BATCH_JOBS) await client.services('PUT', `/mesoctl/v1/jobs/${job.id}`, job);

@@ -1,6 +1,6 @@
 /** The flags of `app run` that describe the app. */
 import { MAX_PRIORITY, MIN_PRIORITY } from '../../services/api/definitions.js';
-import { taskFlags } from '../launch/request/task-flags.js';
+import { taskFlags, whereFlag } from '../launch/request/task-flags.js';
 import { Flags } from '../oclif.js';
 import { taskSecretFlags } from '../secret/secret-flags.js';
 import { userFlag } from '../services/services-flags.js';
@@ -60,6 +60,7 @@ export const appFlags = {
     default: '*',
   }),
   priority: priorityFlag,
+  where: whereFlag,
   gpus: Flags.integer({ summary: 'dedicated GPUs per instance', helpValue: 'N', min: 1, max: 1000 }),
   'health-http': Flags.string({
     summary:

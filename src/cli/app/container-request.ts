@@ -9,6 +9,7 @@ import { unwrapParsedFlag } from '../args/bad-flag.js';
 import { type ImageInput, parseImageOptions } from '../launch/request/image-request.js';
 import { parseDockerParamFlag } from '../launch/request/runtime-request.js';
 import type { TaskRequest, TaskRequestInput } from '../launch/request/task-request.js';
+import { parseWhereKey } from '../launch/request/where-request.js';
 import { parseCpus } from '../launch/task-resources.js';
 import type { SecretInput } from '../secret/secret-input.js';
 import { commandFromArgs } from '../task/command-args.js';
@@ -65,6 +66,7 @@ export function applyTaskFlags(document: Workload, input: TaskRequestInput & Con
   const { dockerParams = [], image, imageSemantics, mustPull, role, runtime } = input;
   const { environment, uris } = request.command;
   if (role !== '*') document.role = role;
+  if (input.where !== undefined) document.where = { ...document.where, ...parseWhereKey(input.where) };
   // With any other host user, the services would silently use the agent's own containerizer.
   if (runtime === 'docker' && (imageSemantics ?? foreignSetting(document, 'imageSemantics')) !== 'mesos')
     document.host_user = 'root';

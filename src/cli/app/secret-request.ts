@@ -50,12 +50,12 @@ function editFiles(document: Workload, input: SecretInput): FileMap {
         files.delete(own);
       }
     }
-  for (const { entries, flag, path } of input.files)
+  for (const { entries, flag, mode: given, path } of input.files)
     for (const [own, file] of entries) {
       // The placeholder in a local directory must not replace a secret file.
       if (own !== path && files.get(own)?.secret !== undefined) continue;
-      const mode = replaced.get(`${flag} ${own}`)?.mode;
-      files.set(own, { mode, ...file, secret: file.secret && keyFor(document, file.secret) });
+      const mode = given ?? replaced.get(`${flag} ${own}`)?.mode ?? file.mode;
+      files.set(own, { ...file, mode, secret: file.secret && keyFor(document, file.secret) });
     }
   return Object.fromEntries(files);
 }

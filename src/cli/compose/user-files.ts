@@ -1,6 +1,6 @@
 /** Reads the local files that a Compose file names. */
 import { statSync } from 'node:fs';
-import { posix, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { getErrorMessage } from '../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
@@ -43,11 +43,7 @@ export function modeOf(path: string): string | undefined {
 
 /** Returns the file `path`, or the files below it, as entries at `target`. They stay executable. */
 export function readEntries(target: string, path: string): readonly FileEntry[] | Rejection {
-  const entries = readLocalFiles(target, path, { allowsEmpty: true });
-  const isExecutable = (own: string) => /^0[1357]/.test(modeOf(resolve(path, posix.relative(target, own))) ?? '');
-  return isRejection(entries)
-    ? entries
-    : entries.map(([own, file]) => [own, isExecutable(own) ? { ...file, mode: '0555' } : file]);
+  return readLocalFiles(target, path, { allowsEmpty: true, keepsExecutable: true });
 }
 
 export interface EnvFile {

@@ -20,7 +20,7 @@ const SIZE_ADVICE = 'put large files into the image, or fetch them from a URL';
 export function readLocalFiles(
   target: string,
   source: string,
-  { allowsEmpty = false, allowsPipe = false } = {},
+  { allowsEmpty = false, allowsPipe = false, keepsExecutable = false } = {},
 ): readonly FileEntry[] | Rejection {
   const entries: FileEntry[] = [];
   let bytesLeft = MAX_FILE_CONTENT_BYTES;
@@ -41,9 +41,12 @@ export function readLocalFiles(
     if (bytes === undefined)
       throw new Error(`it exceeds the limit of ${MAX_FILE_CONTENT_BYTES / 1024} KiB: ${SIZE_ADVICE}`);
     bytesLeft -= bytes.length;
+    const mode = keepsExecutable && stats.isFile() && (stats.mode & 0o100) !== 0 && { mode: '0555' };
     entries.push([
       path,
-      isText(bytes) ? { content: bytes.toString() } : { content: bytes.toString('base64'), encoding: 'base64' },
+      isText(bytes)
+        ? { content: bytes.toString(), ...mode }
+        : { content: bytes.toString('base64'), encoding: 'base64', ...mode },
     ]);
   };
   try {

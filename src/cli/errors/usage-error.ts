@@ -18,18 +18,22 @@ export interface CommandInvocation {
   readonly argv?: readonly string[] | undefined;
 }
 
-/** Slurm's flags, and the flags of the job commands that replace them, if any (docs/batch.md#for-slurm-users). */
-const SLURM_EQUIVALENTS: ReadonlyMap<string, string | undefined> = new Map([
+/** Slurm's flags, and the flags of the job commands that replace them (docs/batch.md#for-slurm-users). */
+const SLURM_EQUIVALENTS: ReadonlyMap<string, string> = new Map([
   ['--account', '--role'],
   ['--chdir', '--workdir'],
+  ['--constraint', '--where'],
   ['--cpus-per-task', '--cpus'],
   ['--dependency', '--after'],
+  ['--exclude', '--where'],
   ['--export', '--env'],
   ['--gres', '--gpus'],
+  ['--me', '--mine'],
   ['--mem-per-cpu', '--mem'],
   ['--nice', '--priority'],
-  ['--nodelist', undefined],
+  ['--nodelist', '--where'],
   ['--partition', '--role'],
+  ['--pty', '--tty'],
   ['--time', '--kill-after'],
 ]);
 

@@ -1,6 +1,6 @@
 /** Flags that describe a job's task: those of `task launch`, minus the ones that do not apply to jobs. */
 import { networkFlags, priorityFlag } from '../app/app-flags.js';
-import { taskFlags } from '../launch/request/task-flags.js';
+import { taskFlags, whereFlag } from '../launch/request/task-flags.js';
 import { Flags } from '../oclif.js';
 import { taskSecretFlags } from '../secret/secret-flags.js';
 import { userFlag } from '../services/services-flags.js';
@@ -31,7 +31,14 @@ export const jobFlags = {
     default: '*',
   }),
   scope: networkFlags().scope,
+  where: whereFlag,
   gpus: Flags.integer({ summary: 'number of dedicated GPUs', helpValue: 'N', min: 1, max: 1000 }),
+  output: Flags.string({
+    char: 'o',
+    summary: 'file on the agent for stdout and stderr; %j is the run, %a the index, %t the rank',
+    helpValue: 'FILE',
+  }),
+  error: Flags.string({ summary: 'separate file for stderr', helpValue: 'FILE' }),
   retries: Flags.integer({
     summary: 'number of retries after a failure (0)',
     helpValue: 'N',

@@ -41,6 +41,7 @@ export function jobRunToJson(run: Run): Readonly<Record<string, unknown>> {
     counts: run.members,
     failed_index: run.failedIndex,
     preemptions: run.preemptions,
+    account: run.account,
   };
 }
 

@@ -4,6 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
 import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE, jobIdOfName } from '../../services/api/definitions.js';
+import { jobIdFromRunId, runIdFromTaskId } from '../../services/api/records/run-id.js';
 import type { JobReport, RunReport } from '../../services/api/reports.js';
 
 /** Returns the job with the given name. Throws NOT_FOUND if there is none. */
@@ -28,7 +29,7 @@ export function parseJobName(name: string): string {
   return id;
 }
 
-/** Splits JOB or JOB/RUN. A job's name may have slashes too, so the existing jobs decide. Throws BAD_INPUT. */
+/** Splits JOB, JOB/RUN or the full id of a run. A job's name may have slashes too, so the existing jobs decide. Throws BAD_INPUT. */
 export function parseJobRunReference(
   target: string,
   jobIds: readonly string[],
@@ -36,6 +37,8 @@ export function parseJobRunReference(
   const parts = target.split('/');
   if (parts.includes(''))
     throw new MesoError('BAD_INPUT', `"${target}" is neither JOB nor JOB/RUN`, { suggestions: ['mesoctl job list'] });
+  if (parts.length === 1 && runIdFromTaskId(`${target}.1`) === target)
+    return { job: jobIdFromRunId(target), run: target };
   const job = parts.slice(0, -1).join('.');
   const isRun = jobIds.includes(job) && !jobIds.includes(jobIdOfName(target));
   return isRun ? { job, run: parts.at(-1) } : { job: target, run: undefined };

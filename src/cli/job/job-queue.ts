@@ -10,14 +10,21 @@ import { createListPrinter, type ServicesListFlags } from '../services/print-lis
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { jobToJson, queuedRunToJson } from './job-json.js';
 import { findJob } from './job-name.js';
+import { fetchOwnerFilter } from './own-account.js';
 
-export function listQueue(role: string | undefined, flags: ServicesListFlags): Promise<void> {
+export function listQueue(
+  role: string | undefined,
+  flags: ServicesListFlags & { readonly mine?: boolean },
+): Promise<void> {
   return withServicesSession(flags, async (session) => {
     const { cluster, services } = session;
     const queue = await withinTimeout(cluster.timeoutMs, 'the queue', (signal) => services.queue({ role }, signal));
     if (queue === undefined)
       throw new MesoError('REFUSED', 'the services scheduler is too old to list its queue: upgrade the masters first');
-    const rows = queue.rows.map((queued, index) => ({ ...queueRow(queued, index), queued }));
+    const isSelected = await fetchOwnerFilter(flags, session);
+    const rows = queue.rows
+      .filter(({ account }) => isSelected(account))
+      .map((queued, index) => ({ ...queueRow(queued, index), queued }));
     // Positions count within a role, so they would be ambiguous without it.
     const showsRole = flags.columns !== undefined || rows.some((row) => row.role !== rows[0]?.role);
     const print = createListPrinter<(typeof rows)[number]>(
@@ -25,7 +32,10 @@ export function listQueue(role: string | undefined, flags: ServicesListFlags): P
         columns: QUEUE_COLUMNS.filter(({ key }) => showsRole || key !== 'role'),
         nameOf: ({ name }) => name,
         recordOf: ({ queued }) => queuedRunToJson(queued),
-        empty: { text: 'No run is waiting.', hint: 'Try: mesoctl job list' },
+        empty: {
+          text: flags.mine ? 'None of your runs is waiting.' : 'No run is waiting.',
+          hint: 'Try: mesoctl job list',
+        },
         explain: 'mesoctl why job',
       },
       flags,

@@ -1,6 +1,8 @@
 /** Applies the flags of `job run` and `job schedule` to the document of a job. */
+
+import { resolve } from 'node:path';
 import { durationSecondsSchema } from '../../services/api/definition-formats.js';
-import { ROOT_USER } from '../../services/api/definitions.js';
+import { ROOT_USER, SUBMIT_DIR_VARIABLE } from '../../services/api/definitions.js';
 import { DURATION, type JobDocument } from '../../services/api/documents.js';
 import { applyTaskFlags } from '../app/container-request.js';
 import { setForeignSetting } from '../app/foreign-settings.js';
@@ -13,6 +15,8 @@ export interface JobInput extends TaskRequestInput {
   /** Number of retries after a failure. */
   readonly retries?: number | undefined;
   readonly scope?: string | undefined;
+  readonly output?: string | undefined;
+  readonly error?: string | undefined;
 }
 
 /** Returns a job that has only the defaults of the flags. */
@@ -26,7 +30,7 @@ export function withJobFlags(before: JobDocument, input: JobInput, env: NodeJS.P
   validateFlags(before, input);
   const timeout = durationSecondsSchema.optional().safeParse(killAfter);
   if (!timeout.success) throw invalidFlagError('--kill-after', timeout.error.issues[0]?.message ?? 'is invalid');
-  // Flags such as --workdir are valid only with an image, which may be the stored one. So may the command.
+  // Flags such as --entrypoint are valid only with an image, which may be the stored one. So may the command.
   const image = input.image ?? (typeof before.image === 'object' ? before.image.name : before.image);
   const command = words.length > 0 ? words : (before.args ?? (before.cmd === undefined ? [] : [before.cmd]));
   const request = parseTaskRequest(
@@ -49,8 +53,19 @@ export function withJobFlags(before: JobDocument, input: JobInput, env: NodeJS.P
     job.network = undefined;
     setForeignSetting(job, 'networks', undefined);
   }
-  applyTaskFlags(job, input, request);
+  for (const key of ['output', 'error'] as const) if (input[key] !== undefined) job[key] = input[key] || undefined;
+  const { workdir } = input;
+  if (image === undefined && workdir !== undefined) job.workdir = workdir ? resolve(workdir) : undefined;
+  applyTaskFlags(job, image === undefined ? { ...input, workdir: undefined } : input, request);
   return job;
+}
+
+/** Makes a job start in the current directory, unless it has an image, or files in its sandbox that its command may name by relative paths. */
+export function inCurrentDirectory(job: JobDocument): JobDocument {
+  const { [SUBMIT_DIR_VARIABLE]: _, ...env } = job.env ?? {};
+  const paths = Object.keys({ ...job.files, ...job.volumes });
+  const staysInSandbox = (job.image ?? job.fetch) !== undefined || paths.some((path) => !path.startsWith('/'));
+  return { ...job, env: staysInSandbox ? env : { ...env, [SUBMIT_DIR_VARIABLE]: process.cwd() } };
 }
 
 function validateFlags({ host_user = ROOT_USER }: JobDocument, input: JobInput): void {

@@ -1,23 +1,32 @@
 /** Implements `job list`, which shows jobs whose last run failed first. */
 
 import type { JobReport } from '../../services/api/reports.js';
-import { compareJobs } from '../../views/fields/services/job.js';
+import { compareJobs, ownerOfJob } from '../../views/fields/services/job.js';
 import { JOB_COLUMNS, type ListedJob, toListedJob } from '../../views/fields/services/service-fields.js';
 import { withinTimeout } from '../cluster/session.js';
 import { printList, type ServicesListFlags } from '../services/print-list.js';
 import { jobToJson } from './job-json.js';
+import { fetchOwnerFilter } from './own-account.js';
 
-export function listJobs(flags: ServicesListFlags): Promise<void> {
+export function listJobs(flags: ServicesListFlags & { readonly mine?: boolean }): Promise<void> {
   return printList<ListedJob & { readonly report: JobReport }>(
     {
       columns: JOB_COLUMNS,
-      fetchRows: async ({ cluster, services }) => {
+      fetchRows: async (session) => {
+        const { cluster, services } = session;
+        const isSelected = await fetchOwnerFilter(flags, session);
         const reports = await withinTimeout(cluster.timeoutMs, 'the list of jobs', (signal) => services.jobs(signal));
-        return reports.toSorted(compareJobs).map((report) => ({ ...toListedJob(report, undefined), report }));
+        return reports
+          .filter((report) => isSelected(ownerOfJob(report)))
+          .sort(compareJobs)
+          .map((report) => ({ ...toListedJob(report, undefined), report }));
       },
       nameOf: ({ report }) => report.spec.id,
       recordOf: ({ report }) => jobToJson(report),
-      empty: { text: 'No jobs yet.', hint: 'Try: mesoctl job schedule report --cron "0 2 * * *" -- ./report' },
+      empty: {
+        text: flags.mine ? 'You have no jobs.' : 'No jobs yet.',
+        hint: 'Try: mesoctl job schedule report --cron "0 2 * * *" -- ./report',
+      },
       explain: 'mesoctl why job',
     },
     flags,

@@ -1,11 +1,13 @@
 /**
- * Implements `job run` and `job retry`: starts a run now and relays its output and exit status. The run continues if
- * the client disconnects, and the job and its history remain.
+ * Implements `job run` and `job retry`: starts a run now and relays its output and exit status. Unless it is
+ * interactive, the run continues if the client disconnects.
  */
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ChangeResponse, RunRequest } from '../../services/api/changes.js';
+import { SUBMIT_DIR_VARIABLE } from '../../services/api/definitions.js';
+import type { JobDocument } from '../../services/api/documents.js';
 import type { Run } from '../../services/api/records/jobs.js';
 import { jobIdFromRunId } from '../../services/api/records/run-id.js';
 import type { JobReport } from '../../services/api/reports.js';
@@ -15,6 +17,7 @@ import { documentOfFlags, printWarnings } from '../app/apply-documents.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { parseEnvironment } from '../launch/request/task-request.js';
+import { DEFAULT_CPUS, DEFAULT_MEM } from '../launch/task-resources.js';
 import {
   type ServicesSession,
   type ServicesSessionFlags,
@@ -22,10 +25,11 @@ import {
   withServicesSession,
 } from '../services/services-session.js';
 import { ServicesWatch } from '../services/services-watch.js';
+import { getTerminalEnvVars } from '../task/local-terminal.js';
 import { type BatchFlags, parseBatchFlags, type RunConditionFlags, resolveRunConditions } from './batch-request.js';
 import { jobRunToJson } from './job-json.js';
 import { findRun, parseJobName } from './job-name.js';
-import { type JobInput, jobRunArgs, newJobDocument, withJobFlags } from './job-request.js';
+import { inCurrentDirectory, type JobInput, jobRunArgs, newJobDocument, withJobFlags } from './job-request.js';
 import { MAX_RELAYED_RANKS, type RunOutputOptions, RunWatch } from './run-watch.js';
 import { fetchJobOf } from './show-job.js';
 
@@ -34,40 +38,73 @@ export interface JobRunFlags extends ServicesSessionFlags, RunOutputOptions {
   readonly json: boolean;
 }
 
-const ENV_ONLY = 'cannot change an existing job: use job schedule or app deploy';
-
-/** Runs the job and returns the exit status. `given` has the names of the task flags that the user set. */
+/** Runs the job, or a temporary one if `name` is undefined. Returns the exit status. `given` has the names of the task flags that the user set. */
 export function runJob(
-  name: string,
+  name: string | undefined,
   input: JobInput,
   given: readonly string[],
   flags: JobRunFlags & BatchFlags & RunConditionFlags,
 ): Promise<number> {
-  const id = parseJobName(name);
+  const id = name === undefined ? undefined : parseJobName(name);
   const settings = parseBatchFlags(flags);
+  const hasCommand = input.words.length > 0 || input.image !== undefined;
+  if (id === undefined && !hasCommand)
+    throw new MesoError('BAD_INPUT', 'nothing to run: specify a job, or a command after --', {
+      suggestions: ['mesoctl job run -- COMMAND', 'mesoctl job list'],
+    });
+  const interactive = interactionOf(flags);
+  const env = { ...(flags.tty && getTerminalEnvVars()), ...envOf(input) };
   return withServicesSession(flags, async (session) => {
-    const { services } = session;
-    const known = await send(session, (signal) => services.job(id, signal));
-    const others = given.filter((flag) => flag !== 'env' && flag !== 'env-file');
-    if (known !== undefined && others.length > 0) throw new MesoError('BAD_INPUT', `--${others[0]}: ${ENV_ONLY}`);
-    if (known === undefined && input.words.length === 0 && input.image === undefined)
+    const { native } = session.services;
+    const resource = id === undefined ? undefined : await send(session, (signal) => native.job({ name: id }, signal));
+    const stored = resource?.definition as JobDocument | undefined;
+    if (id !== undefined && stored === undefined && !hasCommand)
       throw new MesoError('NOT_FOUND', `job "${id}" not found`, {
         suggestions: [sh`mesoctl job run ${id} -- COMMAND`, 'mesoctl job list'],
       });
-    if (flags['max-failures'] !== undefined && (flags.array ?? known?.spec.run.array) === undefined)
+    if (flags['max-failures'] !== undefined && (flags.array ?? stored?.array) === undefined)
       throw invalidFlagError('--max-failures', 'applies only to an array: add --array');
     const after = await resolveRunConditions(flags, session);
     const submit = (request: RunRequest) =>
-      send(session, (signal) => services.native.submitRun({ ...request, after, ...attachmentOf(flags) }, signal));
+      send(session, (signal) => native.submitRun({ ...request, after, interactive, ...attachmentOf(flags) }, signal));
     return followNewRun(session, flags, async () => {
       const args = input.words.length === 0 ? undefined : jobRunArgs(input.words);
-      if (known !== undefined) return submit({ job: id, args, env: envOf(input), ...settings });
-      const job = documentOfFlags({ ...withJobFlags(newJobDocument(id), input, process.env), ...settings });
-      const response = await submitDocuments([job], ([document]) => submit({ document }));
+      // Output files in an image need the command as "cmd", which only a document can set.
+      const needsDocument =
+        given.some((flag) => flag !== 'env' && flag !== 'env-file') || (args && (stored?.output ?? stored?.error));
+      if (stored !== undefined && !needsDocument) return submit({ job: id, args, env, ...settings });
+      const job = { ...buildDocument(id, stored, input, session), ...settings };
+      const overrides = { keep_job: stored && true, env: flags.tty ? env : undefined };
+      const response = await submitDocuments([documentOfFlags(job)], ([document]) =>
+        submit({ document, ...overrides }),
+      );
       printWarnings(response, session);
       return response;
     });
   });
+}
+
+function buildDocument(
+  id: string | undefined,
+  stored: JobDocument | undefined,
+  input: JobInput,
+  { console }: ServicesSession,
+) {
+  const job = withJobFlags(stored ?? newJobDocument(id ?? ''), input, process.env);
+  if (stored === undefined && input.gpus !== undefined && (input.cpus ?? input.mem) === undefined)
+    console.printMessage(
+      `mesoctl: warning: each task gets only ${DEFAULT_CPUS} CPUs and ${DEFAULT_MEM} MB beside its GPUs. Set --cpus and --mem`,
+    );
+  // Other named jobs start in their sandbox, on which scripts for released versions rely.
+  const startsHere = id === undefined || input.output || input.error || stored?.env?.[SUBMIT_DIR_VARIABLE];
+  return { ...(startsHere ? inCurrentDirectory(job) : job), name: job.name || undefined };
+}
+
+function interactionOf({ detach, interactive, tty }: JobRunFlags): RunRequest['interactive'] {
+  if (!interactive && !tty) return undefined;
+  if (detach)
+    throw invalidFlagError('--detach', 'cannot be used with -i or -t, whose run stops when this command exits');
+  return tty ? 'terminal' : 'stdin';
 }
 
 /** Retries `target`, which is JOB/RUN, or JOB for its last run. Returns the exit status. */
@@ -80,8 +117,9 @@ export function retryJob(target: string, flags: JobRunFlags): Promise<number> {
   });
 }
 
-function attachmentOf({ detach }: JobRunFlags) {
-  return { attached: !detach, attached_ranks: MAX_RELAYED_RANKS };
+function attachmentOf({ detach, tty }: JobRunFlags) {
+  // A terminal gets the output directly, so the task must not wait for a reader of its logs.
+  return { attached: !detach && !(tty && process.stdout.isTTY), attached_ranks: MAX_RELAYED_RANKS };
 }
 
 function lastFailed(report: JobReport): Run {

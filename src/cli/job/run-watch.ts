@@ -13,13 +13,15 @@ import type { RunReport } from '../../services/api/reports.js';
 import { memberCountsText, memberNoun, runProgressText } from '../../views/fields/services/job.js';
 import { replaceControlChars, truncateEnd } from '../../views/text/width.js';
 import { incompleteTaskOutputError } from '../errors/lost-output.js';
-import type { InterruptSignalListener } from '../input/interrupts.js';
+import { type InterruptSignalListener, SIGPIPE_NUMBER } from '../input/interrupts.js';
 import { PrefixedLineWriter } from '../launch/labelled-lines.js';
+import { openTaskConsole } from '../launch/task-console.js';
 import { Progress } from '../output/progress.js';
 import { createTaskOutputWriter } from '../sandbox/task-output.js';
 import type { ServicesSession } from '../services/services-session.js';
 import type { ServicesWatch } from '../services/services-watch.js';
 import { streamTaskLogs, type TaskLogSink } from '../task/task-logs.js';
+import { InteractiveRun } from './interactive-run.js';
 
 export interface RunOutputOptions {
   /** Receives all of the run's output, if stdout is reserved for the command's own data. */
@@ -28,6 +30,8 @@ export interface RunOutputOptions {
   readonly ignoresOutcome?: boolean;
   /** Follows the run however long it is queued. Otherwise the session's timeout limits the wait for an agent. */
   readonly waitsWithoutLimit?: boolean;
+  readonly interactive?: boolean;
+  readonly tty?: boolean;
 }
 
 interface RunSnapshot {
@@ -54,6 +58,7 @@ export class RunWatch {
   readonly #logs = new Map<string, Promise<void>>();
   readonly #target: TaskLogSink;
   readonly #waitsWithoutLimit: boolean;
+  readonly #interactive: InteractiveRun | undefined;
   #placementTimer: NodeJS.Timeout | undefined;
   #progress: Progress | undefined;
   #preemptions = 0;
@@ -66,7 +71,7 @@ export class RunWatch {
     session: ServicesSession,
     watch: ServicesWatch,
     interrupts: InterruptSignalListener,
-    { stream, waitsWithoutLimit = false }: RunOutputOptions,
+    { interactive = false, stream, tty = false, waitsWithoutLimit = false }: RunOutputOptions,
   ) {
     this.#run = run;
     this.#session = session;
@@ -77,6 +82,10 @@ export class RunWatch {
       this.#hasLostOutput = true;
     };
     const writer = createTaskOutputWriter(interrupts);
+    const console = openTaskConsole({ interactive, tty, forcesRedraw: true }, writer, () =>
+      interrupts.raise(SIGPIPE_NUMBER),
+    );
+    this.#interactive = console && new InteractiveRun(run.id, console, session);
     this.#target = {
       ...writer,
       write: (name, data) => writer.write(stream ?? name, data),
@@ -102,20 +111,24 @@ export class RunWatch {
           (snapshot) => this.#onSnapshot(snapshot),
         )
         .finally(() => this.#endProgress());
+      this.#interactive?.markFinished();
       await Promise.all(this.#logs.values());
       // A signal or a failed write can cut the output short after the run has finished.
       const { first } = this.#interrupts;
       if (first !== undefined) return 128 + first.signal;
       return ignoresOutcome ? 0 : this.#statusOf(ended);
     } catch (error) {
+      await this.#interactive?.close();
       const { first } = this.#interrupts;
       if (first === undefined) throw error;
       await Promise.all(this.#logs.values());
-      this.#target.printMessage(`${jobId} continues in the background. See: ${sh`mesoctl job show ${jobId}`}`);
+      if (this.#interactive === undefined)
+        this.#target.printMessage(`${jobId} continues in the background. See: ${sh`mesoctl job show ${jobId}`}`);
       return 128 + first.signal;
     } finally {
       clearInterval(refresh);
       clearTimeout(this.#placementTimer);
+      await this.#interactive?.close();
     }
   }
 
@@ -135,8 +148,8 @@ export class RunWatch {
   #onSnapshot({ awaitedSecret, ranks, run }: RunSnapshot): RunReport | undefined {
     const { isSeen, members, place, state, taskId } = run;
     this.#showProgress(run);
-    if (members === undefined && (isSeen === true || (isRunFinished(run) && place !== undefined)))
-      this.#readLogs(taskId);
+    const isReadable = this.#interactive === undefined ? isSeen === true : state === 'running';
+    if (members === undefined && (isReadable || (isRunFinished(run) && place !== undefined))) this.#readLogs(taskId);
     for (const rank of ranks)
       if (rank.agentId !== undefined && rank.state !== 'waiting' && rank.state !== 'starting')
         this.#readLogs(rank.taskId, rank.index);
@@ -187,11 +200,13 @@ export class RunWatch {
       follow: true,
       tail: undefined,
     };
-    const logs = streamTaskLogs(options, this.#session.cluster, target)
+    const read = () => streamTaskLogs(options, this.#session.cluster, target);
+    const logs = (this.#interactive?.join(taskId, read) ?? read())
       .finally(() => lines?.flush())
       .catch((error) => {
         this.#hasLostOutput = true;
         this.#target.printMessage(`cannot read the output of ${taskId}: ${getErrorMessage(error)}`);
+        return this.#interactive?.close();
       });
     this.#logs.set(taskId, logs);
   }
@@ -236,7 +251,8 @@ export class RunWatch {
     const span = formatElapsedMs(this.#session.cluster.timeoutMs);
     const reason = queued === undefined ? '' : `: it ${describeWaitReason(queued)}`;
     const cause = secret === undefined ? reason : `: ${describeUnavailableSecret(secret)}`;
-    return new MesoError('NO_FIT', `${jobId} was not placed within ${span}${cause}. Its run stays queued.`, {
+    const outcome = this.#interactive === undefined ? 'stays queued' : 'is stopped';
+    return new MesoError('NO_FIT', `${jobId} was not placed within ${span}${cause}. Its run ${outcome}.`, {
       details: { job: jobId, run: id, verdict },
       suggestions: [sh`mesoctl why job ${jobId}`, sh`mesoctl job show ${jobId}`],
     });

@@ -85,7 +85,12 @@ export async function fetchJobOrRun(target: string, session: ServicesSession): P
   const { report, run } = await fetchJobOf(target, session);
   if (run === undefined) return report;
   const found = findRun(report, run);
-  return { ...report, runs: [found], verdict: found.verdict };
+  return {
+    ...report,
+    runs: [found],
+    verdict: found.verdict,
+    failedStage: found === report.runs[0] ? report.failedStage : undefined,
+  };
 }
 
 /** Returns a job as specified by docs/schemas/job-show.json. */

@@ -4,48 +4,104 @@ import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun, formatElapsedMs } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../base/timer-delay.js';
+import { type ArrayIndexes, memberIndexesOf, parseArrayIndexes } from '../../services/api/definition-rules.js';
 import { forcedKillText } from '../../services/api/messages/failure-remedy.js';
 import type { Run } from '../../services/api/records/jobs.js';
 import { isRunActive, RUN_OUTCOME_PHRASES } from '../../views/fields/services/job.js';
 import { type ChangeSession, withChangeSession } from '../app/change-session.js';
+import { invalidFlagError } from '../args/bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';
 import { confirm } from '../input/confirm.js';
+import { type ServicesSession, send } from '../services/services-session.js';
 import type { ServicesWatch } from '../services/services-watch.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
 import { jobRunToJson } from './job-json.js';
 import { findRun } from './job-name.js';
+import { fetchOwnerFilter } from './own-account.js';
 import { watchRuns } from './run-job.js';
 import { fetchJobOf } from './show-job.js';
 
 export interface JobStopFlags extends JobDeleteFlags {
   readonly detach: boolean;
+  readonly mine?: boolean;
+  readonly index?: string | undefined;
 }
 
-/** Stops `target`, which is JOB/RUN, or JOB for all its active runs. Returns the exit status. */
-export function stopJob(target: string, flags: JobStopFlags): Promise<number> {
+/** An array has at most this many active indexes. */
+const MAX_ACTIVE_INDEXES = 1_000;
+
+/** Stops `target`, which is JOB/RUN, JOB for all its active runs, or undefined for all jobs. Returns the exit status. */
+export function stopJob(target: string | undefined, flags: JobStopFlags): Promise<number> {
+  const { index, mine } = flags;
+  if (target === undefined && (mine !== true || index !== undefined))
+    throw new MesoError('BAD_INPUT', 'JOB is missing: specify JOB or JOB/RUN, or only --mine for all your runs');
+  const indexes = index === undefined ? undefined : parseArrayIndexes(index);
+  if (typeof indexes === 'string') throw invalidFlagError('--index', indexes);
   return withChangeSession(flags, async (change) => {
     const { interrupts, session, timeoutMs } = change;
     const { console, services } = session;
-    const { report, run } = await fetchJobOf(target, session);
-    const job = report.spec.id;
-    const runs = (run === undefined ? report.runs : [findRun(report, run)]).filter(isRunActive);
-    if (runs.length === 0)
-      console.printMessage(run === undefined ? `${job} has no active runs.` : `${target} has already finished.`);
-    else if (!(await confirmStop(job, runs, flags, change))) return 1;
+    const runs = withIndexes(await findActiveRuns(target, flags, session), indexes);
+    if (runs.length > 0 && !(await confirmStop(target ?? 'yours', runs, flags, change))) return 1;
     for (const { id } of runs) {
       if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
       await withinTimeout(timeoutMs, 'the response', (signal) =>
-        services.native.act({ kind: 'run', name: id, action: 'stop' }, signal),
+        services.native.act({ kind: 'run', name: id, action: 'stop', indexes: index }, signal),
       );
     }
-    const after = flags.detach || runs.length === 0 ? runs : await waitForRuns(job, runs, change);
-    for (const { id, killedAfterGraceSeconds: grace, state } of after)
+    const after = flags.detach || runs.length === 0 ? runs : await waitForRuns(runs, indexes, change);
+    for (const run of after)
       console.printMessage(
-        `${id} ${RUN_OUTCOME_PHRASES[state] ?? 'is being stopped'}.${grace ? ` It was ${forcedKillText(grace)}.` : ''}`,
+        index === undefined
+          ? describeStop(run)
+          : `${flags.detach || interrupts.first ? 'Stopping' : 'Stopped'} the unfinished indexes among ${index} of ${run.id}.`,
       );
     if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
     if (flags.json) await console.print(`${JSON.stringify(after.map(jobRunToJson))}\n`);
     return 0;
+  });
+}
+
+function describeStop({ id, killedAfterGraceSeconds: grace, state }: Run): string {
+  return `${id} ${RUN_OUTCOME_PHRASES[state] ?? 'is being stopped'}.${grace ? ` It was ${forcedKillText(grace)}.` : ''}`;
+}
+
+/** Prints a message if there are none. */
+async function findActiveRuns(
+  target: string | undefined,
+  flags: JobStopFlags,
+  session: ServicesSession,
+): Promise<readonly Run[]> {
+  const { console, services } = session;
+  const isSelected = await fetchOwnerFilter(flags, session);
+  const runs: Run[] = [];
+  let ifNone = `You have no active runs${target === undefined ? '' : ` of ${target}`}.`;
+  if (target !== undefined) {
+    const { report, run } = await fetchJobOf(target, session);
+    runs.push(...(run === undefined ? report.runs : [findRun(report, run)]));
+    if (!flags.mine)
+      ifNone = run === undefined ? `${report.spec.id} has no active runs.` : `${target} has already finished.`;
+  } else {
+    // The list has one run of each job, which is an active one if there is any.
+    const jobs = await send(session, (signal) => services.jobs(signal));
+    for (const { spec } of jobs.filter((job) => job.runs.some(isRunActive)))
+      runs.push(...((await send(session, (signal) => services.job(spec.id, signal)))?.runs ?? []));
+  }
+  const active = runs.filter((run) => isRunActive(run) && isSelected(run.account));
+  if (active.length === 0) console.printMessage(ifNone);
+  // The newest go first, so that stopping a run does not start one that waits for it.
+  return active.sort((a, b) => b.dueAt - a.dueAt);
+}
+
+/** Returns the arrays that have one of the indexes. Throws NOT_FOUND if there are runs, but no such array. */
+function withIndexes(runs: readonly Run[], indexes: ArrayIndexes | undefined): readonly Run[] {
+  if (indexes === undefined || runs[0] === undefined) return runs;
+  const arrays = runs.filter(
+    ({ spec }) => spec.run.array && [...memberIndexesOf(spec.run)].some((one) => indexes.has(one)),
+  );
+  if (arrays.length > 0) return arrays;
+  const { jobId } = runs[0];
+  throw new MesoError('NOT_FOUND', `--index: ${jobId} has no active array with such an index`, {
+    suggestions: [sh`mesoctl job show ${jobId}`],
   });
 }
 
@@ -60,31 +116,47 @@ function confirmStop(
   if (runs.length === 1 && cluster.context?.confirm !== 'name') return Promise.resolve(true);
   const items = runs.map(({ id, state }) => `${id}, ${state}`);
   return confirm(
-    { text: `Stop ${formatCountWithNoun(runs.length, 'run')} of ${job}?`, items, hasDryRun: false },
+    {
+      text: `Stop ${flags.index ? `indexes ${flags.index} in ` : ''}${formatCountWithNoun(runs.length, 'run')} of ${job}?`,
+      items,
+      hasDryRun: false,
+    },
     { yes: flags.yes, noInput: flags['no-input'], confirm: flags.confirm },
     { console, context: cluster.context },
   );
 }
 
-/** Waits for the runs and returns their final states, or the last known ones after Ctrl-C. Throws TIMEOUT. */
-async function waitForRuns(job: string, runs: readonly Run[], change: ChangeSession): Promise<readonly Run[]> {
+/** Waits for the runs, or only for their `indexes`, and returns their final states, or the last known ones after Ctrl-C. Throws TIMEOUT. */
+async function waitForRuns(
+  runs: readonly Run[],
+  indexes: ArrayIndexes | undefined,
+  change: ChangeSession,
+): Promise<readonly Run[]> {
   const { interrupts, session, timeoutMs } = change;
   const deadline = AbortSignal.timeout(clampTimerDelay(timeoutMs));
   const seen = new Map(runs.map((run) => [run.id, run]));
+  let job = runs[0]?.jobId ?? '';
   let watch: ServicesWatch | undefined;
   try {
     watch = await watchRuns(session, AbortSignal.any([deadline, interrupts.stage(0)]));
     for (const run of seen.values()) {
       if (!isRunActive(run)) continue;
+      job = run.jobId;
       await watch.until(
         run.id,
-        (signal) => session.services.job(job, signal),
-        (report) => {
+        async (signal) => ({
+          members:
+            indexes && (await session.services.runMembers(run, { first: MAX_ACTIVE_INDEXES, state: 'active' }, signal)),
+          report: await session.services.job(job, signal),
+        }),
+        ({ members, report }) => {
           const known = new Map(report?.runs.map((one) => [one.id, one]));
           // A missing run was deleted with its job or evicted from the history by newer runs.
           for (const [id, before] of seen)
-            seen.set(id, known.get(id) ?? (isRunActive(before) ? { ...before, state: 'stopped' } : before));
-          return isRunActive(seen.get(run.id) ?? run) ? undefined : true;
+            if (before.jobId === job)
+              seen.set(id, known.get(id) ?? (isRunActive(before) ? { ...before, state: 'stopped' } : before));
+          const isActive = members?.some(({ index }) => indexes?.has(index)) ?? isRunActive(seen.get(run.id) ?? run);
+          return isActive ? undefined : true;
         },
       );
     }

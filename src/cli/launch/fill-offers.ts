@@ -60,6 +60,7 @@ async function findCapacity(capacities: readonly OfferCapacity[], part: TaskOrGr
   const found = new Map<mesos.Offer, { readonly capacity: OfferCapacity; readonly placed: PlacedTaskOrGroup }>();
   const fitting = function* () {
     for (const capacity of capacities.toSorted((left, right) => left.parts.length - right.parts.length)) {
+      if (part.need.where?.accepts(capacity.offer) === false) continue;
       const placed = placeTaskOrGroup(part, capacity.offer, capacity.left);
       if (placed === undefined) continue;
       found.set(capacity.offer, { capacity, placed });

@@ -24,7 +24,7 @@ export interface LaunchSpec {
 /** Placement requirements, used to choose an agent and to explain why none fits. */
 export type PlacementRequirements = Pick<
   TaskRequest,
-  'amounts' | 'network' | 'useRevocable' | 'others' | 'role' | 'runtime' | 'usesSecrets'
+  'amounts' | 'network' | 'useRevocable' | 'others' | 'role' | 'runtime' | 'usesSecrets' | 'where'
 >;
 
 export interface TaskOrGroupPlan {

@@ -1,7 +1,10 @@
 /** Implements `mesoctl task launch`: validates the request, runs the tasks, and relays their output and exit status. */
+
+import { resolve } from 'node:path';
 import { currentUserName } from '../../base/system/account.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { soleTeamName } from '../../security/rules/teams.js';
+import type { AccountDefaults } from '../../services/api/definitions.js';
 import { HOST_NETWORK_LABEL } from '../../wire/launch-label.js';
 import { invalidFlagError } from '../args/bad-flag.js';
 import { clientFlags, parseTimeoutFlag } from '../args/client-flags.js';
@@ -22,6 +25,7 @@ import { TaskRun } from './task-run.js';
 
 export interface LaunchOptions extends ConsoleFlags, ClusterFlags {
   readonly timeout: string;
+  readonly role: string;
   readonly detach: boolean;
   readonly json: boolean;
   readonly debug: boolean;
@@ -34,19 +38,32 @@ const INTERRUPT_STAGES = 2;
 const WHOAMI_TIMEOUT_MS = 5000;
 
 /** Launches the task that the flags describe and returns the exit status. */
-export function launchTask(input: TaskRequestInput, options: LaunchOptions): Promise<number> {
+export async function launchTask(input: TaskRequestInput, options: LaunchOptions): Promise<number> {
   const { instances, interactive, tty } = options;
-  const request = withTaskSecrets(
-    parseTaskRequest(input, { userName: currentUserName(), env: process.env }),
-    input.secrets,
-  );
+  const where = input.where && (await import('./request/where-request.js')).parseAgentFilter(input.where);
+  const workdir = input.workdir && input.image === undefined ? resolve(input.workdir) : input.workdir;
+  const parse = ({ role = input.role, user = currentUserName() }: AccountDefaults) => ({
+    ...withTaskSecrets(
+      parseTaskRequest({ ...input, role, workdir }, { userName: user, env: process.env }),
+      input.secrets,
+    ),
+    where,
+  });
+  // Invalid flags are reported before anything is sent.
+  parse({});
   if (instances !== undefined && (interactive || tty))
     throw invalidFlagError('--instances', 'cannot be used with -i or -t, which attach to a single task');
-  const labels = [...(request.labels ?? []), ...(input.networks?.includes('host') ? [HOST_NETWORK_LABEL] : [])];
-  return run((console) => buildLaunchSpec({ ...request, labels }, { console, instances }), {
-    ...options,
-    isList: instances !== undefined,
-  });
+  return run(
+    (defaults, console) => {
+      const request = parse(defaults);
+      const labels = [...(request.labels ?? []), ...(input.networks?.includes('host') ? [HOST_NETWORK_LABEL] : [])];
+      return buildLaunchSpec({ ...request, labels }, { console, instances });
+    },
+    {
+      ...options,
+      isList: instances !== undefined,
+    },
+  );
 }
 
 export interface LaunchFromFileArgs {
@@ -85,24 +102,47 @@ export async function launchTasksFromFile(
   const text = await readFlagInput('--file', path);
   const { parseLaunchFile } = await import('./launch-file.js');
   const file = path === STDIN ? 'stdin' : path;
-  const launch = parseLaunchFile(text, { file, role, userName: currentUserName() });
-  return run(() => launch, { ...options, isList: true });
+  const parse = (defaults: AccountDefaults) =>
+    parseLaunchFile(text, { file, role: defaults.role ?? role, userName: defaults.user ?? currentUserName() });
+  parse({});
+  return run(parse, { ...options, isList: true });
 }
 
 interface RunOptions extends LaunchOptions {
   readonly isList: boolean;
 }
 
-async function run(describe: (console: TaskConsole | undefined) => LaunchSpec, options: RunOptions): Promise<number> {
+/** Returns the only role or team and the only user of the caller's account. A failure is left for the subscription to report. */
+async function fetchAccountDefaults({ access, masters }: ResolvedCluster, givenRole: string): Promise<AccountDefaults> {
+  if (access?.authorities === undefined) return {};
+  const client = new OperatorClient({ access, masters });
+  const response = await client
+    .callExtension({ type: 'WHOAMI' }, { signal: AbortSignal.timeout(WHOAMI_TIMEOUT_MS) })
+    .catch(() => undefined);
+  client.close();
+  const [role, user] = [response?.whoami?.roles, response?.whoami?.run_as].map((names) =>
+    names?.length === 1 ? names[0] : undefined,
+  );
+  return {
+    role: givenRole !== '*' || role?.endsWith('/%') ? undefined : (role ?? soleTeamName(response?.whoami?.roles)),
+    user,
+  };
+}
+
+async function run(
+  describe: (defaults: AccountDefaults, console: TaskConsole | undefined) => LaunchSpec,
+  options: RunOptions,
+): Promise<number> {
   const cluster = await resolveClusterAccess(options, process.env);
   const fitTimeoutMs = parseTimeoutFlag(options.timeout);
+  const defaults = await fetchAccountDefaults(cluster, options.role);
   const interrupts = new InterruptSignalListener(INTERRUPT_STAGES);
   try {
     const output = createTaskOutputWriter(interrupts);
     const { printMessage } = output;
     if (cluster.warning !== undefined) printMessage(cluster.warning);
     const console = openTaskConsole(options, output, () => interrupts.raise(SIGPIPE_NUMBER));
-    const launch = await withTeamRole(describe(console), cluster);
+    const launch = describe(defaults, console);
     const interrupt = interrupts.stage(0);
     const leave = interrupts.stage(1);
     interrupt.addEventListener(
@@ -139,18 +179,6 @@ async function run(describe: (console: TaskConsole | undefined) => LaunchSpec, o
   } finally {
     interrupts.close();
   }
-}
-
-/** Replaces the role `*` with the team of an account that has only one. A failed lookup is ignored, because the launch reports its cause. */
-async function withTeamRole(launch: LaunchSpec, { access, masters }: ResolvedCluster): Promise<LaunchSpec> {
-  if (launch.role !== '*' || access?.authorities === undefined) return launch;
-  const client = new OperatorClient({ access, masters });
-  const signal = AbortSignal.timeout(WHOAMI_TIMEOUT_MS);
-  const response = await client.callExtension({ type: 'WHOAMI' }, { signal }).catch(() => undefined);
-  client.close();
-  const role = soleTeamName(response?.whoami?.roles);
-  if (role === undefined) return launch;
-  return { ...launch, role, parts: launch.parts.map((part) => ({ ...part, need: { ...part.need, role } })) };
 }
 
 /** Prints the IDs of detached tasks to stdout for scripts, or their full placement with `--json`. */

@@ -58,6 +58,7 @@ function requirementsText(request: PlacementRequirements): string {
   const wanted = [
     ...(runtime === undefined ? [] : [`--containerizers=${runtime}`]),
     ...networks.map((name) => `the network ${name}`),
+    ...(request.where?.texts ?? []),
     ...(secrets ? ['support for secrets'] : []),
   ];
   return wanted.length === 0 ? '' : ` on an agent with ${wanted.join(' and ')}`;
@@ -70,7 +71,14 @@ async function queryMaster(
 ): Promise<string> {
   const of = frameworkId === undefined ? {} : { framework_id: { value: frameworkId } };
   try {
-    return summarizeWhyResponse(await client.why({ ...of, role: request.role, resources: wanted(request) }));
+    return summarizeWhyResponse(
+      await client.why({
+        ...of,
+        role: request.role,
+        resources: wanted(request),
+        constraints: request.where?.constraints,
+      }),
+    );
   } catch (error) {
     if (!(error instanceof MesoError) || (error.code !== 'NOT_FOUND' && error.code !== 'PROTOCOL')) throw error;
     return describeClosestAgent(await client.getAgents(), request.amounts);
@@ -82,6 +90,7 @@ export function suggestWhyCommand(request: PlacementRequirements): string {
   const { amounts, useRevocable, role } = request;
   const ports = countPorts(request);
   const size = namedOf(amounts).flatMap(([name, amount]) => [`--${name}`, `${formatExactAmounts(name, amount)[0]}`]);
+  for (const text of request.where?.texts ?? []) size.push('--where', text);
   if (ports > 0) size.push('--ports', String(ports));
   if (useRevocable === true) size.push('--revocable');
   return sh`mesoctl why ${[...size, ...(role === '*' ? [] : ['--role', role])]} --agents`;

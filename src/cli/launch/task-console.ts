@@ -22,6 +22,8 @@ export interface TaskConsole {
 export interface ConsoleFlags {
   readonly interactive: boolean;
   readonly tty: boolean;
+  /** Sends the terminal's size on joining, for a task that was launched without it. */
+  readonly forcesRedraw?: boolean;
 }
 
 /**
@@ -29,7 +31,7 @@ export interface ConsoleFlags {
  * it forever.
  */
 export function openTaskConsole(
-  { interactive, tty }: ConsoleFlags,
+  { forcesRedraw, interactive, tty }: ConsoleFlags,
   { printMessage, write }: TaskOutputWriter,
   onInputLost: () => void,
 ): TaskConsole | undefined {
@@ -46,6 +48,7 @@ export function openTaskConsole(
             call: { type: 'ATTACH_CONTAINER_OUTPUT', attach_container_output: { container_id: containerId } },
             hasTerminal: true,
             input: interactive ? 'forwarded' : 'none',
+            forcesRedraw,
             canDetach: false,
             write: showsOutput ? write : () => Promise.resolve(),
             leave,
@@ -66,11 +69,15 @@ export function openTaskConsole(
     showsOutput: false,
     task: { labels: { labels: [ATTACHED_INPUT_LABEL] } },
     join: async (address, containerId, finished) => {
-      const stop = forwardStdin(address, containerId, () => {
+      const onFailure = () => {
         if (finished.aborted) return;
         printMessage('lost the connection to the agent; some input was not delivered');
         onInputLost();
-      });
+      };
+      // A secured agent needs a ticket, which no earlier request may have fetched.
+      await address.access?.refresh?.().catch(onFailure);
+      if (finished.aborted) return true;
+      const stop = forwardStdin(address, containerId, onFailure);
       finished.addEventListener('abort', stop, { once: true });
       return true;
     },

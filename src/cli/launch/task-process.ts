@@ -1,5 +1,5 @@
 /** Determines the command, users and image semantics of a task launched from the CLI. Pure. */
-import { withImageOptions } from '../../services/api/definition-rules.js';
+import { changeDirectoryLine, withImageOptions, withShellPrelude } from '../../services/api/definition-rules.js';
 import type { DockerSemantics } from '../../wire/docker-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { invalidFlagError } from '../args/bad-flag.js';
@@ -33,8 +33,13 @@ interface TaskProcess {
 export function parseTaskProcess(input: ProcessInput): TaskProcess {
   const { passesArgsToEntrypoint = false, hostUser, image, imageSemantics, user, words } = input;
   const runtime = parseRuntime(input);
+  const hostDirectory = image === undefined ? input.workdir : undefined;
+  const workdir = image === undefined ? undefined : input.workdir;
   // The host name of a task is a field of its container, and needs no image.
-  const parameters = withImageOptions([], parseImageOptions({ ...input, hostname: undefined }, image !== undefined));
+  const parameters = withImageOptions(
+    [],
+    parseImageOptions({ ...input, workdir, hostname: undefined }, image !== undefined),
+  );
   if (runtime?.name === 'docker')
     return engineProcess(input, { ...runtime, parameters: [...runtime.parameters, ...parameters] });
   if (image !== undefined && runtime === undefined && imageSemantics !== 'mesos')
@@ -42,7 +47,14 @@ export function parseTaskProcess(input: ProcessInput): TaskProcess {
   const flag = parameters[0]?.key ?? (passesArgsToEntrypoint ? 'args' : hostUser && 'host-user');
   if (flag !== undefined)
     throw invalidFlagError(`--${flag}`, 'requires --image, without --runtime lxc or --image-semantics mesos');
-  return { command: { ...commandFromArgs(words), user }, runtime, frameworkUser: user };
+  return { command: { ...commandFromArgs(inDirectory(words, hostDirectory)), user }, runtime, frameworkUser: user };
+}
+
+function inDirectory(words: readonly string[], directory: string | undefined): readonly string[] {
+  if (!directory) return words;
+  const command = commandFromArgs(words).shell ? { cmd: words[0] } : { args: words };
+  const { args, cmd = '' } = withShellPrelude(command, [changeDirectoryLine(directory)]);
+  return args ?? [cmd];
 }
 
 function engineProcess(input: ProcessInput, runtime: RuntimeRequest): TaskProcess {

@@ -8,6 +8,7 @@ import { formatAgeSince } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { createAgentClient } from '../../client/agent-endpoint.js';
 import { findAgentAddress, RelocatingAgentClient } from '../../client/relocating-agent-client.js';
+import { isMemberTaskId, runIdFromTaskId, unitIdFromTaskId } from '../../services/api/records/run-id.js';
 import { taskStateLabel } from '../../views/fields/entities/task.js';
 import { taskSandboxPath } from '../../views/fields/entities/task-detail.js';
 import { taskCauseLabel } from '../../views/fields/health/health.js';
@@ -50,7 +51,9 @@ export async function openSandbox(
 ): Promise<Sandbox> {
   const found = await withinTimeout(session.timeoutMs, 'the task', async (signal) => {
     const frameworkId = await resolveFrameworkId(session, framework, signal);
-    return findTask(session, reference, { signal, frameworkId });
+    const match = await findTask(session, reference, { signal, frameworkId });
+    if (subject === 'files' && match.task?.name === reference) await rejectOneOfMany(match.task, session, signal);
+    return match;
   });
   const { task } = found;
   const path = taskSandboxPath(found);
@@ -81,6 +84,25 @@ export async function openSandbox(
     throw translateSandboxReadError(error, sandbox, session);
   }
   return sandbox;
+}
+
+/** Throws AMBIGUOUS if a name has selected one of several members of an array or gang, which all have that name. */
+async function rejectOneOfMany(
+  { name, task_id: { value: id } }: Task,
+  { client }: ClusterSession,
+  signal: AbortSignal,
+): Promise<void> {
+  const runId = runIdFromTaskId(id);
+  if (runId === undefined || !isMemberTaskId(id)) return;
+  const { matches = [] } = await client.find({ kind: 'TASKS', reference: `${runId}_`, limit: 100 }, { signal });
+  if (matches.every(({ task }) => unitIdFromTaskId(task?.task_id.value ?? id) === unitIdFromTaskId(id))) return;
+  throw new MesoError(
+    'AMBIGUOUS',
+    replaceControlChars(`"${name}" has a sandbox for each index or rank. Specify one task, such as ${id}`),
+    {
+      suggestions: [sh`mesoctl job show ${runId} --json | jq -r '.members[].task'`],
+    },
+  );
 }
 
 /** Rewrites a read error to explain that the sandbox is missing or the agent is unreachable. */

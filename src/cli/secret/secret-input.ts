@@ -17,6 +17,8 @@ export interface TaskSecretFlags {
 interface FileEdit {
   readonly flag: '--secret-file' | '--config-file';
   readonly path: string;
+  /** The mode that the flag specifies. Without it, an entry has a mode only if its local file is executable. */
+  readonly mode?: string;
   /** Empty for a removal. */
   readonly entries: readonly FileEntry[];
 }
@@ -73,11 +75,11 @@ function loadFileEdit(flag: FileEdit['flag'], path: string, value: string | unde
   const mode = modeText === undefined ? {} : { mode: modeText.padStart(4, '0') };
   if (flag === '--secret-file') {
     unwrapParsedFlag(flag, parseSecretReference(source));
-    return { flag, path, entries: [[path, { secret: source, ...mode }]] };
+    return { flag, path, ...mode, entries: [[path, { secret: source, ...mode }]] };
   }
-  const entries = readLocalFiles(path, source, { allowsPipe: true });
+  const entries = readLocalFiles(path, source, { allowsPipe: true, keepsExecutable: true });
   if (isRejection(entries)) throw invalidFlagFileError(flag, source, entries.message);
-  return { flag, path, entries: entries.map(([below, file]) => [below, { ...file, ...mode }]) };
+  return { flag, path, ...mode, entries: entries.map(([below, file]) => [below, { ...file, ...mode }]) };
 }
 
 export function requireImageForPullSecret(input: SecretInput, hasImage: boolean): void {

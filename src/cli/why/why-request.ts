@@ -4,7 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import { sh } from '../../base/text/shell-word.js';
 import { parseMegabytes } from '../../base/text/size.js';
-import { parsePlacementConstraints } from '../../views/explain/placement-query.js';
+import { parsePlacementConstraints, splitConstraints } from '../../views/explain/placement-query.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import { validateRole } from '../../wire/validation/roles.js';
 import { unwrapParsedFlag } from '../args/bad-flag.js';
@@ -98,11 +98,6 @@ function amountFrom(name: string, text: string | undefined, parse: (text: string
 
 function parseCount(text: string): number | Rejection {
   return /^\d{1,9}$/.test(text) ? Number(text) : reject('invalid', `"${text}" is not a whole number`);
-}
-
-/** Splits a list such as `rack=b2,zone=eu-1`. A comma that is not followed by a constraint belongs to the value. */
-function splitConstraints(text: string): readonly string[] {
-  return text.replace(/,\s*$/, '').split(/,(?=\s*[\w.-]+\s*(?:!=|=|~))/);
 }
 
 /** The flags of `why` for an app, a job or a route. */

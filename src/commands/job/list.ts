@@ -1,5 +1,6 @@
 import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 import { JOB_COLUMNS } from '../../views/fields/services/service-fields.js';
 
@@ -16,7 +17,12 @@ export default class JobList extends BaseCommand {
     columns: JOB_COLUMNS.map(({ key }) => key),
   };
   static override baseFlags = servicesFlags;
-  static override flags = { ...showFlags, columns: listFlags.columns, 'no-header': listFlags['no-header'] };
+  static override flags = {
+    ...showFlags,
+    mine: Flags.boolean({ summary: 'list only the jobs that your account owns' }),
+    columns: listFlags.columns,
+    'no-header': listFlags['no-header'],
+  };
 
   async run(): Promise<void> {
     const { flags } = await this.parse(JobList);

@@ -20,6 +20,7 @@ export default class JobQueue extends BaseCommand {
   static override baseFlags = servicesFlags;
   static override flags = {
     ...showFlags,
+    mine: Flags.boolean({ summary: 'list only the runs of your account' }),
     role: Flags.string({ summary: 'list only the runs of this role', helpValue: 'ROLE' }),
     columns: listFlags.columns,
     'no-header': listFlags['no-header'],

@@ -2,26 +2,29 @@ import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { batchFlags, jobFlags, newRunFlags, runConditionFlags } from '../../cli/job/job-flags.js';
 import { loadTaskInputFromFlags } from '../../cli/launch/request/task-flags.js';
-import { Args } from '../../cli/oclif.js';
+import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Runs a job once. */
 export default class JobRun extends BaseCommand {
   static override summary = 'Run a job now, print its output, and exit with its status.';
   static override description = [
-    'A new name creates a job, which is retained with its runs until job delete. For an existing job, the command',
-    'after --, --env, and the array, gang and queue flags apply to this run only. The run continues after Ctrl-C.',
+    'Without a name, the command runs in the current directory, and its job is deleted a day after the run. A new name',
+    'creates a job, which is retained until job delete. For an existing job, the command and all flags apply to this',
+    'run only. The run continues after Ctrl-C, unless it has -i or -t.',
     'An array prints counts instead of output, and exits as its lowest failed index did.',
   ].join('\n');
   static override examples = [
     "mesoctl job run once -- sh -c 'echo done; exit 3'",
     'mesoctl job run report',
+    'mesoctl job run -d --cpus 4 --mem 16G --output train-%j.out -- python3 train.py',
+    "mesoctl job run -it --gpus 1 --cpus 4 --mem 16G --where 'gpu_model~A100.*' -- bash",
     'mesoctl job run import --retries 3 --mem 2G -- ./import --all',
     "mesoctl job run render --array 0-999%50 -- './render $MESOCTL_ARRAY_INDEX'",
     'mesoctl job run merge --after render -- ./merge',
     'mesoctl job run train --nodes 4 --gpus 8 --cpus 32 --mem 256G --kill-after 6h -- ./train',
   ];
-  static override usage = 'NAME [flags] [-- COMMAND [ARG...]]';
+  static override usage = '[NAME] [flags] [-- COMMAND [ARG...]]';
   static override helpExtras = {
     next: 'mesoctl job show NAME · mesoctl job logs NAME',
     exits:
@@ -29,8 +32,15 @@ export default class JobRun extends BaseCommand {
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
-  static override args = { job: Args.string({ description: 'job name (a-z, 0-9, "-" and ".")', required: true }) };
-  static override flags = { ...jobFlags, ...batchFlags, ...runConditionFlags, ...newRunFlags };
+  static override args = { job: Args.string({ description: 'job name (a-z, 0-9, "-" and ".")' }) };
+  static override flags = {
+    ...jobFlags,
+    ...batchFlags,
+    ...runConditionFlags,
+    ...newRunFlags,
+    interactive: Flags.boolean({ char: 'i', summary: 'pass stdin to the command; the run stops when you disconnect' }),
+    tty: Flags.boolean({ char: 't', summary: 'allocate a terminal' }),
+  };
 
   async run(): Promise<void> {
     const { before, after } = splitAtDoubleDash(this.argv);
@@ -40,9 +50,9 @@ export default class JobRun extends BaseCommand {
       (name) => (flags as Record<string, unknown>)[name] !== undefined && metadata.flags[name]?.setFromDefault !== true,
     );
     const { runJob } = await import('../../cli/job/run-job.js');
-    const { retries, role, scope } = flags;
+    const { error, output, retries, role, scope } = flags;
     const waitsWithoutLimit = metadata.flags.timeout?.setFromDefault === true;
-    process.exitCode = await runJob(args.job, { ...input, retries, role, scope }, given, {
+    process.exitCode = await runJob(args.job, { ...input, error, output, retries, role, scope }, given, {
       ...flags,
       waitsWithoutLimit,
     });

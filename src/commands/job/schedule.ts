@@ -53,6 +53,7 @@ export default class JobSchedule extends BaseCommand {
     const { args, flags } = await this.parse(JobSchedule, [...before]);
     const input = await loadTaskInputFromFlags(flags, after ?? [], { canRemove: true });
     const { scheduleJob } = await import('../../cli/job/schedule-job.js');
-    await scheduleJob(args.job, { ...input, role: flags.role, retries: flags.retries, scope: flags.scope }, flags);
+    const { error, output, retries, role, scope } = flags;
+    await scheduleJob(args.job, { ...input, error, output, retries, role, scope }, flags);
   }
 }

@@ -1,6 +1,6 @@
 import { confirmationFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { Args } from '../../cli/oclif.js';
+import { Args, Flags } from '../../cli/oclif.js';
 import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Stops a job's active runs. */
@@ -11,6 +11,8 @@ export default class JobStop extends BaseCommand {
     'mesoctl job stop report',
     'mesoctl job stop report/RUN',
     'mesoctl job stop import --yes',
+    'mesoctl job stop sweep --index 3,10-20',
+    'mesoctl job stop --mine',
   ];
   static override helpExtras = {
     next: 'mesoctl job retry JOB · mesoctl job suspend JOB',
@@ -19,8 +21,14 @@ export default class JobStop extends BaseCommand {
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
-  static override args = { job: Args.string({ description: 'JOB, or JOB/RUN', required: true }) };
-  static override flags = { ...confirmationFlags, detach: rolloutFlags.detach, timeout: rolloutFlags.timeout };
+  static override args = { job: Args.string({ description: 'JOB, or JOB/RUN' }) };
+  static override flags = {
+    mine: Flags.boolean({ summary: 'stop only the runs of your account; without JOB, all of them' }),
+    index: Flags.string({ summary: 'stop only these indexes of an array: 3, 5,10-20', helpValue: 'INDEXES' }),
+    ...confirmationFlags,
+    detach: rolloutFlags.detach,
+    timeout: rolloutFlags.timeout,
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(JobStop);

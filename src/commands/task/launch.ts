@@ -1,7 +1,7 @@
 import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { clientFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { loadTaskInputFromFlags, taskFlags } from '../../cli/launch/request/task-flags.js';
+import { loadTaskInputFromFlags, taskFlags, whereFlag } from '../../cli/launch/request/task-flags.js';
 import { Flags } from '../../cli/oclif.js';
 import { taskSecretFlags } from '../../cli/secret/secret-flags.js';
 
@@ -40,11 +40,10 @@ export default class TaskLaunch extends BaseCommand {
       summary: 'task, task list or task group in mesos-execute format; JSON or YAML, - for stdin',
       helpValue: 'FILE',
     }),
-    role: Flags.string({ summary: 'role to allocate resources from (*)', helpValue: 'ROLE', default: '*' }),
+    role: Flags.string({ summary: 'role to allocate from (*, or your only role)', helpValue: 'ROLE', default: '*' }),
+    where: whereFlag,
     gpus: Flags.integer({ summary: 'number of dedicated GPUs', helpValue: 'N', min: 1, max: 1000 }),
-    revocable: Flags.boolean({
-      summary: 'use revocable CPU and memory; the task is killed if they are reclaimed',
-    }),
+    revocable: Flags.boolean({ summary: 'use revocable CPU and memory; the task is killed if they are reclaimed' }),
     instances: Flags.integer({
       summary: 'launch N copies, NAME.1 to NAME.N, each with its number in MESOCTL_INSTANCE',
       helpValue: 'N',

@@ -168,7 +168,7 @@ class RunningAgent implements AgentHandle {
     });
     await this.#listen(state.agent);
     const address = this.#refreshAddress();
-    const { agentInfo, isNewAgent } = await detectHostAndDecideIdentity(agent, state, bootId);
+    const { agentInfo, detectedAttributes, isNewAgent } = await detectHostAndDecideIdentity(agent, state, bootId);
     if (isNewAgent) state = await this.#clearCheckpoint(state);
     requireCheckpointedResourcesFit(
       agentInfo.resources ?? [],
@@ -189,6 +189,7 @@ class RunningAgent implements AgentHandle {
     const core = createAgentCore({
       config: agent.config,
       agentInfo,
+      detectedAttributes,
       version: MESOS_API_VERSION,
       mesoctlVersion: readProductVersion(),
       machineName: isIpAddress(agentInfo.hostname) ? hostname() : undefined,

@@ -12,6 +12,8 @@ export interface Gpu {
   /** Has the form GPU-... and is stable across reboots. */
   readonly uuid: string;
   readonly device: HostDevice;
+  /** The product name, such as "NVIDIA A100-SXM4-80GB". */
+  readonly model?: string | undefined;
 }
 
 export interface NvidiaDriver {
@@ -72,9 +74,9 @@ export function findNvidiaDriver(root = '/', indexes?: readonly number[]): Nvidi
   if (uninitialized !== undefined)
     return notReady(`the NVIDIA driver reports no UUID for /dev/${uninitialized.name}`, INITIALIZE_REMEDY);
   return {
-    gpus: chosen.flatMap(({ name, uuid }) => {
+    gpus: chosen.flatMap(({ model, name, uuid }) => {
       const device = deviceOf(name);
-      return device === undefined ? [] : [{ uuid, device }];
+      return device === undefined ? [] : [{ uuid, device, model }];
     }),
     control: [...CONTROL, ...OPTIONAL_CONTROL].flatMap((name) => deviceOf(name) ?? []),
   };
@@ -104,12 +106,13 @@ export async function initializeNvidiaDriver(indexes?: readonly number[]): Promi
 }
 
 /** Parses a GPU's information file. Returns nothing for an excluded GPU. */
-function readGpu(path: string): readonly { readonly name: string; readonly uuid: string }[] {
+function readGpu(path: string): readonly (Omit<Gpu, 'device'> & { readonly name: string })[] {
   const text = readOrEmpty(path);
   const fieldOf = (name: string) => new RegExp(`^${name}:\\s*(\\S+)`, 'm').exec(text)?.[1];
   const [minor, uuid] = [fieldOf('Device Minor'), fieldOf('GPU UUID')];
+  const model = /^Model:[ \t]*(\S.*)/m.exec(text)?.[1];
   const isExcluded = fieldOf('GPU (?:Excluded|Blacklisted)') === 'Yes';
-  return minor === undefined || uuid === undefined || isExcluded ? [] : [{ name: `nvidia${minor}`, uuid }];
+  return minor === undefined || uuid === undefined || isExcluded ? [] : [{ name: `nvidia${minor}`, uuid, model }];
 }
 
 function diagnoseMissingDriver(root: string): NvidiaUnavailable {

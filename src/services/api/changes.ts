@@ -195,7 +195,17 @@ export const actionRequestSchema = z.discriminatedUnion('kind', [
     if_version: ifVersion,
   }),
   z.discriminatedUnion('action', [
-    z.strictObject({ kind: z.literal('run'), name, action: z.literal('stop') }),
+    z.strictObject({
+      kind: z.literal('run'),
+      name,
+      action: z.literal('stop'),
+      indexes: name.optional().describe('Stops only these indexes of an array, such as `3,10-20`.'),
+    }),
+    z.strictObject({
+      kind: z.literal('run'),
+      name,
+      action: z.literal('renew').describe('Keeps an interactive run for another two minutes.'),
+    }),
     z.strictObject({ kind: z.literal('run'), name, action: z.literal('retry'), ...attachment }),
   ]),
   z.discriminatedUnion('action', [
@@ -231,6 +241,11 @@ export const runRequestSchema = z.strictObject({
   job: name.optional().describe('The name of a stored job. Excludes `document`.'),
   document: document.optional().describe('A job to store and run. Without a name, it is deleted a day after the run.'),
   if_version: ifVersionOrAbsent,
+  keep_job: z.boolean().optional().describe('If the job exists, `document` applies only to this run and its retries.'),
+  interactive: z
+    .enum(['stdin', 'terminal'])
+    .optional()
+    .describe('What the client attaches to. The run is stopped after two minutes without the action `renew`.'),
   args: z.array(z.string()).optional().describe('Replaces the command for this run.'),
   env: stringMap.optional().describe('Adds variables for this run.'),
   ...batchSchemas,

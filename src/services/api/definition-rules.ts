@@ -3,7 +3,7 @@
  * should pay for loading it.
  */
 
-export { parseArrayIndexes } from '../spec/array-indexes.js';
+export { type ArrayIndexes, memberIndexesOf, parseArrayIndexes } from '../spec/array-indexes.js';
 export {
   definedImageOptionKeys,
   type ImageOptions,
@@ -12,6 +12,7 @@ export {
   validateImageOptions,
   withImageOptions,
 } from '../spec/images/image-options.js';
+export { changeDirectoryLine, withShellPrelude } from '../spec/jobs/run-command.js';
 export { toNativeDocument } from '../spec/native/print-document.js';
 export { hostPatternsOf, matchRequest, wildcardOf } from '../spec/network/match-request.js';
 export { RouteOwners } from '../spec/network/route-owners.js';

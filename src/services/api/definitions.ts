@@ -34,8 +34,10 @@ export { describeDockerEngineRequirement, dockerEngineOnlyFields } from '../spec
 export { type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
 export {
   type BatchSettings,
+  INTERACTIVE_LEASE_MS,
   type JobSpec,
   type Schedule,
+  SUBMIT_DIR_VARIABLE,
   UNLIMITED_RETRIES,
   UNLIMITED_WAIT_SECONDS,
 } from '../spec/job-spec.js';

@@ -166,6 +166,8 @@ export interface JobReport extends Job {
   readonly runs: readonly RunReport[];
   /** Undefined if the definition names no secret. */
   readonly secrets?: readonly SecretStatus[] | undefined;
+  /** The earlier stage of a pipeline that keeps the job from running. Lists omit it. */
+  readonly failedStage?: { readonly jobId: string; readonly message: string } | undefined;
   /** The secret for which a run is waiting. */
   readonly awaitedSecret?: UnavailableSecret | undefined;
 }

@@ -66,8 +66,11 @@ export function authorizeJobChange(permissions: Permissions, jobs: JobsView, cha
     const reason = permissions.whyNotStop(workload);
     if (reason !== undefined) return permissions.maySee(workload) ? reason : forbiddenIdMessage(id);
   }
-  if (change.type === 'put-job')
-    return permissions.whyNotUnderTeamPolicy(change.spec.run) ?? permissions.whyNotDefine(change.spec.run, current);
+  const repeated = change.type === 'retry-run' && run?.given?.hasDefinition ? run.spec : undefined;
+  const defined = change.type === 'put-job' ? change.spec : repeated;
+  if (defined !== undefined)
+    return permissions.whyNotUnderTeamPolicy(defined.run) ?? permissions.whyNotDefine(defined.run, current);
+  if (change.type === 'renew-run') return undefined;
   const onlyStops =
     change.type === 'delete-job' || change.type === 'stop-run' || (change.type === 'switch-job' && !change.isEnabled);
   return onlyStops

@@ -122,6 +122,8 @@ export class EarlierScheduler implements NativeClient {
     const job = jobIdFromRunId(name);
     const run = `/runs/${encodeURIComponent(name)}`;
     if (request.action === 'retry') return this.#startRun(`${jobPath(job)}${run}/retry`, request, signal);
+    if (request.action === 'renew') throw this.#unsupported('the run is interactive');
+    if (request.indexes !== undefined) throw this.#unsupported('the request stops single indexes');
     await this.#request({ path: `${jobPath(job, '/v1')}${run}/actions/stop`, json: {} }, signal);
     return { kind, name, job };
   }
@@ -134,6 +136,10 @@ export class EarlierScheduler implements NativeClient {
   }
 
   async submitRun(request: RunRequest, signal: AbortSignal): Promise<ChangeResponse> {
+    if (request.interactive !== undefined) throw this.#unsupported('the run is interactive');
+    if (request.keep_job === true) throw this.#unsupported("the run overrides its job's definition");
+    if (request.document && !(request.document.name ?? request.document.id))
+      throw this.#unsupported('the run has no name');
     const { after: conditions, args, attached, attached_ranks, document, env, if_version, job, ...batch } = request;
     const after = conditions?.map(({ job, on, run }) => ({ jobId: jobIdOfName(job), runId: run, on }));
     const [used] = Object.entries({ after, ...batch }).find(([, value]) => value) ?? [];

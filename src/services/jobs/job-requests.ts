@@ -21,6 +21,7 @@ import { isDeepEqual } from '../spec/configuration.js';
 import { selectPins } from '../spec/image-digests.js';
 import type { JobSpec, RunSettings, RunSpec, Schedule } from '../spec/job-spec.js';
 import { cycleMessage, hasChildrenMessage, parentsFirst, unknownParentMessage } from '../spec/jobs/dependency-graph.js';
+import { validateRunPaths } from '../spec/jobs/run-command.js';
 import { validateBatchSettings, validateJobDependencies } from '../spec/rules/batch-rules.js';
 import { type NextDueTimeFn, nextJobDueTime } from '../spec/schedule/job-due-time.js';
 import { readSchedules } from '../spec/schedule/read-schedules.js';
@@ -32,6 +33,7 @@ import { newRun } from './run.js';
 import { conditionsOfRetry, withConditions } from './run-conditions.js';
 import { type RunTracker, withRunLimits } from './run-tracker.js';
 import { withNextDueTime } from './served-times.js';
+import { selectIndexesToStop } from './stopped-indexes.js';
 
 export interface JobRequestContext {
   readonly table: JobTable;
@@ -44,8 +46,9 @@ export interface JobRequestContext {
   readonly isGraphChecked?: boolean;
 }
 
-/** Per-run overrides: a replacement command, additional environment variables, and settings. */
+/** Per-run overrides: a replacement definition or command, additional environment variables, and settings. */
 type RunOverrides = Pick<RunSpec, 'args'> & {
+  readonly spec?: JobSpec | undefined;
   readonly env?: RunSpec['env'] | undefined;
   readonly settings?: RunSettings | undefined;
 };
@@ -54,6 +57,7 @@ type PutJob = Extract<JobChange, { readonly type: 'put-job' }>;
 type SwitchJob = Extract<JobChange, { readonly type: 'switch-job' }>;
 type SetPriority = Extract<JobChange, { readonly type: 'set-priority' }>;
 type RunJob = Extract<JobChange, { readonly type: 'run-job' }>;
+type StopRun = Extract<JobChange, { readonly type: 'stop-run' }>;
 type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
 type RunRequest = RunOverrides &
   Pick<RunJob, 'account' | 'after' | 'boundRoles' | 'isAttached'> & { readonly rest?: ArrayRest | undefined };
@@ -71,7 +75,10 @@ export function handleJobRequest(change: JobChange, context: JobRequestContext):
     case 'run-job':
       return runJob(job, change, context);
     case 'stop-run':
-      return stopRun(job, change.runId, context);
+      return stopRun(job, change, context);
+    case 'renew-run':
+      context.tracker.renewLease(change.runId, context.host);
+      return { type: 'done' };
     case 'retry-run':
       return retryRun(job, change, context);
     case 'switch-job':
@@ -233,7 +240,14 @@ function deleteJob(
 function runJob({ imageDigests, spec }: Job, request: RunRequest, context: JobRequestContext): JobChangeResult {
   const result = prepareRun(spec, request, context);
   if (result.type !== 'run') return result;
-  const run = { ...result.run, imageDigests };
+  const run = {
+    ...result.run,
+    imageDigests: request.spec
+      ? selectPins(request.spec.run, imageDigests, {
+          omitsAlwaysPulled: !isDeepEqual(request.spec.run.container, spec.run.container),
+        })
+      : imageDigests,
+  };
   context.dependencies.runCreated(run);
   context.tracker.put(run, context.host);
   return { type: 'run', run };
@@ -241,10 +255,17 @@ function runJob({ imageDigests, spec }: Job, request: RunRequest, context: JobRe
 
 /** Builds and validates a new run, without storing it. */
 function prepareRun(
-  spec: JobSpec,
-  { account, after = [], args, boundRoles, env, isAttached, rest, settings }: RunRequest,
+  stored: JobSpec,
+  { account, after = [], args, boundRoles, env, isAttached, rest, settings, spec: definition }: RunRequest,
   { table, host, random }: JobRequestContext,
 ): JobChangeResult {
+  const spec = definition ?? stored;
+  const { role } = (table.jobs.get(spec.id)?.spec ?? spec).run;
+  if (definition !== undefined && definition.run.role !== role)
+    return refuse(
+      409,
+      `cannot start job "${spec.id}" in role ${spec.run.role}: the job has role ${role}. Use another name, or none`,
+    );
   const exceeded =
     findExceededTeamQueue(table, spec.run.role, host.teams) ?? findExceededQueueLimit(table, spec.run.role, boundRoles);
   if (exceeded !== undefined)
@@ -257,16 +278,20 @@ function prepareRun(
     env: { ...spec.run.env, ...env },
     ...(args === undefined ? {} : { cmd: undefined, args }),
   };
-  const errors = [...validateBatchSettings(own)];
+  const errors = [...validateBatchSettings(own), ...validateRunPaths(own)];
+  if (own.interactive !== undefined && (own.array ?? own.nodes ?? own.output ?? own.error) !== undefined)
+    return refuse(422, 'an interactive run cannot be an array or a gang, or have output files');
   if (errors.length > 0) return refuseInvalid(errors);
   const overLimit = host.runLimits.findExceeded(own, account);
   if (overLimit !== undefined) return refuse(422, `cannot start job "${spec.id}": ${overLimit}`);
-  const isAsIs = args === undefined && env === undefined && settings === undefined;
+  const isAsIs = definition === undefined && args === undefined && env === undefined && settings === undefined;
   const created = newRun({
     id: manualRunId(spec.id, now, random),
     spec: isAsIs && rest === undefined ? spec : { ...spec, run: own },
     arrayCount: rest?.arrayCount,
-    given: isAsIs ? undefined : { hasArgs: args !== undefined, variables: Object.keys(env ?? {}), settings },
+    given: isAsIs
+      ? undefined
+      : { hasArgs: args !== undefined, variables: Object.keys(env ?? {}), settings, hasDefinition: definition && true },
     account,
     ...(isAttached === true ? { isAttached } : {}),
     dueAt: now,
@@ -300,14 +325,22 @@ function findExceededTeamQueue(table: JobTable, role: string, teams: Teams): str
   return findExceededTeamShare(WAITING_RUNS, team, own.length, own.length + 1);
 }
 
-function stopRun({ spec }: Job, runId: string, { table, host, tracker }: JobRequestContext): JobChangeResult {
+function stopRun(
+  { spec }: Job,
+  { indexes, runId }: StopRun,
+  { table, host, tracker }: JobRequestContext,
+): JobChangeResult {
   const run = table.liveOf(spec.id).get(runId);
-  if (run !== undefined) tracker.stop(run, host);
+  if (run !== undefined && indexes !== undefined) {
+    const selected = selectIndexesToStop(run, table.members, indexes);
+    if (typeof selected === 'string') return refuse(422, selected);
+    tracker.stopMembers(selected.run, selected.live, host);
+  } else if (run !== undefined) tracker.stop(run, host);
   else if (!table.runsOf(spec.id).some(({ id }) => id === runId)) return unknownRun(spec, runId);
   return { type: 'done' };
 }
 
-/** Repeats a run with the job's current definition, because users often fix the job before retrying. */
+/** Repeats a run with its own definition if it had one. Otherwise it gets the job's current one, because users often fix the job before retrying. */
 function retryRun(
   job: Job,
   { account, boundRoles, isAttached, runId }: RetryRun,
@@ -317,6 +350,8 @@ function retryRun(
   if (run === undefined) return unknownRun(job.spec, runId);
   if (!isRunFinished(run))
     return refuse(409, `cannot retry ${runId}: the run is still active. Wait for it, or stop it`);
+  if (run.spec.run.interactive !== undefined)
+    return refuse(409, `cannot retry ${runId}: the run was interactive. Start a new run instead`);
   const rest = findArrayRest(run, context.table.members.find(runId));
   if (typeof rest === 'string') return refuse(409, `cannot retry ${runId}: ${rest}. Start a new run instead`);
   return runJob(
@@ -326,8 +361,10 @@ function retryRun(
   );
 }
 
-function overridesOf({ given, spec: { run } }: Run): RunOverrides {
+function overridesOf({ given, spec }: Run): RunOverrides {
   if (given === undefined) return {};
+  if (given.hasDefinition) return { spec };
+  const { run } = spec;
   const variables = new Set(given.variables);
   const env = Object.fromEntries(Object.entries(run.env).filter(([name]) => variables.has(name)));
   return { args: given.hasArgs ? run.args : undefined, env, settings: given.settings };

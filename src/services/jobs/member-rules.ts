@@ -8,6 +8,7 @@ import { formatArrayIndexes } from '../spec/array-indexes.js';
 import type { MemberSet } from './member-set.js';
 import { endTask, finishRun, hasNeverRun, isGang, placeRun, startTimesOf } from './run.js';
 import { backoffLeftMs } from './run-clock.js';
+import { countFreshMembers, stoppedIndexesOf } from './stopped-indexes.js';
 
 /** The maximum number of an array's indexes that have a task or wait for a retry. */
 const MAX_LIVE_INDEXES = 1_000;
@@ -56,7 +57,7 @@ export function findStartableMembers(run: Run, set: MemberSet, isPaused: boolean
   const limit = Math.min(set.indexes.maxActive ?? MAX_LIVE_INDEXES, MAX_LIVE_INDEXES);
   if (active >= limit) return held({ type: 'array-limit', limit });
   const retries = [...set.waiting.values()].filter((member) => backoffLeftMs(member, now) === 0);
-  const fresh = isPaused ? 0 : Math.min(total - set.created, MAX_LIVE_INDEXES - set.live.size);
+  const fresh = isPaused ? 0 : Math.min(countFreshMembers(run, set), MAX_LIVE_INDEXES - set.live.size);
   const count = Math.min(retries.length + fresh, limit - active);
   if (count > 0) return { count: Math.min(count, Math.max(0, MAX_STARTING_INDEXES - set.starting.size)), retries };
   if (set.waiting.size === 0) return held({ type: 'task-limit' });
@@ -72,8 +73,9 @@ function held(hold: RunHold | undefined): StartableMembers {
 export function listStartableMembers(run: Run, set: MemberSet, startable: StartableMembers, limit: number): Run[] {
   const count = isGang(run) ? startable.count : Math.min(startable.count, limit);
   const members = startable.retries.toSorted((a, b) => (a.index ?? 0) - (b.index ?? 0)).slice(0, count);
+  const stopped = stoppedIndexesOf(run, set);
   for (let position = set.created; members.length < count; position++)
-    members.push(newMember(run, set.indexes.at(position)));
+    if (!stopped.has(set.indexes.at(position))) members.push(newMember(run, set.indexes.at(position)));
   return members;
 }
 

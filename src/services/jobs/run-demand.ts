@@ -1,10 +1,11 @@
 /** Presents a run to placement as an app instance, with extra environment variables that identify the run. */
-import { ATTACHED_OUTPUT_LABEL } from '../../wire/launch-label.js';
+import { ATTACHED_INPUT_LABEL, ATTACHED_OUTPUT_LABEL } from '../../wire/launch-label.js';
 import type { InstancePlacement } from '../api/records/instances.js';
 import type { Run } from '../api/records/jobs.js';
 import type { PlacementDemand, WaitingTask } from '../placement/placement.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { JobSpec } from '../spec/job-spec.js';
+import { commandOfRun } from '../spec/jobs/run-command.js';
 
 /** Converted specs are reused, because placement caches its results by spec identity. */
 const specs = new WeakMap<JobSpec, AppSpec>();
@@ -35,7 +36,10 @@ function buildWaitingTask(run: Run, unit: Run, appId: string): WaitingTask {
     extraEnv.MESOCTL_ARRAY_INDEX = String(index);
     extraEnv.MESOCTL_ARRAY_COUNT = String(run.arrayCount ?? run.members?.total);
   }
-  const extraLabels = isAttached === true ? [ATTACHED_OUTPUT_LABEL] : undefined;
+  const extraLabels = [
+    ...(isAttached === true ? [ATTACHED_OUTPUT_LABEL] : []),
+    ...(run.spec.run.interactive === 'stdin' ? [ATTACHED_INPUT_LABEL] : []),
+  ];
   return { taskId, instanceId: id, since: notBefore ?? dueAt, isReplacement: false, failedOn, extraEnv, extraLabels };
 }
 
@@ -48,8 +52,8 @@ export function appSpecOf(job: JobSpec): AppSpec {
     isRun: true,
     // The master never preempts a task with a persistent volume.
     borrows: (job.run.preemptible === true && !job.run.sharedVolumes?.length) || undefined,
-    cmd: job.run.cmd,
-    args: job.run.args,
+    ...commandOfRun(job.run),
+    ...(job.run.interactive === 'terminal' && { tty: true }),
     instances: 1,
     cpus: job.run.cpus,
     mem: job.run.mem,

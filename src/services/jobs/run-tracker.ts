@@ -21,6 +21,7 @@ import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { TaskToReconcile } from '../core/protocol/protocol.js';
 import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand } from '../placement/placement.js';
+import { INTERACTIVE_LEASE_MS } from '../spec/job-spec.js';
 import { AccountLimiter } from './account-limiter.js';
 import type { JobTable } from './job-table.js';
 import {
@@ -35,6 +36,7 @@ import {
 import { endTask, isGang, placeRun, stopRun, unitsOf, withUnusedTaskId } from './run.js';
 import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
 import { appSpecOf, buildRunPlacementDemand } from './run-demand.js';
+import { stoppedIndexesOf } from './stopped-indexes.js';
 
 /** How long a task may be unreachable before its attempt fails. */
 const UNREACHABLE_MS = 10 * 60_000;
@@ -59,6 +61,8 @@ export class RunTracker {
   readonly #launching = new Map<string, number>();
   /** Runs whose task is being killed because its launch timed out, with the message to record. */
   readonly #stalled = new Map<string, string>();
+  /** When the lease of each interactive run was last renewed, in monotonic ms. A takeover renews all. */
+  readonly #renewed = new Map<string, number>();
   /** The members that the queue was last told may start, by run id. */
   readonly #startable = new Map<string, StartableMembers>();
   /** The placements of a job's tasks, cached until one of its runs or members changes. */
@@ -107,9 +111,7 @@ export class RunTracker {
     if (unit.index !== undefined && !isGang(unit)) {
       // Lower indexes may belong to an offer that is accepted later, or was rescinded. They wait with a record.
       const run = this.#runOf(unit);
-      const set = this.#table.members.of(run);
-      while (set.created < set.indexes.positionOf(unit.index))
-        this.#putMember(newMember(run, set.indexes.at(set.created)), host);
+      this.#createMembers(run, unit.index, host);
     }
     this.put(placeRun(unit, place), host);
   }
@@ -120,6 +122,16 @@ export class RunTracker {
     this.put(stopped, host);
     this.#kill(run, host);
     if (run.members !== undefined && !isRunFinished(stopped)) this.#advance(stopped, host);
+  }
+
+  /** Stops members of an array, and stores the `stoppedIndexes` of its run. */
+  stopMembers(run: Run, members: readonly Run[], host: JobSchedulerContext): void {
+    this.#table.putRun(run, host);
+    this.#advance(this.#stopEach(run, members, host), host);
+  }
+
+  renewLease(runId: string, { now }: JobSchedulerContext): void {
+    if (this.#renewed.has(runId)) this.#renewed.set(runId, now.monotonicMs);
   }
 
   /**
@@ -248,9 +260,10 @@ export class RunTracker {
     const { index, runId } = splitMemberId(unitId);
     const run = this.#table.run(runId);
     if (run === undefined || index === undefined) return undefined;
-    const { created, ended, indexes } = this.#table.members.of(run);
+    const set = this.#table.members.of(run);
+    const { created, ended, indexes } = set;
     const hasEnded = isGang(run) ? ended.has(index) : indexes.positionOf(index) < created;
-    return hasEnded ? undefined : newMember(run, index);
+    return hasEnded || stoppedIndexesOf(run, set).has(index) ? undefined : newMember(run, index);
   }
 
   #placementsOf(jobId: string): readonly InstancePlacement[] {
@@ -272,16 +285,38 @@ export class RunTracker {
     return this.#table.putMember(this.#runOf(member), member, host);
   }
 
+  /** Gives records to the indexes below `end`, and to the stopped ones that come next. Returns the run with the new counts. */
+  #createMembers(before: Run, end: number, host: JobSchedulerContext): Run {
+    const set = this.#table.members.of(before);
+    const stopped = stoppedIndexesOf(before, set);
+    let run = before;
+    while (set.created < set.indexes.count) {
+      const index = set.indexes.at(set.created);
+      if (index >= end && !stopped.has(index)) break;
+      const member = newMember(run, index);
+      run = this.#putMember(stopped.has(index) ? stopRun(member, host.now.unixMs) : member, host);
+    }
+    return run;
+  }
+
+  /** Returns the run with the new counts. */
+  #stopEach(before: Run, members: Iterable<Run>, host: JobSchedulerContext): Run {
+    let run = before;
+    for (const member of members) {
+      if (member.ending !== undefined) continue;
+      run = this.#putMember(stopRun(member, host.now.unixMs), host);
+      this.#kill(member, host);
+    }
+    return run;
+  }
+
   /** Stops the members of an array or gang that cannot continue, and concludes the run once all have ended. */
   #advance(before: Run, host: JobSchedulerContext): void {
     const now = host.now.unixMs;
     const set = this.#table.members.of(before);
-    let run = before;
-    for (const member of mustStopMembers(run, set) ? set.live.values() : []) {
-      if (member.ending !== undefined) continue;
-      run = this.#putMember(stopRun(member, now), host);
-      this.#kill(member, host);
-    }
+    const run = mustStopMembers(before, set)
+      ? this.#stopEach(before, set.live.values(), host)
+      : this.#createMembers(before, 0, host);
     const next = concludeRun(run, set, now);
     if (next === undefined) this.#updateQueue(run, host);
     else this.put(isRunFinished(next) ? next : this.#table.clearMembers(next, host), host);
@@ -300,6 +335,8 @@ export class RunTracker {
     const { id, jobId, members, state } = run;
     this.#placements.delete(jobId);
     this.#table.queue.loads.track(run);
+    if (isRunFinished(run) || run.ending !== undefined) this.#renewed.delete(id);
+    else if (run.spec.run.interactive && !this.#renewed.has(id)) this.#renewed.set(id, host.now.monotonicMs);
     if (state !== 'starting' || members !== undefined) this.#launching.delete(id);
     else if (!this.#launching.has(id)) this.#launching.set(id, host.now.monotonicMs);
     if (state === 'waiting' || isRunFinished(run))
@@ -309,6 +346,10 @@ export class RunTracker {
 
   #checkDeadlines(run: Run, host: JobSchedulerContext): void {
     const now = host.now.unixMs;
+    if (this.#leaseLeftMs(run, host) < 1) {
+      this.stop({ ...run, message: 'its interactive client disconnected' }, host);
+      return;
+    }
     if (this.#unreachableLeftMs(run, host) < 1) {
       // If the agent returns, the task is unknown and is killed then.
       host.killed(run.taskId);
@@ -350,7 +391,12 @@ export class RunTracker {
     this.#handles.delete(run.id);
     if (isRunFinished(run)) return;
     const changesInMs = (nextRunDeadline(run, unixMs, this.#postponedMs(host)) ?? Number.POSITIVE_INFINITY) - unixMs;
-    const waitMs = Math.min(changesInMs, this.#unreachableLeftMs(run, host), this.#launchLeftMs(run, host));
+    const waitMs = Math.min(
+      changesInMs,
+      this.#leaseLeftMs(run, host),
+      this.#unreachableLeftMs(run, host),
+      this.#launchLeftMs(run, host),
+    );
     if (waitMs < Number.POSITIVE_INFINITY)
       this.#handles.set(run.id, this.#alarms.arm(monotonicMs + Math.max(0, waitMs), run.id));
   }
@@ -362,6 +408,12 @@ export class RunTracker {
   #unreachableLeftMs({ id }: Run, { connectedForMs, now }: JobSchedulerContext): number {
     const since = this.#unreachable.get(id) ?? Number.POSITIVE_INFINITY;
     return Math.max(since + UNREACHABLE_MS - now.monotonicMs, RECONCILIATION_MS - connectedForMs);
+  }
+
+  /** Time until an interactive run is stopped. Its client may be unable to renew the lease while there is no master. */
+  #leaseLeftMs({ id }: Run, { connectedForMs, now }: JobSchedulerContext): number {
+    const renewedAt = this.#renewed.get(id) ?? Number.POSITIVE_INFINITY;
+    return INTERACTIVE_LEASE_MS - Math.min(now.monotonicMs - renewedAt, connectedForMs);
   }
 
   /** Time until the launch times out. It counts from the last status update, or from the connection to the master if that is more recent. */

@@ -37,11 +37,12 @@ export function planJob(definition: Definition, state: PlanState): PlannedJob | 
 
 /** The API keeps some keys if a request omits them, but a document is the whole definition. */
 function asWholeDefinition(json: Definition['json'], before: JobSpec | undefined): object {
-  const { files, pullSecret, resourceLimits, scope } = before?.run ?? {};
+  const { files, pullSecret, resourceLimits, scope, workdir } = before?.run ?? {};
   const run = {
     ...(files && { files: null }),
     ...(pullSecret && { pull_secret: null }),
     ...(resourceLimits && { resourceLimits: null }),
+    ...(workdir && { workdir: null }),
     ...(scope && { scope: null }),
     ...Object.fromEntries(Object.keys(writeBatchSettings(before?.run)).map((key) => [key, null])),
     ...(json.run as object),

@@ -18,6 +18,7 @@ import {
   newFeaturesOfJob,
   newFeaturesOfRun,
   PROJECTS_FEATURE,
+  STOPPED_INDEXES_FEATURE,
 } from '../spec/rules/definition-features.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 
@@ -151,6 +152,7 @@ export class FeatureGate {
 
 function featuresOfJobChange(change: JobChange, job: JobSpec | undefined): readonly string[] {
   if (change.type === 'put-job') return newFeaturesOfJob(change.spec);
+  if (change.type === 'stop-run' && change.indexes !== undefined) return [STOPPED_INDEXES_FEATURE];
   if (change.type === 'set-priority') return ['priority'];
   if (change.type !== 'run-job' || job === undefined) return [];
   return newFeaturesOfRun({ ...job, run: { ...job.run, ...change.settings } }, change.after !== undefined);

@@ -220,7 +220,11 @@ export class RequestDispatcher implements ActiveScheduler {
   #validateJobChange(change: JobChange): string | undefined {
     const id = jobIdInChange(change);
     const stored = this.jobs.jobs.get(id)?.spec.run;
-    if (change.type !== 'put-job') return validateMemory(id, change as SpecWithFiles, stored);
+    if (change.type !== 'put-job') {
+      // A run's own definition is measured with its dry `put-job`.
+      const overrides = { ...change, spec: undefined };
+      return validateMemory(id, overrides as SpecWithFiles, stored);
+    }
     if (!fitsInOneStoreValue(mapJobFiles(change, toStoredFile).spec)) return `${id} ${TOO_LARGE}`;
     const { run } = change.spec;
     return (

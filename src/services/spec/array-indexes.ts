@@ -41,6 +41,14 @@ export class ArrayIndexes {
     return position + Math.min(count, Math.ceil((index - first) / step));
   }
 
+  has(index: number): boolean {
+    return this.positionOf(index + 1) > this.positionOf(index);
+  }
+
+  *[Symbol.iterator](): Generator<number, void> {
+    for (let position = 0; position < this.count; position++) yield this.at(position);
+  }
+
   /** Returns the last range whose `key` is at most `value`, or an empty range. */
   #findRange(key: 'first' | 'position', value: number) {
     let [low, high] = [0, this.#ranges.length];

@@ -42,11 +42,18 @@ export interface BatchSettings {
 }
 
 /** The settings that a single run may override. An absent key keeps the job's value. */
-export type RunSettings = BatchSettings & { readonly maxLaunchDelaySeconds?: number };
+export type RunSettings = BatchSettings & { readonly maxLaunchDelaySeconds?: number } & Pick<RunSpec, 'interactive'>;
 
 export interface RunSpec extends ImageSettings, BatchSettings {
   readonly cmd?: string | undefined;
   readonly args?: readonly string[] | undefined;
+  /** The working directory of a job without an image. Metronome's responses omit it, and the next two. */
+  readonly workdir?: string | undefined;
+  /** Patterns for the files that receive the output (jobs/run-command.ts). Without `error`, `output` gets both streams. */
+  readonly output?: string | undefined;
+  readonly error?: string | undefined;
+  /** What the client connects to the task. Only a run has it, and is stopped unless the client renews its lease. */
+  readonly interactive?: 'stdin' | 'terminal' | undefined;
   readonly cpus: number;
   readonly mem: number;
   readonly disk: number;
@@ -94,6 +101,12 @@ export const UNLIMITED_WAIT_SECONDS = 2 ** 31 - 1;
 
 /** The default of `maxLaunchDelaySeconds` in Metronome and in earlier releases. */
 export const METRONOME_WAIT_SECONDS = 3600;
+
+/** The variable with the directory in which a run without `workdir` and image starts, if the agent has that directory. */
+export const SUBMIT_DIR_VARIABLE = 'MESOCTL_SUBMIT_DIR';
+
+/** How long an interactive run outlives the last renewal by its client. */
+export const INTERACTIVE_LEASE_MS = 120_000;
 
 /** Maximum number of parents of a job, and of conditions of a run. */
 export const MAX_PARENTS = 100;

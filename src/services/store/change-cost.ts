@@ -78,7 +78,7 @@ export function costOfJobChange(
   if (change.type !== 'run-job' && change.type !== 'retry-run') return FREE;
   // A run has its own copy of the definition.
   const job = pending === undefined ? view.jobs.get(change.jobId) : { spec: pending };
-  const run = { bytes: sizeOf([change, job && mapJobFiles(job, toStoredFile).spec]), keys: 1 };
+  const run = { bytes: sizeOf([{ ...change, spec: undefined }, job && mapJobFiles(job, toStoredFile).spec]), keys: 1 };
   if (change.type === 'run-job') return add(run, costOfMembers(countMembers({ ...job?.spec.run, ...change.settings })));
   const { succeeded = 0, total = 0 } = view.runsOf(change.jobId).find(({ id }) => id === change.runId)?.members ?? {};
   return add(run, costOfMembers(total - succeeded));

@@ -84,7 +84,7 @@ async function explainUnreachableTasks(
 
 /** Explains a job from its report alone. Pure. */
 export function explainJobState(report: JobReport, nowMs: number): WhyExplanation {
-  const { awaitedSecret, runs, secrets, spec, verdict } = report;
+  const { awaitedSecret, failedStage, runs, secrets, spec, verdict } = report;
   const run = findDecidingRun(runs);
   const [newest] = runs;
   const ofSecret = explainUnavailableSecret(
@@ -98,6 +98,11 @@ export function explainJobState(report: JobReport, nowMs: number): WhyExplanatio
     ...(run === undefined ? [] : describeRun(run, nowMs)),
     newest !== run && newest?.verdict.message,
     (run === undefined || !isRunActive(run)) && describeNextRun(report),
+    failedStage && {
+      summary: `The earlier stage ${failedStage.message}`,
+      first_step: `Retry ${failedStage.jobId}${newest?.blockedBy ? ', and then each skipped stage in order' : ''}.`,
+      commands: [sh`mesoctl why job ${failedStage.jobId}`, sh`mesoctl job retry ${failedStage.jobId}`],
+    },
     verdict.code === 'secret-unavailable' ? ofSecret && { ...ofSecret, summary: '' } : ofSecret,
   );
 }

@@ -73,7 +73,12 @@ function groupsOf(wanted: readonly Wanted[]): scheduler.OfferConstraints_RoleCon
   });
 }
 
-function parseConstraint(text: string): Wanted | Rejection {
+/** Splits a list such as `rack=b2,zone=eu-1`. A comma that is not followed by a constraint belongs to the value. */
+export function splitConstraints(text: string): readonly string[] {
+  return text.replace(/,\s*$/, '').split(/,(?=\s*[\w.-]+\s*(?:!=|=|~))/);
+}
+
+export function parseConstraint(text: string): Wanted | Rejection {
   const [, name = '', operator, , value = ''] = /^\s*([\w.-]+)\s*(?:(!=|==?|~)\s*(["']?)(.*?)\3\s*)?$/.exec(text) ?? [];
   if (name === '')
     return reject('invalid', `invalid constraint "${text}": use a form such as rack=b2, rack!=b2, rack~b.* or rack`);

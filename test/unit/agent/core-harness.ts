@@ -78,6 +78,7 @@ export function containerCheckpoint(containerId: string): ContainerCheckpoint {
 }
 
 export interface HarnessOptions {
+  readonly detectedAttributes?: AgentCoreOptions['detectedAttributes'];
   readonly store?: MemoryCheckpointStore;
   readonly containerStates?: ReadonlyMap<string, RecoveredContainerState>;
   readonly bootId?: string;
@@ -122,6 +123,7 @@ export class CoreHarness {
       version: '1.12.0',
       ip: '10.0.0.7',
       approver: options.approver,
+      detectedAttributes: options.detectedAttributes,
       isolation: options.isolation,
       bootId: options.bootId ?? BOOT_ID,
       random: seededRandom(options.seed ?? 1),

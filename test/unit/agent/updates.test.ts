@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { detectAttributes } from '../../../src/daemon/agent/shell/agent-info.js';
 import {
   AGENT_ID,
   CoreHarness,
@@ -146,6 +147,19 @@ describe('reconciliation', () => {
 });
 
 describe('registration', () => {
+  test('an upgraded agent reports gpu_model under its old ID, and its checkpoint stays valid for a downgrade', () => {
+    const gpus = ['Tesla T4', 'NVIDIA A100-SXM4-80GB', 'Tesla T4'].map((model) => ({ model }));
+    const detectedAttributes = detectAttributes({ hostname: 'h1' }, gpus);
+    const agent = new CoreHarness().restart({ joined: false, detectedAttributes });
+    agent.post({ kind: 'link-up', welcome: welcome(9) });
+    agent.advance(0);
+    const attributes = [{ name: 'gpu_model', text: { value: 'A100-SXM4-80GB/Tesla-T4' } }];
+    expect(agent.sent).toMatchObject([{ reregister: { agent_info: { id: { value: AGENT_ID }, attributes } } }]);
+    expect(agent.store.read().agent?.highest_term).toBe(9);
+    expect(agent.store.read().agent?.agent_info.attributes).toBeUndefined();
+    expect(detectAttributes({ hostname: 'h1', attributes: detectedAttributes }, gpus)).toEqual([]);
+  });
+
   test('obtains an agent ID and reuses it after a restart', () => {
     const agent = new CoreHarness({ joined: false });
     agent.post({ kind: 'link-up', welcome: welcome(3) });
@@ -411,7 +425,7 @@ describe('agent shutdown', () => {
     expect(agent.sent.at(-1)).toHaveProperty('register');
     agent.post({ kind: 'unregister' });
     expect(agent.take('end')).toHaveLength(0);
-    agent.frame({ registered: { agent_id: { value: 'A1' }, reregistered: false } });
+    agent.frame({ registered: { agent_id: { value: 'A1' }, master_info: welcome().master_info, reregistered: false } });
     expect(agent.sent.at(-1)).toEqual({ unregister: {} });
     expect(agent.take('end')).toHaveLength(1);
   });

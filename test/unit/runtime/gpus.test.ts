@@ -27,6 +27,7 @@ describe('GPU discovery', () => {
       [uuidOf(0), join(dir, 'dev/nvidia0')],
       [uuidOf(1), join(dir, 'dev/nvidia1')],
     ]);
+    expect(gpus[0]?.model).toBe('Tesla T4');
     expect(control.map(({ path }) => path)).toEqual([join(dir, 'dev/nvidiactl'), join(dir, 'dev/nvidia-uvm')]);
   });
 

@@ -17,7 +17,7 @@ export const imageFlags = {
     summary: "program that replaces the image's ENTRYPOINT and CMD; receives the arguments after --",
     helpValue: 'PROGRAM',
   }),
-  workdir: Flags.string({ summary: 'working directory in the image (its WORKDIR, or /)', helpValue: 'PATH' }),
+  workdir: Flags.string({ summary: "working directory (the image's WORKDIR, or the sandbox)", helpValue: 'PATH' }),
   'stop-signal': Flags.string({
     summary: "signal that stops the task (the image's STOPSIGNAL, or SIGTERM)",
     helpValue: 'SIGNAL',
@@ -34,6 +34,13 @@ export const imageFlags = {
     helpValue: 'NAME',
   })(),
 };
+
+export const whereFlag = Flags.string({
+  summary: "agent attribute to require: gpu_model=Tesla-T4, 'gpu_model~A100.*', hostname!=node-3",
+  helpValue: 'CONDITION',
+  multiple: true,
+  multipleNonGreedy: true,
+});
 
 export const taskFlags = {
   name: Flags.string({ summary: 'task name (default: the program name)', helpValue: 'NAME' }),
@@ -167,6 +174,7 @@ export function imageInputFromFlags(flags: ImageFlags): ImageInput {
 
 interface TaskFlags extends ImageFlags, TaskSecretFlags {
   readonly args?: boolean | undefined;
+  readonly where?: readonly string[] | undefined;
   readonly image?: string | undefined;
   readonly 'image-secret-file'?: string | undefined;
   readonly pull?: string | undefined;
@@ -225,6 +233,7 @@ export async function loadTaskInputFromFlags(
     disk,
     resources,
     gpus: flags.gpus,
+    where: flags.where,
     useRevocable: flags.revocable,
     env: lastOfEach([...variables, ...(env ?? [])]),
     uris: uri,

@@ -8,6 +8,7 @@ import { type ImageReference, parseImageReference } from '../../../runtime/provi
 import { DOCKER_STOP_GRACE_SECONDS } from '../../../services/api/definitions.js';
 import type { DockerSemantics } from '../../../wire/docker-semantics.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { OfferConstraints_RoleConstraints } from '../../../wire/gen/scheduler.js';
 import { validateRole } from '../../../wire/validation/roles.js';
 import { unwrapParsedFlag } from '../../args/bad-flag.js';
 import type { SecretInput } from '../../secret/secret-input.js';
@@ -20,7 +21,15 @@ import { parseTaskVolume } from './task-volume.js';
 
 const URI_OPTION = /,(cache|executable|no-extract|as=[^,]+)$/;
 
+/** The conditions of `--where`. */
+export interface AgentFilter {
+  readonly texts: readonly string[];
+  readonly constraints: OfferConstraints_RoleConstraints;
+  accepts(offer: mesos.Offer): boolean;
+}
+
 export interface TaskRequest extends RequestedResources {
+  readonly where?: AgentFilter | undefined;
   readonly name: string;
   readonly command: mesos.CommandInfo;
   readonly image?: mesos.Image | undefined;
@@ -49,6 +58,8 @@ export interface TaskRequestInput extends NetworkInput, ResourceInput, ProcessIn
   readonly imageSecret?: string | undefined;
   /** Secrets and files. `parseTaskRequest` ignores them, because tasks, apps and jobs each have their own form. */
   readonly secrets?: SecretInput | undefined;
+  /** Values of `--where`, which `parseTaskRequest` ignores for the same reason. */
+  readonly where?: readonly string[] | undefined;
   /** Whether to check the registry even if the agent has the image. */
   readonly mustPull?: boolean | undefined;
   /** Values of `--volume`; see `parseTaskVolume`. */

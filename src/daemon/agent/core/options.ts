@@ -20,6 +20,8 @@ export interface AgentCoreOptions {
     >;
   /** Must have no id, which comes from the checkpoint or the master. */
   readonly agentInfo: mesos.AgentInfo;
+  /** Attributes that are sent to the master but not checkpointed, so that neither an upgrade nor a downgrade changes the agent's identity. */
+  readonly detectedAttributes?: readonly mesos.Attribute[] | undefined;
   /** The version reported to the master, as digits and dots. */
   readonly version: string;
   /** The mesoctl release version. */

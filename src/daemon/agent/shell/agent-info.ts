@@ -2,6 +2,7 @@
 import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import { parseAttributes } from '../../../offers/resources/attributes.js';
+import type { Gpu } from '../../../runtime/devices/nvidia.js';
 import { type DetectResourcesOptions, detectResources } from '../../../runtime/fingerprint/detect-resources.js';
 import { assertValidDiskRoots } from '../../../runtime/volumes/disk-roots.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -41,4 +42,21 @@ export async function detectAgentInfo(
   if (attributes.length > 0) info.attributes = attributes;
   if (config.domain !== undefined) info.domain = config.domain;
   return info;
+}
+
+/** Returns `gpu_model`, such as A100-SXM4-80GB, unless --attributes sets it. Different models are joined by slashes. */
+export function detectAttributes(
+  { attributes = [] }: mesos.AgentInfo,
+  gpus: readonly Pick<Gpu, 'model'>[],
+): mesos.Attribute[] {
+  const name = 'gpu_model';
+  const models = gpus.flatMap(
+    ({ model }) =>
+      model
+        ?.replace(/^NVIDIA /, '')
+        .match(/[\w.]+/g)
+        ?.join('-') ?? [],
+  );
+  if (models.length === 0 || attributes.some((one) => one.name === name)) return [];
+  return [{ name, type: 'TEXT', text: { value: [...new Set(models)].sort().join('/') } }];
 }

@@ -4,11 +4,12 @@ import { initializeNvidiaDriver } from '../../../runtime/devices/nvidia.js';
 import { describeLimits } from '../../../runtime/fingerprint/capacity.js';
 import { readCapacity } from '../../../runtime/fingerprint/machine.js';
 import { findVolumeDisks } from '../../../runtime/volumes/volume.js';
+import type { Attribute } from '../../../wire/gen/mesos.js';
 import { taskCpuList } from '../../config/load-config.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
 import type { CheckpointState } from '../core/protocol.js';
 import { type AgentIdentityDecision, decideAgentIdentity } from '../shell/admission.js';
-import { detectAgentInfo } from '../shell/agent-info.js';
+import { detectAgentInfo, detectAttributes } from '../shell/agent-info.js';
 import { expectedVolumes } from '../shell/expected-volumes.js';
 import type { AgentComponents } from './components.js';
 
@@ -17,18 +18,18 @@ export async function detectHostAndDecideIdentity(
   agent: AgentComponents,
   state: CheckpointState,
   bootId: string,
-): Promise<AgentIdentityDecision> {
+): Promise<AgentIdentityDecision & { readonly detectedAttributes: readonly Attribute[] }> {
   const { address, config } = agent;
+  const gpus = config.isolation?.includes('gpu/nvidia')
+    ? (await initializeNvidiaDriver(config.nvidiaGpuDevices)).gpus
+    : [];
   const capacity = {
     ...(await readCapacity(config.workDir, config.cgroupsRoot, taskCpuList(config))),
-    gpus:
-      config.isolation?.includes('gpu/nvidia') === true
-        ? (await initializeNvidiaDriver(config.nvidiaGpuDevices)).gpus.length
-        : 0,
+    gpus: gpus.length,
   };
   const limits = describeLimits(capacity);
   if (limits !== undefined) agent.logger.info({}, `tasks may use ${limits}`);
-  return decideAgentIdentity({
+  const identity = await decideAgentIdentity({
     config,
     state,
     bootId,
@@ -36,6 +37,7 @@ export async function detectHostAndDecideIdentity(
     logger: agent.logger,
     describe: (advertised) => detectAgentInfo(config, address, { capacity, advertised }),
   });
+  return { ...identity, detectedAttributes: detectAttributes(identity.agentInfo, gpus) };
 }
 
 /** Logs missing volume directories. Recovers interrupted imports and deletes the remains of destroyed volumes in the background. */

@@ -57,11 +57,16 @@ export interface Run {
   readonly spec: JobSpec;
   readonly imageDigests?: ImageDigests | undefined;
   /**
-   * Which parts of `spec` were overridden for this run: the command, environment variables by name, and settings. A
-   * retry reuses them.
+   * Which parts of `spec` were overridden for this run: the command, environment variables by name, settings, or the whole
+   * definition. A retry reuses them.
    */
   readonly given?:
-    | { readonly hasArgs: boolean; readonly variables: readonly string[]; readonly settings?: RunSettings | undefined }
+    | {
+        readonly hasArgs: boolean;
+        readonly variables: readonly string[];
+        readonly settings?: RunSettings | undefined;
+        readonly hasDefinition?: true | undefined;
+      }
     | undefined;
   /** The account that the run is charged to. Undefined for anonymous callers and for runs of earlier releases. */
   readonly account?: string | undefined;
@@ -126,6 +131,8 @@ export interface Run {
   readonly preemptions?: number | undefined;
   /** Set for an array or gang. While such a run is active, only its members have tasks. */
   readonly members?: MemberCounts | undefined;
+  /** The indexes of an array that were stopped before they had a record. Each gets its outcome when its turn comes. */
+  readonly stoppedIndexes?: string | undefined;
   /** The lowest failed index of a finished array, or the rank of a gang that failed first. */
   readonly failedIndex?: number | undefined;
   /** Set for a member: its array index or rank. */

@@ -64,6 +64,8 @@ type JobOperation =
   | {
       readonly type: 'run-job';
       readonly jobId: string;
+      /** Replaces the job's definition for this run. The request must also have it in a dry `put-job`, which is what gets authorized and checked. */
+      readonly spec?: JobSpec | undefined;
       /** Environment variables added to the job's own. */
       readonly env?: Readonly<Record<string, string>> | undefined;
       /** Replaces the job's command for this run. */
@@ -72,7 +74,10 @@ type JobOperation =
       readonly after?: readonly RequestedRunCondition[] | undefined;
       readonly isAttached?: boolean | undefined;
     }
-  | { readonly type: 'stop-run'; readonly jobId: string; readonly runId: string }
+  /** With `indexes`, stops only those of an array. */
+  | { readonly type: 'stop-run'; readonly jobId: string; readonly runId: string; readonly indexes?: string | undefined }
+  /** Renews the lease of an interactive run. */
+  | { readonly type: 'renew-run'; readonly jobId: string; readonly runId: string }
   /** Starts a new run that repeats a finished one. */
   | {
       readonly type: 'retry-run';

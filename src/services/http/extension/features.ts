@@ -11,6 +11,7 @@ import {
   newFeaturesOfJob,
   newFeaturesOfRun,
   PROJECTS_FEATURE,
+  STOPPED_INDEXES_FEATURE,
 } from '../../spec/rules/definition-features.js';
 import type { ApiRequest } from '../api-request.js';
 import { forEachInTimeSlices } from '../in-slices.js';
@@ -39,7 +40,10 @@ export async function listUsedFeatures({
   await forEachInTimeSlices(jobs.jobs.values(), (job) => {
     add(job.spec.id, job.spec.run, newFeaturesOfJob(job.spec));
     for (const run of jobs.runsOf(job.spec.id))
-      add(run.jobId, run.spec.run, newFeaturesOfRun(run.spec, isRunBlocked(run)));
+      add(run.jobId, run.spec.run, [
+        ...newFeaturesOfRun(run.spec, isRunBlocked(run)),
+        ...(run.stoppedIndexes ? [STOPPED_INDEXES_FEATURE] : []),
+      ]);
   });
   for (const [name, [{ plan }]] of view.projects) add(name, { role: plan.spec.role }, [PROJECTS_FEATURE]);
   // An earlier scheduler destroys a volume that no app has, such as that of a deleted project.

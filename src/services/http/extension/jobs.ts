@@ -43,7 +43,29 @@ export function showJob(request: ApiRequest, id: string): Reply {
   const { permissions, services } = request;
   const job = services.jobs.jobs.get(id);
   if (job === undefined || !permissions.maySee(job.spec.run)) return unknownJob(id);
-  return jsonReply(buildJobReport(request, job, new VisibleQueue(request)));
+  return jsonReply({
+    ...buildJobReport(request, job, new VisibleQueue(request)),
+    failedStage: findFailedStage(request, job),
+  } satisfies JobReport);
+}
+
+/** Searches the stages that a job or its skipped run waited for, nearest first, for one that finished without success. */
+function findFailedStage(request: ApiRequest, job: Job): JobReport['failedStage'] {
+  const { permissions, services } = request;
+  const stages = new Set([job.spec.id]);
+  for (const id of stages) {
+    const stage = services.jobs.jobs.get(id);
+    if (stage === undefined || !permissions.maySee(stage.spec.run)) continue;
+    const run = visibleRuns(request, id).find(({ blockedBy, state }) => state !== 'skipped' || blockedBy);
+    if (run !== undefined && !isRunFinished(run)) continue;
+    const unmet = run?.state === 'skipped' ? run.blockedBy?.[0] : undefined;
+    if (unmet !== undefined) stages.add(unmet.jobId);
+    else if (run !== undefined && run.state !== 'succeeded')
+      return stage === job ? undefined : { jobId: id, message: verdictOf({ kind: 'run', run }).message };
+    for (const parent of stage.spec.dependencies ?? [])
+      if (!stage.succeededParents?.includes(parent)) stages.add(parent);
+  }
+  return undefined;
 }
 
 export function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueue, maxRuns?: number): JobReport {
@@ -154,7 +176,8 @@ export async function startRun(request: ApiRequest, id: string): Promise<Reply> 
 export async function retryRun(request: ApiRequest, id: string, runId: string): Promise<Reply> {
   const fields = await request.readFields();
   const { jobs } = request.services;
-  const given = jobs.runsOf(id).find((run) => run.id === runId)?.given?.settings;
+  const run = jobs.runsOf(id).find((one) => one.id === runId);
+  const given = run?.given?.hasDefinition ? run.spec.run : run?.given?.settings;
   const isAttached = !isErrorReply(fields) && readsAllOutput(fields, { ...jobs.jobs.get(id)?.spec.run, ...given });
   const change = { type: 'retry-run', jobId: id, runId, isAttached } as const;
   return refusalIfUnknown(request, id) ?? submitJobChange(request, change, 201, writeNewRun);

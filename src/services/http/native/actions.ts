@@ -148,13 +148,18 @@ function prepareRunAction(request: ApiRequest, action: Action<'run'>): Submissio
   if (run === undefined || job === undefined || ![run, job].every(({ spec }) => permissions.maySee(spec.run)))
     throw notFound('run', action.name);
   const { id: runId, jobId } = run;
-  if (action.action === 'stop')
+  if (action.action !== 'retry')
     return {
-      change: jobsChange(request, [{ type: 'stop-run', jobId, runId }]),
+      change: jobsChange(request, [
+        action.action === 'stop'
+          ? { type: 'stop-run', jobId, runId, indexes: action.indexes }
+          : { type: 'renew-run', jobId, runId },
+      ]),
       respond: (): ChangeResponse => ({ kind: 'run', name: runId, job: jobId }),
     };
   const { attached, attached_ranks: attachedRanks } = action;
-  const isAttached = readsAllOutput({ attached, attachedRanks }, { ...job.spec.run, ...run.given?.settings });
+  const { spec } = run.given?.hasDefinition ? run : job;
+  const isAttached = readsAllOutput({ attached, attachedRanks }, { ...spec.run, ...run.given?.settings });
   return { change: jobsChange(request, [{ type: 'retry-run', jobId, runId, isAttached }]), respond: describeNewRun };
 }
 

@@ -1,5 +1,6 @@
 /** `POST runs`. An inline document is stored in the same step as its run, so neither exists without the other. */
 import { assert, assertPresent } from '../../../base/assert.js';
+import { MesoError } from '../../../base/error.js';
 import { randomUuid } from '../../../base/system/random.js';
 import type { ChangeResponse, RunRequest } from '../../api/changes.js';
 import { invalidFieldsError } from '../../api/invalid-fields.js';
@@ -23,6 +24,7 @@ export function submitRun(request: ApiRequest, body: RunRequest): Promise<Reply>
   if (document !== undefined) return submit(request, () => prepareInlineRun(request, document, body));
   return submit(request, () => {
     const { spec, version } = requireJob(request, job ?? '');
+    rejectTakenName(request, spec.id);
     requireVersion('job', spec.id, version, if_version);
     return { change: jobsChange(request, [runChangeOf(spec, body)]), respond: describeNewRun };
   });
@@ -38,11 +40,14 @@ async function prepareInlineRun(request: ApiRequest, document: object, body: Run
   if (planned?.kind !== 'job')
     throw invalidFieldsError([{ at: ['document'], why: 'must be a job: set "kind" to job' }]);
   const { before, spec } = planned;
+  rejectTakenName(request, spec.id);
   if (isTemporary && (spec.schedules.length > 0 || spec.dependencies !== undefined))
     throw invalidFieldsError([{ at: ['document', nameKey], why: 'is required for a job with a schedule or parents' }]);
   await checkSecrets(request, plan);
-  const put = planned.change === 'none' ? [] : [{ type: 'put-job', spec, isTemporary } as const];
-  const jobs = [...put, runChangeOf(spec, body)].map((change) => ({ change, basedOn: before?.version ?? null }));
+  const isDryRun = (body.keep_job === true && before !== undefined) || undefined;
+  const put = planned.change === 'none' && !isDryRun ? [] : [{ type: 'put-job', spec, isTemporary, isDryRun } as const];
+  const run = { ...runChangeOf(spec, body), ...(isDryRun && { spec }) };
+  const jobs = [...put, run].map((change) => ({ change, basedOn: before?.version ?? null }));
   return {
     change: { type: 'apps', apps: [], jobs, force: false },
     respond: (result, warnings) => ({
@@ -53,6 +58,19 @@ async function prepareInlineRun(request: ApiRequest, document: object, body: Run
       ),
     }),
   };
+}
+
+/** Throws NOT_ALLOWED for another user's job. The authorization would refuse it too, but only name the missing permission. */
+function rejectTakenName({ permissions, services }: ApiRequest, id: string): void {
+  const job = services.jobs.jobs.get(id);
+  const reason = job && permissions.whyNotStop(job.spec.run);
+  if (job === undefined || reason === undefined) return;
+  const owner = permissions.maySee(job.spec.run)
+    ? `${job.account ?? 'another user'} (${reason})`
+    : 'another user or role';
+  throw new MesoError('NOT_ALLOWED', `the name ${id} is taken by a job of ${owner}. Choose another name, or omit it`, {
+    suggestions: ['mesoctl job run -- COMMAND'],
+  });
 }
 
 function runChangeOf({ id, run }: JobSpec, body: RunRequest): JobChange {
@@ -68,6 +86,7 @@ function runChangeOf({ id, run }: JobSpec, body: RunRequest): JobChange {
     env: body.env as Record<string, string> | undefined,
     isAttached,
     ...batch,
+    ...(body.interactive && { settings: { ...batch.settings, interactive: body.interactive } }),
   };
 }
 

@@ -113,7 +113,11 @@ export function jobSchema<RunKeys extends z.ZodRawShape>(factory: SchemaFactory,
   });
 }
 
-export const jobRequestSchema = jobSchema(lenientSchemaFactory, nativeImageOptionSchemas);
+export const jobRequestSchema = jobSchema(lenientSchemaFactory, {
+  ...nativeImageOptionSchemas,
+  output: nonEmptyText.optional(),
+  error: nonEmptyText.optional(),
+});
 
 const fileKeys = jobSchema(typoCheckingSchemaFactory, {}).out.shape;
 export const jobFileSchema = typoCheckingSchemaFactory.fields({

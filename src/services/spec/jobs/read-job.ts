@@ -36,6 +36,7 @@ import { withInheritedFiles, withInheritedPullSecret } from '../secrets/inherit-
 import { type FieldError, SpecErrors } from '../spec-errors.js';
 import { readBatchSettings, writeBatchSettings } from './batch-settings.js';
 import { type JobJson, jobRequestSchema } from './job-schema.js';
+import { validateRunPaths } from './run-command.js';
 
 /** Parses and validates a job definition. `existing` is the run spec of the job being replaced. */
 export function readJob(json: unknown, ofCaller?: CallerDefaults, existing?: RunSpec): JobSpec | SpecErrors {
@@ -58,8 +59,8 @@ export function completeJob(
   const all = schedule === undefined ? schedules : [schedule];
   const requested = { ...job.run, ...requestedImageSettings(job.run, job.labels) };
   // Metronome's clients never see these keys, so they change only if the request names them.
-  const { resourceLimits, scope, sharedVolumes } = existing ?? {};
-  const hidden = { scope, resourceLimits, sharedVolumes, ...writeBatchSettings(existing) };
+  const { error, output, resourceLimits, scope, sharedVolumes, workdir } = existing ?? {};
+  const hidden = { scope, resourceLimits, sharedVolumes, workdir, output, error, ...writeBatchSettings(existing) };
   const inherited = Object.entries(hidden).filter(([key]) => (sentRun as RunJson)[key as keyof RunJson] === undefined);
   const plain = runOf({ ...job.run, ...Object.fromEntries(inherited) }, defaults, existing);
   const run = withJobImage(plain, requested, existing, defaultsInRole(defaults, plain.role));
@@ -92,6 +93,9 @@ function runOf(run: JobJson['run'], defaults: CallerDefaults, existing: RunSpec 
   return {
     cmd: run.cmd,
     args: run.cmd !== undefined && run.args?.length === 0 ? undefined : run.args,
+    ...(run.workdir && containerOf(run)?.docker === undefined && { workdir: run.workdir }),
+    ...(run.output && { output: run.output }),
+    ...(run.error && { error: run.error }),
     cpus: run.cpus,
     mem: run.mem,
     disk: run.disk,
@@ -170,6 +174,7 @@ function* validateJob({ run, schedule, schedules }: JobJson, spec: JobSpec): Ite
     ...validateScope(spec.run),
     ...validateJobSharedVolumes(spec),
     ...validateBatchSettings(spec.run),
+    ...validateRunPaths(spec.run),
     ...validateResourceLimits(spec.run),
   ])
     yield { ...error, at: ['run', ...error.at] };
@@ -218,7 +223,8 @@ function withJobImage(run: RunSpec, json: RunJson, existing: RunSpec | undefined
 }
 
 function* validateJobImage(json: RunJson, run: RunSpec): Iterable<FieldError> {
-  const invalid = [...validateImageOptions(json, run.container?.docker !== undefined)];
+  const hasImage = run.container?.docker !== undefined;
+  const invalid = [...validateImageOptions(hasImage ? json : { ...json, workdir: undefined }, hasImage)];
   for (const error of invalid) yield { ...error, at: ['run', ...error.at] };
   // An invalid option would also be reported as one that needs a Docker Engine.
   if (invalid.length === 0) yield* validateImageSettings(json, run, { at: ['run'], parametersAt: ['run'] });

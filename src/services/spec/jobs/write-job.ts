@@ -15,7 +15,7 @@ export function writeJob({ dependencies, description, id, labels, run, suspended
     labels,
     after: dependencies,
     suspended,
-    run: { ...writeRun(run), ...writeBatchSettings(run) },
+    run: { ...writeRun(run), ...writeBatchSettings(run), workdir: run.workdir, output: run.output, error: run.error },
   };
 }
 

@@ -60,7 +60,7 @@ const percentage = textIn(PERCENTAGE, 'percentage');
 const names = z.union([nonEmptyText, z.array(nonEmptyText).min(1)]);
 
 const image = fields({
-  name: nonEmptyText.describe('The reference.'),
+  name: nonEmptyText,
   pull_secret: key(nonEmptyText, "The secret that holds the registry's credentials."),
   pull: key(
     z.enum(['missing', 'always']),
@@ -137,7 +137,10 @@ const download = fields({
 
 /** The keys of every container: that of an app, that of a job, and those of a pod. */
 const containerKeys = {
-  image: key(z.union([nonEmptyText, image]), "An image such as `nginx:1.27`. Without one, the agent's files are used."),
+  image: key(
+    z.union([nonEmptyText, image]),
+    "An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used.",
+  ),
   cmd: key(
     z.string({ error: 'must be one shell command. For a list of words, use "args"' }).min(1),
     'A shell command. Excludes `args`.',
@@ -195,7 +198,10 @@ const serverKeys = {
 
 /** The container keys that pods lack, because their images do not have Docker semantics. */
 const imageKeys = {
-  workdir: key(text, "Replaces the image's working directory."),
+  workdir: key(
+    text,
+    "Replaces the image's working directory. In a job without an image, it is a directory of the agent.",
+  ),
   groups: key(z.array(nonEmptyText), "Additional groups of the image's user."),
   init: key(flag, 'Runs an init process as process 1 of the image.', false),
   stop_signal: key(text, "Replaces the image's stop signal, as in `SIGQUIT`."),
@@ -322,6 +328,8 @@ const jobKeys = {
   retries: key(z.union([count, z.literal('unlimited')]), 'The number of further attempts after a failure.', 0),
   timeout: key(duration, 'The time limit for all attempts of a run together.'),
   wait: key(textIn(DURATION, 'duration', 'unlimited'), 'How long a run may wait for resources.', 'unlimited'),
+  output: key(nonEmptyText, 'The file for stdout and stderr. `%j` is the run, `%a` the index and `%t` the rank.'),
+  error: key(nonEmptyText, 'A separate file for stderr, with the symbols of `output`.'),
   array: key(batchSchemas.array, 'Runs a task for each index. `"0-999%50"` runs 50 of 1,000 at a time.'),
   max_failures: key(batchSchemas.max_failures, 'Stops an array when this many indexes have failed.'),
   nodes: key(batchSchemas.nodes, 'Starts this many tasks together, each on its own agent. Excludes `array`.'),

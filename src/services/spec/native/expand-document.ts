@@ -184,10 +184,9 @@ function expandJob(job: JobDocument, draft: RequestDraft): Json {
     timeout: amountOf(DURATION, job.timeout),
     wait: wait ?? (foreignRun.maxLaunchDelay === undefined ? UNLIMITED_WAIT_SECONDS : undefined),
     ...Object.fromEntries(
-      (['scope', 'priority', 'array', 'max_failures', 'nodes', 'preemptible'] as const).map((key) => [
-        key,
-        job[key] ?? null,
-      ]),
+      (
+        ['scope', 'priority', 'array', 'max_failures', 'nodes', 'preemptible', 'workdir', 'output', 'error'] as const
+      ).map((key) => [key, job[key] ?? null]),
     ),
   };
   const request = {

@@ -6,7 +6,7 @@
 import type { AppSpec } from '../app-spec.js';
 import { hasBuiltInSettings } from '../images/docker-requirements.js';
 import { INSTANCE_PLACEHOLDER, imageOptionsOfParameters } from '../images/image-options.js';
-import type { BatchSettings, JobSpec, RunSpec } from '../job-spec.js';
+import { type BatchSettings, type JobSpec, type RunSpec, SUBMIT_DIR_VARIABLE } from '../job-spec.js';
 import { hasFiles, hidesDirectory } from '../secrets/file-map.js';
 import { secretReferencesOf } from '../secrets/secret-references.js';
 import { changesReservation } from './resident-rules.js';
@@ -28,6 +28,7 @@ export const JOURNAL_FEATURE_LEVEL = 6;
 
 const BATCH_FEATURES = ['array', 'nodes', 'priority', 'preemptible'] as const;
 export const PROJECTS_FEATURE = 'project releases';
+export const STOPPED_INDEXES_FEATURE = 'stopping single indexes';
 const RUN_CONDITIONS_FEATURE = 'dependencies between runs';
 
 const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
@@ -59,6 +60,21 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
     isUsedBy: () => false,
     isUsedByJob: (_, job) => job.schedules.some(({ start }) => start !== undefined),
   },
+  ...(['workdir', 'output', 'error', 'interactive'] as const).map(
+    (name): DefinitionFeature => ({
+      name,
+      level: 6,
+      isUsedBy: () => false,
+      isUsedByJob: (run) => run[name] !== undefined,
+    }),
+  ),
+  {
+    name: 'the current directory',
+    level: 6,
+    isUsedBy: () => false,
+    isUsedByJob: ({ env }) => SUBMIT_DIR_VARIABLE in env,
+  },
+  { name: STOPPED_INDEXES_FEATURE, level: 6, isUsedBy: () => false },
   { name: RUN_CONDITIONS_FEATURE, isUsedBy: () => false },
   { name: PROJECTS_FEATURE, level: 6, isUsedBy: () => false },
   {

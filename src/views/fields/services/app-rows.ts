@@ -20,6 +20,7 @@ import {
   isRunActive,
   isSuspended,
   memberNoun,
+  ownerOfJob,
   runMessageText,
   runProgressText,
   runStateLabel,
@@ -182,6 +183,7 @@ export function jobRow(report: JobReport, frameworkId: string | undefined): JobR
     last: last === undefined ? null : runRow(last, frameworkId),
     nextAt: nextDueAt === undefined ? null : nextDueAt / 1000,
     schedule: scheduleText(spec),
+    owner: ownerOfJob(report),
     isSuspended: isSuspended(report),
   };
 }

@@ -115,3 +115,8 @@ export const RUN_OUTCOME_PHRASES: Readonly<Partial<Record<Run['state'], string>>
   missed: 'was missed',
   skipped: 'was skipped',
 };
+
+/** Returns the account of the newest run, or else the one that last changed the job. */
+export function ownerOfJob({ account, runs }: JobReport): string | undefined {
+  return runs[0]?.account ?? account;
+}

@@ -255,6 +255,7 @@ export const JOB_COLUMNS: readonly Column<ListedJob>[] = [
   listColumn('schedule', 'text', 4, ({ schedule }) => schedule),
   listColumn('succeeded', 'text', 5, ({ succeeded }) => succeeded),
   listColumn('verdict', 'text', 3, ({ verdict }) => verdict),
+  listColumn('owner', 'text', 2, ({ owner }) => owner),
 ];
 
 const QUEUE_PLAN_COLUMNS = [
@@ -305,6 +306,7 @@ export const JOB_FIELDS: readonly Field<ListedJob>[] = [
     text: nextRunText,
   }),
   column('schedule', 'text', ({ schedule }) => schedule, { priority: 4, width: 12, maxWidth: 40, isProse: true }),
+  field('owner', 'text', ({ owner }) => owner),
   field('verdict', 'text', ({ verdict }) => verdict),
   noteColumn(({ note }) => note),
   severityField,

@@ -197,6 +197,7 @@ export interface JobRow {
   /** The code of the job's verdict. */
   readonly verdict: string;
   readonly last: RunRow | null;
+  readonly owner?: string | undefined;
   /** Time of the next scheduled run. Null if none is scheduled. */
   readonly nextAt: number | null;
   /** The job's schedules or parents, such as `0 3 * * * Europe/Berlin`. Empty if it has none. */

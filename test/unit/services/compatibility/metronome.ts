@@ -188,6 +188,7 @@ export const ownJobKeys: readonly KeyRow[] = [
   key('run.hostUser', IMAGE, 'www-data'),
   key('run.entrypoint', job({ cmd: undefined, image: 'report:1' }), '/bin/report'),
   key('run.workdir', IMAGE, '/srv'),
+  ...keys(PLAIN, 'run.', { output: '%j.out', error: '%j.err' }),
   key('run.stop_signal', IMAGE, 'SIGINT'),
   key('run.shm_size', IMAGE, '1G'),
   key('run.hostname', IMAGE, 'report'),

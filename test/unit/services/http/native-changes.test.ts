@@ -524,7 +524,7 @@ describe('errors', () => {
 
   it('name the actions of a kind', async () => {
     const { act } = await startNativePort();
-    expect((await act('run', 'x', 'scale')).json.error.message).toBe('action: must be one of stop, retry');
+    expect((await act('run', 'x', 'scale')).json.error.message).toBe('action: must be one of stop, renew, retry');
   });
 
   it('are forwarded by a standby, which never redirects', async () => {

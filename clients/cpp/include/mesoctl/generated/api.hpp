@@ -23,9 +23,8 @@ struct UniqueSpec {
   static UniqueSpec from_json(const Json& json);
 };
 
-/// An image such as `nginx:1.27`. Without one, the agent's files are used.
+/// An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used.
 struct ImageSpec {
-  /// The reference.
   std::string name{};
   /// The secret that holds the registry's credentials.
   std::optional<std::string> pull_secret{};
@@ -246,7 +245,7 @@ struct AppDocument {
   std::optional<std::string> host_user{};
   /// Further names of the app in its scope.
   Box<std::vector<std::string>> aliases{};
-  /// An image such as `nginx:1.27`. Without one, the agent's files are used.
+  /// An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used.
   Box<std::variant<std::string, ImageSpec>> image{};
   /// A shell command. Excludes `args`.
   std::optional<std::string> cmd{};
@@ -282,7 +281,7 @@ struct AppDocument {
   Box<std::variant<HealthSpec, bool>> health{};
   /// Gives the program a terminal. The default is `false`.
   std::optional<bool> tty{};
-  /// Replaces the image's working directory.
+  /// Replaces the image's working directory. In a job without an image, it is a directory of the agent.
   std::optional<std::string> workdir{};
   /// Additional groups of the image's user.
   Box<std::vector<std::string>> groups{};
@@ -366,7 +365,7 @@ struct JobDocument {
   std::optional<std::string> hostname{};
   /// The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use.
   std::optional<std::string> host_user{};
-  /// An image such as `nginx:1.27`. Without one, the agent's files are used.
+  /// An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used.
   Box<std::variant<std::string, ImageSpec>> image{};
   /// A shell command. Excludes `args`.
   std::optional<std::string> cmd{};
@@ -396,7 +395,7 @@ struct JobDocument {
   Box<std::vector<std::variant<std::string, FetchSpec>>> fetch{};
   /// The time between the stop signal and SIGKILL. It is 30s with a persistent volume.
   std::optional<std::string> grace{};
-  /// Replaces the image's working directory.
+  /// Replaces the image's working directory. In a job without an image, it is a directory of the agent.
   std::optional<std::string> workdir{};
   /// Additional groups of the image's user.
   Box<std::vector<std::string>> groups{};
@@ -430,6 +429,10 @@ struct JobDocument {
   std::optional<std::string> timeout{};
   /// How long a run may wait for resources. The default is `unlimited`.
   std::optional<std::string> wait{};
+  /// The file for stdout and stderr. `%j` is the run, `%a` the index and `%t` the rank.
+  std::optional<std::string> output{};
+  /// A separate file for stderr, with the symbols of `output`.
+  std::optional<std::string> error{};
   /// Runs a task for each index. `"0-999%50"` runs 50 of 1,000 at a time.
   std::optional<std::string> array{};
   /// Stops an array when this many indexes have failed.
@@ -447,7 +450,7 @@ struct JobDocument {
 
 /// The containers by name. They run on one agent and share its network.
 struct ContainerSpec {
-  /// An image such as `nginx:1.27`. Without one, the agent's files are used.
+  /// An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used.
   Box<std::variant<std::string, ImageSpec>> image{};
   /// A shell command. Excludes `args`.
   std::optional<std::string> cmd{};
@@ -548,7 +551,7 @@ struct ProjectServiceSpec {
   std::optional<std::string> host_user{};
   /// Further names of the app in its scope.
   Box<std::vector<std::string>> aliases{};
-  /// An image such as `nginx:1.27`. Without one, the agent's files are used.
+  /// An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used.
   Box<std::variant<std::string, ImageSpec>> image{};
   /// A shell command. Excludes `args`.
   std::optional<std::string> cmd{};
@@ -583,7 +586,7 @@ struct ProjectServiceSpec {
   Box<std::variant<HealthSpec, bool>> health{};
   /// Gives the program a terminal. The default is `false`.
   std::optional<bool> tty{};
-  /// Replaces the image's working directory.
+  /// Replaces the image's working directory. In a job without an image, it is a directory of the agent.
   std::optional<std::string> workdir{};
   /// Additional groups of the image's user.
   Box<std::vector<std::string>> groups{};
@@ -631,6 +634,10 @@ struct ProjectServiceSpec {
   std::optional<std::string> timeout{};
   /// How long a run may wait for resources. The default is `unlimited`.
   std::optional<std::string> wait{};
+  /// The file for stdout and stderr. `%j` is the run, `%a` the index and `%t` the rank.
+  std::optional<std::string> output{};
+  /// A separate file for stderr, with the symbols of `output`.
+  std::optional<std::string> error{};
   /// Runs a task for each index. `"0-999%50"` runs 50 of 1,000 at a time.
   std::optional<std::string> array{};
   /// Stops an array when this many indexes have failed.
@@ -1424,6 +1431,7 @@ struct PerformActionRequestAction {
   static constexpr auto kPause = "pause";
   static constexpr auto kResume = "resume";
   static constexpr auto kAbort = "abort";
+  static constexpr auto kRenew = "renew";
   static constexpr auto kRetry = "retry";
 };
 
@@ -1440,6 +1448,8 @@ struct PerformActionRequest {
   std::optional<bool> force{};
   /// The default is the last healthy version before the current one.
   std::optional<std::string> version{};
+  /// Stops only these indexes of an array, such as `3,10-20`.
+  std::optional<std::string> indexes{};
   /// The client reads the output, so the task waits for it before it ends.
   std::optional<bool> attached{};
   /// The number of gang members whose output the client reads.
@@ -1822,6 +1832,12 @@ struct RunPage {
   static RunPage from_json(const Json& json);
 };
 
+/// What the client attaches to. The run is stopped after two minutes without the action `renew`.
+struct SubmitRunRequestInteractive {
+  static constexpr auto kStdin = "stdin";
+  static constexpr auto kTerminal = "terminal";
+};
+
 /// The default is `success`.
 struct SubmitRunRequestAfterOn {
   static constexpr auto kSuccess = "success";
@@ -1848,6 +1864,10 @@ struct SubmitRunRequest {
   Box<AnyDocument> document{};
   /// Refuses the change unless each object has this version. With null, none may exist yet.
   Box<std::variant<std::string, std::nullptr_t>> if_version{};
+  /// If the job exists, `document` applies only to this run and its retries.
+  std::optional<bool> keep_job{};
+  /// What the client attaches to. The run is stopped after two minutes without the action `renew`. See SubmitRunRequestInteractive.
+  std::optional<std::string> interactive{};
   /// Replaces the command for this run.
   Box<std::vector<std::string>> args{};
   /// Adds variables for this run.

@@ -15,9 +15,8 @@ class UniqueSpec(TypedDict):
     max: int
 
 class ImageSpec(TypedDict):
-    """An image such as `nginx:1.27`. Without one, the agent's files are used."""
+    """An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used."""
     name: str
-    """The reference."""
     pull_secret: NotRequired[str]
     """The secret that holds the registry's credentials."""
     pull: NotRequired[Literal["missing", "always"]]
@@ -185,7 +184,7 @@ class AppDocument(TypedDict):
     aliases: NotRequired[list[str]]
     """Further names of the app in its scope."""
     image: NotRequired[str | ImageSpec]
-    """An image such as `nginx:1.27`. Without one, the agent's files are used."""
+    """An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used."""
     cmd: NotRequired[str]
     """A shell command. Excludes `args`."""
     args: NotRequired[list[str]]
@@ -221,7 +220,7 @@ class AppDocument(TypedDict):
     tty: NotRequired[bool]
     """Gives the program a terminal. The default is `false`."""
     workdir: NotRequired[str]
-    """Replaces the image's working directory."""
+    """Replaces the image's working directory. In a job without an image, it is a directory of the agent."""
     groups: NotRequired[list[str]]
     """Additional groups of the image's user."""
     init: NotRequired[bool]
@@ -297,7 +296,7 @@ class JobDocument(TypedDict):
     host_user: NotRequired[str]
     """The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use."""
     image: NotRequired[str | ImageSpec]
-    """An image such as `nginx:1.27`. Without one, the agent's files are used."""
+    """An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used."""
     cmd: NotRequired[str]
     """A shell command. Excludes `args`."""
     args: NotRequired[list[str]]
@@ -327,7 +326,7 @@ class JobDocument(TypedDict):
     grace: NotRequired[str]
     """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
     workdir: NotRequired[str]
-    """Replaces the image's working directory."""
+    """Replaces the image's working directory. In a job without an image, it is a directory of the agent."""
     groups: NotRequired[list[str]]
     """Additional groups of the image's user."""
     init: NotRequired[bool]
@@ -360,6 +359,10 @@ class JobDocument(TypedDict):
     """The time limit for all attempts of a run together."""
     wait: NotRequired[str]
     """How long a run may wait for resources. The default is `unlimited`."""
+    output: NotRequired[str]
+    """The file for stdout and stderr. `%j` is the run, `%a` the index and `%t` the rank."""
+    error: NotRequired[str]
+    """A separate file for stderr, with the symbols of `output`."""
     array: NotRequired[str]
     """Runs a task for each index. `"0-999%50"` runs 50 of 1,000 at a time."""
     max_failures: NotRequired[int]
@@ -374,7 +377,7 @@ class JobDocument(TypedDict):
 class ContainerSpec(TypedDict):
     """The containers by name. They run on one agent and share its network."""
     image: NotRequired[str | ImageSpec]
-    """An image such as `nginx:1.27`. Without one, the agent's files are used."""
+    """An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used."""
     cmd: NotRequired[str]
     """A shell command. Excludes `args`."""
     args: NotRequired[list[str]]
@@ -467,7 +470,7 @@ class ProjectServiceSpec(TypedDict):
     aliases: NotRequired[list[str]]
     """Further names of the app in its scope."""
     image: NotRequired[str | ImageSpec]
-    """An image such as `nginx:1.27`. Without one, the agent's files are used."""
+    """An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used."""
     cmd: NotRequired[str]
     """A shell command. Excludes `args`."""
     args: NotRequired[list[str]]
@@ -502,7 +505,7 @@ class ProjectServiceSpec(TypedDict):
     tty: NotRequired[bool]
     """Gives the program a terminal. The default is `false`."""
     workdir: NotRequired[str]
-    """Replaces the image's working directory."""
+    """Replaces the image's working directory. In a job without an image, it is a directory of the agent."""
     groups: NotRequired[list[str]]
     """Additional groups of the image's user."""
     init: NotRequired[bool]
@@ -549,6 +552,10 @@ class ProjectServiceSpec(TypedDict):
     """The time limit for all attempts of a run together."""
     wait: NotRequired[str]
     """How long a run may wait for resources. The default is `unlimited`."""
+    output: NotRequired[str]
+    """The file for stdout and stderr. `%j` is the run, `%a` the index and `%t` the rank."""
+    error: NotRequired[str]
+    """A separate file for stderr, with the symbols of `output`."""
     array: NotRequired[str]
     """Runs a task for each index. `"0-999%50"` runs 50 of 1,000 at a time."""
     max_failures: NotRequired[int]
@@ -1042,7 +1049,7 @@ OpenApi: TypeAlias = Mapping[str, Any]
 
 PerformActionRequestKind: TypeAlias = Literal["app", "job", "run", "project"]
 
-PerformActionRequestAction: TypeAlias = Literal["scale", "rollback", "restart", "stop", "start", "promote", "pause", "resume", "abort", "retry"]
+PerformActionRequestAction: TypeAlias = Literal["scale", "rollback", "restart", "stop", "start", "promote", "pause", "resume", "abort", "renew", "retry"]
 
 class PerformActionRequest(TypedDict):
     kind: PerformActionRequestKind
@@ -1055,6 +1062,8 @@ class PerformActionRequest(TypedDict):
     """Replaces a deployment or release that is in progress."""
     version: NotRequired[str]
     """The default is the last healthy version before the current one."""
+    indexes: NotRequired[str]
+    """Stops only these indexes of an array, such as `3,10-20`."""
     attached: NotRequired[bool]
     """The client reads the output, so the task waits for it before it ends."""
     attached_ranks: NotRequired[int]
@@ -1318,6 +1327,9 @@ class RunPage(TypedDict):
     next: NotRequired[str]
     """The `after` of the next page. Absent on the last page. A page may be short although more follow."""
 
+SubmitRunRequestInteractive: TypeAlias = Literal["stdin", "terminal"]
+"""What the client attaches to. The run is stopped after two minutes without the action `renew`."""
+
 SubmitRunRequestAfterOn: TypeAlias = Literal["success", "failure", "any"]
 """The default is `success`."""
 
@@ -1336,6 +1348,10 @@ class SubmitRunRequest(TypedDict):
     """A job to store and run. Without a name, it is deleted a day after the run."""
     if_version: NotRequired[str | None]
     """Refuses the change unless each object has this version. With null, none may exist yet."""
+    keep_job: NotRequired[bool]
+    """If the job exists, `document` applies only to this run and its retries."""
+    interactive: NotRequired[SubmitRunRequestInteractive]
+    """What the client attaches to. The run is stopped after two minutes without the action `renew`."""
     args: NotRequired[list[str]]
     """Replaces the command for this run."""
     env: NotRequired[Mapping[str, str]]
@@ -1413,7 +1429,7 @@ class RunDocument(TypedDict):
     host_user: NotRequired[str]
     """The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use."""
     image: NotRequired[str | ImageSpec]
-    """An image such as `nginx:1.27`. Without one, the agent's files are used."""
+    """An image such as `nginx:1.27`, or an object with that `name`. Without one, the agent's files are used."""
     cmd: NotRequired[str]
     """A shell command. Excludes `args`."""
     args: NotRequired[list[str]]
@@ -1443,7 +1459,7 @@ class RunDocument(TypedDict):
     grace: NotRequired[str]
     """The time between the stop signal and SIGKILL. It is 30s with a persistent volume."""
     workdir: NotRequired[str]
-    """Replaces the image's working directory."""
+    """Replaces the image's working directory. In a job without an image, it is a directory of the agent."""
     groups: NotRequired[list[str]]
     """Additional groups of the image's user."""
     init: NotRequired[bool]
@@ -1476,6 +1492,10 @@ class RunDocument(TypedDict):
     """The time limit for all attempts of a run together."""
     wait: NotRequired[str]
     """How long a run may wait for resources. The default is `unlimited`."""
+    output: NotRequired[str]
+    """The file for stdout and stderr. `%j` is the run, `%a` the index and `%t` the rank."""
+    error: NotRequired[str]
+    """A separate file for stderr, with the symbols of `output`."""
     array: NotRequired[str]
     """Runs a task for each index. `"0-999%50"` runs 50 of 1,000 at a time."""
     max_failures: NotRequired[int]
@@ -1510,6 +1530,10 @@ class RunOptions(TypedDict):
     """Fields of `SubmitRunRequest`, all optional."""
     if_version: NotRequired[str | None]
     """Refuses the change unless each object has this version. With null, none may exist yet."""
+    keep_job: NotRequired[bool]
+    """If the job exists, `document` applies only to this run and its retries."""
+    interactive: NotRequired[SubmitRunRequestInteractive]
+    """What the client attaches to. The run is stopped after two minutes without the action `renew`."""
     args: NotRequired[list[str]]
     """Replaces the command for this run."""
     env: NotRequired[Mapping[str, str]]

@@ -31,8 +31,9 @@ export interface RegistrationMessages {
 
 export function buildRegistrationMessages(context: TaskContext): RegistrationMessages {
   const { options, state, streams } = context;
+  const attributes = [...(state.agentInfo.attributes ?? []), ...(options.detectedAttributes ?? [])];
   const register: link.Register = {
-    agent_info: state.agentInfo,
+    agent_info: attributes.length === 0 ? state.agentInfo : { ...state.agentInfo, attributes },
     version: options.version,
     capabilities: agentCapabilities(),
     checkpointed_resources: filterCheckpointedResources(state.total).toWire(),

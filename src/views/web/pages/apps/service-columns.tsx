@@ -92,6 +92,7 @@ export const JOB_COLUMNS: readonly GridColumn<JobRow>[] = [
     style: 'low-priority',
     cell: ({ schedule }) => schedule !== '' && <code>{schedule}</code>,
   },
+  { heading: 'Owner', cardSlot: 'hidden', style: 'low-priority', cell: ({ owner }) => owner },
 ];
 
 export const QUEUE_COLUMNS: readonly GridColumn<QueueRow>[] = [

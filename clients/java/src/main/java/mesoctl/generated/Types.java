@@ -36,13 +36,11 @@ public final class Types {
     public UniqueSpec max(long value) { set("max", value); return this; }
   }
 
-  /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+  /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
   public static final class ImageSpec extends JsonObject {
     public ImageSpec() { }
     public ImageSpec(ObjectNode json) { super(json); }
-    /** The reference. */
     public String name() { return readField("name", STRING); }
-    /** The reference. */
     public ImageSpec name(String value) { set("name", value); return this; }
     /** The secret that holds the registry's credentials. */
     public String pullSecret() { return readField("pull_secret", STRING); }
@@ -414,11 +412,11 @@ public final class Types {
     public AppDocument aliases(List<String> value) { set("aliases", value); return this; }
     /** Further names of the app in its scope. */
     public AppDocument addAliases(String value) { appendItem("aliases", value); return this; }
-    /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
     public JsonNode image() { return readField("image", NODE); }
-    /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
     public AppDocument image(String value) { set("image", value); return this; }
-    /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
     public AppDocument image(ImageSpec value) { set("image", value); return this; }
     /** A shell command. Excludes <code>args</code>. */
     public String cmd() { return readField("cmd", STRING); }
@@ -516,9 +514,9 @@ public final class Types {
     public Boolean tty() { return readField("tty", BOOLEAN); }
     /** Gives the program a terminal. The default is <code>false</code>. */
     public AppDocument tty(boolean value) { set("tty", value); return this; }
-    /** Replaces the image's working directory. */
+    /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
     public String workdir() { return readField("workdir", STRING); }
-    /** Replaces the image's working directory. */
+    /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
     public AppDocument workdir(String value) { set("workdir", value); return this; }
     /** Additional groups of the image's user. */
     public List<String> groups() { return readField("groups", listOf(STRING)); }
@@ -708,11 +706,11 @@ public final class Types {
     public String hostUser() { return readField("host_user", STRING); }
     /** The user on the agent that owns the container of an image. The default is the current one, or else the first that the account may use. */
     public JobDocument hostUser(String value) { set("host_user", value); return this; }
-    /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
     public JsonNode image() { return readField("image", NODE); }
-    /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
     public JobDocument image(String value) { set("image", value); return this; }
-    /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
     public JobDocument image(ImageSpec value) { set("image", value); return this; }
     /** A shell command. Excludes <code>args</code>. */
     public String cmd() { return readField("cmd", STRING); }
@@ -786,9 +784,9 @@ public final class Types {
     public String grace() { return readField("grace", STRING); }
     /** The time between the stop signal and SIGKILL. It is 30s with a persistent volume. */
     public JobDocument grace(String value) { set("grace", value); return this; }
-    /** Replaces the image's working directory. */
+    /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
     public String workdir() { return readField("workdir", STRING); }
-    /** Replaces the image's working directory. */
+    /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
     public JobDocument workdir(String value) { set("workdir", value); return this; }
     /** Additional groups of the image's user. */
     public List<String> groups() { return readField("groups", listOf(STRING)); }
@@ -884,6 +882,14 @@ public final class Types {
     public String waitFor() { return readField("wait", STRING); }
     /** How long a run may wait for resources. The default is <code>unlimited</code>. */
     public JobDocument waitFor(String value) { set("wait", value); return this; }
+    /** The file for stdout and stderr. <code>%j</code> is the run, <code>%a</code> the index and <code>%t</code> the rank. */
+    public String output() { return readField("output", STRING); }
+    /** The file for stdout and stderr. <code>%j</code> is the run, <code>%a</code> the index and <code>%t</code> the rank. */
+    public JobDocument output(String value) { set("output", value); return this; }
+    /** A separate file for stderr, with the symbols of <code>output</code>. */
+    public String error() { return readField("error", STRING); }
+    /** A separate file for stderr, with the symbols of <code>output</code>. */
+    public JobDocument error(String value) { set("error", value); return this; }
     /** Runs a task for each index. <code>"0-999%50"</code> runs 50 of 1,000 at a time. */
     public String array() { return readField("array", STRING); }
     /** Runs a task for each index. <code>"0-999%50"</code> runs 50 of 1,000 at a time. */
@@ -910,11 +916,11 @@ public final class Types {
   public static final class ContainerSpec extends JsonObject {
     public ContainerSpec() { }
     public ContainerSpec(ObjectNode json) { super(json); }
-    /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
     public JsonNode image() { return readField("image", NODE); }
-    /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
     public ContainerSpec image(String value) { set("image", value); return this; }
-    /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
     public ContainerSpec image(ImageSpec value) { set("image", value); return this; }
     /** A shell command. Excludes <code>args</code>. */
     public String cmd() { return readField("cmd", STRING); }
@@ -1175,11 +1181,11 @@ public final class Types {
     public ProjectServiceSpec aliases(List<String> value) { set("aliases", value); return this; }
     /** Further names of the app in its scope. */
     public ProjectServiceSpec addAliases(String value) { appendItem("aliases", value); return this; }
-    /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
     public JsonNode image() { return readField("image", NODE); }
-    /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
     public ProjectServiceSpec image(String value) { set("image", value); return this; }
-    /** An image such as <code>nginx:1.27</code>. Without one, the agent's files are used. */
+    /** An image such as <code>nginx:1.27</code>, or an object with that <code>name</code>. Without one, the agent's files are used. */
     public ProjectServiceSpec image(ImageSpec value) { set("image", value); return this; }
     /** A shell command. Excludes <code>args</code>. */
     public String cmd() { return readField("cmd", STRING); }
@@ -1273,9 +1279,9 @@ public final class Types {
     public Boolean tty() { return readField("tty", BOOLEAN); }
     /** Gives the program a terminal. The default is <code>false</code>. */
     public ProjectServiceSpec tty(boolean value) { set("tty", value); return this; }
-    /** Replaces the image's working directory. */
+    /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
     public String workdir() { return readField("workdir", STRING); }
-    /** Replaces the image's working directory. */
+    /** Replaces the image's working directory. In a job without an image, it is a directory of the agent. */
     public ProjectServiceSpec workdir(String value) { set("workdir", value); return this; }
     /** Additional groups of the image's user. */
     public List<String> groups() { return readField("groups", listOf(STRING)); }
@@ -1409,6 +1415,14 @@ public final class Types {
     public String waitFor() { return readField("wait", STRING); }
     /** How long a run may wait for resources. The default is <code>unlimited</code>. */
     public ProjectServiceSpec waitFor(String value) { set("wait", value); return this; }
+    /** The file for stdout and stderr. <code>%j</code> is the run, <code>%a</code> the index and <code>%t</code> the rank. */
+    public String output() { return readField("output", STRING); }
+    /** The file for stdout and stderr. <code>%j</code> is the run, <code>%a</code> the index and <code>%t</code> the rank. */
+    public ProjectServiceSpec output(String value) { set("output", value); return this; }
+    /** A separate file for stderr, with the symbols of <code>output</code>. */
+    public String error() { return readField("error", STRING); }
+    /** A separate file for stderr, with the symbols of <code>output</code>. */
+    public ProjectServiceSpec error(String value) { set("error", value); return this; }
     /** Runs a task for each index. <code>"0-999%50"</code> runs 50 of 1,000 at a time. */
     public String array() { return readField("array", STRING); }
     /** Runs a task for each index. <code>"0-999%50"</code> runs 50 of 1,000 at a time. */
@@ -2206,7 +2220,7 @@ public final class Types {
   }
 
   public enum PerformActionRequestAction implements JsonEnum {
-    SCALE("scale"), ROLLBACK("rollback"), RESTART("restart"), STOP("stop"), START("start"), PROMOTE("promote"), PAUSE("pause"), RESUME("resume"), ABORT("abort"), RETRY("retry"), UNRECOGNIZED(null);
+    SCALE("scale"), ROLLBACK("rollback"), RESTART("restart"), STOP("stop"), START("start"), PROMOTE("promote"), PAUSE("pause"), RESUME("resume"), ABORT("abort"), RENEW("renew"), RETRY("retry"), UNRECOGNIZED(null);
     private final String text;
     PerformActionRequestAction(String text) { this.text = text; }
     @Override public String text() { return text; }
@@ -2239,6 +2253,10 @@ public final class Types {
     public String version() { return readField("version", STRING); }
     /** The default is the last healthy version before the current one. */
     public PerformActionRequest version(String value) { set("version", value); return this; }
+    /** Stops only these indexes of an array, such as <code>3,10-20</code>. */
+    public String indexes() { return readField("indexes", STRING); }
+    /** Stops only these indexes of an array, such as <code>3,10-20</code>. */
+    public PerformActionRequest indexes(String value) { set("indexes", value); return this; }
     /** The client reads the output, so the task waits for it before it ends. */
     public Boolean attached() { return readField("attached", BOOLEAN); }
     /** The client reads the output, so the task waits for it before it ends. */
@@ -2646,6 +2664,14 @@ public final class Types {
     public String next() { return readField("next", STRING); }
   }
 
+  /** What the client attaches to. The run is stopped after two minutes without the action <code>renew</code>. */
+  public enum SubmitRunRequestInteractive implements JsonEnum {
+    STDIN("stdin"), TERMINAL("terminal"), UNRECOGNIZED(null);
+    private final String text;
+    SubmitRunRequestInteractive(String text) { this.text = text; }
+    @Override public String text() { return text; }
+  }
+
   /** The default is <code>success</code>. */
   public enum SubmitRunRequestAfterOn implements JsonEnum {
     SUCCESS("success"), FAILURE("failure"), ANY("any"), UNRECOGNIZED(null);
@@ -2688,6 +2714,15 @@ public final class Types {
     public SubmitRunRequest ifVersion(String value) { set("if_version", value); return this; }
     /** Refuses the change unless each object has this version. With null, none may exist yet. */
     public SubmitRunRequest ifVersionNull() { set("if_version", json().nullNode()); return this; }
+    /** If the job exists, <code>document</code> applies only to this run and its retries. */
+    public Boolean keepJob() { return readField("keep_job", BOOLEAN); }
+    /** If the job exists, <code>document</code> applies only to this run and its retries. */
+    public SubmitRunRequest keepJob(boolean value) { set("keep_job", value); return this; }
+    /** What the client attaches to. The run is stopped after two minutes without the action <code>renew</code>. */
+    public SubmitRunRequestInteractive interactive() { return readField("interactive", enumOf(SubmitRunRequestInteractive.UNRECOGNIZED)); }
+    public String interactiveAsString() { return readField("interactive", STRING); }
+    /** What the client attaches to. The run is stopped after two minutes without the action <code>renew</code>. */
+    public SubmitRunRequest interactive(SubmitRunRequestInteractive value) { set("interactive", value); return this; }
     /** Replaces the command for this run. */
     public List<String> args() { return readField("args", listOf(STRING)); }
     /** Replaces the command for this run. */

@@ -1,0 +1,17 @@
+/** Implements `--mine` of the job commands. */
+import { MesoError } from '../../base/error.js';
+import { callAccountApi } from '../account/account-calls.js';
+import type { ServicesSession } from '../services/services-session.js';
+
+/** Returns a predicate for the owners that `--mine` selects, which are all without the flag. Throws REFUSED for an anonymous caller. */
+export async function fetchOwnerFilter(
+  { mine }: { readonly mine?: boolean },
+  { cluster }: ServicesSession,
+): Promise<(account: string | undefined) => boolean> {
+  if (mine !== true) return () => true;
+  const principal = (await callAccountApi({ type: 'WHOAMI' }, 'whoami', 'your account', cluster))?.principal;
+  if (principal !== undefined) return (account) => account === principal;
+  throw new MesoError('REFUSED', '--mine needs a login, because the runs of anonymous clients have no owner', {
+    suggestions: ['mesoctl whoami'],
+  });
+}

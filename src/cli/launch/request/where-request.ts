@@ -1,0 +1,48 @@
+/** Parses `--where`, which has the syntax of `why --where`. Both functions throw BAD_INPUT. */
+import { compileConstraintGroups } from '../../../offers/allocator/offer-constraints.js';
+import { formatAttributeValue } from '../../../offers/resources/attributes.js';
+import type { JobDocument } from '../../../services/api/documents.js';
+import {
+  parseConstraint,
+  parsePlacementConstraints,
+  splitConstraints,
+} from '../../../views/explain/placement-query.js';
+import { invalidFlagError, unwrapParsedFlag } from '../../args/bad-flag.js';
+import type { AgentFilter } from './task-request.js';
+
+type Where = NonNullable<JobDocument['where']>;
+
+/** Returns the key `where` of an app or job. */
+export function parseWhereKey(texts: readonly string[]): Where {
+  const where = new Map<string, string | { matches?: string; not?: string[] }>();
+  for (const text of texts.flatMap(splitConstraints)) {
+    const { name, predicate } = unwrapParsedFlag('--where', parseConstraint(text));
+    const { text_equals: equals, text_matches: matches, text_not_equals: differs } = predicate;
+    const before = where.get(name);
+    if (typeof before === 'string' || (before && equals) || (before?.matches && !differs))
+      throw invalidFlagError('--where', `${name} has several conditions. For alternatives, write '${name}~A|B'`);
+    const added = differs ? { not: [...(before?.not ?? []), differs.value] } : { matches: matches?.regex ?? '.*' };
+    where.set(name, equals?.value ?? { ...before, ...added });
+  }
+  return Object.fromEntries(where);
+}
+
+export function parseAgentFilter(texts: readonly string[]): AgentFilter {
+  const constraints = unwrapParsedFlag('--where', parsePlacementConstraints(texts.flatMap(splitConstraints))) ?? {};
+  const predicate = compileConstraintGroups(constraints);
+  return {
+    texts,
+    constraints,
+    // An offer constraint would accept every attribute that is not text, such as `rack:2`.
+    accepts: ({ attributes = [], domain, hostname }) =>
+      predicate.matches({
+        hostname,
+        domain,
+        attributes: attributes.map((one) => ({
+          name: one.name,
+          type: 'TEXT',
+          text: { value: formatAttributeValue(one) },
+        })),
+      }),
+  };
+}

@@ -1,0 +1,48 @@
+/**
+ * Stops single indexes of an array. Members get their records in ascending order (member-set.ts), so an index without a record is only noted in
+ * its run, and is skipped when its turn comes. Pure.
+ */
+import type { Run } from '../api/records/jobs.js';
+import { ArrayIndexes, formatArrayIndexes, parseArrayIndexes } from '../spec/array-indexes.js';
+import type { MemberSet } from './member-set.js';
+import type { MemberTable } from './member-table.js';
+
+/** The outcomes of all noted indexes may be stored in one step. */
+const MAX_NOTED_INDEXES = 5_000;
+const NONE = new ArrayIndexes([]);
+const parsed = new WeakMap<MemberSet, { readonly text: string; readonly indexes: ArrayIndexes }>();
+
+export function stoppedIndexesOf({ stoppedIndexes: text }: Run, set: MemberSet): ArrayIndexes {
+  if (text === undefined) return NONE;
+  if (parsed.get(set)?.text !== text) parsed.set(set, { text, indexes: parseArrayIndexes(text) as ArrayIndexes });
+  return parsed.get(set)?.indexes ?? NONE;
+}
+
+/** Counts the members that have no record yet and were not stopped. */
+export function countFreshMembers(run: Run, set: MemberSet): number {
+  const left = set.indexes.count - set.created;
+  const stopped = stoppedIndexesOf(run, set);
+  return left === 0 ? 0 : left - stopped.count + stopped.positionOf(set.indexes.at(set.created));
+}
+
+/** Returns the live members among the indexes in `text`, and the run with the later ones noted. A string is a validation error. */
+export function selectIndexesToStop(
+  run: Run,
+  members: MemberTable,
+  text: string,
+): { readonly run: Run; readonly live: readonly Run[] } | string {
+  const refusal = `cannot stop indexes of ${run.id}`;
+  if (run.spec.run.array === undefined) return `${refusal}: it is not an array`;
+  const set = members.of(run);
+  const wanted = parseArrayIndexes(text);
+  if (typeof wanted === 'string') return `${refusal}: ${wanted}`;
+  const own = [...wanted].filter((index) => set.indexes.has(index));
+  if (own.length === 0) return `${refusal}: it has none of these indexes`;
+  const noted = [...new Set([...own, ...stoppedIndexesOf(run, set)])].filter(
+    (index) => set.indexes.positionOf(index) >= set.created,
+  );
+  if (noted.length > MAX_NOTED_INDEXES)
+    return `${refusal}: more than ${MAX_NOTED_INDEXES} of them have not started. Stop the run, and submit the indexes that you need`;
+  const stoppedIndexes = formatArrayIndexes(noted.sort((a, b) => a - b)) || undefined;
+  return { run: { ...run, stoppedIndexes }, live: own.flatMap((index) => set.live.get(index) ?? []) };
+}
