@@ -203,6 +203,7 @@ export const SYSTEM_TIERS = [
       'python3-marathon',
       ...SERVERS,
       ...['docker.io', 'iptables', 'amqp-tools', 'python3-rq', 'rabbitmq-server', 'sqlite3'],
+      ...['wireguard-go', 'wireguard-tools'],
     ],
     longNeeds: ['chromium-headless-shell'],
     conda: { traefik: 3, 'docker-compose': 5 },

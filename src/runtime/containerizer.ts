@@ -348,6 +348,7 @@ export interface ContainerScopes {
   readonly keys: readonly string[];
   /** True if the task names a scope. It then does not resolve the names of other tasks on its agent. */
   readonly hasNamedScope: boolean;
+  readonly privatePorts?: { readonly taskId: string; readonly hostPorts: readonly number[] } | undefined;
   /** A name of the task's own service, whose names resolve to the container itself. */
   readonly serviceName?: string | undefined;
 }

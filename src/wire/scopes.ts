@@ -9,6 +9,8 @@ import { DEFAULT_ROLE } from './validation/roles.js';
 export const TASK_SCOPE_LABEL = 'mesoctl.scope';
 /** Holds a name of the task's own service in its scope. */
 export const TASK_SERVICE_LABEL = 'mesoctl.scope.service';
+/** Lists the task's host ports that accept connections only from its scope, as in `31000,31001`. */
+export const TASK_PRIVATE_PORTS_LABEL = 'mesoctl.private_ports';
 /** The name of the scope that every bridge task of a role joins. It holds Marathon's VIPs. */
 export const DEFAULT_SCOPE = '';
 /** Part of the range that RFC 2544 reserves for benchmarks, which networks rarely use. */
@@ -21,6 +23,8 @@ export const SCOPE_WIRE_LIMITS = {
   services: 1_000,
   /** The sum of a scope's names, ports and backends. */
   entries: 10_000,
+  /** The distinct addresses in a scope's admissions. */
+  admittedAddresses: 256,
   entriesPerFramework: 2_000_000,
 } as const;
 
@@ -28,6 +32,12 @@ type ScopedTask = Pick<mesos.TaskInfo, 'labels' | 'resources'>;
 
 export function scopeLabelOf({ labels }: ScopedTask): string | undefined {
   return labels?.labels?.findLast(({ key }) => key === TASK_SCOPE_LABEL)?.value || undefined;
+}
+
+/** The master refuses a task unless each of these numbers is one of its mapped host ports. */
+export function privatePortsOfTask({ labels }: ScopedTask): readonly number[] {
+  const value = labels?.labels?.findLast(({ key }) => key === TASK_PRIVATE_PORTS_LABEL)?.value;
+  return value ? [...new Set(value.split(',').map(Number))] : [];
 }
 
 /** Returns the role of a task's resources, which the master has checked. */

@@ -13,27 +13,12 @@ import { text } from 'node:stream/consumers';
 import type { Service } from '../../src/wire/gen/mesoctl-scopes.js';
 import { BridgeAgent, FakeContainer } from '../containers/network/bridge-fixture.js';
 import { FakeHost } from '../harness/fake-host.js';
+import { CLIENT, SERVER } from './connection-programs.js';
 import { printHeader, printSamples, quantile } from './report.js';
 
 const CONNECTIONS = Number(process.argv[2] ?? 5_000);
 const IPS = { local: '192.0.2.1', remote: '192.0.2.2' } as const;
 const HOST_PORT = 31_000;
-const SERVER = `require('net').createServer((socket) => socket.on('error', () => {}).pipe(socket)).listen(80, () => console.log())`;
-/** Prints the latencies of each target in µs. A reset leaves no TIME_WAIT entries that would slow later connections. */
-const CLIENT = `
-  const [count, ...targets] = JSON.parse(process.argv[1]);
-  const request = (target) => new Promise((resolve, reject) => {
-    const started = performance.now();
-    const socket = require('net').connect(target, () => socket.write('x')).on('error', reject).on('data', () => {
-      resolve((performance.now() - started) * 1000);
-      socket.resetAndDestroy();
-    });
-  });
-  (async () => {
-    const samples = [[], []];
-    for (let i = 0; i < count * 1.2; i++) for (const at of i % 2 ? [0, 1] : [1, 0]) samples[at].push(await request(targets[at]));
-    console.log(JSON.stringify(samples.map((all) => all.slice(-count))));
-  })();`;
 
 /** All backends are the same server, so that only the rules differ. The client uses the last service, whose lookup takes longest. */
 function servicesOf(ip: string, apps: number, instances: number): readonly Service[] {

@@ -48,7 +48,9 @@ export class Network {
     this.#in(this.#switch, 'link', 'set', 'br0', 'up');
   }
 
+  /** Does nothing if the node exists. */
   add(name: string): void {
+    if (this.#nodes.includes(name)) return;
     run('ip', 'netns', 'add', this.#namespaceOf(name));
     this.#connect(name);
   }

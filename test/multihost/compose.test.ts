@@ -157,7 +157,9 @@ step(
     });
     expect(await showOld()).toMatchObject({ role: 'a', release: { number: 0 } });
     expect(await changing([], () => deploy(0, {}, OLD))).toContain('At its next change or restart');
-    expect(await changing([], () => deploy(0, {}, OLD))).toContain('It stays at release 1');
+    expect(await changing([], () => deploy(0, {}, OLD))).toMatch(
+      /^(?=.*It stays at release 1).*5432\/tcp is still open/s,
+    );
     expect(await oldTasks()).toEqual([before[0], before[1]]);
     await cluster.output('ann', 'project', 'restart', 'old-shop', '--timeout', '3m');
     expect((await showOld()).services.flatMap(({ deferred }) => deferred)).toEqual([]);

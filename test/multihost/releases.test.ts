@@ -36,9 +36,11 @@ const script = (text: string, image = 'nginx:1') => ({
 /** An nginx that serves the BUILD of its image. */
 const nginx = (image: string) => ({
   ...script(`echo -n $BUILD >/data/index.html; exec nginx -g 'daemon off;'`, image),
-  expose: [80],
+  ports: [80],
 });
 const db = {
+  // The test connects from outside the project.
+  ports: [5432],
   ...{ image: 'postgres:1', volumes: ['data:/var/lib/postgresql'], healthcheck: check('pg_isready -h 127.0.0.1') },
   'x-mesoctl': { rollout: { drain: 0 } },
 };
@@ -395,7 +397,7 @@ describe('after a fault', SLOW, () => {
       db: { ...db, volumes: [...db.volumes, 'site:/site:ro'] },
       web: {
         ...script(`echo -n + >>/data/index.html; exec nginx -g 'daemon off;'`),
-        expose: [80],
+        ports: [80],
         volumes: ['site:/data'],
       },
     };

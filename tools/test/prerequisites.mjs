@@ -22,6 +22,8 @@ const PACKAGES = {
   'default-jdk-headless': '/usr/lib/jvm/default-java/bin/javac',
   'dnsmasq-base': 'dnsmasq',
   pebble: 'pebble',
+  'wireguard-go': 'wireguard-go',
+  'wireguard-tools': 'wg',
   'docker-registry': 'docker-registry',
   'docker.io': 'dockerd',
   e2fsprogs: 'mkfs.ext4',

@@ -1,6 +1,9 @@
 /** Converts a service's ports, names and Traefik labels to ports, aliases and routes. Pure. */
+
+import { isLoopback } from '../../net/ip.js';
 import { isServiceName } from '../../services/api/definition-rules.js';
 import { type RouteSpec, withoutEmpty } from '../../services/api/definitions.js';
+import { type AppDocument, mapPortPrivacy } from '../../services/api/documents.js';
 import { EXTENSION_KEY, type Json } from './compose-schema.js';
 import type { Diagnostics } from './diagnostics.js';
 import type { Service, ServiceContext } from './project.js';
@@ -57,6 +60,26 @@ export function convertNetwork(context: ServiceContext): Json {
   });
 }
 
+/** Opens the ports that the file publishes beyond loopback. The others are private, like all ports of a project. */
+export function withPublishedPorts(converted: Json, { project, service }: ServiceContext): Json {
+  if (converted.ports === undefined || project.options.hasEarlierRules) return converted;
+  const published = (service.keys.ports ?? []).filter(({ host_ip }) => !isLoopbackHost(host_ip));
+  const ports = mapPortPrivacy(
+    converted.ports as AppDocument['ports'],
+    ({ container, private: own, protocol = 'tcp' }) => {
+      const isPublished = published.some(
+        (one) => one.target.includes(Number(container)) && String(protocol).includes(one.protocol),
+      );
+      return own ?? (isPublished ? false : undefined);
+    },
+  );
+  return { ...converted, ports };
+}
+
+function isLoopbackHost(host: string): boolean {
+  return host === 'localhost' || isLoopback(host.replace(/^\[|\]$/g, ''));
+}
+
 function* publishedRoutes(context: ServiceContext): Iterable<LocatedRoute> {
   for (const [i, { host_ip, protocol, published, target }] of (context.service.keys.ports ?? []).entries()) {
     const report = context.report.at('ports', i);
@@ -65,7 +88,7 @@ function* publishedRoutes(context: ServiceContext): Iterable<LocatedRoute> {
       report.fail('the two port ranges differ in length: make them equal');
     else if (!ALL_INTERFACES.includes(host_ip))
       report.note(
-        `a port on ${host_ip} gets no route. Like every port, it is still open at a random port of its agent`,
+        `a port on ${host_ip} gets no route. ${isLoopbackHost(host_ip) ? 'It is private: reach it with "mesoctl app forward"' : 'It is open at a random port of its agent'}`,
       );
     else if (protocol === 'udp') report.note('routes carry no UDP, so clients must use the random port on the agent');
     else {

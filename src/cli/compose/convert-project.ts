@@ -17,7 +17,7 @@ import { FileInliner } from '../config-files/inline-files.js';
 import { EXTENSION_KEY, type Json } from './compose-schema.js';
 import { convertPlacement, convertResources, convertUpdates, instancesOf } from './convert-deploy.js';
 import { MountConverter, readSecretValue } from './convert-mounts.js';
-import { convertNetwork, isInScope, isTraefikLabel } from './convert-network.js';
+import { convertNetwork, isInScope, isTraefikLabel, withPublishedPorts } from './convert-network.js';
 import type { Diagnostics } from './diagnostics.js';
 import { merge, withOverrides } from './overrides.js';
 import type { Project, ServiceContext } from './project.js';
@@ -98,7 +98,7 @@ function convertService(context: ServiceContext, mounts: MountConverter): Json {
   const inliner = new FileInliner(project.originOf([...report.path, EXTENSION_KEY, 'files']).directory);
   const overrides = inliner.inline(given) as Json;
   for (const { at, why } of inliner.errors) report.at(EXTENSION_KEY, ...at).fail(why);
-  return merge(withOverrides(converted, overrides, context), {
+  return merge(withPublishedPorts(withOverrides(converted, overrides, context), context), {
     // A service without the key would join the project's scope.
     ...(given.scope === null && { scope: false }),
     labels: { [COMPOSE_PROJECT_LABEL]: project.composeName },

@@ -2,6 +2,7 @@
 import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun, formatMegabytes } from '../../base/text/format.js';
 import type { PlanResponse, ProjectChangeResponse } from '../../services/api/changes.js';
+import { isPrivatePort } from '../../services/api/definitions.js';
 import type { ProjectDocument } from '../../services/api/documents.js';
 import type { ReleaseResource } from '../../services/api/projects.js';
 import {
@@ -171,10 +172,10 @@ async function printAddresses({ name, ports, source }: LocalProject, session: Se
     if (published.length === 0 || !Object.hasOwn(source.value.services as object, service)) continue;
     const report = await send(session, (signal) => session.services.app(`/${name}/${service}`, signal));
     const place = report?.instances?.find(({ isReady }) => isReady)?.place;
-    for (const [i, { containerPort, protocol }] of (report?.spec.container?.portMappings ?? []).entries())
+    for (const [i, { containerPort, labels, protocol }] of (report?.spec.container?.portMappings ?? []).entries())
       if (place !== undefined && published.includes(containerPort))
         session.console.printMessage(
-          `${name}/${service}: port ${containerPort}/${protocol} is at ${place.host}:${place.ports[i]}`,
+          `${name}/${service}: port ${containerPort}/${protocol} is at ${place.host}:${place.ports[i]}${isPrivatePort({ labels }) ? ' (private)' : ''}`,
         );
   }
 }

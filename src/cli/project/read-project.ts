@@ -67,7 +67,11 @@ export function readProject(sources: readonly DefinitionSource[], flags: Compose
 /** Without a release, nothing defers the new Compose rules, so they would restart an unchanged service and repeat its migration. */
 export function withEarlierRules(project: LocalProject): LocalProject {
   const { earlierDocument, source } = project;
-  return { ...project, source: { ...source, value: earlierDocument?.() ?? source.value } };
+  const warnings = [
+    ...project.warnings,
+    'only a release of a project makes ports private, so every port of these services is open at a random port of its agent',
+  ];
+  return { ...project, warnings, source: { ...source, value: earlierDocument?.() ?? source.value } };
 }
 
 /** The error omits the name, because `env: $NAME` in a template puts the value in its place. */

@@ -200,6 +200,7 @@ class RunningAgent implements AgentHandle {
       approver: this.#access.approver,
       supportsTeams: containerizer.featuresFor(undefined).supportsTeams,
       isolation: containerizer.featuresFor(undefined).isolation,
+      privatePortRules: agent.networks?.privatePorts?.rules,
       supportsScopes: await agent.networks?.hasBuiltInBridge(),
       startedAt: systemClock.now(),
     });
@@ -281,6 +282,7 @@ class RunningAgent implements AgentHandle {
       images: agent.images,
       secretValues: assertPresent(agent.secretValues, 'the secret value store must be open before recovery'),
       scopes: agent.networks?.scopes,
+      privatePorts: agent.networks?.privatePorts,
       executorKey: this.#access.executorKey,
       drivers: this.#drivers,
       masters: this.#security?.masters ?? buildMasterTlsTrust(this.#tls),

@@ -99,6 +99,7 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
   const { cgroupRoot, launcher } = await takeCgroupsRoot(cgroupsRoot, { runtimeDir, hierarchy, openRoot });
   const agent = { uid: process.geteuid?.() ?? 0, gid: process.getegid?.() ?? 0 };
   const stateStore = new ContainerStateStore(options.containerStateDir ?? join(runtimeDir, 'memory'));
+  if (options.networks?.privatePorts) options.networks.privatePorts.taskCgroup = cgroupRoot?.cgroup.path;
   const ownNetworks =
     agent.uid === 0 ? await openNetworks(join(runtimeDir, 'networks'), stateStore, options) : undefined;
   const bootId = (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim();

@@ -247,6 +247,7 @@ export class ContainerNetworks {
       namespacePath: await namespaces.make(ownerId),
       role,
       scopes: scopes?.keys,
+      privatePorts: scopes?.privatePorts,
       signal,
     };
     await attachInterfaces(found, target, (interfaces) =>

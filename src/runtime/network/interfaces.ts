@@ -52,7 +52,7 @@ export async function resolveRequestedNetworks(
  */
 export async function attachInterfaces(
   wanted: readonly RequestedInterface[],
-  target: Pick<AttachRequest, 'containerId' | 'namespacePath' | 'role' | 'scopes' | 'signal'>,
+  target: Pick<AttachRequest, 'containerId' | 'namespacePath' | 'privatePorts' | 'role' | 'scopes' | 'signal'>,
   save: (interfaces: readonly StoredInterface[]) => Promise<void>,
 ): Promise<void> {
   const requests = wanted.map(({ network, ...own }) => ({ network, request: { ...own, ...target } }));
@@ -63,7 +63,14 @@ export async function attachInterfaces(
       }),
     );
   const planned = await Promise.allSettled(
-    requests.map(async ({ network, request }) => (await network.plan(request)) ?? null),
+    requests.map(async ({ network, request }) => {
+      if (request.privatePorts !== undefined && network.supportsPrivatePorts !== true)
+        throw new MesoError(
+          'LAUNCH_FAILED',
+          `the CNI network "${network.name}" cannot keep ports private: use the built-in bridge`,
+        );
+      return (await network.plan(request)) ?? null;
+    }),
   );
   const plans = planned.map((outcome) => ({ plan: resultOf(outcome) }));
   await saveAll(plans);

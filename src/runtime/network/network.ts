@@ -5,12 +5,19 @@
  */
 
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { PrivatePortStore } from './private-port-store.js';
 import type { ScopeStore } from './scope-store.js';
 
 export interface PortMapping {
   readonly hostPort: number;
   readonly containerPort: number;
   readonly protocol: 'tcp' | 'udp';
+}
+
+/** The host ports of a task that accept connections only from its named scope. */
+export interface TaskPrivatePorts {
+  readonly taskId: string;
+  readonly hostPorts: readonly number[];
 }
 
 export interface InterfaceRequest {
@@ -31,6 +38,7 @@ export interface AttachRequest extends InterfaceRequest {
   /** The container's role and the keys of its scopes. Only the built-in bridge uses them. */
   readonly role?: string | undefined;
   readonly scopes?: readonly string[] | undefined;
+  readonly privatePorts?: TaskPrivatePorts | undefined;
 }
 
 export interface ResolverConfig {
@@ -64,6 +72,7 @@ export interface RecoveredInterface {
 /** A network that containers can join. Each operation enforces its own timeout. */
 export interface Network {
   readonly name: string;
+  readonly supportsPrivatePorts?: boolean;
   /**
    * Called once, before other methods, with the interfaces that may exist from before an agent restart. Some may be
    * detached afterwards. Not called if there are none.
@@ -90,6 +99,7 @@ export interface Network {
 /** Looks up networks by name. */
 export interface NetworkLookup {
   readonly scopes?: ScopeStore | undefined;
+  readonly privatePorts?: PrivatePortStore | undefined;
   /**
    * Returns the named network, or undefined. With `plan`, returns the network that created the plan, for cleanup, even
    * if it is no longer configured.

@@ -15,7 +15,7 @@ export type {
   VolumeKeys,
 } from '../spec/native/document-schema.js';
 export { IMAGE_PORTS_LABEL } from '../spec/native/image-ports.js';
-export { defaultNetworkOf } from '../spec/native/ports.js';
+export { defaultNetworkOf, mapPortPrivacy } from '../spec/native/ports.js';
 export { toNativeDocument } from '../spec/native/print-document.js';
 export { readNativeDocument } from '../spec/native/read-document.js';
 export { valueAt } from '../spec/native/request-draft.js';

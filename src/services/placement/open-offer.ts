@@ -39,6 +39,7 @@ export interface OpenOffer {
   readonly lacksDockerSemantics: boolean;
   /** Also true if the offer arrived before the agent's details. */
   readonly lacksSecretSupport: boolean;
+  readonly excludedScopes?: ReadonlyMap<string, unknown> | undefined;
   readonly lacksScopeSupport: boolean;
   readonly lacksContainerSettings: boolean;
   /** Number of instances placed on this offer in this pass. */
@@ -78,6 +79,7 @@ export function openOffer(
     hasEngine: agent?.hasEngine === true,
     lacksDockerSemantics: agent?.lacksDockerSemantics === true,
     lacksSecretSupport: agent === undefined || agent.lacksSecretSupport === true,
+    excludedScopes: agent?.excludedScopes,
     lacksScopeSupport: agent === undefined || agent.lacksScopeSupport === true,
     lacksContainerSettings: agent === undefined || agent.lacksContainerSettings === true,
     isLeaving: (agent !== undefined && isAgentLeaving(agent, at)) || leavesAt <= at + LEAVING_MS,

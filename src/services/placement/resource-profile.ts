@@ -5,6 +5,7 @@
 
 import type { AcceptedReservationKinds } from '../../client/remaining-offer.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
+import { scopeKey } from '../../wire/scopes.js';
 import type { OfferRejectionReason } from '../api/records/queues.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { isResidentApp, persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
@@ -52,7 +53,8 @@ export interface ResourceProfile {
   /** True if the app requires Docker Engine. */
   readonly needsEngine: boolean;
   readonly needsSecretSupport: boolean;
-  readonly needsScopeSupport: boolean;
+  /** The key of the named scope, if any. */
+  readonly scopeKey: string | undefined;
   readonly needsContainerSettings: boolean;
   /** What an agent that lacks Docker semantics needs to run the app. Undefined if it can run the app as it is. */
   readonly olderAgentNeeds: 'engine' | 'upgrade' | undefined;
@@ -95,7 +97,7 @@ function buildProfile(spec: AppSpec): ResourceProfile {
     namesRegion: spec.constraints.some(([field]) => field === '@region' || field === '@zone'),
     needsEngine: dockerEngineOnlyFields(spec).length > 0,
     needsSecretSupport: usesSecretsOrFiles(spec),
-    needsScopeSupport: spec.scope !== undefined,
+    scopeKey: spec.scope && scopeKey({ role: spec.role, name: spec.scope }),
     needsContainerSettings: needsContainerSettings(spec),
     olderAgentNeeds: olderAgentNeedsOf(spec),
     borrows: spec.borrows,
@@ -147,7 +149,8 @@ export function lacksCapabilityFor(profile: ResourceProfile, agent: AgentDockerS
   return (
     (profile.needsSecretSupport && agent.lacksSecretSupport === true) ||
     (profile.needsContainerSettings && agent.lacksContainerSettings === true) ||
-    (profile.needsScopeSupport && agent.lacksScopeSupport === true)
+    (profile.scopeKey !== undefined &&
+      (agent.lacksScopeSupport === true || agent.excludedScopes?.has(profile.scopeKey) === true))
   );
 }
 

@@ -37,6 +37,10 @@ export interface SchedulerAgent {
   readonly lacksScopeSupport?: boolean | undefined;
   /** True for an agent before 0.3.0, which needs a Docker Engine for the parameters of `wire/container-settings.ts`. */
   readonly lacksContainerSettings?: boolean | undefined;
+  /** True for an agent before 0.3.0, or without the built-in bridge. */
+  readonly lacksPrivatePorts?: boolean | undefined;
+  /** For such an agent, the core's live index of the scopes with private ports, by `scopeKey`. */
+  readonly excludedScopes?: ReadonlyMap<string, unknown> | undefined;
   readonly region?: string | undefined;
   readonly zone?: string | undefined;
 }

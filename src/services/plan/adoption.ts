@@ -7,6 +7,7 @@ import { isDeepEqual } from '../spec/configuration.js';
 import { INSTANCE_PLACEHOLDER } from '../spec/images/image-options.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import type { AppDocument, ProjectDocument, ServiceDocument } from '../spec/native/document-schema.js';
+import { mapPortPrivacy } from '../spec/native/ports.js';
 import { toNativeDocument } from '../spec/native/print-document.js';
 import { compact, type Json, valueAt } from '../spec/native/request-draft.js';
 import {
@@ -74,6 +75,7 @@ function essenceOf(name: string, spec: AppSpec | JobSpec): Json {
   const parameters = (valueAt(container, ['docker', 'parameters']) ?? []) as readonly Json[];
   return {
     ...others,
+    ports: mapPortPrivacy(others.ports, () => undefined),
     labels: filterEntries(labels, (_, key) => !key.startsWith('mesoctl.compose.')),
     files: mapValues(
       filterEntries(files, (_, path) => !isGitPlaceholder(path)),

@@ -4,11 +4,13 @@ import type { ProjectChangeResponse } from '../api/changes.js';
 import { invalidFieldsError } from '../api/invalid-fields.js';
 import type { Release } from '../api/records/projects.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import { hasPrivatePorts, isPrivatePort, PRIVATE_PORT_LABEL } from '../spec/app-traits.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { digestOf, type ImageDigests } from '../spec/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import type { NativeDocument, ProjectDocument, ServiceDocument } from '../spec/native/document-schema.js';
 import { recordedImagePortsOf, takesImagePorts, withImagePorts } from '../spec/native/image-ports.js';
+import { withPrivateDefault } from '../spec/native/ports.js';
 import { targetOfDocument } from '../spec/native/read-document.js';
 import { expandService, readProjectDocument, toProjectSpec } from '../spec/native/read-project.js';
 import { type Json, valueAt } from '../spec/native/request-draft.js';
@@ -89,7 +91,7 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
     const { id } = targetOfDocument(own);
     const { entries, isKnown } = findImagePorts(own, existing.get(id), resolved);
     if (!isKnown) withoutPorts.add(id);
-    planner.add(withImagePorts(own, entries), [...at, 'services', name]);
+    planner.add(withPrivateDefault(withImagePorts(own, entries)), [...at, 'services', name]);
   }
   const { objects, warnings } = planner.finish();
   const pins: ImageDigests = Object.assign({}, ...Array.from(existing.values(), ({ imageDigests }) => imageDigests));
@@ -100,6 +102,8 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
     const [isUnchanged, lacksPorts] = [step.entry.change === 'none', withoutPorts.has(spec.id)];
     if (lacksPorts && resolved !== undefined) step.entry.warnings.push(UNKNOWN_PORTS_WARNING);
     step.entry.warnings.push(...warnOfRenamedVolumes(existing.get(spec.id), step.service, changes));
+    if (unpinned.kind === 'app')
+      step.entry.warnings.push(...warnOfOpenPorts(unpinned.spec, step.service, document.services[step.entry.name]));
     // The pin of another service must not restart one that has none.
     const pinned = isUnchanged ? own : { ...pins, ...own };
     const service = withoutAssignedPorts(step.service, existing.get(spec.id), state.app(spec.id)?.spec);
@@ -137,6 +141,22 @@ function planService(planned: PlannedObject, { services }: ProjectDocument, rele
     service: { ...service, deferred: keys },
     entry: { ...entry, change: 'none' as const, keys: [], restarts: false, summary: words, files: [], deferred: keys },
   };
+}
+
+/** Names the ports that a reader of the document would take to be private. */
+function* warnOfOpenPorts(
+  spec: AppSpec,
+  { deferred }: ServiceSpec,
+  written: ServiceDocument | undefined,
+): Iterable<string> {
+  const ports = spec.scope === undefined ? [] : (spec.container?.portMappings ?? []);
+  const describe = (open: typeof ports) =>
+    `${open.map(({ containerPort, protocol }) => `${containerPort}/${protocol}`).join(', ')} ${open.length === 1 ? 'is' : 'are'} still open to every machine`;
+  if (deferred !== undefined && hasPrivatePorts(spec))
+    yield `${describe(ports.filter(isPrivatePort))}, until the service changes or you run "mesoctl project restart"`;
+  const unlabelled = ports.filter(({ hostPort, labels }) => !hostPort && labels?.[PRIVATE_PORT_LABEL] === undefined);
+  if (unlabelled.length > 0 && valueAt(written, ['marathon', 'container', 'portMappings']) !== undefined)
+    yield `${describe(unlabelled)}: write each port as {container: NUMBER}, or give its mapping the label ${PRIVATE_PORT_LABEL} with "true" or "false"`;
 }
 
 /** The service ports that the scheduler has assigned since the last release must not make a repeated document a new release. */

@@ -173,6 +173,7 @@ export class AgentWatcher {
       reserved: agent.labeled_reservations ?? (this.#reportsReservations ? [] : undefined),
       hasPendingOperations: agent.has_pending_operations,
       lacksSecretSupport: agent.supports_secrets !== true,
+      lacksPrivatePorts: agent.supports_private_ports !== true,
       lacksScopeSupport: agent.supports_scopes !== true,
       lacksContainerSettings: agent.container_settings !== true,
       region: domain?.fault_domain?.region.name,

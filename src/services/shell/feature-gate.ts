@@ -10,6 +10,7 @@ import { jobIdInChange } from '../core/protocol/job-change.js';
 import type { JobChange, JobsView } from '../core/protocol/job-protocol.js';
 import type { ProjectChange } from '../core/protocol/project-protocol.js';
 import type { AppChange, ServicesChange } from '../core/protocol/protocol.js';
+import { hasPrivatePorts } from '../spec/app-traits.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import {
   featureLevelOf,
@@ -44,10 +45,14 @@ export class FeatureGate {
     this.#options = options;
   }
 
-  checkChange(change: ServicesChange): PendingCheck | undefined {
+  /** `requested` is the request of a project from which `change` was derived. */
+  checkChange(change: ServicesChange, requested = change): PendingCheck | undefined {
     // An earlier scheduler would start a task on the reservation before its import has finished.
     if (change.type === 'create-reservation') return this.#checkMasters(change.appId, ['an import into new volumes']);
-    return change.type === 'apps' ? this.#checkApps(change.apps) : undefined;
+    if (change.type !== 'apps') return undefined;
+    const services = requested.type === 'project' && requested.action === 'deploy' ? requested.spec.services : {};
+    const unchanged = Object.values(services).flatMap(({ deferred, spec }) => (deferred ? spec.id : []));
+    return this.#checkApps(change.apps.filter(({ id }) => !unchanged.includes(id)));
   }
 
   /** Gates a project's first release. The features of its definitions are checked like those of other apps and jobs. */
@@ -76,7 +81,9 @@ export class FeatureGate {
 
   /** Returns undefined at once if no app starts to use a feature. An app that already uses one can therefore always be scaled or restarted. */
   #checkApps(changes: readonly AppChange[]): PendingCheck | undefined {
-    const [stranded] = changes.flatMap((change) => this.#checkVolumeAgents(change) ?? []);
+    const [stranded] = changes.flatMap(
+      (change) => this.#checkVolumeAgents(change) ?? this.#checkScopeAgents(change) ?? [],
+    );
     if (stranded !== undefined) return Promise.resolve(stranded);
     const uses = changes.flatMap(({ id, spec }) => {
       const before = this.#options.machine.view.apps.get(id)?.spec;
@@ -112,6 +119,20 @@ export class FeatureGate {
       if (addsScope && agent?.lacksScopeSupport === true && agent.isAway !== true)
         return `${id} has a scope, but its volumes are on agent ${place.host}, which does not support scopes: upgrade that agent and run it as root first`;
     }
+    return undefined;
+  }
+
+  /** Members on an agent of an earlier release would lose their access to a port that becomes private. */
+  #checkScopeAgents({ id, spec }: AppChange): string | undefined {
+    const { view } = this.#options.machine;
+    const before = view.apps.get(id)?.spec;
+    if (spec?.scope === undefined || !hasPrivatePorts(spec) || (before && hasPrivatePorts(before))) return undefined;
+    for (const member of new Set([id, ...view.scopes.appsIn({ role: spec.role, name: spec.scope })]))
+      for (const { place } of [...view.instancesOf(member).values(), ...view.reservationsOf(member)]) {
+        const agent = view.agents.get(place?.agentId ?? '');
+        if (agent?.lacksPrivatePorts === true && agent.isAway !== true)
+          return `${id} has private ports, but ${member} of its scope is on agent ${agent.host}, which does not support them: upgrade that agent first, or set "private: false"`;
+      }
     return undefined;
   }
 

@@ -53,6 +53,7 @@ export interface RequestDispatcherOptions {
   readonly listSecrets?: ActiveScheduler['listSecrets'] | undefined;
   /** Undefined if there are no agents to ask. Images then stay unpinned. */
   readonly resolveImage?: ActiveScheduler['resolveImage'] | undefined;
+  readonly admitIngress?: ActiveScheduler['admitIngress'] | undefined;
   post(event: ServicesEvent): void;
 }
 
@@ -103,6 +104,8 @@ export class RequestDispatcher implements ActiveScheduler {
     return this.#term.signal;
   }
 
+  readonly admitIngress = (address: string, role: string) => this.#options.admitIngress?.(address, role);
+
   readonly resolveImage: ActiveScheduler['resolveImage'] = async (...request) =>
     this.#options.resolveImage?.(...request) ?? { outcome: 'FOUND' };
 
@@ -130,7 +133,7 @@ export class RequestDispatcher implements ActiveScheduler {
     const { gate } = this.#options;
     const checks = [
       requested.type === 'project' ? gate?.checkProjectChange(requested) : undefined,
-      gate?.checkChange(change),
+      gate?.checkChange(change, requested),
       ...jobs.map((one) => gate?.checkJobChange(one, specs.get(jobIdInChange(one)))),
     ].filter((check) => check !== undefined);
     const conflict = checks.length === 0 ? undefined : (await Promise.all(checks)).find((why) => why !== undefined);

@@ -14,6 +14,7 @@ import type { Logger } from '../../base/system/logger.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import type { SchedulerClientOptions } from '../../client/scheduler-client.js';
 import type { Lease } from '../../client/store.js';
+import { splitAddress } from '../../net/address.js';
 import type { ServicesView } from '../core/model/view.js';
 import type { JobsView } from '../core/protocol/job-protocol.js';
 import type { ServicesEffect, ServicesEvent, StoredRecord } from '../core/protocol/protocol.js';
@@ -26,6 +27,7 @@ import { FeatureGate } from './feature-gate.js';
 import { FrameworkConnection } from './framework.js';
 import { ImageCalls, type PullEffect } from './image-calls.js';
 import { maintainJournal } from './journal-maintenance.js';
+import { PortClients } from './port-clients.js';
 import { Prober } from './prober.js';
 import { RequestDispatcher } from './request-dispatcher.js';
 import { ScopePublisher } from './scope-publisher.js';
@@ -57,6 +59,7 @@ export interface TermOptions {
 
 /** Records per `loaded` event. The core needs about 10 ms for each batch. */
 const RECORDS_PER_BATCH = 1_000;
+const LIST_MASTERS_MS = 5_000;
 const LIST_SECRETS_MS = 10_000;
 
 /**
@@ -87,7 +90,13 @@ export async function runSchedulingTerm(
   const { writer } = termStore;
   const operator = new OperatorClient(cluster);
   const epoch = Number(lease.id.split('/').at(-1));
-  const scopes = new ScopePublisher({ view: machine.view, operator, epoch, logger, signal });
+  const clients: PortClients = new PortClients({
+    store: termStore,
+    clock,
+    listHosts: () => listSchedulerHosts(operator, options.url),
+    onChange: (role) => scopes.markChanged(machine.view.scopes.ids().filter((id) => id.role === role)),
+  });
+  const scopes = new ScopePublisher({ clients, view: machine.view, operator, epoch, logger, signal });
   const driverVolumes = new DriverVolumeGate(machine.view, operator);
   const post = (event: ServicesEvent) => {
     if (event.kind === 'connected') {
@@ -136,6 +145,7 @@ export async function runSchedulingTerm(
     driverVolumes,
     records,
     listedRoles: () => framework.listedRoles,
+    admitIngress: (address, role) => clients.admitIngress(address, role),
     resolveImage: (...request) => images.resolve(...request),
     listSecrets: (names) =>
       operator.listSecrets({ names: [...names] }, { signal: AbortSignal.timeout(LIST_SECRETS_MS) }),
@@ -173,6 +183,7 @@ export async function runSchedulingTerm(
       agents.restoreCount.then((count) => framework.run(frameworkIdIn(stored), count)),
       agents.run(),
       scopes.run(),
+      clients.run(signal),
       termStore.maintain(),
       maintainJournal(records, termStore, gate, signal),
     ]);
@@ -186,6 +197,12 @@ export async function runSchedulingTerm(
     dispatcher.close();
     operator.close();
   }
+}
+
+async function listSchedulerHosts(operator: OperatorClient, ownUrl: string): Promise<readonly string[]> {
+  const { members = [] } = (await operator.members({ signal: AbortSignal.timeout(LIST_MASTERS_MS) })).members;
+  const addresses = members.flatMap(({ api_address = '', raft_address }) => [api_address, raft_address]);
+  return [new URL(ownUrl).hostname, ...addresses.flatMap((address) => splitAddress(address)?.host ?? [])];
 }
 
 interface Parts {

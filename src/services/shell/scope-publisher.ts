@@ -13,15 +13,17 @@ import type { Scope, ScopeID, SetScope } from '../../wire/gen/mesoctl-scopes.js'
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isOnAgentBridge, scopeIdsOf, scopeKey } from '../../wire/scopes.js';
 import type { ServicesView } from '../core/model/view.js';
-import { buildScope } from '../core/read/build-scope.js';
+import { buildAdmissions, buildScope } from '../core/read/build-scope.js';
 import { ORDERED_CALLS } from './event-loop.js';
 import type { FrameworkEffect } from './framework.js';
+import type { PortClients } from './port-clients.js';
 
 export interface ScopePublisherOptions {
   readonly view: ServicesView;
   readonly operator: Pick<OperatorClient, 'callExtension'>;
   /** The token of the scheduler's lease. The leader refuses late calls of an earlier term. */
   readonly epoch: number;
+  readonly clients?: Pick<PortClients, 'addressesFor'> | undefined;
   readonly logger: Logger;
   readonly signal: AbortSignal;
 }
@@ -136,7 +138,7 @@ export class ScopePublisher {
     let scopes: Scope[] = [];
     let bytes = 0;
     for (const [key, { id }] of changed) {
-      const scope = this.#build(id);
+      const scope = await this.#build(id);
       const text = JSON.stringify(scope);
       const digest = createHash('sha256').update(text).digest('base64');
       if (sent.get(key)?.digest === digest) continue;
@@ -154,8 +156,10 @@ export class ScopePublisher {
     for (const release of waiting) release();
   }
 
-  #build(id: ScopeID): Scope {
-    const { isTruncated, scope } = buildScope(this.#options.view, id);
+  async #build(id: ScopeID): Promise<Scope> {
+    const { clients, view } = this.#options;
+    const addresses = view.scopes.privateClaims.has(scopeKey(id)) ? await clients?.addressesFor(id.role) : undefined;
+    const { isTruncated, scope } = buildScope(view, id);
     if (isTruncated && !this.#truncated.has(scopeKey(id)))
       this.#options.logger.warn(
         { scope: id },
@@ -163,7 +167,7 @@ export class ScopePublisher {
       );
     if (isTruncated) this.#truncated.add(scopeKey(id));
     else this.#truncated.delete(scopeKey(id));
-    return scope;
+    return addresses === undefined ? scope : { ...scope, admissions: buildAdmissions(view, id, addresses) };
   }
 
   async #send(content: Pick<SetScope, 'inventory' | 'scopes'>): Promise<void> {

@@ -6,7 +6,7 @@ import type { Clock } from '../../base/clock.js';
 import { pause } from '../../base/system/pause.js';
 import type { Lease, Store, StoreEntry } from '../../client/store.js';
 import { type IdempotencyReceipt, IdempotencyReceipts } from '../store/receipts.js';
-import { RECEIPT_PREFIX } from '../store/record-keys.js';
+import { INGRESSES_PREFIX, RECEIPT_PREFIX } from '../store/record-keys.js';
 import { isStaged, planRecoveryWrites } from '../store/staged-steps.js';
 import { StoreUsageTracker } from '../store/store-space.js';
 import type { KeyChanges } from '../store/value-parts.js';
@@ -31,6 +31,8 @@ const MAINTENANCE_MS = 5_000;
 export class TermStore {
   readonly writer: StoreWriter;
   readonly space = new StoreUsageTracker();
+  /** The stored addresses of ingresses, as of the start of the term. */
+  readonly ingressEntries: readonly StoreEntry[];
   readonly #options: TermStoreOptions;
   readonly #receipts: IdempotencyReceipts;
 
@@ -41,11 +43,15 @@ export class TermStore {
     const all = await readRecovered(options);
     const termStore = new TermStore(options, all);
     await termStore.#readCapacity();
-    return { termStore, entries: all.filter((entry) => entry.key !== WRITE_SEQUENCE_KEY && !isReceipt(entry)) };
+    return {
+      termStore,
+      entries: all.filter((entry) => entry.key !== WRITE_SEQUENCE_KEY && !isReceipt(entry) && !isOfIngresses(entry)),
+    };
   }
 
   private constructor(options: TermStoreOptions, entries: readonly StoreEntry[]) {
     this.#options = options;
+    this.ingressEntries = entries.filter(isOfIngresses);
     this.space.record(new Map(entries.map(({ key, value }) => [key, value])));
     const receipts = entries.filter(isReceipt).sort((a, b) => a.revision - b.revision);
     this.#receipts = new IdempotencyReceipts(receipts, this.#nowMs);
@@ -115,6 +121,10 @@ async function readAll({ signal, store }: TermStoreOptions): Promise<readonly St
 
 function sequenceEntryIn(entries: readonly StoreEntry[]): StoreEntry | undefined {
   return entries.find(({ key }) => key === WRITE_SEQUENCE_KEY);
+}
+
+function isOfIngresses({ key }: StoreEntry): boolean {
+  return key.startsWith(INGRESSES_PREFIX);
 }
 
 function isReceipt({ key }: StoreEntry): boolean {

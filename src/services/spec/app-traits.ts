@@ -16,6 +16,16 @@ export const DEFAULT_CHECK_DELAY_SECONDS = 15;
 
 /** Label of a port mapping. With the value `container`, `$PORT0` and `$PORT_NAME` hold the container port and not the host port. */
 export const PORT_VARIABLES_LABEL = 'mesoctl.port-variables';
+/** With the value `true`, makes a port private. As a label, it survives the read-modify-write of a Marathon client. */
+export const PRIVATE_PORT_LABEL = 'mesoctl.private';
+
+export function isPrivatePort({ labels }: Pick<PortMapping, 'labels'>): boolean {
+  return labels?.[PRIVATE_PORT_LABEL] === 'true';
+}
+
+export function hasPrivatePorts(spec: AppSpec): boolean {
+  return declaredPortsOf(spec).some(isPrivatePort);
+}
 
 /** Label for an app that must never have two running instances, even during a replacement. */
 export const SINGLE_INSTANCE_LABEL = 'MARATHON_SINGLE_INSTANCE_APP';

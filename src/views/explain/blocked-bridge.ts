@@ -1,8 +1,10 @@
-/** Asks the agents of apps whether a firewall blocks their bridge. The tasks there start normally, and report nothing. */
+/** Asks the agents of apps what blocks traffic on their bridge: a firewall, or a private port. The tasks there start normally, and report nothing. */
+
+import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { dockerEngineOnlyFields, isBridge } from '../../services/api/definitions.js';
+import { dockerEngineOnlyFields, hasPrivatePorts, isBridge } from '../../services/api/definitions.js';
 import type { AppReport } from '../../services/api/reports.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { replaceControlChars } from '../text/width.js';
@@ -19,9 +21,13 @@ export async function explainBlockedBridge(
   apps: readonly AppReport[],
   signal: AbortSignal,
 ): Promise<WhyExplanation | undefined> {
-  const agentIds = [...new Set(apps.flatMap(bridgeAgentsOf))].slice(0, MAX_AGENTS);
-  const results = await Promise.all(agentIds.map((id) => askAgent(client, id, signal).catch(() => undefined)));
-  return results.find((result) => result !== undefined);
+  const { host, problem } = (await readBridges(client, apps, signal)).find((one) => one.problem !== undefined) ?? {};
+  if (host === undefined || problem === undefined) return undefined;
+  return {
+    summary: `Its tasks on ${host} may be unable to reach other services, or to be reached.`,
+    first_step: `On ${host}, ${replaceControlChars(problem)}.`,
+    commands: [sh`mesoctl agent show ${host}`],
+  };
 }
 
 function bridgeAgentsOf({ instances = [], lastFailure, ready, spec, wanted }: AppReport): readonly string[] {
@@ -31,22 +37,45 @@ function bridgeAgentsOf({ instances = [], lastFailure, ready, spec, wanted }: Ap
   return places.flatMap((place) => place?.agentId ?? []);
 }
 
-async function askAgent(client: Client, agentId: string, signal: AbortSignal): Promise<WhyExplanation | undefined> {
+/** Says which machines the app's private ports admit, and what their agents have dropped. Returns undefined for an app without any. */
+export async function describePrivatePorts(
+  client: Client,
+  report: AppReport,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (!hasPrivatePorts(report.spec)) return undefined;
+  const taskIds = new Set(report.instances?.map(({ taskId }) => taskId));
+  const bridges = await readBridges(client, [report], signal, true);
+  const ports = bridges
+    .flatMap(({ private_ports = [] }) => private_ports)
+    .filter(({ task_id }) => taskIds.has(task_id));
+  if (ports.length === 0) return `Its private ports admit only the scope ${report.spec.scope}.`;
+  const list = (key: 'admitted' | 'withheld') => {
+    const all = [...new Set(ports.flatMap((port) => port[key] ?? []))].sort();
+    const more = all.length > MAX_AGENTS ? ` and ${all.length - MAX_AGENTS} more` : '';
+    return replaceControlChars(all.slice(0, MAX_AGENTS).join(', ')) + more;
+  };
+  const dropped = ports.reduce((sum, { dropped_packets = 0 }) => sum + Number(dropped_packets), 0);
+  const withheld =
+    list('withheld') &&
+    ` They do not admit ${list('withheld')} until every agent there is connected, upgraded, and runs as root with nftables.`;
+  return `Its private ports admit ${list('admitted') || 'no machine'}, and have dropped ${formatCountWithNoun(dropped, 'connection attempt')}.${withheld}`;
+}
+
+async function readBridges(client: Client, apps: readonly AppReport[], signal: AbortSignal, withPorts?: true) {
+  const agentIds = [...new Set(apps.flatMap(bridgeAgentsOf))].slice(0, MAX_AGENTS);
+  return (await Promise.all(agentIds.map((id) => readBridge(client, id, signal, withPorts).catch(() => [])))).flat();
+}
+
+async function readBridge(client: Client, agentId: string, signal: AbortSignal, with_private_ports: true | undefined) {
   const { matches } = await client.find({ kind: 'AGENTS', reference: agentId, limit: 1 }, { signal });
   const { hostname, ip, port } = matches?.[0]?.agent ?? {};
-  if (ip === undefined || port === undefined) return undefined;
+  if (ip === undefined || port === undefined) return [];
   const connection = createAgentClient(client, { agentId, host: ip, port });
   try {
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(AGENT_TIMEOUT_MS)]);
-    const { networks = [] } = await connection.callExtension({ type: 'LIST_NETWORKS' }, deadline);
-    const problem = networks.find(({ kind }) => kind === 'bridge')?.problem;
-    if (problem === undefined) return undefined;
-    const host = hostname ?? ip;
-    return {
-      summary: `Its tasks on ${host} may be unable to reach other services, or to be reached.`,
-      first_step: `On ${host}, ${replaceControlChars(problem)}.`,
-      commands: [sh`mesoctl agent show ${host}`],
-    };
+    const { networks = [] } = await connection.callExtension({ type: 'LIST_NETWORKS', with_private_ports }, deadline);
+    return networks.filter(({ kind }) => kind === 'bridge').map((bridge) => ({ ...bridge, host: hostname ?? ip }));
   } finally {
     connection.close();
   }

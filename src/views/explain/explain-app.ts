@@ -7,7 +7,7 @@ import type { AppReport } from '../../services/api/reports.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { targetsText } from '../fields/services/app.js';
 import { withAppWarnings } from './app-warnings.js';
-import { explainBlockedBridge } from './blocked-bridge.js';
+import { describePrivatePorts, explainBlockedBridge } from './blocked-bridge.js';
 import { explainAppPlacement } from './explain-placement.js';
 import { type ExplainClient, explainVerdict, withEvidence } from './explanation.js';
 import { explainImpairedTasks } from './impaired-tasks.js';
@@ -22,14 +22,15 @@ export async function explainApp(
   const taskIds = instances
     .filter(({ isAgentAway, phase }) => phase === 'running' && !isAgentAway)
     .flatMap(liveTaskIds);
-  const [ofMaster, ...ofAgents] = await Promise.all([
+  const [ofPorts, ofMaster, ...ofAgents] = await Promise.all([
+    describePrivatePorts(client, report, signal),
     explainAppPlacement(client, report, signal),
     explainSilentAgents(client, report, signal).then(
       (silent) => silent ?? explainImpairedTasks(client, { ...spec, name: verdict.subject.name, taskIds }, signal),
     ),
     explainBlockedBridge(client, [report], signal),
   ]);
-  return withEvidence(explainAppState(report), ofMaster, ofAgents.find(Boolean));
+  return withEvidence(explainAppState(report), ofMaster, ofAgents.find(Boolean), ofPorts);
 }
 
 /** Explains an app from its report alone. Pure. */

@@ -889,6 +889,8 @@ export interface Agent {
   machine_name?: string | undefined;
   /** it applies the Docker parameters add-host, dns*, sysctl, tmpfs and read-only without an engine */
   container_settings?: boolean | undefined;
+  /** it honours the task label mesoctl.private_ports */
+  supports_private_ports?: boolean | undefined;
 }
 export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () => [
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
@@ -915,6 +917,7 @@ export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () 
   { no: 22, name: "supports_scopes", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 23, name: "machine_name", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 24, name: "container_settings", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 30, name: "supports_private_ports", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export type Agent_State = 'UNKNOWN' | 'ACTIVE' | 'DISCONNECTED' | 'UNREACHABLE' | 'RECOVERED' | 'DRAINING' | 'DRAINED' | 'DEACTIVATED';

@@ -249,6 +249,8 @@ export interface AgentFrame {
    */
   last_received?: Int64 | undefined;
   image_resolved?: ImageResolved | undefined;
+  /** UpdatePrivatePorts.id */
+  private_ports_applied?: string | undefined;
 }
 export const AgentFrame: MessageType<AgentFrame> = messageType('mesoctl.link.v1.AgentFrame', () => [
   { no: 1, name: "channel", label: 'required', kind: 'scalar', scalar: 'uint32' },
@@ -266,8 +268,10 @@ export const AgentFrame: MessageType<AgentFrame> = messageType('mesoctl.link.v1.
   { no: 13, name: "task_resized", label: 'optional', kind: 'message', message: TaskResized, oneof: "body" },
   { no: 14, name: "last_received", label: 'optional', kind: 'scalar', scalar: 'uint64' },
   { no: 15, name: "image_resolved", label: 'optional', kind: 'message', message: ImageResolved, oneof: "body" },
+  { no: 20, name: "private_ports_applied", label: 'optional', kind: 'scalar', scalar: 'string', oneof: "body" },
 ], {
   write(w, m, f, unset) {
+    if (m.private_ports_applied !== undefined) f[20](w, m.private_ports_applied);
     if (m.image_resolved !== undefined) f[15](w, m.image_resolved);
     if (m.last_received !== undefined) f[14](w, m.last_received);
     if (m.task_resized !== undefined) f[13](w, m.task_resized);
@@ -304,6 +308,7 @@ export const AgentFrame: MessageType<AgentFrame> = messageType('mesoctl.link.v1.
         case 106: if (has_body) other(r, m, tag); else m.task_resized = f[13](r, m.task_resized); has_body = true; break;
         case 112: m.last_received = f[14](r); break;
         case 122: if (has_body) other(r, m, tag); else m.image_resolved = f[15](r, m.image_resolved); has_body = true; break;
+        case 162: if (has_body) other(r, m, tag); else m.private_ports_applied = f[20](r); has_body = true; break;
         default: other(r, m, tag);
       }
     }
@@ -358,6 +363,7 @@ export interface MasterFrame {
   resize_task?: ResizeTask | undefined;
   update_scope?: UpdateScope | undefined;
   resolve_image?: ResolveImage | undefined;
+  update_private_ports?: UpdatePrivatePorts | undefined;
 }
 export const MasterFrame: MessageType<MasterFrame> = messageType('mesoctl.link.v1.MasterFrame', () => [
   { no: 1, name: "channel", label: 'required', kind: 'scalar', scalar: 'uint32' },
@@ -382,8 +388,10 @@ export const MasterFrame: MessageType<MasterFrame> = messageType('mesoctl.link.v
   { no: 20, name: "resize_task", label: 'optional', kind: 'message', message: ResizeTask, oneof: "body" },
   { no: 21, name: "update_scope", label: 'optional', kind: 'message', message: UpdateScope, oneof: "body" },
   { no: 22, name: "resolve_image", label: 'optional', kind: 'message', message: ResolveImage, oneof: "body" },
+  { no: 30, name: "update_private_ports", label: 'optional', kind: 'message', message: UpdatePrivatePorts, oneof: "body" },
 ], {
   write(w, m, f, unset) {
+    if (m.update_private_ports !== undefined) f[30](w, m.update_private_ports);
     if (m.resolve_image !== undefined) f[22](w, m.resolve_image);
     if (m.update_scope !== undefined) f[21](w, m.update_scope);
     if (m.resize_task !== undefined) f[20](w, m.resize_task);
@@ -434,6 +442,7 @@ export const MasterFrame: MessageType<MasterFrame> = messageType('mesoctl.link.v
         case 162: if (has_body) other(r, m, tag); else m.resize_task = f[20](r, m.resize_task); has_body = true; break;
         case 170: if (has_body) other(r, m, tag); else m.update_scope = f[21](r, m.update_scope); has_body = true; break;
         case 178: if (has_body) other(r, m, tag); else m.resolve_image = f[22](r, m.resolve_image); has_body = true; break;
+        case 242: if (has_body) other(r, m, tag); else m.update_private_ports = f[30](r, m.update_private_ports); has_body = true; break;
         default: other(r, m, tag);
       }
     }
@@ -481,6 +490,8 @@ export interface Register {
   uses_image_archives?: boolean | undefined;
   /** enforces RunTasks.team */
   supports_teams?: boolean | undefined;
+  /** the last rules received; unset without support for private ports */
+  private_ports?: mesoctl_scopes.PrivatePortRules | undefined;
 }
 export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Register', () => [
   { no: 1, name: "agent_info", label: 'required', kind: 'message', message: mesos.AgentInfo },
@@ -504,6 +515,7 @@ export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Regi
   { no: 30, name: "resolves_images", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 31, name: "uses_image_archives", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 40, name: "supports_teams", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 41, name: "private_ports", label: 'optional', kind: 'message', message: mesoctl_scopes.PrivatePortRules },
 ]);
 
 /** Reregisters a known agent with its full state. `agent_info.id` is set. */
@@ -556,6 +568,8 @@ export interface Reregister {
   uses_image_archives?: boolean | undefined;
   /** see Register.supports_teams */
   supports_teams?: boolean | undefined;
+  /** see Register.private_ports */
+  private_ports?: mesoctl_scopes.PrivatePortRules | undefined;
 }
 export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.Reregister', () => [
   { no: 1, name: "agent_info", label: 'required', kind: 'message', message: mesos.AgentInfo },
@@ -585,6 +599,7 @@ export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.
   { no: 30, name: "resolves_images", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 31, name: "uses_image_archives", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 40, name: "supports_teams", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 41, name: "private_ports", label: 'optional', kind: 'message', message: mesoctl_scopes.PrivatePortRules },
 ]);
 
 /** The time by which the agent terminates a task that has a `max_completion_time` or is being preempted. */
@@ -812,6 +827,16 @@ export interface UpdateScope {
 export const UpdateScope: MessageType<UpdateScope> = messageType('mesoctl.link.v1.UpdateScope', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
   { no: 2, name: "scope", label: 'required', kind: 'message', message: mesoctl_scopes.Scope },
+]);
+
+/** Replaces the agent's rules. The agent confirms once they are on its disk and in its kernel, and gets no others until then. */
+export interface UpdatePrivatePorts {
+  id: string;
+  rules: mesoctl_scopes.PrivatePortRules;
+}
+export const UpdatePrivatePorts: MessageType<UpdatePrivatePorts> = messageType('mesoctl.link.v1.UpdatePrivatePorts', () => [
+  { no: 1, name: "id", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "rules", label: 'required', kind: 'message', message: mesoctl_scopes.PrivatePortRules },
 ]);
 
 /** The agent answers with ImageResolved within `request.timeout_ms`. Neither message is resent. */

@@ -17,10 +17,73 @@ export interface Scope {
   id: ScopeID;
   /** a scope without services is deleted */
   services?: Service[] | undefined;
+  admissions?: Admission[] | undefined;
 }
 export const Scope: MessageType<Scope> = messageType('mesoctl.scopes.v1.Scope', () => [
   { no: 1, name: "id", label: 'required', kind: 'message', message: ScopeID },
   { no: 2, name: "services", label: 'repeated', kind: 'message', message: Service },
+  { no: 3, name: "admissions", label: 'repeated', kind: 'message', message: Admission },
+]);
+
+/** Lets machines without a member of the scope, such as load balancers, connect to private ports of its tasks. */
+export interface Admission {
+  /** IPv4 */
+  addresses?: string[] | undefined;
+  ports?: Admission_TaskPort[] | undefined;
+}
+export const Admission: MessageType<Admission> = messageType('mesoctl.scopes.v1.Admission', () => [
+  { no: 1, name: "addresses", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "ports", label: 'repeated', kind: 'message', message: Admission_TaskPort },
+]);
+
+export interface Admission_TaskPort {
+  task_id: string;
+  /** a host port in the task's label mesoctl.private_ports */
+  port: number;
+}
+export const Admission_TaskPort: MessageType<Admission_TaskPort> = messageType('mesoctl.scopes.v1.Admission.TaskPort', () => [
+  { no: 1, name: "task_id", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "port", label: 'required', kind: 'scalar', scalar: 'uint32' },
+]);
+
+/** A host port that accepts connections only from its scope, over both TCP and UDP. */
+export interface PrivatePort {
+  framework_id: string;
+  scope: ScopeID;
+  task_id: string;
+  agent_id: string;
+  /** the address of that agent */
+  ip: string;
+  port: number;
+  /** the addresses that may connect */
+  admitted?: string[] | undefined;
+  /** addresses that are not admitted, because an agent there does not guard the port */
+  withheld?: string[] | undefined;
+  /** connection attempts that the port's own agent has dropped; only in LIST_NETWORKS */
+  dropped_packets?: Int64 | undefined;
+}
+export const PrivatePort: MessageType<PrivatePort> = messageType('mesoctl.scopes.v1.PrivatePort', () => [
+  { no: 1, name: "framework_id", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "scope", label: 'required', kind: 'message', message: ScopeID },
+  { no: 3, name: "task_id", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "agent_id", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 5, name: "ip", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 6, name: "port", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 7, name: "admitted", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 8, name: "withheld", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 9, name: "dropped_packets", label: 'optional', kind: 'scalar', scalar: 'uint64' },
+]);
+
+/** All that one agent enforces. */
+export interface PrivatePortRules {
+  /** the ports of its tasks */
+  served?: PrivatePort[] | undefined;
+  /** the ports that may admit its address, and that only members among its tasks may reach */
+  guarded?: PrivatePort[] | undefined;
+}
+export const PrivatePortRules: MessageType<PrivatePortRules> = messageType('mesoctl.scopes.v1.PrivatePortRules', () => [
+  { no: 1, name: "served", label: 'repeated', kind: 'message', message: PrivatePort },
+  { no: 2, name: "guarded", label: 'repeated', kind: 'message', message: PrivatePort },
 ]);
 
 export interface Service {

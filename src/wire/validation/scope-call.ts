@@ -17,7 +17,7 @@ export function validateSetScope({ inventory, scopes = [] }: SetScope): Rejectio
 }
 
 export function validateScope(scope: Scope): Rejection | undefined {
-  const [expected] = unmetExpectations(scope);
+  const [expected = validateAdmissions(scope)] = unmetExpectations(scope);
   if (expected === undefined) return validateRole(scope.id.role);
   return reject('invalid', `Expecting scope ${quotedExcerpt(scope.id.name)} to have ${expected}`);
 }
@@ -28,6 +28,20 @@ export function countScopeEntries(services: readonly Service[] = []): number {
   for (const { names = [], ports = [] } of services)
     count += ports.reduce((sum, { backends = [] }) => sum + 1 + backends.length, Math.max(1, names.length));
   return count;
+}
+
+export function countAdmissionEntries(admissions: Scope['admissions'] = []): number {
+  return admissions.reduce((sum, { addresses = [], ports = [] }) => sum + 1 + addresses.length + ports.length, 0);
+}
+
+function validateAdmissions({ admissions = [] }: Scope): string | undefined {
+  const { admittedAddresses, entries } = SCOPE_WIRE_LIMITS;
+  const addresses = new Set(admissions.flatMap((one) => one.addresses ?? []));
+  if (addresses.size > admittedAddresses || countAdmissionEntries(admissions) > entries)
+    return `at most ${admittedAddresses} addresses and ${entries} entries in its admissions`;
+  if (admissions.some(({ ports }) => ports?.some(({ task_id }) => task_id.length > MAX_TASK_ID_LENGTH)))
+    return `task ids of at most ${MAX_TASK_ID_LENGTH} characters`;
+  return [...addresses].every(isIpv4) ? undefined : 'only IPv4 addresses in its admissions';
 }
 
 function* unmetExpectations({ id, services = [] }: Scope): Iterable<string> {

@@ -4,7 +4,12 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { BridgeNetworkOptions } from '../../../src/runtime/network/bridge/bridge-network.js';
-import type { AttachedInterface, PortMapping, RecoveredInterface } from '../../../src/runtime/network/network.js';
+import type {
+  AttachedInterface,
+  PortMapping,
+  RecoveredInterface,
+  TaskPrivatePorts,
+} from '../../../src/runtime/network/network.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { compileProgram } from '../../harness/compiled.js';
 import { FakeHost } from '../../harness/fake-host.js';
@@ -28,7 +33,7 @@ export class BridgeAgent {
   /** The duration of the most recent request. */
   tookMs = 0;
 
-  constructor(host: FakeHost, options: Omit<BridgeNetworkOptions, 'logger'>) {
+  constructor(host: FakeHost, options: Omit<BridgeNetworkOptions, 'logger'> & { readonly taskCgroup?: string }) {
     this.#process = host.start(process.execPath, [PROGRAM, JSON.stringify(options)], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
@@ -40,7 +45,7 @@ export class BridgeAgent {
   }
 
   async ask(
-    verb: 'recover' | 'plan' | 'attach' | 'detach' | 'diagnose' | 'findWarnings' | 'setScope',
+    verb: 'recover' | 'plan' | 'attach' | 'detach' | 'diagnose' | 'findWarnings' | 'setScope' | 'setPrivatePorts',
     ...args: readonly unknown[]
   ): Promise<unknown> {
     this.#lastId += 1;
@@ -80,9 +85,10 @@ export class FakeContainer {
     info: mesos.NetworkInfo = {},
     scopes?: readonly string[],
     role?: string,
+    privatePorts?: TaskPrivatePorts,
   ): Promise<FakeContainer> {
     const container = new FakeContainer(await FakeHost.open(), randomUUID());
-    const request = { ...container.request, portMappings, info, scopes, role };
+    const request = { ...container.request, portMappings, info, scopes, role, privatePorts };
     try {
       container.plan = await agent.ask('plan', request);
       const { addresses, dnsForwarder } = (await agent.ask('attach', request, container.plan)) as AttachedInterface;

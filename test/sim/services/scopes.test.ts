@@ -27,12 +27,13 @@ class ScopeCluster extends AgentCluster {
   }
 
   /** Gives the agents addresses. After `takeOver` they have none, like agents that have not re-registered. */
-  announce(lacksScopeSupport: boolean): void {
+  announce(lacksScopeSupport: boolean, lacksPrivatePorts = false): void {
     this.advance(0);
     const changed = [...this.view.agents.values()].map((agent, i) => ({
       ...agent,
       ip: `10.0.0.${i + 1}`,
       lacksScopeSupport,
+      lacksPrivatePorts,
     }));
     this.world.post({ kind: 'agents', changed, gone: [], isWhole: false });
   }
@@ -140,6 +141,19 @@ it('accepts 100 apps in a scope and no more', async () => {
   expect(findScopeConflict(new Map(), changes)).toContain(`${limit}.`);
 });
 
+it('keeps all members of a scope with private ports off the agents that cannot guard them', async () => {
+  const cluster = new ScopeCluster();
+  cluster.announce(false, true);
+  const portMappings = [{ containerPort: 5432, labels: { 'mesoctl.private': 'true' } }];
+  await cluster.put('/db', { ...DB, container: { type: 'MESOS', portMappings } }, 0);
+  await cluster.put('/web', DB, 0);
+  await cluster.put('/blog', { ...DB, scope: 'blog' }, MINUTE);
+  expect(cluster.launched).toMatchObject([{ appId: '/blog' }]);
+  cluster.announce(false);
+  cluster.advance(2_000);
+  expect(cluster.launched).toHaveLength(3);
+});
+
 it('lets an app with a scope wait for an agent that supports scopes, but not an app with a VIP', async () => {
   const cluster = new ScopeCluster();
   cluster.announce(true);
@@ -230,7 +244,7 @@ describe('the publisher', () => {
   it('sends SUPPRESS and REVIVE behind a delayed launch, and otherwise at once', async () => {
     const { cluster, forward, log, publisher } = await start();
     const send = (kind: 'revive' | 'suppress') =>
-      publisher.whenPublished({ type: 'now', kind, roles: ['*'] }, () => log.push(kind));
+      publisher.whenPublished({ type: 'now', kind, roles: ['*'], budgets: [] }, () => log.push(kind));
     await cluster.put('/db', { instances: 1 });
     await forward(0);
     send('suppress');

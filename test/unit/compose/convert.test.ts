@@ -335,7 +335,22 @@ test('refuses to merge a definition into a Compose file', async () => {
 
 test('names ports after their numbers', async () => {
   const { services } = await web('expose: [53/udp, 80], ports: [80]');
-  expect(services.web?.ports).toEqual({ 'tcp-80': 80, 'udp-53': { container: 53, protocol: 'udp' } });
+  expect(services.web?.ports).toEqual({
+    'tcp-80': { container: 80, private: false },
+    'udp-53': { container: 53, protocol: 'udp' },
+  });
+});
+
+test.each([
+  ['ports: ["127.0.0.1:80:80", "[::1]:80:80"]', 80],
+  ['expose: [80], ports: [80/udp]', 80],
+  ['ports: ["192.0.2.1:80:80"]', { container: 80, private: false }],
+  [
+    'ports: ["8000:80"], x-mesoctl: {ports: {tcp-80: {container: 80, private: true}}}',
+    { container: 80, private: true },
+  ],
+])('opens only a port that is published beyond loopback: %s', async (keys, port) => {
+  expect((await web(keys)).services.web?.ports).toMatchObject({ 'tcp-80': port });
 });
 
 test('returns the values of the secrets that are used, and keeps them out of the document', async () => {

@@ -82,9 +82,10 @@ export async function deployInStages(project: LocalProject, session: ServicesSes
       `${feature} needs releases, which the cluster does not have yet: upgrade all masters and an agent first`,
       { suggestions: ['mesoctl upgrade check'] },
     );
-  const plan = await planProject(withEarlierRules(project), session, flags);
+  const earlier = withEarlierRules(project);
+  const plan = await planProject(earlier, session, flags);
   const summary = summarize(project, plan, flags);
-  printNotes(project, flags['dry-run'] ? undefined : summary, session.console);
+  printNotes(earlier, flags['dry-run'] ? undefined : summary, session.console);
   printProjectPlan(plan, session, flags);
   if (flags['dry-run']) return { status: 0, plan: summary };
   if (flags.prune && !(await confirmPrune(plan.removed, session, flags))) return { status: 1, plan: summary };

@@ -159,6 +159,9 @@ class AgentSteps implements AgentCore {
         if (context.state.registered)
           sendWhenDurable(context, { image_resolved: { id: event.id, image: event.image } });
         break;
+      case 'private-ports-applied':
+        if (context.state.registered) sendWhenDurable(context, { private_ports_applied: event.id });
+        break;
       case 'executor-call':
         handleExecutorCall(context, event.id, event.call);
         break;
@@ -220,7 +223,10 @@ class AgentSteps implements AgentCore {
     else if (frame.resize_task !== undefined) resizeTask(context, frame.resize_task);
     else if (frame.update_scope !== undefined)
       context.out.emit({ type: 'now', kind: 'update-scope', ...frame.update_scope });
-    else if (frame.resolve_image !== undefined)
+    else if (frame.update_private_ports !== undefined) {
+      context.state.privatePortRules = frame.update_private_ports.rules;
+      context.out.emit({ type: 'now', kind: 'update-private-ports', ...frame.update_private_ports });
+    } else if (frame.resolve_image !== undefined)
       context.out.emit({ type: 'now', kind: 'resolve-image', ...frame.resolve_image });
     else if (frame.acknowledge_update !== undefined) acknowledgeUpdate(context, frame.acknowledge_update);
     else if (frame.reconcile_tasks !== undefined) reconcileTasks(context, frame.reconcile_tasks);

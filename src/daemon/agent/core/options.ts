@@ -2,6 +2,7 @@
 import type { Instant } from '../../../base/clock.js';
 import type { Random } from '../../../base/random.js';
 import type { Approver } from '../../../security/rules/approver.js';
+import type { PrivatePortRules } from '../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 
@@ -37,6 +38,8 @@ export interface AgentCoreOptions {
   /** True if tasks can use the built-in bridge, which needs root. */
   readonly supportsScopes?: boolean | undefined;
   readonly supportsTeams?: boolean | undefined;
+  /** The checkpointed rules. Undefined if the agent cannot enforce any. */
+  readonly privatePortRules?: PrivatePortRules | undefined;
   /** The host's boot id, which changes on every reboot. */
   readonly bootId: string;
   /** A unique id of this process, by which a master recognizes registration retries. */

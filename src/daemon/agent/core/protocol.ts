@@ -171,6 +171,7 @@ export type AgentEvent =
       readonly volumeFailures?: ReadonlyMap<string, string> | undefined;
     }
   | ({ readonly kind: 'image-resolved' } & link.ImageResolved)
+  | { readonly kind: 'private-ports-applied'; readonly id: string }
   /** The result of `resize-task`. If `failure` is set, nothing changed. */
   | { readonly kind: 'task-resized'; readonly uuid: Uint8Array; readonly failure: string | undefined }
   /**
@@ -317,6 +318,7 @@ export type AgentEffect =
     }
   | { readonly type: 'afterPersist' | 'now'; readonly kind: 'remove-secrets'; readonly containerId: string }
   | ({ readonly type: 'now'; readonly kind: 'update-scope' } & link.UpdateScope)
+  | ({ readonly type: 'now'; readonly kind: 'update-private-ports' } & link.UpdatePrivatePorts)
   | ({ readonly type: 'now'; readonly kind: 'resolve-image' } & link.ResolveImage)
   | { readonly type: 'now'; readonly kind: 'reconnect'; readonly detail: string }
   | { readonly type: 'now'; readonly kind: 'registered' }

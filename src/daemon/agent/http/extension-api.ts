@@ -32,10 +32,10 @@ export function createAgentExtensionApi(context: AgentHandlerContext): CallApiDe
 
 async function answer(
   context: AgentHandlerContext,
-  { container_usage, prune_images, pull_image, read_output, type }: api.Call,
+  { container_usage, prune_images, pull_image, read_output, type, with_private_ports }: api.Call,
   exchange: Exchange,
 ): Promise<api.Response | Rejection> {
-  const { findUsage, images, networks } = context;
+  const { findUsage, images } = context;
   if (type === 'LIST_IMAGES') {
     const isVisible = ({ owners }: Pick<StoredImage, 'owners'>) =>
       owners === undefined ||
@@ -44,7 +44,7 @@ async function answer(
     const stored = (await images.list()).filter(isVisible);
     return { type, images: stored.map(describeImage), pulls: images.pulls(isVisible).map(describePull) };
   }
-  if (type === 'LIST_NETWORKS') return { type, networks: [...((await networks?.describe()) ?? [])] };
+  if (type === 'LIST_NETWORKS') return { type, networks: await listNetworks(context, exchange, with_private_ports) };
   if (type === 'CONTAINER_USAGE') {
     const id = container_usage?.container_id ?? { value: '' };
     const view = context.findView();
@@ -74,6 +74,16 @@ async function answer(
   } catch (error) {
     return reject('conflict', getErrorMessage(error));
   }
+}
+
+async function listNetworks(
+  { networks }: AgentHandlerContext,
+  exchange: Exchange,
+  withPrivatePorts = false,
+): Promise<api.Network[]> {
+  const ports = withPrivatePorts ? await networks?.privatePorts?.describe() : undefined;
+  const private_ports = ports?.filter(({ scope }) => exchange.approves('view_roles', { value: scope.role }));
+  return ((await networks?.describe()) ?? []).map((one) => (one.kind === 'bridge' ? { ...one, private_ports } : one));
 }
 
 /** Handles READ_OUTPUT. Without `peek` it can block the task, so it requires attach permission in addition to sandbox access. */

@@ -9,6 +9,7 @@ import { PortSourceFilter } from '../../../runtime/network/bridge/port-sources.j
 import { type CniNetworks, cniNetworks } from '../../../runtime/network/cni/cni-networks.js';
 import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../../../runtime/network/cni-defaults.js';
 import type { Network, NetworkLookup } from '../../../runtime/network/network.js';
+import { PrivatePortStore } from '../../../runtime/network/private-port-store.js';
 import { ScopeStore } from '../../../runtime/network/scope-store.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
@@ -55,10 +56,18 @@ export function createAgentNetworks(settings: Settings, logger: Logger): AgentNe
   // The state must survive a reboot and be hidden from tasks.
   const stateDir = join(checkpointDirectory(absolute(workDir)), 'bridge');
   const sourceFilter = new PortSourceFilter({ sources, stateDir, logger });
-  const bridge = createBridgeNetwork({ scopes, sourceFilter, subnet: networkBridgeSubnet, stateDir, logger });
+  const privatePorts = new PrivatePortStore(join(checkpointDirectory(absolute(workDir)), 'private-ports.json'), logger);
+  const bridge = createBridgeNetwork({
+    privatePorts,
+    scopes,
+    sourceFilter,
+    subnet: networkBridgeSubnet,
+    stateDir,
+    logger,
+  });
   // A missing default directory is not reported. It may appear while the agent runs.
   const hasPlugins = () => given !== undefined || existsSync(configDir);
-  return { ...combineCniAndBridgeNetworks(pluginNetworks, bridge, hasPlugins), scopes, sourceFilter };
+  return { ...combineCniAndBridgeNetworks(pluginNetworks, bridge, hasPlugins), privatePorts, scopes, sourceFilter };
 }
 
 /**

@@ -15,6 +15,7 @@ import { SIGTERM } from '../../../base/signals.js';
 import { systemRandom } from '../../../base/system/random.js';
 import type { TlsTrustConfig } from '../../../net/trust.js';
 import type { ContainerTermination } from '../../../runtime/containerizer.js';
+import type { PrivatePortStore } from '../../../runtime/network/private-port-store.js';
 import { agentScopeKey, type ScopeStore } from '../../../runtime/network/scope-store.js';
 import type { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
 import { type LearnedMasterStore, LinkClient } from '../../link/link-client.js';
@@ -60,6 +61,7 @@ export interface AgentShellOptions extends LaunchPreparerOptions {
   readonly secretValues: SecretValueStore;
   /** Undefined unless the agent runs as root. */
   readonly scopes?: ScopeStore | undefined;
+  readonly privatePorts?: PrivatePortStore | undefined;
   readonly gauges: ResourceUsageReader;
   /** How the agent verifies its masters. Undefined in an unsecured cluster. */
   readonly masters?: TlsTrustConfig | undefined;
@@ -317,6 +319,11 @@ export class AgentShell {
         break;
       case 'update-scope':
         this.#options.scopes?.update(agentScopeKey(effect.framework_id.value, effect.scope.id), effect.scope);
+        break;
+      case 'update-private-ports':
+        void this.#options.privatePorts?.update(effect.rules, () =>
+          this.#driver.post({ kind: 'private-ports-applied', id: effect.id }),
+        );
         break;
       case 'resolve-image':
         void this.#options.images

@@ -22,7 +22,14 @@ import { parseFileModes } from '../../../wire/file-modes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { hasAttachedInput } from '../../../wire/launch-label.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
-import { isOnAgentBridge, roleOfTask, scopeIdsOf, scopeLabelOf, TASK_SERVICE_LABEL } from '../../../wire/scopes.js';
+import {
+  isOnAgentBridge,
+  privatePortsOfTask,
+  roleOfTask,
+  scopeIdsOf,
+  scopeLabelOf,
+  TASK_SERVICE_LABEL,
+} from '../../../wire/scopes.js';
 import { secretVariableNames } from '../../../wire/secret-references.js';
 import { containerSize } from '../core/model/container-size.js';
 import type { LaunchRequest } from '../core/protocol.js';
@@ -103,7 +110,9 @@ function scopesOf({ executor, framework, task, within }: LaunchRequest): Contain
   if (!isOnBridge) return undefined;
   const keys = scopeIdsOf(task).map((id) => agentScopeKey(framework.id?.value ?? '', id));
   const serviceName = task.labels?.labels?.findLast(({ key }) => key === TASK_SERVICE_LABEL)?.value;
-  return { keys, hasNamedScope: scopeLabelOf(task) !== undefined, serviceName };
+  const hostPorts = privatePortsOfTask(task);
+  const privatePorts = hostPorts.length === 0 ? undefined : { taskId: task.task_id.value, hostPorts };
+  return { keys, privatePorts, hasNamedScope: scopeLabelOf(task) !== undefined, serviceName };
 }
 
 function namesOf({ executor, task }: LaunchRequest): readonly string[] {

@@ -39,6 +39,9 @@ export async function openContainerComponents(agent: AgentComponents, deps: Cont
   const runtimeDir = openRuntimeDir(config.workDir, { isNew: !deps.hasRunBefore });
   const secretDirectory = new SecretDirectory(runtimeDir, 'secret-values');
   agent.secretValues = new SecretValueStore(secretDirectory, agent.logger);
+  const privatePorts = agent.networks?.privatePorts;
+  privatePorts?.load();
+  agent.lifecycle.defer('private ports', () => privatePorts?.close());
   agent.networks?.scopes?.load();
   agent.lifecycle.defer('scopes', () => agent.networks?.scopes?.flush());
   await agent.networks?.sourceFilter?.start(deps.offeredPorts ?? []);
@@ -48,6 +51,8 @@ export async function openContainerComponents(agent: AgentComponents, deps: Cont
     throw explainCopiedWorkDir(error, config.workDir);
   });
   agent.containerizer = containerizer;
+  // After a reboot, the guards must be back before the first task starts.
+  if (privatePorts?.hasGuards) await privatePorts.update(privatePorts.rules);
   const execProcesses = new ExecProcesses(containerizer);
   agent.execProcesses = execProcesses;
   agent.sessions = new ContainerSessionManager({

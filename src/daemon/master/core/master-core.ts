@@ -28,6 +28,7 @@ import { handleDriverDeactivated, handleDriverMessageLoss } from './schedulers/d
 import { handleMalformedCall } from './schedulers/refuse-call.js';
 import { handleSchedulerBacklog, handleSchedulerClosed, handleSubscribe } from './schedulers/subscribe.js';
 import { Context } from './step/context.js';
+import { schedulePrivatePortUpdates } from './tasks/private-ports.js';
 import { handleWatch, handleWatchBacklog, handleWatchClosed, publishRunLimits } from './watchers/subscribe.js';
 
 const BEFORE_ELECTION: ReadonlySet<MasterEvent['kind']> = new Set<MasterEvent['kind']>([
@@ -68,6 +69,7 @@ class MasterSteps implements MasterCore {
     this.#runTimers(now.monotonicMs);
     const hasJobs = context.work.run(this.#stepBudget);
     completeDrains(context);
+    schedulePrivatePortUpdates(context);
     const hasOffers = allocateSlice(context, events.length);
     for (const group of context.watchers.activeGroups) flushBatch(group);
     sendOperatorSnapshots(context);

@@ -5,6 +5,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { getErrorMessage } from '../../../base/error.js';
+import type { PrivatePortStore } from '../private-port-store.js';
 import { needsDnsForwarder } from '../resolver.js';
 import type { ScopeStore } from '../scope-store.js';
 import type { BridgeAttachmentPlan } from './bridge-plan.js';
@@ -24,6 +25,7 @@ import { NatTable } from './nat-table.js';
 import { runNetworkTool } from './network-tool.js';
 import { type Bridge, type BridgeOptions, createOrRepairBridge } from './open-bridge.js';
 import type { PortSourceFilter } from './port-sources.js';
+import { buildPrivateRules } from './private-rules.js';
 import { ScopeRules } from './scope-rules.js';
 
 const WATCH_INTERVAL_MS = 15_000;
@@ -31,6 +33,7 @@ const WATCH_INTERVAL_MS = 15_000;
 export interface BridgeMonitorOptions extends BridgeOptions {
   readonly watchIntervalMs?: number | undefined;
   readonly scopes?: ScopeStore | undefined;
+  readonly privatePorts?: PrivatePortStore | undefined;
   readonly sourceFilter?: Pick<PortSourceFilter, 'script'> | undefined;
 }
 
@@ -66,6 +69,7 @@ export class BridgeMonitor {
   ): Promise<BridgeMonitor> {
     const nat = new NatTable(options.logger);
     nat.preamble = options.sourceFilter?.script ?? '';
+    nat.privateRules = () => options.privatePorts && buildPrivateRules(options.privatePorts, plans());
     const dns = new DnsForwarder(options.logger, (client) => plans().find(({ address }) => address === client)?.role);
     const monitor = new BridgeMonitor(options, plans, nat, dns, await createOrRepairBridge(options, plans()));
     if (options.scopes !== undefined) monitor.#addScopeRules(options.scopes);
@@ -139,7 +143,8 @@ export class BridgeMonitor {
   async #repair(): Promise<void> {
     // Forwarding stays enabled after the last container exits, so the filter table is needed even without containers.
     await restoreForwardingFilterTable(this.options.stateDir, this.options.logger);
-    if (this.plans().length === 0 || (await this.#isIntact())) {
+    const isUnused = this.plans().length === 0 && !this.options.privatePorts?.hasGuards;
+    if (isUnused || (await this.#isIntact())) {
       if (this.nat.isStale) await this.nat.rebuild(this.bridge);
       return;
     }
@@ -174,7 +179,8 @@ export class BridgeMonitor {
     const { name } = this.bridge;
     const [devices, isForwarding] = await Promise.all([readFile('/proc/net/dev', 'utf8'), isForwardingOn()]);
     if (!devices.includes(`${name}:`) || !isForwarding) return false;
-    return runNetworkTool('nft', ['list', 'chain', 'ip', name, 'forward']).then(
+    const chains = [['ip', name, 'forward'], ...(this.nat.privateRules() ? [['bridge', name, 'sent']] : [])];
+    return Promise.all(chains.map((chain) => runNetworkTool('nft', ['list', 'chain', ...chain]))).then(
       () => true,
       () => false,
     );

@@ -23,6 +23,7 @@ import { connectContainerToBridge, deleteVethPair } from './connect.js';
 import { diagnoseBridge } from './diagnose-bridge.js';
 import { portKey } from './nat-rules.js';
 import { checkPortConflicts } from './port-conflicts.js';
+import { countDroppedPackets, requirePrivateRuleSupport } from './private-rules.js';
 
 /** Allowed prefix lengths. Smaller subnets fit no container, and larger ones are not private. */
 const PREFIX_LENGTHS = { min: 8, max: 29 } as const;
@@ -49,12 +50,31 @@ function checkSubnet(text: string): Subnet {
 
 class BridgeNetwork implements Network {
   readonly name = 'bridge';
+  readonly supportsPrivatePorts: boolean;
   readonly #plans = new Map<string, BridgeAttachmentPlan>();
   #lastAddress = 0;
+  #supportCheck: Promise<void> | undefined;
   #opening: Promise<BridgeMonitor> | undefined;
 
   constructor(private readonly options: BridgeMonitorOptions) {
     options.scopes?.onChange(async () => (await this.#opening)?.nat.refresh());
+    const { privatePorts } = options;
+    this.supportsPrivatePorts = privatePorts !== undefined;
+    if (privatePorts === undefined) return;
+    privatePorts.filter = {
+      requireSupport: () => this.#requirePrivateRuleSupport(),
+      apply: async () => (await (privatePorts.hasGuards ? this.#open() : this.#opening))?.nat.refresh(),
+      countDroppedPackets: async () => countDroppedPackets((await this.#open()).bridge.name),
+    };
+  }
+
+  /** Rules that the kernel rejects would fail every write of the table, and so the launches of all other tasks. */
+  #requirePrivateRuleSupport(): Promise<void> {
+    this.#supportCheck ??= requirePrivateRuleSupport(this.options.privatePorts?.taskCgroup).catch((error: unknown) => {
+      this.#supportCheck = undefined;
+      throw error;
+    });
+    return this.#supportCheck;
   }
 
   async recover(previous: readonly RecoveredInterface[]): Promise<void> {
@@ -66,9 +86,17 @@ class BridgeNetwork implements Network {
     await this.#open();
   }
 
-  async plan({ containerId, info, portMappings, role, scopes }: AttachRequest): Promise<BridgeAttachmentPlan> {
+  async plan({
+    containerId,
+    info,
+    portMappings,
+    privatePorts,
+    role,
+    scopes,
+  }: AttachRequest): Promise<BridgeAttachmentPlan> {
     const wanted = wantedAddress(info);
     const { subnet } = (await this.#open()).bridge;
+    if (privatePorts !== undefined) await this.#requirePrivateRuleSupport();
     const address = this.#takeAddress(subnet, wanted);
     const plan: BridgeAttachmentPlan = {
       link: `veth${containerId.replaceAll('-', '').slice(0, 11)}`,
@@ -77,6 +105,7 @@ class BridgeNetwork implements Network {
       ports: portMappings,
       role,
       scopes,
+      privatePorts,
     };
     this.#plans.set(containerId, plan);
     return plan;

@@ -1,7 +1,7 @@
 /** A container's allocation on the bridge, which is persisted before anything is created. */
 
 import { ipv4ToNumber, isIpv4, parseSubnet, subnetContains } from '../../../base/subnet.js';
-import type { PortMapping } from '../network.js';
+import type { PortMapping, TaskPrivatePorts } from '../network.js';
 
 export interface BridgeAttachmentPlan {
   /** Name of the host end of the veth pair. */
@@ -12,15 +12,21 @@ export interface BridgeAttachmentPlan {
   readonly ports: readonly PortMapping[];
   /** Undefined if version 0.2.0 started the container. */
   readonly role?: string | undefined;
-  /** The keys of the container's scopes. */
+  /** The keys of the container's scopes. A named scope comes first. */
   readonly scopes?: readonly string[] | undefined;
+  readonly privatePorts?: TaskPrivatePorts | undefined;
+}
+
+/** A container's MAC address is derived from its IP address, so that ARP caches stay valid when the address is reused. */
+export function hardwareAddressFor(address: string): string {
+  return `02:00:${ipv4ToNumber(address).toString(16).padStart(8, '0').match(/../g)?.join(':')}`;
 }
 
 /** Parses a stored plan. Returns undefined if it is not a valid bridge plan. */
 export function parseBridgeAttachmentPlan(plan: unknown): BridgeAttachmentPlan | undefined {
-  const { link, address, subnet, ports, role, scopes } = (plan ?? {}) as Partial<BridgeAttachmentPlan>;
+  const { link, address, subnet, ports, role, scopes, privatePorts } = (plan ?? {}) as Partial<BridgeAttachmentPlan>;
   if (typeof link !== 'string' || typeof address !== 'string' || typeof subnet !== 'string') return undefined;
   const range = parseSubnet(subnet);
   if (range === undefined || !isIpv4(address) || !subnetContains(range, ipv4ToNumber(address))) return undefined;
-  return Array.isArray(ports) ? { link, address, subnet, ports, role, scopes } : undefined;
+  return Array.isArray(ports) ? { link, address, subnet, ports, role, scopes, privatePorts } : undefined;
 }

@@ -1,6 +1,6 @@
-import { gatewayOf, ipv4ToNumber, numberToIpv4, parseSubnet } from '../../../base/subnet.js';
+import { gatewayOf, numberToIpv4, parseSubnet } from '../../../base/subnet.js';
 import type { AttachRequest } from '../network.js';
-import type { BridgeAttachmentPlan } from './bridge-plan.js';
+import { type BridgeAttachmentPlan, hardwareAddressFor } from './bridge-plan.js';
 import { isToolError, runNetworkTool } from './network-tool.js';
 import type { Bridge } from './open-bridge.js';
 
@@ -18,11 +18,9 @@ export async function connectContainerToBridge(
 ): Promise<void> {
   const { interfaceName, namespacePath } = request;
   const subnet = parseSubnet(plan.subnet) ?? bridge.subnet;
-  // Derive the MAC from the IP address, so that ARP caches stay valid when the address is reused.
-  const hardware = ipv4ToNumber(plan.address).toString(16).padStart(8, '0').match(/../g)?.join(':');
   // With bridge-nf-call-iptables, a container needs hairpin mode to reach its own published port.
   const outside = [
-    `link add ${plan.link} mtu ${bridge.mtu} master ${bridge.name} up type veth peer name ${interfaceName} mtu ${bridge.mtu} address 02:00:${hardware} netns ${namespacePath}`,
+    `link add ${plan.link} mtu ${bridge.mtu} master ${bridge.name} up type veth peer name ${interfaceName} mtu ${bridge.mtu} address ${hardwareAddressFor(plan.address)} netns ${namespacePath}`,
     `link set ${plan.link} type bridge_slave hairpin on`,
   ];
   // With several networks, the first one has the preferred default route.

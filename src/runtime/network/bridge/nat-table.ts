@@ -15,6 +15,7 @@ import {
   portKey,
 } from './nat-rules.js';
 import { runNetworkTool } from './network-tool.js';
+import { buildPrivateChanges, type PrivateRules } from './private-rules.js';
 
 /** nft repeats its error for every rule that it rejects. */
 const MAX_ERROR_CHARS = 500;
@@ -33,6 +34,9 @@ export class NatTable {
   #lines: string[] = [];
   /** Returns the current chains of scopes. It is called for each write. */
   scopeChains: () => readonly NftChain[] = () => [];
+  /** Returns the current rules of private ports. No write omits them, so no port is published without its filter. */
+  privateRules: () => PrivateRules | undefined = () => undefined;
+  #writtenPrivateRules: PrivateRules | undefined;
   /** nft commands that precede each full write, so that ports are never published without their source filter. */
   preamble = '';
   #scopeError: string | undefined;
@@ -111,7 +115,10 @@ export class NatTable {
 
   async #write(): Promise<void> {
     const chains = this.#scopeError === undefined ? this.scopeChains() : [];
-    const lines = this.#lines.join('') + buildChainChanges(this.#target.name, this.#writtenChains, chains);
+    const lines =
+      this.#lines.join('') +
+      buildChainChanges(this.#target.name, this.#writtenChains, chains) +
+      this.#takePrivateChanges(this.#writtenPrivateRules);
     this.#writtenChains = chains;
     this.#lines = [];
     if (!this.#isStale) {
@@ -132,11 +139,19 @@ export class NatTable {
     const { name, subnets } = this.#target;
     try {
       const script = buildNatTableScript({ bridge: name, subnets, ports: [...this.#ports.values()] });
-      await this.#replaceTable(name, this.preamble + script);
+      await this.#replaceTable(name, this.preamble + script + this.#takePrivateChanges(undefined));
     } catch (error) {
       this.#isStale = true;
       throw error;
     }
+  }
+
+  /** After the last private port, the chains stay with empty sets. */
+  #takePrivateChanges(before: PrivateRules | undefined): string {
+    const written = this.#writtenPrivateRules;
+    const after = this.privateRules() ?? (written && { ...written, sets: new Map() });
+    this.#writtenPrivateRules = after;
+    return after === undefined ? '' : buildPrivateChanges(this.#target.name, before, after);
   }
 
   /** Falls back to the table without scopes. On a kernel that rejects their rules, one VIP label would otherwise fail every launch. */

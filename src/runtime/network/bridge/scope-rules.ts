@@ -29,6 +29,7 @@ const MIN_BACKENDS_FOR_MAP = 32;
 interface Host {
   /** The host's address on the bridge. It replaces the address of an agent that listens on loopback. */
   readonly gateway: string;
+  readonly subnet: Subnet;
   readonly addresses: ReadonlySet<string>;
 }
 
@@ -81,7 +82,7 @@ export class ScopeRules {
     if (cached !== undefined) return cached;
     this.#reportOverlap(services, subnet);
     const gateway = numberToIpv4(gatewayOf(subnet));
-    const chains = buildScopeChains(key, services, { gateway, addresses: hostAddresses() });
+    const chains = buildScopeChains(key, services, { gateway, subnet, addresses: hostAddresses() });
     this.#cache.set(services, chains);
     return chains;
   }
@@ -101,7 +102,7 @@ export class ScopeRules {
   }
 }
 
-function hostAddresses(): Host['addresses'] {
+export function hostAddresses(): Host['addresses'] {
   return new Set(Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address)));
 }
 
@@ -132,7 +133,11 @@ function serviceRules({ names = [], ports = [] }: Service, host: Host): readonly
  */
 function portRules({ backends = [], number, protocol }: Port, host: Host): readonly string[] {
   const match = `${protocol} dport ${number}`;
-  const all = backends.map(({ ip, port }) => ({ ip: isLoopback(ip) ? host.gateway : ip, port }));
+  // A backend with the address of a container would bypass the rules of private ports.
+  const isAllowed = (ip: string) => ip === host.gateway || !subnetContains(host.subnet, ipv4ToNumber(ip));
+  const all = backends
+    .filter(({ ip }) => isAllowed(ip))
+    .map(({ ip, port }) => ({ ip: isLoopback(ip) ? host.gateway : ip, port }));
   if (all.length === 0) return [`${match} ${protocol === 'tcp' ? REJECT.tcp : REJECT.other}`];
   const isLocal = ({ ip }: { readonly ip: string }) => ip === host.gateway || host.addresses.has(ip);
   const remote = all.filter((backend) => !isLocal(backend));

@@ -27,7 +27,12 @@ import { followAgents } from './follow-agents.js';
 
 /** The agents' default kill grace period, assumed if the app sets none. */
 const DEFAULT_GRACE_SECONDS = 5;
-const CAPABILITIES = ['lacksSecretSupport', 'lacksScopeSupport', 'lacksContainerSettings'] as const;
+const CAPABILITIES = [
+  'lacksSecretSupport',
+  'lacksScopeSupport',
+  'lacksPrivatePorts',
+  'lacksContainerSettings',
+] as const;
 const SPARE_MS = 10_000;
 /** Number of instances scanned per step. */
 const INSTANCES_PER_STEP = 1_000;
@@ -67,7 +72,14 @@ function setAgent(context: ServicesContext, before: KnownAgent | undefined, agen
   const awaySince = isAway === true ? (before?.awaySince ?? context.now.unixMs) : undefined;
   const wasSuspect = before?.isSuspect === true;
   const isSuspect = isAway === true && (isRecovered !== true || wasSuspect);
-  const known = { ...agent, awaySince, isSuspect, launchFault: context.state.launchFailures.faultOf(id) };
+  const excludedScopes = agent.lacksPrivatePorts === true ? context.state.scopes.privateClaims : undefined;
+  const known = {
+    ...agent,
+    awaySince,
+    excludedScopes,
+    isSuspect,
+    launchFault: context.state.launchFailures.faultOf(id),
+  };
   agents.set(id, known);
   if (awaySince !== before?.awaySince) context.state.awayRevision++;
   if (isSuspect !== wasSuspect || ip !== before?.ip) backendChanges.agentChanged(id);

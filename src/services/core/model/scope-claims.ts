@@ -3,7 +3,7 @@
 import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE, scopeKey, VIP_DOMAIN } from '../../../wire/scopes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { declaredPortsOf } from '../../spec/app-traits.js';
+import { declaredPortsOf, hasPrivatePorts } from '../../spec/app-traits.js';
 import { serviceNameOf } from '../../spec/network/scope.js';
 import { vipsOf } from '../../spec/network/vips.js';
 
@@ -14,6 +14,7 @@ export interface ScopeClaim {
   readonly names: readonly string[];
   /** Set for a VIP that is an address. Other services get one from the scheduler. */
   readonly literal?: string | undefined;
+  readonly hasPrivatePorts?: boolean | undefined;
   /** `portIndex` is the position in `declaredPortsOf` of the port that serves `number`. */
   readonly ports: readonly { readonly number: number; readonly protocol: string; readonly portIndex: number }[];
 }
@@ -32,7 +33,7 @@ export function namedScopeClaimOf(spec: AppSpec): ScopeClaim | undefined {
   const scope = { role, name };
   const ports = (container?.portMappings ?? []).flatMap(({ containerPort }, i) => portsOf(spec, i, containerPort));
   const names = [...new Set([serviceNameOf(spec), ...aliases])];
-  return { scope, service: `${scopeKey(scope)} ${id}`, names, ports };
+  return { scope, service: `${scopeKey(scope)} ${id}`, names, ports, hasPrivatePorts: hasPrivatePorts(spec) };
 }
 
 function vipClaimsOf(spec: AppSpec): readonly ScopeClaim[] {

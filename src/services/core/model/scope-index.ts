@@ -15,7 +15,7 @@ export interface AddressedClaim extends ScopeClaim {
 
 /** An app's addresses by `ScopeClaim.service`. */
 export type ScopeAddresses = Readonly<Record<string, string>>;
-export type ScopeIndexView = Pick<ScopeIndex, 'appsIn' | 'claimsOf' | 'ids'>;
+export type ScopeIndexView = Pick<ScopeIndex, 'appsIn' | 'claimsOf' | 'ids' | 'privateClaims'>;
 
 interface IndexedScope {
   readonly id: ScopeID;
@@ -28,6 +28,8 @@ interface IndexedScope {
 export class ScopeIndex {
   readonly #claims = new Map<string, readonly AddressedClaim[]>();
   readonly #scopes = new Map<string, IndexedScope>();
+  /** The claims with private ports, by `scopeKey`. */
+  readonly privateClaims = new Map<string, Set<AddressedClaim>>();
 
   ids(): readonly ScopeID[] {
     return Array.from(this.#scopes.values(), ({ id }) => id);
@@ -59,6 +61,7 @@ export class ScopeIndex {
       const addressed = { ...claim, address };
       own.push(addressed);
       scope.apps.add(appId);
+      if (claim.hasPrivatePorts) addTo(this.privateClaims, key, addressed);
       addTo(scope.byService, claim.service, addressed);
       addTo(scope.byAddress, address, addressed);
       this.#scopes.set(key, scope);
@@ -68,6 +71,7 @@ export class ScopeIndex {
 
   #remove(appId: string): void {
     for (const claim of this.claimsOf(appId)) {
+      deleteFrom(this.privateClaims, scopeKey(claim.scope), claim);
       const scope = this.#scopes.get(scopeKey(claim.scope));
       if (scope === undefined) continue;
       scope.apps.delete(appId);

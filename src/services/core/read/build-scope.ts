@@ -1,16 +1,21 @@
 /** Builds the form of a scope that SET_SCOPE carries. The same state gives the same result, also after a takeover. */
 import { isIpv4 } from '../../../base/subnet.js';
-import type { Port, Scope, ScopeID, Service } from '../../../wire/gen/mesoctl-scopes.js';
+import type { Admission, Port, Scope, ScopeID, Service } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE, SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
 import { countScopeEntries } from '../../../wire/validation/scope-call.js';
 import { taskIdOf } from '../../api/records/instances.js';
+import { declaredPortsOf, isPrivatePort } from '../../spec/app-traits.js';
+import { routesOf } from '../../spec/network/routes.js';
 import { isServiceName } from '../../spec/network/scope.js';
 import { backendEndpointOf, backendsOf } from '../decisions/backends.js';
 import { type ScopeClaim, scopeClaimsOf } from '../model/scope-claims.js';
 import type { ServicesView } from '../model/view.js';
+import { findRoutedPort } from './route-table.js';
 
 /** The end of a task id has its UUID and incarnation, which suffice to distinguish backends. */
 const TASK_ID_SUFFIX = 120;
+/** Each may appear twice, and the master limits the entries of a scope's admissions. */
+const MAX_ADMITTED_PORTS = 4_000;
 
 interface ServiceBuilder {
   readonly names: string[];
@@ -82,4 +87,41 @@ function withinLimits(all: Service[]): Service[] {
   }
   while (countScopeEntries(services) > entries) services = services.slice(0, -1);
   return services;
+}
+
+/** Admits the schedulers to the private ports of the apps that they check, and the ingresses to those with a route. */
+export function buildAdmissions(
+  view: ServicesView,
+  id: ScopeID,
+  clients: Readonly<Record<'ingresses' | 'schedulers', readonly string[]>>,
+): Admission[] {
+  const all = view.scopes
+    .appsIn(id)
+    .toSorted()
+    .flatMap((appId) => [...privatePortsOf(view, appId, id)])
+    .slice(0, MAX_ADMITTED_PORTS);
+  return (['ingresses', 'schedulers'] as const).flatMap((kind) => {
+    const ports = all.filter(({ admits }) => admits[kind]).map(({ port, task_id }) => ({ task_id, port }));
+    return ports.length === 0 || clients[kind].length === 0 ? [] : { addresses: [...clients[kind]], ports };
+  });
+}
+
+/** Includes the instances that are starting or draining. */
+function* privatePortsOf(view: ServicesView, appId: string, id: ScopeID) {
+  const current = view.apps.get(appId)?.spec;
+  for (const instance of view.instancesOf(appId).values()) {
+    const spec = view
+      .versionsOf(appId)
+      .find(({ lastConfigChangeAt }) => lastConfigChangeAt === instance.configId)?.spec;
+    if (current === undefined || spec?.scope !== id.name) continue;
+    const routed = routesOf(current).map((route) => findRoutedPort(route, current, spec));
+    const schedulers =
+      spec.readinessChecks.length > 0 ||
+      spec.healthChecks.some(({ protocol }) => ['HTTP', 'HTTPS', 'TCP'].includes(protocol));
+    for (const [i, declared] of declaredPortsOf(spec).entries()) {
+      const port = instance.place?.ports[i];
+      if (port && isPrivatePort(declared))
+        yield { task_id: taskIdOf(instance), port, admits: { schedulers, ingresses: routed.includes(i) } };
+    }
+  }
 }

@@ -4,7 +4,7 @@ import type { Route, TaskEndpoint } from '../../api/records/routes.js';
 import type { AppSpec, PortDefinition, PortMapping } from '../../spec/app-spec.js';
 import { declaredPortsOf } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import { routesOf } from '../../spec/network/routes.js';
+import { type AppRoute, routesOf } from '../../spec/network/routes.js';
 import { backendEndpointOf, backendsOf } from '../decisions/backends.js';
 import type { BackendWatch, ServicesView } from '../model/view.js';
 
@@ -62,21 +62,25 @@ export class RouteTable {
 function buildRoutes(view: ServicesView, spec: AppSpec): readonly Route[] {
   const backends = backendsOf(view, spec.id);
   const versions = Array.from(new Set(backends.map((backend) => backend.spec)), (own) => ({
-    ports: declaredPortsOf(own),
-    routes: routesOf(own),
+    own,
     members: backends.filter((backend) => backend.spec === own),
   }));
   return routesOf(spec).map(({ portIndex, ...route }) => {
-    const endpoints = versions.flatMap(({ members, ports, routes }) => {
-      // The route's earlier port must not be exposed without the middlewares that protected it.
-      const own = routes.find(
-        ({ key, middlewares }) => key === route.key && middlewares.every((name) => route.middlewares.includes(name)),
-      );
-      const index = own?.portIndex ?? findSamePort(ports, declaredPortsOf(spec), portIndex);
+    const endpoints = versions.flatMap(({ members, own }) => {
+      const index = findRoutedPort({ ...route, portIndex }, spec, own);
       return members.flatMap((backend) => backendEndpointOf(backend, index) ?? []);
     });
     return { ...route, app: spec.id, role: spec.role, backends: endpoints.sort(compareEndpoints) };
   });
+}
+
+/** Returns the position of the port that serves a route of `current` in an instance that runs `running`, or -1. */
+export function findRoutedPort(route: AppRoute, current: AppSpec, running: AppSpec): number {
+  // The route's earlier port must not be exposed without the middlewares that protected it.
+  const own = routesOf(running).find(
+    ({ key, middlewares }) => key === route.key && middlewares.every((name) => route.middlewares.includes(name)),
+  );
+  return own?.portIndex ?? findSamePort(declaredPortsOf(running), declaredPortsOf(current), route.portIndex);
 }
 
 type Ports = readonly (PortDefinition | PortMapping)[];

@@ -52,7 +52,10 @@ export class FeedStreams {
     const ingress = readIngress(request);
     if (ingress instanceof ErrorReply) return ingress;
     return await this.#serve(request, permissions.seesAll ? ROUTE_FEED : BOUND_ROUTE_FEED, (isWanted) =>
-      routeFeedOf(services).subscribe({ ingress, lease: query.get('lease') ?? undefined, permissions }, isWanted),
+      routeFeedOf(services).subscribe(
+        { ingress, lease: query.get('lease') ?? undefined, permissions, remoteIp: request.exchange.remoteIp },
+        isWanted,
+      ),
     );
   }
 

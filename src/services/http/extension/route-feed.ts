@@ -5,6 +5,7 @@
  */
 import { systemClock } from '../../../base/system/clock.js';
 import { pause } from '../../../base/system/pause.js';
+import { unmapIpv4 } from '../../../net/ip.js';
 import {
   compareRoutes,
   type IngressReport,
@@ -21,12 +22,15 @@ import type { ActiveScheduler } from '../../shell/services.js';
 const POLL_INTERVAL_MS = 100;
 /** Number of polls between heartbeats of an idle feed, which gives one per second. */
 const POLLS_PER_HEARTBEAT = 10;
+const POLLS_PER_ADMISSION = 600;
 /** A line ends once it has this many routes and backends. */
 const ITEMS_PER_LINE = 2_000;
 
 interface Subscriber {
   readonly permissions: Permissions;
   readonly ingress: IngressReport | undefined;
+  /** The address of the connection. Unlike `ingress.address`, no header can change it. */
+  readonly remoteIp?: string | undefined;
   /** The id with which the client renews the stream. Undefined if the stream never expires. */
   readonly lease: string | undefined;
   /** In monotonic ms. */
@@ -84,7 +88,7 @@ class RouteFeed {
 
   /** Yields a snapshot and then changes, until `isWanted` returns false, the lease expires or the term ends. */
   async *subscribe(
-    client: Pick<Subscriber, 'ingress' | 'lease' | 'permissions'>,
+    client: Pick<Subscriber, 'ingress' | 'lease' | 'permissions' | 'remoteIp'>,
     isWanted: () => boolean,
   ): AsyncGenerator<RouteFeedLine, void> {
     const changedKeys = new Set(this.#table.entries.keys());
@@ -100,6 +104,7 @@ class RouteFeed {
       while (isWanted() && !this.#services.view.hasAgentList) await pause(POLL_INTERVAL_MS);
       for (let polls = 0; isWanted() && !hasExpired(subscriber); polls++) {
         const { removed, routes } = this.#takeChanges(subscriber);
+        this.#admit(subscriber, polls % POLLS_PER_ADMISSION === 0 ? subscriber.sent.values() : routes);
         if (polls === 0 || routes.length + removed.length > 0) {
           if (!(await this.#services.whenDurable())) return;
           yield* toLines(routes, removed);
@@ -109,6 +114,11 @@ class RouteFeed {
     } finally {
       this.#subscribers.delete(subscriber);
     }
+  }
+
+  #admit({ ingress, remoteIp }: Subscriber, routes: Iterable<Route>): void {
+    if (ingress !== undefined && remoteIp !== undefined)
+      for (const { role } of routes) this.#services.admitIngress?.(unmapIpv4(remoteIp), role);
   }
 
   #takeChanges({ changedKeys, permissions, sent }: Subscriber): { routes: Route[]; removed: string[] } {

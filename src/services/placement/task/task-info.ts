@@ -2,11 +2,11 @@
 
 import type { Random } from '../../../base/random.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { TASK_SCOPE_LABEL, TASK_SERVICE_LABEL } from '../../../wire/scopes.js';
+import { TASK_PRIVATE_PORTS_LABEL, TASK_SCOPE_LABEL, TASK_SERVICE_LABEL } from '../../../wire/scopes.js';
 import type { InstancePlacement } from '../../api/records/instances.js';
 import { taskNameOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { effectiveKillGraceSeconds, isOnHostNetwork } from '../../spec/app-traits.js';
+import { effectiveKillGraceSeconds, isOnHostNetwork, isPrivatePort } from '../../spec/app-traits.js';
 import type { AgentDockerSupport } from '../../spec/images/docker-requirements.js';
 import { serviceNameOf } from '../../spec/network/scope.js';
 import { buildFileModeLabels } from '../../spec/secrets/secret-volumes.js';
@@ -78,6 +78,7 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
     ...buildFileModeLabels(spec.files),
     ...(spec.scope === undefined ? [] : [{ key: TASK_SCOPE_LABEL, value: spec.scope }]),
     ...(spec.scope === undefined || isJob ? [] : [{ key: TASK_SERVICE_LABEL, value: serviceNameOf(spec) }]),
+    ...privatePortLabels(ports),
     ...(waiting.extraLabels ?? []),
   ];
   if (labels.length > 0) info.labels = { labels };
@@ -90,6 +91,11 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
     info.max_completion_time = { nanoseconds: traits.maxRuntime.seconds * NS_PER_S };
   if (spec.resourceLimits !== undefined) info.limits = limitsOf(spec.resourceLimits);
   return info;
+}
+
+function privatePortLabels(ports: readonly TaskPort[]): readonly mesos.Label[] {
+  const hostPorts = ports.filter(({ declared }) => isPrivatePort(declared)).map(({ hostPort }) => hostPort);
+  return hostPorts.length === 0 ? [] : [{ key: TASK_PRIVATE_PORTS_LABEL, value: hostPorts.join() }];
 }
 
 function commandOf(spec: AppSpec, environment: mesos.Environment, user: string | undefined): mesos.CommandInfo {

@@ -16,7 +16,7 @@ import { hasDockerSemantics, hasPersistentVolumes, isOnHostNetwork, UNCHECKED_SE
 import { requestedImageSettings, validateImageLabels, withoutImageLabels } from '../images/image-labels.js';
 import { defaultUserFor, resolveImageSettings, validateImageSettings } from '../images/image-semantics.js';
 import { normalizeRoute, validateRoutes } from '../network/routes.js';
-import { validateScope, withScopeNetwork, withTeamNetwork } from '../network/scope.js';
+import { validatePrivatePorts, validateScope, withScopeNetwork, withTeamNetwork } from '../network/scope.js';
 import { validateApp } from '../rules/app-rules.js';
 import { appWarnings } from '../rules/definition-warnings.js';
 import { type InstanceCountOptions, requestsAllAgents, validateRequestedCount } from '../rules/instance-count.js';
@@ -98,6 +98,7 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
     ...validateAppSecretsAndFiles(spec),
     ...validateRoutes(spec),
     ...validateScope(spec),
+    ...validatePrivatePorts(spec),
     ...validateAppSharedVolumes(spec),
     ...validateImageLabels(app.labels),
     ...validateImageSettings(app, spec, { at: [], parametersAt: ['container', 'docker', 'parameters'] }),

@@ -12,6 +12,7 @@ export interface AgentDockerSupport {
   readonly lacksDockerSemantics?: boolean | undefined;
   /** True for an agent of an earlier release, which cannot give a task its secrets and files. */
   readonly lacksSecretSupport?: boolean | undefined;
+  readonly excludedScopes?: ReadonlyMap<string, unknown> | undefined;
   readonly lacksScopeSupport?: boolean | undefined;
   readonly lacksContainerSettings?: boolean | undefined;
 }

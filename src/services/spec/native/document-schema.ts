@@ -98,6 +98,10 @@ const portEntry = z.union(
         'The port on the agent. On the bridge, the default is any free port. On a CNI network, it is none.',
       ),
       protocol: key(z.enum(['tcp', 'udp', 'udp,tcp']), 'The transport protocol.', 'tcp'),
+      private: key(
+        flag,
+        "Accepts connections only from the app's `scope`. It is the default in a project, unless the port has `host`. Not in pods.",
+      ),
     }),
   ],
   { error: 'must be a port number, or an object such as {container: 80, host: 31080}' },

@@ -1,12 +1,21 @@
 /** Converts `network`, `ports` and `routes` to the fields of a request, and back. Pure. */
+
+import { mapValues } from '../../../base/map-values.js';
 import type { AppNetwork, AppSpec, PortDefinition, PortMapping, RouteSpec } from '../app-spec.js';
-import { declaredPortsOf, isOnHostNetwork, PORT_VARIABLES_LABEL } from '../app-traits.js';
-import { expandNetwork } from '../network/scope.js';
+import {
+  declaredPortsOf,
+  isOnHostNetwork,
+  isPrivatePort,
+  PORT_VARIABLES_LABEL,
+  PRIVATE_PORT_LABEL,
+} from '../app-traits.js';
+import { isDeepEqual } from '../configuration.js';
+import { expandNetwork, PRIVATE_NEEDS_SCOPE } from '../network/scope.js';
 import { isAssignableServicePort, servicePortsOf } from '../network/service-ports.js';
 import type { PodEndpoint } from '../pod-spec.js';
 import type { FieldPath } from '../spec-errors.js';
 import { isEmpty } from '../warnings.js';
-import type { AppDocument, ContainerKeys, PortKeys } from './document-schema.js';
+import type { AppDocument, ContainerKeys, NativeDocument, PortKeys } from './document-schema.js';
 import { compact, type RequestDraft, shorten } from './request-draft.js';
 
 type Mode = AppNetwork['mode'];
@@ -18,6 +27,7 @@ interface Port {
   readonly container: number;
   readonly host: number | undefined;
   readonly protocol: PortDefinition['protocol'];
+  readonly isPrivate?: boolean | undefined;
 }
 
 /** The port of an image has a fixed number, so on the host network an agent could run only one instance. */
@@ -36,8 +46,15 @@ export function printNetwork([first, second]: readonly AppNetwork[]): string | u
 function readPorts(ports: ContainerKeys['ports'], mode: Mode, at: FieldPath, draft: RequestDraft) {
   const entries = Array.isArray(ports) ? [...ports.entries()] : Object.entries(ports ?? {});
   return entries.map(([key, written]): [Port, FieldPath] => {
-    const { container = 0, host, protocol = 'tcp' } = typeof written === 'number' ? { container: written } : written;
-    const common = { name: typeof key === 'string' ? key : undefined, protocol };
+    const {
+      container = 0,
+      host,
+      private: isPrivate,
+      protocol = 'tcp',
+    } = typeof written === 'number' ? { container: written } : written;
+    const common = { name: typeof key === 'string' ? key : undefined, protocol, isPrivate };
+    // The ports of a pod are below `containers`.
+    if (isPrivate && (mode === 'host' || at[0] !== 'ports')) draft.fail([...at, key], PRIVATE_NEEDS_SCOPE);
     if (mode !== 'host') return [{ ...common, container, host }, [...at, key]];
     if (container > 0 && host !== undefined && host !== container)
       draft.fail([...at, key], 'the host network cannot map one port to another: set "network: bridge"');
@@ -46,10 +63,13 @@ function readPorts(ports: ContainerKeys['ports'], mode: Mode, at: FieldPath, dra
 }
 
 function writePorts(ports: readonly Port[], mode: Mode): ContainerKeys['ports'] {
-  const written = ports.map(({ container, host, protocol }): PortKeys => {
+  const written = ports.map(({ container, host, isPrivate, protocol }): PortKeys => {
     const isImplied = mode === 'host' || (mode === 'container/bridge' && host === 0);
     return shorten(
-      compact({ container, host: isImplied ? undefined : host, protocol }, { protocol: 'tcp' }),
+      compact(
+        { container, host: isImplied ? undefined : host, protocol, private: isPrivate },
+        { protocol: 'tcp', private: false },
+      ),
       'container',
     );
   });
@@ -59,11 +79,34 @@ function writePorts(ports: readonly Port[], mode: Mode): ContainerKeys['ports'] 
   return Object.keys(byName).every((name, i) => name === ports[i]?.name) ? byName : undefined;
 }
 
+/** Sets the key `private` of each port, or removes it where `decide` returns undefined. Invalid entries stay as they are. */
+export function mapPortPrivacy(
+  ports: ContainerKeys['ports'],
+  decide: (port: Exclude<PortKeys, number>) => boolean | undefined,
+): ContainerKeys['ports'] {
+  const change = (written: PortKeys): PortKeys => {
+    const keys = typeof written === 'object' ? written : { container: written };
+    if (!keys || decide(keys) === keys.private) return written;
+    return shorten(compact({ ...keys, private: decide(keys) }), 'container');
+  };
+  if (typeof ports !== 'object') return ports;
+  return Array.isArray(ports) ? ports.map(change) : mapValues(ports, change);
+}
+
+/** Applies the default of a project: a port in a scope is private unless it has `host`. */
+export function withPrivateDefault(service: NativeDocument): NativeDocument {
+  if (service.kind !== 'app' || service.scope === undefined || service.ports === undefined) return service;
+  return {
+    ...service,
+    ports: mapPortPrivacy(service.ports, (port) => (port.private ?? port.host === undefined) || undefined),
+  };
+}
+
 /** A named port puts the number to listen on into `$PORT_NAME`, unless the app has no such variables. */
-function portLabelsOf(name: string | undefined, appLabels: Labels): Labels {
-  return name === undefined || appLabels?.[PORT_VARIABLES_LABEL] === 'none'
-    ? undefined
-    : { [PORT_VARIABLES_LABEL]: 'container' };
+function portLabelsOf(name: string | undefined, appLabels: Labels, isPrivate = false): Labels {
+  const hasVariable = name !== undefined && appLabels?.[PORT_VARIABLES_LABEL] !== 'none';
+  const labels = hasVariable ? { [PORT_VARIABLES_LABEL]: 'container' } : undefined;
+  return isPrivate ? { ...labels, [PRIVATE_PORT_LABEL]: 'true' } : labels;
 }
 
 export function expandAppPorts({ labels, ports }: AppDocument, mode: Mode, draft: RequestDraft) {
@@ -75,8 +118,8 @@ export function expandAppPorts({ labels, ports }: AppDocument, mode: Mode, draft
       ),
       requirePorts: read.some(([{ container }]) => container > 0) || undefined,
     };
-  const portMappings = read.map(([{ container: containerPort, host: hostPort, name, protocol }, at]) =>
-    draft.from(at, { name, containerPort, hostPort, protocol, labels: portLabelsOf(name, labels) }),
+  const portMappings = read.map(([{ container: containerPort, host: hostPort, isPrivate, name, protocol }, at]) =>
+    draft.from(at, { name, containerPort, hostPort, protocol, labels: portLabelsOf(name, labels, isPrivate) }),
   );
   return { portMappings };
 }
@@ -90,7 +133,8 @@ export function printAppPorts(spec: AppSpec): ContainerKeys['ports'] {
     return undefined;
   const ports = declared.map((one): Port => {
     const { name, protocol } = one;
-    if ('containerPort' in one) return { name, protocol, container: one.containerPort, host: one.hostPort };
+    if ('containerPort' in one)
+      return { name, protocol, container: one.containerPort, host: one.hostPort, isPrivate: isPrivatePort(one) };
     return { name, protocol, container: spec.requirePorts ? one.port : 0, host: undefined };
   });
   return writePorts(ports, modeOf(spec));
@@ -100,8 +144,8 @@ function hasOnlyNativeKeys(port: PortDefinition | PortMapping, appLabels: Labels
   if (!('containerPort' in port)) return isEmpty(port.labels);
   // The label has no effect on a port that has the same number inside and outside.
   if (port.containerPort === 0 && isEmpty(port.labels)) return isEmpty(port.networkNames);
-  const implied = portLabelsOf(port.name, appLabels);
-  return isEmpty(port.networkNames) && JSON.stringify(port.labels ?? {}) === JSON.stringify(implied ?? {});
+  const implied = portLabelsOf(port.name, appLabels, isPrivatePort(port));
+  return isEmpty(port.networkNames) && isDeepEqual({ ...port.labels }, { ...implied });
 }
 
 export function expandEndpoints({ ports }: ContainerKeys, mode: Mode, at: FieldPath, draft: RequestDraft) {

@@ -3,7 +3,7 @@ import { mapValues } from '../../../base/map-values.js';
 import { volumeNameOfPath } from '../apps/short-forms.js';
 import { DEFAULT_RELEASE_SETTINGS, type ProjectSpec, type ProjectVolume, type ServiceSpec } from '../project-spec.js';
 import type { AppDocument, ProjectDocument, ServiceDocument, VolumeKeys } from './document-schema.js';
-import { defaultNetworkOf } from './ports.js';
+import { defaultNetworkOf, mapPortPrivacy } from './ports.js';
 import { toNativeDocument } from './print-document.js';
 import { compact, type Json, shorten, valueAt } from './request-draft.js';
 import { DURATION, formatUnlessDefault, SIZE } from './units.js';
@@ -39,13 +39,17 @@ function printVolume({ allowsRollback, isFilled, perInstance, size }: ProjectVol
 
 function printService(service: ServiceSpec, project: ProjectSpec): ServiceDocument {
   const { name: _name, role: _role, ...keys } = toNativeDocument(service.spec);
-  const { scope, volumes = {} } = keys as AppDocument;
+  const { ports, scope, volumes = {} } = keys as AppDocument;
   const unpinned = new Map(Array.from(pinnedSecretsOf(project), ([plain, pinned]) => [pinned, plain]));
   const own = withSecretsRenamed(keys, unpinned) as ServiceDocument;
   // Outside a project, the default network may be the host's.
   if (scope === undefined && joinsScope(own)) own.network ??= defaultNetworkOf([keys as AppDocument], undefined);
   const printed = {
     ...own,
+    ports:
+      scope === undefined
+        ? ports
+        : mapPortPrivacy(ports, ({ host, private: own = false }) => (own === (host === undefined) ? undefined : own)),
     scope: scope === project.name ? undefined : (scope ?? (joinsScope(own) ? false : undefined)),
     volumes: mapValues(volumes, (volume, path) => printMount(volume, path, project)),
     needs: service.needs,

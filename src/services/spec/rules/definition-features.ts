@@ -4,6 +4,7 @@
  */
 
 import type { AppSpec } from '../app-spec.js';
+import { hasPrivatePorts } from '../app-traits.js';
 import { hasBuiltInSettings } from '../images/docker-requirements.js';
 import { INSTANCE_PLACEHOLDER, imageOptionsOfParameters } from '../images/image-options.js';
 import { type BatchSettings, type JobSpec, type RunSpec, SUBMIT_DIR_VARIABLE } from '../job-spec.js';
@@ -39,6 +40,7 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
   { name: 'routes', isUsedBy: ({ routes }) => routes !== undefined },
   { name: 'restart', level: 6, isUsedBy: ({ restart }) => restart !== undefined },
   { name: 'scope', isUsedBy: hasScope, isUsedByJob: hasScope },
+  { name: 'private ports', level: 6, isUsedBy: hasPrivatePorts },
   { name: 'cap_add or cap_drop', isUsedBy: changesCapabilities, isUsedByJob: changesCapabilities },
   {
     name: 'hosts, dns, sysctls, tmpfs or read_only',

@@ -2,7 +2,9 @@
 
 import { MAX_APP_ID_LENGTH } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
+import { isPrivatePort } from '../app-traits.js';
 import { validateRoutes } from '../network/routes.js';
+import { PRIVATE_NEEDS_SCOPE } from '../network/scope.js';
 import { containerAsApp } from '../pod-as-app.js';
 import type { PodCheck, PodCommand, PodContainer, PodEndpoint } from '../pod-spec.js';
 import type { PodJson } from '../schemas/pod-schema.js';
@@ -55,6 +57,9 @@ export function validatePod(pod: PodJson, app: AppSpec, roles: readonly string[]
     ...(['scope', 'aliases'] as const)
       .filter((key) => pod[key] !== undefined)
       .map((key) => ({ at: [key], why: 'a pod cannot join a scope: deploy its containers as apps' })),
+    ...(pod.containers.some(({ endpoints }) => endpoints.some(isPrivatePort))
+      ? [{ at: ['containers'], why: PRIVATE_NEEDS_SCOPE }]
+      : []),
     ...validateVolumes(pod),
     ...validateAppSecretsAndFiles(app),
     ...ofPersistent(ofApp, pod),

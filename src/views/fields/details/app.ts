@@ -1,7 +1,7 @@
 /** Describes an app for `app show`, `top` and the web UI. Pure. */
 
 import { formatAge, formatCountWithNoun } from '../../../base/text/format.js';
-import type { AppSpec, HealthCheck } from '../../../services/api/definitions.js';
+import { type AppSpec, type HealthCheck, isPrivatePort } from '../../../services/api/definitions.js';
 import { outdatedText } from '../../../services/api/messages/outdated.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { appStateLabel, oldestVersionUnixSeconds, severityOfApp, targetsText } from '../services/app.js';
@@ -92,6 +92,7 @@ function statusFields(report: AppReport): readonly FieldEntry[] {
 
 function definitionFields(report: AppReport): readonly FieldEntry[] {
   const { addresses, by, project, scope, spec, version } = report;
+  const privatePorts = spec.container?.portMappings?.filter(isPrivatePort) ?? [];
   return [
     ['Project', project && linkSpan('projects', project)],
     ['Instances', spec.allAgents && 'all (one on each agent)'],
@@ -101,6 +102,14 @@ function definitionFields(report: AppReport): readonly FieldEntry[] {
     ['Per instance', workloadResourcesText(spec)],
     ['Volumes', formatVolumeSizes(report)],
     ['Addresses', codeSpan(addresses.join(', '))],
+    [
+      'Private ports',
+      codeSpan(
+        privatePorts
+          .map(({ containerPort, name, protocol }) => `${containerPort || (name ?? 0)}/${protocol}`)
+          .join(', '),
+      ),
+    ],
     ['Priority', spec.priority?.toString()],
     ...workloadPlacementFields(spec),
     ['Names in scope', scope && codeSpan(`${scope.names.join(', ')} (${scope.address})`)],

@@ -74,6 +74,7 @@ export class FakeAgent {
   hasDockerSemantics: boolean | undefined;
   supportsSecrets: boolean | undefined;
   supportsScopes: boolean | undefined;
+  privatePorts: link.Register['private_ports'];
   /** While false, launches, operations and resize requests from the master are lost. */
   hears = true;
   #uuids = 0;
@@ -116,6 +117,7 @@ export class FakeAgent {
     moved.applying.push(...this.applying);
     moved.resizing.push(...this.resizing);
     moved.resizesTasks = this.resizesTasks;
+    moved.privatePorts = this.privatePorts;
     moved.total = this.total;
     harness.agents.push(moved);
     return moved;
@@ -145,6 +147,7 @@ export class FakeAgent {
         supports_secrets: this.supportsSecrets,
         preempts_tasks: this.preemptsTasks,
         supports_scopes: this.supportsScopes,
+        private_ports: this.privatePorts,
         ...this.#own,
       },
     });
@@ -171,6 +174,7 @@ export class FakeAgent {
         supports_secrets: this.supportsSecrets,
         supports_scopes: this.supportsScopes,
         preempts_tasks: this.preemptsTasks,
+        private_ports: this.privatePorts,
         ...change,
       },
     });
@@ -198,6 +202,7 @@ export class FakeAgent {
   deliver(connectionId: ConnectionId, channel: number, message: MasterToAgentMessage): void {
     if (connectionId !== this.connectionId || channel !== this.channel) return;
     this.messages.push(message);
+    this.privatePorts = message.update_private_ports?.rules ?? this.privatePorts;
     if (message.registered !== undefined) this.info = { ...this.info, id: message.registered.agent_id };
     if (message.run_tasks !== undefined && this.hears) this.#run(message.run_tasks);
     if (message.acknowledge_update !== undefined) this.#settle(message.acknowledge_update);

@@ -112,3 +112,16 @@ it('refuses settings and conditions of a run next to an older master, but no pla
   expect(await gate.checkJobChange({ ...run, after: [{ jobId: 'report', on: 'any' }] })).toContain('between runs');
   expect(await gate.checkJobChange({ ...run, type: 'set-priority', priority: 1 })).toContain('uses priority');
 });
+
+it('refuses a private port next to an older master, or while a member of its scope is on an older agent', async () => {
+  const { ask, listMasters, report, world } = await start(5);
+  world.tellOf('a1', { lacksPrivatePorts: true });
+  await ask('POST', '/v2/apps', { ...WEB, scope: 'shop' });
+  report('TASK_RUNNING');
+  const container = { type: 'MESOS', portMappings: [{ containerPort: 80, labels: { 'mesoctl.private': 'true' } }] };
+  const create = (scope: string) => ask('POST', '/v2/apps', { ...WEB, id: '/db', scope, container });
+  expect((await create('blog')).text).toContain('private ports, but master m2');
+  listMasters.mockResolvedValue(mastersWith(6));
+  expect((await create('shop')).text).toContain(`${WEB.id} of its scope is on agent`);
+  expect((await create('blog')).status).toBe(201);
+});

@@ -126,6 +126,8 @@ struct PortSpec {
   std::optional<std::int64_t> host{};
   /// The transport protocol. The default is `tcp`. Values: tcp | udp | udp,tcp.
   std::optional<std::string> protocol{};
+  /// Accepts connections only from the app's `scope`. It is the default in a project, unless the port has `host`. Not in pods.
+  std::optional<bool> private_{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static PortSpec from_json(const Json& json);

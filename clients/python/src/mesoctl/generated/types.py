@@ -88,6 +88,8 @@ class PortSpec(TypedDict):
     """The port on the agent. On the bridge, the default is any free port. On a CNI network, it is none."""
     protocol: NotRequired[Literal["tcp", "udp", "udp,tcp"]]
     """The transport protocol. The default is `tcp`."""
+    private: NotRequired[bool]
+    """Accepts connections only from the app's `scope`. It is the default in a project, unless the port has `host`. Not in pods."""
 
 class HealthSpec(TypedDict):
     """A check with one of `http`, `https`, `tcp` and `cmd`. Without it, an app uses its image's check, which `false` disables. `{grace: unlimited}` alone applies to that check."""

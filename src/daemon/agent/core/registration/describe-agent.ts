@@ -46,7 +46,9 @@ export function buildRegistrationMessages(context: TaskContext): RegistrationMes
     docker_semantics: true,
     container_settings: true,
     supports_secrets: true,
-    ...(options.supportsScopes === true ? { supports_scopes: true } : {}),
+    ...(options.supportsScopes === true
+      ? { supports_scopes: true, private_ports: state.privatePortRules ?? options.privatePortRules }
+      : {}),
     ...(options.supportsTeams === true ? { supports_teams: true } : {}),
     ...(options.instance === undefined ? {} : { instance: options.instance }),
     ...(options.mesoctlVersion === undefined ? {} : { mesoctl_version: options.mesoctlVersion }),

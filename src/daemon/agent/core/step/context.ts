@@ -4,6 +4,7 @@ import { formatUuid, randomUuidBytes } from '../../../../base/random.js';
 import type { Timers } from '../../../../base/timers.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
+import type { PrivatePortRules } from '../../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ContainerRun } from '../model/container-run.js';
 import type { ExecutorRun } from '../model/executor-run.js';
@@ -40,6 +41,8 @@ export interface AgentState {
   recovered: boolean;
   /** Whether the agent is registered and may send updates. False while the link is down. */
   registered: boolean;
+  /** The last rules from a master. Undefined until this process has received some. */
+  privatePortRules?: PrivatePortRules | undefined;
   /** The current advertised address. See `AgentCoreOptions`. */
   ip: string;
   /** Includes the agent id once a master has assigned one. */

@@ -28,6 +28,7 @@ export function connectAgent(
   how: 'REGISTERED' | 'REREGISTERED',
 ): void {
   channel.registering = false;
+  context.state.privatePorts.resetAgent(agent, agent.reportedPortRules);
   handleSignOfLife(context, agent);
   agent.wasPinged = false;
   context.timers.cancel(agent.reregisterTimer);

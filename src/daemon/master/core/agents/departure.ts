@@ -181,6 +181,7 @@ function depart(context: Context, agent: AgentRecord, outcome: DepartureOutcome)
   failLostResizes(context, agent);
   updateAddressIndex(context, agent, undefined);
   state.agents.delete(agent.id);
+  state.privatePorts.resetAgent(agent);
   resolveDuplicateChecks(agent, false);
   broadcastAgentFailure(context, agent.id);
 }

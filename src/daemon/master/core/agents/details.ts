@@ -48,6 +48,7 @@ export function parseAgentDetails(
     | 'docker_semantics'
     | 'supports_secrets'
     | 'supports_scopes'
+    | 'private_ports'
     | 'container_settings'
     | 'supports_teams'
   >,
@@ -92,6 +93,7 @@ export function parseAgentDetails(
     hasDockerSemantics: message.docker_semantics === true,
     supportsSecrets: message.supports_secrets === true,
     hasContainerSettings: message.container_settings === true,
+    reportedPortRules: message.private_ports,
     supportsScopes: message.supports_scopes === true,
   };
 }

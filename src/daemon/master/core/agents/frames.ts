@@ -17,6 +17,7 @@ import type { MasterEvent } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import type { AgentChannelState } from '../step/state.js';
 import { shouldAutoAcknowledge } from '../tasks/detached-tasks.js';
+import { handlePrivatePortsApplied } from '../tasks/private-ports.js';
 import { applyTaskStatusUpdate, clearPendingKill, completeTask } from '../tasks/tasks.js';
 import { getOrOpenChannel } from './channels.js';
 import { removeAgent } from './departure.js';
@@ -53,6 +54,8 @@ function handleFrameOf(context: Context, agent: AgentRecord, { frame, isCaughtUp
   else if (frame.task_resized !== undefined) handleTaskResized(context, agent, frame.task_resized);
   else if (frame.image_resolved !== undefined)
     context.state.imageLookups.get(`${agent.id} ${frame.image_resolved.id}`)?.(frame.image_resolved.image);
+  else if (frame.private_ports_applied !== undefined)
+    handlePrivatePortsApplied(context, agent, frame.private_ports_applied);
   else if (frame.update_agent !== undefined) handleUpdateAgent(context, agent, frame.update_agent);
   else if (frame.unregister !== undefined) {
     context.counters.add('messages_unregister_slave');

@@ -6,6 +6,7 @@
 import type { TimerHandle } from '../../../../base/timers.js';
 import type { AgentCapabilitySet } from '../../../../offers/allocator/allocator.js';
 import { Resources } from '../../../../offers/resources/resources.js';
+import type { PrivatePortRules } from '../../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { AgentDeactivation, ConnectionId, RequestId } from '../protocol.js';
 import type { AgentAllocation } from './agent-allocation.js';
@@ -79,6 +80,8 @@ export interface AgentDetails {
   /** Whether the agent runs tasks with secret references and file modes. */
   readonly supportsSecrets: boolean;
   readonly supportsScopes: boolean;
+  /** The rules that the agent had at its registration. Undefined if it does not support private ports. */
+  readonly reportedPortRules?: PrivatePortRules | undefined;
 }
 
 export class AgentRecord extends AllocationOwner implements AgentView {
@@ -223,6 +226,12 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   }
   get supportsSecrets(): boolean {
     return this.#details.supportsSecrets;
+  }
+  get reportedPortRules(): PrivatePortRules | undefined {
+    return this.#details.reportedPortRules;
+  }
+  get supportsPrivatePorts(): boolean {
+    return this.reportedPortRules !== undefined;
   }
   get supportsScopes(): boolean {
     return this.#details.supportsScopes;

@@ -1,7 +1,7 @@
 /** The scopes of one framework, and the tasks that use them. They exist only in the leader's memory. */
 import type { Scope, ScopeID } from '../../../../wire/gen/mesoctl-scopes.js';
 import { scopeKey } from '../../../../wire/scopes.js';
-import { countScopeEntries } from '../../../../wire/validation/scope-call.js';
+import { countAdmissionEntries, countScopeEntries } from '../../../../wire/validation/scope-call.js';
 
 interface ScopeMembers {
   readonly id: ScopeID;
@@ -17,7 +17,7 @@ export class ScopeTable {
   isComplete = false;
   /** The fencing numbers of the last applied call. */
   applied = { epoch: 0, sequence: 0 };
-  /** The sum of `countScopeEntries` over all scopes. */
+  /** The entries of all services and admissions. */
   entries = 0;
 
   /** Returns the scope, which is empty if it does not exist. Undefined means that this leader does not know it yet. */
@@ -26,8 +26,10 @@ export class ScopeTable {
   }
 
   /** Returns by how many entries `set` would grow the table. */
-  growthBy({ id, services }: Scope): number {
-    return countScopeEntries(services) - countScopeEntries(this.scopes.get(scopeKey(id))?.services);
+  growthBy(scope: Scope): number {
+    const count = (one?: Scope) =>
+      one?.services?.length ? countScopeEntries(one.services) + countAdmissionEntries(one.admissions) : 0;
+    return count(scope) - count(this.scopes.get(scopeKey(scope.id)));
   }
 
   set(scope: Scope): void {

@@ -127,6 +127,7 @@ export interface AgentView extends Revisioned {
   /** Whether the agent runs tasks with secret references and file modes. */
   readonly supportsSecrets: boolean;
   readonly supportsScopes: boolean;
+  readonly supportsPrivatePorts: boolean;
   /** The agent's libprocess UPID: `slave(1)@ip:port`. */
   readonly pid: string;
   readonly ip: string;

@@ -75,6 +75,7 @@ function registeredAgent(agent: AgentView): api.Agent {
     docker_semantics: agent.hasDockerSemantics || undefined,
     supports_secrets: agent.supportsSecrets || undefined,
     container_settings: agent.hasContainerSettings || undefined,
+    supports_private_ports: agent.supportsPrivatePorts || undefined,
     supports_scopes: agent.supportsScopes || undefined,
     total: toApiAmounts(total),
     reserved: someAmounts(reserved),

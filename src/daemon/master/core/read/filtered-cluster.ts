@@ -152,6 +152,7 @@ export const filterAgent = defineFilteredView<AgentView, ViewAuthorizer>()(
       'hasContainerSettings',
       'supportsSecrets',
       'supportsScopes',
+      'supportsPrivatePorts',
       'connectionSinceUnixMs',
       'active',
       'deactivation',

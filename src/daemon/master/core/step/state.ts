@@ -17,6 +17,7 @@ import { MessageMemo, type ResourcesMemo } from '../model/message-memo.js';
 import type { OfferRecord } from '../model/offer.js';
 import { PagedMap } from '../model/paged.js';
 import { PreemptionIndex } from '../model/preemption-index.js';
+import { PrivatePortTable } from '../model/private-port-table.js';
 import { RecoveredAgents } from '../model/recovered-agents.js';
 import type { TaskRecord } from '../model/task.js';
 import type { UnreachableAgentDetails } from '../model/view.js';
@@ -69,6 +70,7 @@ export class MasterState {
   readonly deactivatedAgents = new Map<string, AgentDeactivation>();
   /** Agents whose drain may be complete. They are checked at the end of the step. */
   readonly maybeDrained = new Set<string>();
+  readonly privatePorts = new PrivatePortTable();
   /** Agents with a pending `mark_agent_gone` registry operation. */
   readonly markingGone = new Set<string>();
   /** The machines in the maintenance schedule, by `machineKey`. Each is DRAINING or DOWN. */

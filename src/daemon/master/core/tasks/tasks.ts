@@ -17,7 +17,7 @@ import type { FrameworkRecord } from '../model/framework.js';
 import { isBorrower } from '../model/preemption-index.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
-import { joinScopes, leaveScopes } from './scope-members.js';
+import { joinScopes, leaveScopes, releasePrivatePorts } from './scope-members.js';
 
 function allocationOf(agent: AgentRecord, framework: FrameworkRecord): AgentAllocation {
   const known = agent.allocations.get(framework.id);
@@ -220,6 +220,7 @@ export function resizeTask(context: Context, framework: FrameworkRecord, task: T
 function releaseResources(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   if (!task.holdsResources) return;
   task.holdsResources = false;
+  releasePrivatePorts(context, framework, task);
   context.state.preemption.remove(task);
   if (context.state.preemption.borrowers.delete(task)) context.allocator.lending.countBorrower(task.resources, -1);
   const allocation = assertPresent(framework.allocations.get(task.agentId), 'the allocation of a live task must exist');

@@ -193,6 +193,10 @@ public final class Types {
     public String protocol() { return readField("protocol", STRING); }
     /** The transport protocol. The default is <code>tcp</code>. Values: <code>tcp</code>, <code>udp</code>, <code>udp,tcp</code>. */
     public PortSpec protocol(String value) { set("protocol", value); return this; }
+    /** Accepts connections only from the app's <code>scope</code>. It is the default in a project, unless the port has <code>host</code>. Not in pods. */
+    public Boolean privateValue() { return readField("private", BOOLEAN); }
+    /** Accepts connections only from the app's <code>scope</code>. It is the default in a project, unless the port has <code>host</code>. Not in pods. */
+    public PortSpec privateValue(boolean value) { set("private", value); return this; }
   }
 
   /** A check with one of <code>http</code>, <code>https</code>, <code>tcp</code> and <code>cmd</code>. Without it, an app uses its image's check, which <code>false</code> disables. <code>{grace: unlimited}</code> alone applies to that check. */

@@ -1,0 +1,117 @@
+/** The private ports of live tasks, and the rules that each agent has for them. It exists only in the leader's memory. */
+import type { PrivatePort, PrivatePortRules, ScopeID } from '../../../../wire/gen/mesoctl-scopes.js';
+import { scopeKey } from '../../../../wire/scopes.js';
+import type { AgentRecord } from './agent.js';
+
+/** Ports by `privatePortKey`. */
+export type PortMap = ReadonlyMap<string, PrivatePort>;
+
+export interface PrivateScope {
+  readonly frameworkId: string;
+  readonly id: ScopeID;
+  readonly portsByTask: Map<string, readonly PrivatePort[]>;
+  /** The addresses that each port should admit. It is outdated while the scope is in `changedScopes`. */
+  clients: ReadonlyMap<PrivatePort, ReadonlySet<string>>;
+}
+
+interface AgentRules {
+  /** What the agent was last sent, or has reported. */
+  readonly served: PortMap;
+  readonly guarded: PortMap;
+  /** The guards that its kernel had at its last confirmation. Undefined if it has confirmed none since it registered. */
+  confirmed?: PortMap | undefined;
+  /** The update that it has not confirmed, and what it may serve until then. */
+  pending?: { readonly id: string; readonly servedBefore: PortMap } | undefined;
+}
+
+export function privatePortKey({ agent_id, framework_id, ip, port, task_id }: PrivatePort): string {
+  return `${agent_id} ${ip}:${port} ${framework_id} ${task_id}`;
+}
+
+export function toPortMap(ports: readonly PrivatePort[] = []): PortMap {
+  return new Map(ports.map((port) => [privatePortKey(port), port]));
+}
+
+export class PrivatePortTable {
+  readonly #scopes = new Map<string, PrivateScope>();
+  /** The scopes that have a port with this client address. A port's own agent is always among its clients. */
+  readonly scopesByClient = new Map<string, Set<PrivateScope>>();
+  /** By agent id. Agents without rules have no entry. */
+  readonly rules = new Map<string, AgentRules>();
+  readonly changedScopes = new Set<PrivateScope>();
+  /** The addresses whose agents may need new rules. */
+  readonly changedAddresses = new Set<string>();
+  /** Undefined after an agent has come or gone. */
+  agentsByIp: ReadonlyMap<string, readonly AgentRecord[]> | undefined;
+  isUpdateDue = false;
+  isRecheckDue = false;
+  lastUpdate = 0;
+
+  get hasChanges(): boolean {
+    return this.changedScopes.size + this.changedAddresses.size > 0;
+  }
+
+  get hasPorts(): boolean {
+    return this.#scopes.size > 0;
+  }
+
+  /** Sets the ports of a task. An empty list removes them. */
+  setPorts(frameworkId: string, id: ScopeID, taskId: string, ports: readonly PrivatePort[]): void {
+    const key = keyOf(frameworkId, id);
+    const scope: PrivateScope = this.#scopes.get(key) ?? {
+      frameworkId,
+      id,
+      portsByTask: new Map(),
+      clients: new Map(),
+    };
+    if (ports.length > 0) scope.portsByTask.set(taskId, ports);
+    else if (!scope.portsByTask.delete(taskId)) return;
+    if (scope.portsByTask.size > 0) this.#scopes.set(key, scope);
+    else this.#scopes.delete(key);
+    this.changedScopes.add(scope);
+  }
+
+  /** Call it when the agents or the admissions of a scope change. */
+  markScope(frameworkId: string, id: ScopeID): void {
+    const scope = this.#scopes.get(keyOf(frameworkId, id));
+    if (scope !== undefined) this.changedScopes.add(scope);
+  }
+
+  /** Call it when an agent registers with `reported` rules, or is removed. */
+  resetAgent({ id, ip }: AgentRecord, reported: PrivatePortRules = {}): void {
+    const [served, guarded] = [toPortMap(reported.served), toPortMap(reported.guarded)];
+    const before = this.rules.get(id);
+    this.agentsByIp = undefined;
+    this.rules.delete(id);
+    if (served.size + guarded.size > 0) {
+      this.rules.set(id, { served, guarded });
+      this.changedAddresses.add(ip);
+    }
+    for (const scope of this.scopesByClient.get(ip) ?? []) this.changedScopes.add(scope);
+    // The agent's address may have changed.
+    for (const { framework_id, scope } of guarded.values()) this.markScope(framework_id, scope);
+    for (const ports of [before?.served, before?.pending?.servedBefore])
+      for (const { admitted = [] } of ports?.values() ?? []) this.markAddresses(admitted);
+  }
+
+  markAddresses(addresses: Iterable<string>): void {
+    for (const address of addresses) this.changedAddresses.add(address);
+  }
+
+  setClients(scope: PrivateScope, clients: PrivateScope['clients']): void {
+    const addressesOf = (all: typeof clients) => new Set([...new Set(all.values())].flatMap((one) => [...one]));
+    const after = addressesOf(clients);
+    for (const address of new Set([...addressesOf(scope.clients), ...after])) {
+      const scopes = this.scopesByClient.get(address) ?? new Set();
+      scopes[after.has(address) ? 'add' : 'delete'](scope);
+      if (scopes.size > 0) this.scopesByClient.set(address, scopes);
+      else this.scopesByClient.delete(address);
+      this.changedAddresses.add(address);
+    }
+    scope.clients = clients;
+  }
+}
+
+function keyOf(frameworkId: string, id: ScopeID): string {
+  return `${frameworkId} ${scopeKey(id)}`;
+}

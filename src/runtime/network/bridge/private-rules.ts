@@ -1,0 +1,246 @@
+/** Generates the nft rules of private ports (DESIGN.md#private-ports). The rules are constant, and only their sets change. */
+import { relative } from 'node:path';
+import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { groupBy } from '../../../base/group-by.js';
+import { isLoopback } from '../../../net/ip.js';
+import type { PrivatePortRules } from '../../../wire/gen/mesoctl-scopes.js';
+import { agentScopeKey } from '../scope-store.js';
+import { type BridgeAttachmentPlan, hardwareAddressFor } from './bridge-plan.js';
+import { NAME_PREFIX } from './firewall-chains.js';
+import { runNetworkTool } from './network-tool.js';
+import { hostAddresses } from './scope-rules.js';
+
+/** The family and the declaration of each set. */
+const SETS = {
+  /** This agent's private host ports. */
+  served: ['ip', 'inet_service'],
+  /** The same ports. Only a packet that is about to be dropped is looked up here. */
+  dropped: ['ip', 'inet_service; counter'],
+  /** Source, destination and port. */
+  admitted: ['ip', 'ipv4_addr . ipv4_addr . inet_service'],
+  /** The served ports that all agents of this machine guard. */
+  admitted_here: ['ip', 'inet_service'],
+  /** The private ports of other machines, and the containers that may reach each. */
+  guarded: ['ip', 'ipv4_addr . inet_service'],
+  members: ['ip', 'ipv4_addr . ipv4_addr . inet_service'],
+  /** The same for this machine, whose ports are published on all its addresses. */
+  guarded_here: ['ip', 'inet_service'],
+  members_here: ['ip', 'ipv4_addr . inet_service'],
+  /** The containers that have a private port. */
+  servers: ['ip', 'ipv4_addr'],
+  server_addresses: ['bridge', 'ipv4_addr'],
+  server_links: ['bridge', 'ifname'],
+  /** All containers. */
+  links: ['bridge', 'ifname'],
+  link_addresses: ['bridge', 'ifname . ipv4_addr'],
+  link_macs: ['bridge', 'ifname . ether_addr'],
+  /** A member's link, and the address or link of a server in its scope. */
+  peer_addresses: ['bridge', 'ifname . ipv4_addr'],
+  peer_links: ['bridge', 'ifname . ifname'],
+} as const;
+
+/** In a cgroup namespace, the depth of a cgroup is unknown. Its id is unique, so the rules try each level. */
+const MAX_CGROUP_LEVEL = 16;
+
+type SetName = keyof typeof SETS;
+type Element = readonly [set: SetName, ...fields: (string | number)[]];
+
+export interface PrivateRules {
+  readonly taskCgroup: string | undefined;
+  readonly sets: ReadonlyMap<SetName, ReadonlySet<string>>;
+}
+
+/** Returns undefined if the agent neither serves nor guards a private port. */
+export function buildPrivateRules(
+  { rules, taskCgroup }: { readonly rules: PrivatePortRules; readonly taskCgroup: string | undefined },
+  plans: readonly BridgeAttachmentPlan[],
+): PrivateRules | undefined {
+  if (!rules.guarded?.length && !plans.some(({ privatePorts }) => privatePorts)) return undefined;
+  const byScope = groupBy(plans, ({ scopes }) => scopes?.[0]);
+  const membersOf: MembersOf = (key) => byScope.get(key ?? '') ?? [];
+  const sets = new Map<SetName, Set<string>>();
+  for (const elements of [
+    servedElements(rules, plans, membersOf),
+    guardElements(rules, plans, membersOf),
+    linkElements(plans, membersOf),
+  ])
+    for (const [name, ...fields] of elements)
+      sets.set(name, (sets.get(name) ?? new Set<string>()).add(fields.join(' . ')));
+  return { taskCgroup, sets };
+}
+
+type Plans = readonly BridgeAttachmentPlan[];
+type MembersOf = (scopeKey: string | undefined) => Plans;
+
+/** As in the NAT table, a port belongs to the newest container that has it. */
+function ownersOfPorts(plans: Plans): ReadonlyMap<number, BridgeAttachmentPlan> {
+  return new Map(plans.flatMap((plan) => plan.ports.map(({ hostPort }) => [hostPort, plan] as const)));
+}
+
+function* servedElements({ served = [] }: PrivatePortRules, plans: Plans, membersOf: MembersOf): Iterable<Element> {
+  const admissions = new Map(served.map((one) => [`${one.port} ${one.task_id}`, one]));
+  for (const [port, { privatePorts, scopes }] of ownersOfPorts(plans)) {
+    if (!privatePorts?.hostPorts.includes(port)) continue;
+    for (const name of ['served', 'dropped', 'guarded_here'] as const) yield [name, port];
+    for (const { address } of membersOf(scopes?.[0])) yield ['members_here', address, port];
+    const { admitted = [], ip = '' } = admissions.get(`${port} ${privatePorts.taskId}`) ?? {};
+    yield* admitted.map(
+      (source): Element => (source === ip ? ['admitted_here', port] : ['admitted', source, ip, port]),
+    );
+  }
+}
+
+function* guardElements({ guarded = [] }: PrivatePortRules, plans: Plans, membersOf: MembersOf): Iterable<Element> {
+  const [local, owners] = [hostAddresses(), ownersOfPorts(plans)];
+  for (const { framework_id, ip, port, scope } of new Map(
+    guarded.map((one) => [`${one.ip}:${one.port}`, one]),
+  ).values()) {
+    const members = membersOf(agentScopeKey(framework_id, scope));
+    if (!isLoopback(ip) && !local.has(ip)) {
+      yield ['guarded', ip, port];
+      yield* members.map(({ address }): Element => ['members', address, ip, port]);
+    } else if (!owners.has(port)) {
+      yield ['guarded_here', port];
+      yield* members.map(({ address }): Element => ['members_here', address, port]);
+    }
+  }
+}
+
+function* linkElements(plans: Plans, membersOf: MembersOf): Iterable<Element> {
+  for (const { address, link, privatePorts, scopes } of plans) {
+    yield ['links', `"${link}"`];
+    yield ['link_addresses', `"${link}"`, address];
+    yield ['link_macs', `"${link}"`, hardwareAddressFor(address)];
+    if (privatePorts === undefined) continue;
+    yield ['servers', address];
+    yield ['server_addresses', address];
+    yield ['server_links', `"${link}"`];
+    for (const member of membersOf(scopes?.[0])) {
+      yield ['peer_addresses', `"${member.link}"`, address];
+      yield ['peer_links', `"${member.link}"`, `"${link}"`];
+    }
+  }
+}
+
+/** Returns the nft commands that turn `before` into `after`. Without `before`, they also create the sets and chains. */
+export function buildPrivateChanges(bridge: string, before: PrivateRules | undefined, after: PrivateRules): string {
+  const change = (verb: string, from: PrivateRules | undefined, except: PrivateRules | undefined) =>
+    Array.from(from?.sets ?? [], ([name, all]) => {
+      const elements = [...all].filter((element) => !except?.sets.get(name)?.has(element));
+      return elements.length === 0
+        ? ''
+        : `${verb} element ${SETS[name][0]} ${bridge} ${name} { ${elements.join(', ')} }\n`;
+    }).join('');
+  const preparation = before
+    ? change('delete', before, after)
+    : buildHostTable(bridge, after.taskCgroup) + buildBridgeTable(bridge);
+  return preparation + change('add', after, before);
+}
+
+function declareSets(family: 'bridge' | 'ip'): string {
+  return Object.entries(SETS)
+    .flatMap(([name, [own, type]]) => (own === family ? `set ${name} { type ${type}; }` : []))
+    .join('\n  ');
+}
+
+/** `private_in` runs between the chains of scopes and of published ports. Being of type nat, it sees only new connections. */
+function buildHostTable(bridge: string, taskCgroup: string | undefined): string {
+  // nft resolves the path below /sys/fs/cgroup, wherever cgroup v2 is mounted.
+  const path = taskCgroup && relative('/sys/fs/cgroup', taskCgroup);
+  const taskMatches = path
+    ? Array.from({ length: MAX_CGROUP_LEVEL }, (_, i) => `socket cgroupv2 level ${i + 1} "${path}"`)
+    : ['meta skuid != 0'];
+  const skipKnown = 'ct direction reply accept; meta l4proto tcp ct state established accept';
+  return `table ip ${bridge} {
+  ${declareSets('ip')}
+  chain private_drop {
+    fib daddr type local th dport @dropped drop
+    drop
+  }
+  chain private_task {
+    ${taskMatches.map((match) => `${match} goto private_drop`).join('\n    ')}
+  }
+  chain private_port {
+    iifname "${bridge}" ip saddr . th dport @members_here accept
+    iifname "${bridge}" goto private_drop
+    iifname != "${NAME_PREFIX}*" ip saddr . ip daddr . th dport @admitted accept
+    iifname "${NAME_PREFIX}*" th dport @admitted_here accept
+    th dport @served goto private_drop
+  }
+  chain private_in {
+    type nat hook prerouting priority -101; policy accept;
+    meta l4proto { tcp, udp } th dport @guarded_here fib daddr type local goto private_port
+  }
+  chain private_host {
+    type filter hook output priority -150; policy accept;
+    ${skipKnown}
+    meta l4proto != { tcp, udp } accept
+    ip daddr @servers drop
+    th dport @served th dport != @admitted_here fib daddr type local goto private_drop
+    th dport @guarded_here fib daddr type local goto private_task
+    ip daddr . th dport @guarded goto private_task
+  }
+  chain private_out {
+    type filter hook postrouting priority 110; policy accept;
+    ${skipKnown}
+    meta l4proto != { tcp, udp } accept
+    ip daddr . th dport != @guarded accept
+    iifname "${bridge}" ct original ip saddr . ip daddr . th dport @members accept
+    iifname "${bridge}" drop
+    iifname != "${NAME_PREFIX}*" ct status snat drop
+  }
+}
+`;
+}
+
+/** `sent` runs before br_netfilter, so a frame for a published port or a scope does not have a container's address yet. */
+function buildBridgeTable(bridge: string): string {
+  return `add table bridge ${bridge}
+delete table bridge ${bridge}
+table bridge ${bridge} {
+  ${declareSets('bridge')}
+  chain sent {
+    type filter hook prerouting priority -200; policy accept;
+    iifname != @links accept
+    iifname . ether saddr != @link_macs drop
+    ether type arp iifname . arp saddr ip @link_addresses accept
+    ether type != ip drop
+    iifname . ip saddr != @link_addresses drop
+    ip daddr != @server_addresses accept
+    iifname . ip daddr @peer_addresses accept
+    tcp flags & (syn | ack) != syn accept
+    drop
+  }
+  chain received {
+    oifname != @server_links accept
+    ip daddr @server_addresses accept
+    ether type arp accept
+    meta protocol ip iifname . oifname @peer_links accept
+    drop
+  }
+  chain from_neighbour { type filter hook forward priority -200; policy accept; goto received; }
+  chain from_host { type filter hook output priority -200; policy accept; goto received; }
+}
+`;
+}
+
+/** Lets the kernel check the rules without installing them. Throws LAUNCH_FAILED. */
+export async function requirePrivateRuleSupport(taskCgroup: string | undefined): Promise<void> {
+  const script = buildPrivateChanges(`${NAME_PREFIX}_check`, undefined, { taskCgroup, sets: new Map() });
+  await runNetworkTool('nft', ['--check', '-f', '-'], script).catch((cause: unknown) => {
+    const fix = 'Use nftables 1.0 and a kernel with NF_TABLES_BRIDGE and NFT_SOCKET, or set "private: false"';
+    throw new MesoError(
+      'LAUNCH_FAILED',
+      `cannot install the rules of private ports: ${getErrorMessage(cause).slice(0, 300)}. ${fix}`,
+      { cause },
+    );
+  });
+}
+
+/** Returns the counts by host port. Throws LAUNCH_FAILED. */
+export async function countDroppedPackets(bridge: string): Promise<ReadonlyMap<number, number>> {
+  const text = await runNetworkTool('nft', ['list', 'set', 'ip', bridge, 'dropped']);
+  return new Map(
+    Array.from(text.matchAll(/(\d+) counter packets (\d+)/g), ([, port, count]) => [Number(port), Number(count)]),
+  );
+}

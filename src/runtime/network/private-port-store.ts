@@ -1,0 +1,88 @@
+/** The agent's rules for private ports. They are checkpointed, so that an agent that restarts without a master keeps them. */
+import { existsSync, readFileSync } from 'node:fs';
+import { getErrorMessage } from '../../base/error.js';
+import { isIpv4 } from '../../base/subnet.js';
+import { writeDurably } from '../../base/system/durable-file.js';
+import type { Logger } from '../../base/system/logger.js';
+import type { PrivatePort, PrivatePortRules } from '../../wire/gen/mesoctl-scopes.js';
+
+const RETRY_MS = 15_000;
+
+interface PrivatePortFilter {
+  /** Rejects if the kernel cannot enforce the rules. */
+  requireSupport(): Promise<void>;
+  /** Resolves once the kernel has the store's rules. */
+  apply(): Promise<void>;
+  /** By host port. */
+  countDroppedPackets(): Promise<ReadonlyMap<number, number>>;
+}
+
+export class PrivatePortStore {
+  rules: PrivatePortRules = {};
+  /** The directory of the cgroup that contains all tasks. Undefined without cgroup v2. */
+  taskCgroup: string | undefined;
+  /** Set by the bridge. */
+  filter: PrivatePortFilter | undefined;
+  #newest: PrivatePortRules | undefined;
+  #updating: Promise<void> = Promise.resolve();
+
+  constructor(
+    private readonly path: string,
+    private readonly logger: Logger,
+  ) {}
+
+  get hasGuards(): boolean {
+    return Boolean(this.rules.guarded?.length);
+  }
+
+  /** Reads the checkpoint. Call it before containers are recovered. */
+  load(): void {
+    try {
+      if (existsSync(this.path)) this.rules = withoutInvalidPorts(JSON.parse(readFileSync(this.path, 'utf8')));
+    } catch (error) {
+      const message =
+        'cannot read the checkpoint of private ports; they admit no other machine until the master responds';
+      this.logger.warn({ path: this.path, reason: getErrorMessage(error) }, message);
+    }
+  }
+
+  /** Calls `onApplied` once the rules are on disk and in the kernel. It retries until then, or until the next update. Resolves after the first attempt. */
+  update(rules: PrivatePortRules, onApplied?: () => void): Promise<void> {
+    this.#newest = rules;
+    this.#updating = this.#updating
+      .then(() => this.#apply(withoutInvalidPorts(rules)))
+      .then(onApplied, (error: unknown) => {
+        const message = 'cannot apply the rules of private ports, so new ones do not admit this machine; retrying';
+        this.logger.error({ reason: getErrorMessage(error) }, message);
+        setTimeout(() => void (this.#newest === rules && this.update(rules, onApplied)), RETRY_MS).unref();
+      });
+    return this.#updating;
+  }
+
+  /** Stops retrying, and waits for the update in progress. */
+  close(): Promise<void> {
+    this.#newest = undefined;
+    return this.#updating;
+  }
+
+  /** Returns the ports of this agent's tasks. A count is unset if nft cannot list it. */
+  async describe(): Promise<PrivatePort[]> {
+    const { served = [] } = this.rules;
+    const dropped = served.length === 0 ? undefined : await this.filter?.countDroppedPackets().catch(() => undefined);
+    return served.map((one) => ({ ...one, dropped_packets: dropped?.get(one.port) }));
+  }
+
+  async #apply(rules: PrivatePortRules): Promise<void> {
+    if (rules.guarded?.length) await this.filter?.requireSupport();
+    await writeDurably(this.path, JSON.stringify(rules));
+    this.rules = rules;
+    await this.filter?.apply();
+  }
+}
+
+/** The addresses and numbers end up in nft scripts. */
+function withoutInvalidPorts({ guarded = [], served = [] }: PrivatePortRules): PrivatePortRules {
+  const isValid = ({ admitted = [], ip, port }: PrivatePort) =>
+    [ip, ...admitted].every(isIpv4) && port >= 1 && port <= 65_535;
+  return { served: served.filter(isValid), guarded: guarded.filter(isValid) };
+}

@@ -1,0 +1,96 @@
+/** The order in which agents get the guards and the admissions of private ports. */
+import { expect, it } from 'vitest';
+import { assertPresent } from '../../../src/base/assert.js';
+import type { FakeAgent } from './support/fake-agent.js';
+import { taskInfo } from './support/fake-scheduler.js';
+import { Harness } from './support/harness.js';
+import { addBridgeAgent, scopeTask } from './support/scope-tasks.js';
+
+const [SERVER, CLIENT, EDGE] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+const SHOP = { id: { role: 'a', name: 'shop' }, services: [{ address: '198.19.0.1' }] };
+const admittedBy = (agent: FakeAgent) => agent.privatePorts?.served?.[0]?.admitted;
+const guardsOf = (agent: FakeAgent) => agent.privatePorts?.guarded?.map(({ port }) => port);
+
+/** Lets these agents confirm all that they get. */
+function confirm(harness: Harness, ...agents: readonly FakeAgent[]): void {
+  for (let round = 0; round < 5; round++) {
+    harness.advance(50);
+    for (const agent of agents)
+      agent.frame({ private_ports_applied: agent.received('update_private_ports').at(-1)?.id });
+  }
+}
+
+function setUp(db = scopeTask('shop', 31_000), isSupported = true) {
+  const harness = new Harness();
+  const [server, client] = [addBridgeAgent(harness, SERVER, isSupported), addBridgeAgent(harness, CLIENT)];
+  const scheduler = harness.scheduler({ role: 'a', failover_timeout: 3600, checkpoint: true });
+  scheduler.subscribe();
+  harness.settle();
+  const admit = (...addresses: string[]) => {
+    const scopes = [{ ...SHOP, admissions: [{ addresses, ports: [{ task_id: 'db', port: 31_000 }] }] }];
+    harness.extensionCall({ type: 'SET_SCOPE', set_scope: { framework_id: { value: scheduler.id }, scopes } });
+  };
+  admit();
+  for (const offer of scheduler.takeOffers())
+    scheduler.launch(
+      offer,
+      offer.hostname === SERVER ? taskInfo(offer, 'db', db) : taskInfo(offer, 'web', scopeTask('shop')),
+    );
+  return { admit, client, harness, scheduler, server };
+}
+
+it('admits an agent after it has confirmed its guard, and removes the guard after the revocation is confirmed', () => {
+  const { client, harness, scheduler, server } = setUp();
+  confirm(harness, server);
+  expect(server.privatePorts?.served).toMatchObject([{ admitted: [SERVER], withheld: [CLIENT] }]);
+  confirm(harness, server, client);
+  expect(admittedBy(server)).toEqual([SERVER, CLIENT]);
+  client.update('web', 'TASK_FINISHED');
+  scheduler.acknowledge(assertPresent(scheduler.lastUpdate, 'web has ended'));
+  confirm(harness, client);
+  expect([admittedBy(server), guardsOf(client)]).toEqual([[SERVER], [31_000]]);
+  confirm(harness, server, client);
+  expect(guardsOf(client)).toEqual([]);
+});
+
+it('forgets a port as soon as it can be offered again', () => {
+  const { client, harness, server } = setUp();
+  confirm(harness, server, client);
+  server.update('db', 'TASK_FAILED');
+  confirm(harness, server, client);
+  for (const agent of [server, client]) expect(agent.privatePorts).toEqual({ served: [], guarded: [] });
+});
+
+it('admits another machine only while every agent there guards the port', () => {
+  const { admit, harness, server } = setUp();
+  admit(EDGE);
+  confirm(harness, server);
+  expect(admittedBy(server)).toContain(EDGE);
+  const edge = addBridgeAgent(harness, EDGE);
+  confirm(harness, server, edge);
+  expect([admittedBy(server), guardsOf(edge)]).toEqual([[SERVER, EDGE], [31_000]]);
+  addBridgeAgent(harness, EDGE, false);
+  confirm(harness, server, edge);
+  expect(admittedBy(server)).toEqual([SERVER]);
+});
+
+it.each(['server', 'client'] as const)('keeps all rules if only the %s has returned after an election', (first) => {
+  const before = setUp();
+  confirm(before.harness, before.server, before.client);
+  const harness = new Harness({ store: before.harness.store, masterId: 'next' });
+  const agent = before[first].moveTo(harness).reregister();
+  confirm(harness, agent);
+  expect(agent.received('update_private_ports').map(({ rules }) => rules)).toEqual([before[first].privatePorts]);
+});
+
+it.each([
+  ['does not support private ports', scopeTask('shop', 31_000), false],
+  ['must list host ports', scopeTask('shop', 31_000, '31000,x'), true],
+  ['must list host ports', { ...scopeTask('shop', 31_000), resources: scopeTask('shop').resources }, true],
+  ['needs a task with the label', scopeTask('', 31_000), true],
+])('refuses a task whose port would not be private: %s', (message, db, isSupported) => {
+  expect(setUp(db, isSupported).scheduler.lastUpdate).toMatchObject({
+    state: 'TASK_ERROR',
+    message: expect.stringContaining(message),
+  });
+});
