@@ -1,4 +1,4 @@
-/** The backfill rule, which the built-in scheduler and the simulator share. Pure. */
+/** The backfill rule of a framework without a plan, as the simulator models it. Pure. */
 
 /**
  * Whether a task may start on resources that are held for a claim. It must be certain to terminate before the claim is

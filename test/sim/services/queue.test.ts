@@ -179,9 +179,7 @@ describe('claims', () => {
     expect(sim.calls).toEqual([]);
     sim.advance(12_000);
     expect(sim.calls.map((call) => call?.resources?.[0]?.scalar?.value)).toEqual([2, 2, 2, 2]);
-    sim.marks.set('a1', 'backfill');
     expect(sim.end('busy', 1)).toEqual([]);
-    sim.marks.set('a1', 'ready');
     expect(sim.end('busy')).toEqual(['whole']);
     expect(sim.end('whole')).toEqual(['small']);
     expect(sim.calls.at(-1)).toBeUndefined();
@@ -193,7 +191,6 @@ describe('claims', () => {
     const expected_at = sim.world.unixMs / 1000 + 3_600;
     sim.respond = () => claimStatus({ state: 'HOLDING', expected_at });
     sim.submit('train', { nodes: 2, cpus: 4 });
-    sim.marks.set('a2', 'backfill');
     sim.submit('endless', { array: '1-2000', cpus: 0.01 });
     sim.submit('long', { timeoutSeconds: 7_200 });
     sim.submit('short', { timeoutSeconds: 600 });
@@ -207,11 +204,9 @@ describe('claims', () => {
     sim.deploy('/web', { cpus: 2, backoffSeconds: 60, labels: { 'mesoctl.preemptible': 'true' } });
     sim.advance(5_000);
     expect(sim.calls).toMatchObject([{ name: '/web', count: 1, priority: 50, together: false }]);
-    sim.marks.set('a1', 'backfill');
     sim.end('spare', 1, PREEMPTED);
     sim.advance(10_000);
     expect(sim.launched).toHaveLength(4);
-    sim.marks.set('a1', 'ready');
     expect(sim.end('spare', 1, PREEMPTED)).toEqual(['web']);
     expect(labelsOf(sim.launched[0])).toEqual({
       'mesoctl.borrows': 'true',
@@ -331,10 +326,8 @@ describe('claims', () => {
       one_per_agent: true,
       excluded_agents: [{ value: 'a2' }],
     });
-    sim.marks.set('a1', 'backfill');
     sim.end('spare', 1, PREEMPTED);
     sim.advance(10_000);
-    sim.marks.set('a1', 'ready');
     expect(sim.end('spare', 1, PREEMPTED)).toEqual(['logs']);
     sim.submit('urgent', { cpus: 2, priority: 80 });
     sim.advance(6_000);
@@ -451,9 +444,7 @@ describe('the runs behind a gang after a restart', () => {
     const sim = new QueueSimulation([2, 2]);
     sim.submit('busy', { cpus: 2 });
     sim.submit('train', { nodes: 2, cpus: 2 });
-    sim.marks.set('a2', 'backfill');
     sim.submit('small');
-    sim.marks.clear();
     sim.world.restart();
     sim.advance(2_000);
     expect(sim.names).toEqual(['busy']);
@@ -466,7 +457,6 @@ describe('the runs behind a gang after a restart', () => {
     sim.postAgents();
     sim.advance(5_000);
     sim.respond = () => claimStatus({ state: 'HOLDING' });
-    sim.marks.set('a2', 'backfill');
     sim.advance(MINUTE_MS);
     sim.world.cluster.revive();
     expect(sim.end('busy')).toEqual(['train', 'train']);

@@ -6,7 +6,7 @@ import type { ClaimFacts } from './claim-request.js';
 import { type Offered, RolePlan } from './role-plan.js';
 
 /** The token bucket of all plans. The unit is the planner's examination of one agent. */
-const BUDGET = { perMs: 200, burstMs: 2_000 };
+const BUDGET = { perMs: 120, burstMs: 2_000 };
 /** The cost of reading one task, agent or group in that unit. */
 const READ_COST = 8;
 

@@ -25,7 +25,7 @@ const MAX_NAMED_HOSTS = 10;
 
 export type Offered = ReadonlyMap<string, ScalarMilliAmounts>;
 
-export interface PlanSources {
+interface PlanSources {
   /** The role's first waiting apps, in order. */
   readonly apps: readonly ClaimCandidate[];
   readonly offered: Offered;

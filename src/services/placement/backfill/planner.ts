@@ -54,7 +54,7 @@ export interface Slot {
   readonly patience?: Patience | undefined;
 }
 
-export interface PlanInput {
+interface PlanInput {
   readonly now: number;
   /** In queue order. */
   readonly work: readonly Work[];
