@@ -15,7 +15,6 @@ import type { OfferBudget } from '../../wire/offer-budget.js';
 import type { AllocatorClaims, ClaimRescind } from '../claims/types.js';
 import type { ExplainMasterState, ExplainQuery, ExplainResult, IncrementalExplain } from '../explain/types.js';
 import type { Resources } from '../resources/resources.js';
-import type { Lending } from './lending.js';
 import type { DeclineRecord } from './refuse-filters.js';
 
 export interface AllocatorOptions {
@@ -90,9 +89,20 @@ export interface AllocationResult {
   readonly more: boolean;
 }
 
+export interface AllocatorLending {
+  /** Sets whether the framework's offers in the role may have lent resources. */
+  setBorrowing(frameworkId: string, role: string, borrows: boolean): void;
+  /** Records that a borrower has taken (1) or released (-1) its role-tagged resources. */
+  countBorrower(resources: Resources, sign: 1 | -1): void;
+  /** Whether the guarantees that are not lent lack free resources. */
+  readonly isDue: boolean;
+  /** Returns the first of the borrowers that must terminate for those guarantees, in addition to `terminating`. */
+  selectDue<B>(borrowers: Iterable<B>, resourcesOf: (borrower: B) => Resources, terminating: Resources): B[];
+}
+
 export interface Allocator {
   readonly claims: AllocatorClaims;
-  readonly lending: Pick<Lending, 'countBorrower' | 'isDue' | 'selectDue' | 'setBorrowing'>;
+  readonly lending: AllocatorLending;
 
   addFramework(framework: AllocatorFramework, used: ReadonlyMap<string, Resources>): void;
   /** Removes a framework. Its offers and allocations must be recovered first. */

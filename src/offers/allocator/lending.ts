@@ -7,6 +7,7 @@
 
 import type { Resources } from '../resources/resources.js';
 import { parentRole } from '../resources/roles.js';
+import type { AllocatorLending } from './allocator.js';
 import type { RoleNode } from './allocator-state.js';
 import { CategorizedQuantitiesBuffer, type ClusterTotals, Quantities, type ScalarNameIndex } from './quantities.js';
 import type { RoleTree } from './role-tree.js';
@@ -35,7 +36,7 @@ class RoleState {
   keepersWithin = 0;
 }
 
-export class Lending {
+export class Lending implements AllocatorLending {
   /** What borrowers use in each subtree. The key is a path, because removing an agent prunes roles before its tasks. */
   readonly #used = new Map<string, Quantities>();
   readonly #states = new WeakMap<RoleNode, RoleState>();
@@ -56,7 +57,6 @@ export class Lending {
     return this.#used.size + this.#asking.size > 0 && !this.tree.quota.isEmpty;
   }
 
-  /** Sets whether the framework's offers in the role may have lent resources. */
   setBorrowing(frameworkId: string, role: string, borrows: boolean): void {
     const client = this.tree.find(role)?.clients.get(frameworkId);
     if (client === undefined || client.borrows === borrows) return;
@@ -65,7 +65,6 @@ export class Lending {
     this.onClientsChanged(client.role);
   }
 
-  /** Records that a borrower has taken (1) or released (-1) its role-tagged resources. */
   countBorrower(resources: Resources, sign: 1 | -1): void {
     this.#start();
     this.#add(this.#used, resources, sign);
@@ -159,12 +158,10 @@ export class Lending {
     return Math.max(0, beyond);
   }
 
-  /** Whether the guarantees that are not lent lack free resources. */
   get isDue(): boolean {
     return this.isActive && this.names.names.some((_, index) => this.lendable(index) < 0);
   }
 
-  /** Returns the first of the borrowers that must terminate for those guarantees, in addition to `terminating`. */
   selectDue<B>(borrowers: Iterable<B>, resourcesOf: (borrower: B) => Resources, terminating: Resources): B[] {
     const due = this.names.names.map((_, index) => Math.min(-this.lendable(index), this.onLoan(index)));
     const released = new Map<string, Quantities>();

@@ -11,6 +11,7 @@ import { handleLinkClosed } from './agents/connection.js';
 import { completeDrains } from './agents/drain.js';
 import { handleAgentFrame } from './agents/frames.js';
 import { setPreemptibleRoles } from './claims/preemption.js';
+import { scheduleRecall } from './claims/recall-loans.js';
 import { flushBatch } from './events/broadcast.js';
 import { publishSecretChanges } from './events/secrets.js';
 import { DEFAULT_WORK_UNITS_PER_STEP } from './limits.js';
@@ -71,6 +72,7 @@ class MasterSteps implements MasterCore {
     completeDrains(context);
     schedulePrivatePortUpdates(context);
     const hasOffers = allocateSlice(context, events.length);
+    scheduleRecall(context);
     for (const group of context.watchers.activeGroups) flushBatch(group);
     sendOperatorSnapshots(context);
     this.#hasMore = hasJobs || hasOffers;

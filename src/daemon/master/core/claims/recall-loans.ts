@@ -11,7 +11,7 @@ import { preemptTask } from './preemption.js';
 const RECALL_AFTER_MS = 5000;
 const CLAIMANT = 'the quota guarantee of another role';
 
-/** Called after each allocation run. */
+/** Called in every step. It takes constant time. */
 export function scheduleRecall(context: Context): void {
   const { allocator, state } = context;
   if (state.preemption.isRecallScheduled || !allocator.lending.isDue) return;
@@ -40,5 +40,4 @@ function* recallLoans(context: Context): Generator<void, void> {
   );
   for (const task of victims.flatMap(({ tasks }) => tasks)) preemptTask(context, task, ANONYMOUS_CALLER, CLAIMANT);
   state.preemption.isRecallScheduled = false;
-  scheduleRecall(context);
 }

@@ -7,7 +7,6 @@ import { assertPresent } from '../../../../base/assert.js';
 import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
 import type { ClaimRescind } from '../../../../offers/claims/types.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { scheduleRecall } from '../claims/recall-loans.js';
 import { sendToFramework } from '../events/framework.js';
 import { publishChange } from '../events/publish.js';
 import { ALLOCATION_PAIRS_PER_STEP, BUSY_STEP_ALLOCATION_LIMIT, MAX_OFFERS_PER_EVENT } from '../limits.js';
@@ -40,7 +39,6 @@ export function allocateSlice(context: Context, eventCount: number): boolean {
   publishChange(context, { type: 'sums-changed' });
   if (!more) {
     context.allocation.endRun();
-    scheduleRecall(context);
     if (run.agentIds !== undefined) requestQuotaAllocation(context);
   }
   return !context.allocation.isIdle;
