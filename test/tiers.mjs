@@ -195,7 +195,9 @@ export const SYSTEM_TIERS = [
       'busybox-static',
       'dnsmasq-base',
       'docker-registry',
+      'chromium-headless-shell',
       'git-history',
+      'glewlwyd',
       'libmpich-dev',
       'micromamba',
       'mpich',
@@ -210,6 +212,7 @@ export const SYSTEM_TIERS = [
     sources: [
       'examples/mpi/',
       'src/cli/ingress/',
+      'src/daemon/master/sso/',
       'src/services/',
       'src/runtime/volumes/',
       'src/cli/volume/',

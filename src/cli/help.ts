@@ -34,6 +34,7 @@ const TOOL_NOUNS: ReadonlySet<string> = new Set([
   'user',
   'token',
   'security',
+  'sso',
   'context',
   'migrate',
   'upgrade',

@@ -14,6 +14,8 @@ export default class Login extends BaseCommand {
     'mesoctl login m1:5050 --token-file - <token            read the token from stdin',
     'mesoctl login m1:5050 --ca 9F:2B:...                   verify the CA by SHA-256 fingerprint (or file)',
     'mesoctl login --user ann                               log in to the current cluster with a password',
+    'mesoctl login m1:5050 --sso                            confirm a code at the single sign-on provider',
+    'mesoctl login m1:5050 --ci --team shop --ca 9F:2B:...  log in a GitHub or GitLab job',
   ];
   static override helpExtras = {
     next: 'mesoctl whoami · mesoctl context list · mesoctl logout',
@@ -29,6 +31,13 @@ export default class Login extends BaseCommand {
     context: Flags.string({ char: 'c', summary: 'context name for the cluster', helpValue: 'CONTEXT' }),
     user: Flags.string({ summary: "log in with this user's password", helpValue: 'USER' }),
     'token-file': Flags.string({ summary: 'file containing the token; - reads stdin', helpValue: 'FILE' }),
+    sso: Flags.boolean({ summary: 'log in at the single sign-on provider', exclusive: ['user', 'token-file', 'ci'] }),
+    ci: Flags.boolean({
+      summary: "log in with the CI job's identity token",
+      exclusive: ['user', 'token-file'],
+      dependsOn: ['team'],
+    }),
+    team: Flags.string({ summary: 'team that the CI job operates', helpValue: 'TEAM', dependsOn: ['ci'] }),
     ca: Flags.string({ summary: 'cluster CA, as a PEM file or SHA-256 fingerprint', helpValue: 'FILE|SHA256' }),
     timeout: Flags.string({ summary: 'how long to wait for a response', helpValue: 'DURATION', default: '30secs' }),
   };
@@ -38,8 +47,8 @@ export default class Login extends BaseCommand {
     const { parseTimeoutFlag } = await import('../cli/args/client-flags.js');
     const { openConsole } = await import('../cli/output/console.js');
     const { logIn } = await import('../cli/account/login.js');
-    const { ca, context, timeout, user } = flags;
-    const options = { masters: args.masters, context, user, tokenFile: flags['token-file'], ca };
+    const { ca, context, sso, team, timeout, user } = flags;
+    const options = { masters: args.masters, context, user, tokenFile: flags['token-file'], ca, sso, ciTeam: team };
     await logIn({ ...options, timeoutMs: parseTimeoutFlag(timeout) }, process.env, openConsole());
   }
 }

@@ -48,7 +48,7 @@ function parseProxy(text: string): HttpProxy {
   const url = URL.canParse(full) ? new URL(full) : undefined;
   const scheme = url?.protocol === 'https:' ? 'https' : 'http';
   if (url === undefined || !/^https?:$/.test(url.protocol))
-    throw new MesoError('BAD_INPUT', "the proxy in the agent's environment is not a valid http:// or https:// URL");
+    throw new MesoError('BAD_INPUT', 'the proxy in the environment is not a valid http:// or https:// URL');
   const { hostname, password, username } = url;
   return {
     host: hostname.replace(/^\[|\]$/g, ''),

@@ -2,11 +2,13 @@
 import pino from 'pino';
 import { systemClock } from '../../src/base/system/clock.js';
 import { MasterAuthenticator } from '../../src/daemon/master/auth/master-authenticator.js';
-import { addSignInRoutes } from '../../src/daemon/master/http/auth/sign-in.js';
+import { addSignInRoutes, sendSecret } from '../../src/daemon/master/http/auth/sign-in.js';
 import { addWebUi } from '../../src/daemon/master/views/web-ui.js';
+import { PUBLIC_ACCESS } from '../../src/http/auth/access.js';
 import { createHostGuard } from '../../src/http/auth/host-guard.js';
 import { Router } from '../../src/http/router.js';
 import { HttpServer, type UpgradeRoute } from '../../src/http/server.js';
+import { SSO_PATH } from '../../src/wire/sso-protocol.js';
 
 export interface WebServer {
   readonly port: number;
@@ -30,6 +32,7 @@ export async function serveWebUi(masterPort: number, options: WebServerOptions =
   const doorman = new MasterAuthenticator({ config, security: 'off', clock: systemClock, logger });
   const ui = addWebUi({ router, upgrades }, { settings, logger });
   addSignInRoutes(router, doorman);
+  router.add(SSO_PATH, { methods: ['GET'], access: PUBLIC_ACCESS, handle: (to) => sendSecret(to, { redirects: [] }) });
   const { authenticator } = doorman;
   const server = new HttpServer({ router, hostGuard: createHostGuard([]), logger, upgrades, authenticator });
   const at = await server.listen({ ip: '127.0.0.1', port });

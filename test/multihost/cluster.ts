@@ -41,11 +41,16 @@ export type User = string;
 
 export class MultihostCluster {
   readonly network = Network.createAroundTest([...MASTERS, ...AGENTS]);
-  readonly site = new NamespacedCluster(this.network);
+  readonly site: NamespacedCluster;
   /** The master that `token create --join agent` named. */
   joinedAt = '';
   readonly #commands = new CommandHost();
   readonly #tokens = new Map<User, string>();
+
+  /** With `clockFile`, the daemons follow `site.setClock`. */
+  constructor(clockFile?: string) {
+    this.site = new NamespacedCluster(this.network, clockFile);
+  }
 
   /** Call `stop` even if this rejects. */
   async start(agentArgs: readonly string[] = []): Promise<void> {

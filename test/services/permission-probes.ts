@@ -111,6 +111,8 @@ const extensionCalls: Payloads = ({ agentId, member, role, spareFrameworkId, tas
     DELETE_TOKEN: { id: 'none' },
     REVOKE_NODE: { node: 'none' },
     ROTATE_AUTHORITY: { finish: true },
+    // Without a secret, the leader refuses this before it contacts the issuer.
+    SET_SSO: { provider: { issuer: 'https://issuer.invalid', client_id: 'none' } },
     STORE_READ: { namespace, keys: ['k'] },
     STORE_WRITE: { namespace, changes: [{ key: 'k', value: '' }] },
     STORE_WATCH: { namespace, prefix: '' },
@@ -287,7 +289,7 @@ function routeDetails(server: Probe['server'], name: string, target: Target): Pa
 function probesOfRoutes(server: Probe['server'], help: string): Probe[] {
   return Array.from(help.matchAll(/^(\S+) \((.*)\)$/gm)).flatMap(([, path = '', list = '']) => {
     if (APIS.some((api) => api.server === server && api.path === path)) return [];
-    const isDocument = list === 'GET, POST' && path !== '/maintenance/schedule';
+    const isDocument = list === 'GET, POST' && !['/maintenance/schedule', '/api/mesoctl/v1/sso'].includes(path);
     return (isDocument ? ['GET'] : list.split(', ')).map((method): Probe => {
       const name = `${method} ${path}`;
       const body = method === 'GET' || method === 'DELETE' ? undefined : {};

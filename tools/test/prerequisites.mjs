@@ -24,6 +24,7 @@ const PACKAGES = {
   pebble: 'pebble',
   'wireguard-go': 'wireguard-go',
   'wireguard-tools': 'wg',
+  glewlwyd: 'glewlwyd',
   'docker-registry': 'docker-registry',
   'docker.io': 'dockerd',
   e2fsprogs: 'mkfs.ext4',

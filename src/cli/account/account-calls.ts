@@ -43,7 +43,7 @@ function explain(error: unknown, { type }: Call): unknown {
   if (isUnknownCall(error))
     return new MesoError(
       'REFUSED',
-      `the masters are too old to support ${type.includes('TEAM') ? 'teams' : 'accounts'}: ${reason}`,
+      `the masters are too old to support ${type.includes('TEAM') ? 'teams' : type.endsWith('_SSO') ? 'single sign-on' : 'accounts'}: ${reason}`,
       {
         cause: error,
         details,

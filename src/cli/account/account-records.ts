@@ -34,12 +34,22 @@ function nodeRoleName(role: NodeRole | undefined): string | null {
 
 /** Returns a user as specified by docs/schemas/user-list.json. */
 export function userToJson(user: User) {
+  const { external } = user;
   return {
     name: user.name,
     level: accessLevelName(user.level),
     roles: user.roles ?? [],
     run_as: user.run_as ?? [],
     ...(user.member === true && { member: true, view_roles: user.view_roles ?? [] }),
+    ...(external && {
+      view_roles: user.view_roles ?? [],
+      external: {
+        issuer: external.issuer,
+        subject: external.subject,
+        groups: external.groups ?? [],
+        confirmed_at: toJsonTimestamp(external.confirmed_at),
+      },
+    }),
     has_password: user.has_password ?? false,
     created_at: toJsonTimestamp(user.created_at),
     created_by: user.created_by ?? null,

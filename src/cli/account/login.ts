@@ -12,6 +12,7 @@ import { MesoError } from '../../base/error.js';
 import { readTextFile, readTextStream } from '../../base/system/read-text.js';
 import { sh } from '../../base/text/shell-word.js';
 import { type Access, bearer } from '../../client/access.js';
+import { LeaderRoute } from '../../client/leader-route.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import { normalizePastedToken } from '../../security/tokens/pasted.js';
@@ -38,6 +39,10 @@ export interface LoginOptions {
   /** Path of a CA bundle, or the SHA-256 fingerprint of a CA certificate. */
   readonly ca: string | undefined;
   readonly timeoutMs: number;
+  /** Selects the device flow. */
+  readonly sso?: boolean | undefined;
+  /** The team for which a CI job logs in. */
+  readonly ciTeam?: string | undefined;
 }
 
 interface Target {
@@ -52,7 +57,15 @@ const SHA256 = /^(?:sha256[:=])?((?:[0-9a-f]{2}:?){32})$/i;
 export async function logIn(options: LoginOptions, env: NodeJS.ProcessEnv, console: Console): Promise<void> {
   const target = await findTarget(options, env);
   const authorities = await resolveTrustedCas(target, options, console);
-  const token = await findToken(options, { authorities, masters: target.masters }, console);
+  const token =
+    options.sso === true || options.ciTeam !== undefined
+      ? await requestSsoToken(
+          options,
+          new LeaderRoute({ masters: target.masters, access: { authorities } }),
+          env,
+          console,
+        )
+      : await findToken(options, { authorities, masters: target.masters }, console);
   const client = new OperatorClient({ masters: target.masters, access: accessWith(authorities, token) });
   try {
     const signal = AbortSignal.timeout(options.timeoutMs);
@@ -74,6 +87,18 @@ export async function logIn(options: LoginOptions, env: NodeJS.ProcessEnv, conso
   } finally {
     client.close();
   }
+}
+
+async function requestSsoToken(
+  { ciTeam, timeoutMs }: LoginOptions,
+  route: LeaderRoute,
+  env: NodeJS.ProcessEnv,
+  console: Console,
+): Promise<string> {
+  const { requestTokenForCi, requestTokenWithDeviceFlow } = await import('./sso-login.js');
+  return ciTeam === undefined
+    ? requestTokenWithDeviceFlow({ route, timeoutMs }, console)
+    : requestTokenForCi({ route, timeoutMs }, ciTeam, env);
 }
 
 function accessWith(authorities: readonly string[], token: string): Access {

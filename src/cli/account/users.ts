@@ -131,7 +131,15 @@ export async function showUser(name: string, format: OutputFormat, session: Acco
   const { console, nowMs } = session;
   const user = await findUser(name, session);
   if (format === 'json' || format === 'yaml') return console.print(await formatJsonOrYaml(format, userToJson(user)));
-  return console.print(format === 'name' ? `${user.name}\n` : tableOf([user], nowMs() / 1000));
+  if (format === 'name') return console.print(`${user.name}\n`);
+  return console.print(tableOf([user], nowMs() / 1000) + describeIdentity(user, nowMs() / 1000));
+}
+
+function describeIdentity({ external }: User, now: number): string {
+  if (external === undefined) return '';
+  const { confirmed_at: at, groups = [], issuer, subject } = external;
+  const row = [issuer, subject, at === undefined ? '' : formatRelativeTime(at, now), groups.join(',')];
+  return `\n${formatTable(['ISSUER', 'SUBJECT', 'CONFIRMED', 'GROUPS'], [row.map((text) => replaceControlChars(text))]).join('\n')}\n`;
 }
 
 export interface DeleteUserOptions extends ConfirmOptions {
@@ -140,11 +148,15 @@ export interface DeleteUserOptions extends ConfirmOptions {
 
 /** Deletes a user after confirmation, and returns the exit status. */
 export async function deleteUser(options: DeleteUserOptions, session: AccountSession): Promise<number> {
-  const { name } = await findUser(options.name, session);
+  const { external, name } = await findUser(options.name, session);
   const items = ['its tokens are revoked; tasks that it launched keep running'];
   if (!(await confirm({ text: `Delete the user ${name}?`, items, hasDryRun: false }, options, session))) return 1;
   await callAccountApi({ type: 'DELETE_USER', delete_user: { name } }, 'users', `the change to user ${name}`, session);
   await session.console.print(`Deleted ${name}\n`);
+  if (external !== undefined)
+    session.console.printMessage(
+      `${name} can log in again until you also remove its access at the provider or in the team.`,
+    );
   return 0;
 }
 

@@ -20,8 +20,13 @@ export default class UserDelete extends BaseCommand {
     const { args, flags } = await this.parse(UserDelete);
     const { withSession } = await import('../../cli/cluster/session.js');
     const { deleteUser } = await import('../../cli/account/users.js');
+    const { printChangedBy } = await import('../../cli/services/changed-by.js');
     const { confirm, yes } = flags;
     const options = { name: args.user, confirm, yes, noInput: flags['no-input'] };
-    process.exitCode = await withSession(flags, (session) => deleteUser(options, session));
+    process.exitCode = await withSession(flags, async (session) => {
+      const status = await deleteUser(options, session);
+      if (status === 0) await printChangedBy(args.user, flags, session);
+      return status;
+    });
   }
 }

@@ -24,6 +24,8 @@ const NAMES = [
   'machines',
   'schedule',
   'level',
+  'provider',
+  'issuer',
 ] as const;
 const MAX_CHARS = 200;
 const MAX_LISTED = 5;

@@ -26,6 +26,11 @@ export interface AuditLine {
   /** The framework of a preempted task, and the work that it was preempted for. */
   readonly framework_id?: string | undefined;
   readonly claimant?: string | undefined;
+  /** Where the CI job that logged in runs. */
+  readonly repository?: string | undefined;
+  readonly run?: string | undefined;
+  /** Why a single sign-on login failed or was ended. */
+  readonly reason?: string | undefined;
   readonly dry_run?: true | undefined;
   /** The X-Forwarded-For header of a request to the services port. A client can forge it. */
   readonly forwarded_for?: string | undefined;

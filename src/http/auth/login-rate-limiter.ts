@@ -17,13 +17,16 @@ export class LoginRateLimiter {
   readonly #pairs = new Tally();
   readonly #addresses = new Tally();
 
+  /** `maxFailures` is the limit for each name and address within a minute. */
+  constructor(private readonly maxFailures = MAX_FAILURES) {}
+
   /**
    * Returns whether an attempt is allowed now. It is recorded as failed until `recordSuccess`, because checks are slow and
    * many can run concurrently.
    */
   tryAttempt(name: string, address: string, nowMs: number): boolean {
     const pair = pairOf(name, address);
-    if (this.#pairs.count(pair, nowMs) >= MAX_FAILURES) return false;
+    if (this.#pairs.count(pair, nowMs) >= this.maxFailures) return false;
     if (this.#addresses.count(address, nowMs) >= MAX_FAILURES_PER_ADDRESS) return false;
     this.#pairs.add(pair, nowMs);
     this.#addresses.add(address, nowMs);
@@ -38,7 +41,7 @@ export class LoginRateLimiter {
 
   /** Returns the number of attempts left before the limit applies. */
   remainingAttempts(name: string, address: string, nowMs: number): number {
-    return Math.max(0, MAX_FAILURES - this.#pairs.count(pairOf(name, address), nowMs));
+    return Math.max(0, this.maxFailures - this.#pairs.count(pairOf(name, address), nowMs));
   }
 }
 

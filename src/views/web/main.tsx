@@ -7,16 +7,23 @@ import './style/shell.css';
 import './style/parts.css';
 import './style/table.css';
 import './style/charts.css';
+import { finishSso } from './live/sso.js';
 import { navigate, pathOfMesosUiLink } from './shell/router.js';
 import { AppShell } from './shell/shell.js';
 
 const wanted = pathOfMesosUiLink(location.hash);
 if (wanted !== undefined) navigate(wanted, true);
 
-const root = document.getElementById('app');
-if (root !== null)
-  createRoot(root).render(
-    <StrictMode>
-      <AppShell />
-    </StrictMode>,
-  );
+const signingIn = finishSso();
+if (signingIn === undefined) render();
+else void signingIn.then(render);
+
+function render(): void {
+  const root = document.getElementById('app');
+  if (root !== null)
+    createRoot(root).render(
+      <StrictMode>
+        <AppShell />
+      </StrictMode>,
+    );
+}

@@ -7,6 +7,7 @@ import * as mesoctl_images from './mesoctl-images.js';
 import * as mesoctl_scopes from './mesoctl-scopes.js';
 import * as mesoctl_secrets from './mesoctl-secrets.js';
 import * as mesoctl_security from './mesoctl-security.js';
+import * as mesoctl_sso from './mesoctl-sso.js';
 import * as mesoctl_store from './mesoctl-store.js';
 import * as mesoctl_teams from './mesoctl-teams.js';
 import * as mesos from './mesos.js';
@@ -57,6 +58,7 @@ export interface Call {
   set_team?: mesoctl_teams.SetTeam | undefined;
   delete_team?: mesoctl_teams.DeleteTeam | undefined;
   set_run_limits?: mesoctl_claims.SetRunLimits | undefined;
+  set_sso?: mesoctl_sso.SetSso | undefined;
 }
 export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -98,10 +100,11 @@ export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => 
   { no: 37, name: "set_team", label: 'optional', kind: 'message', message: mesoctl_teams.SetTeam },
   { no: 38, name: "delete_team", label: 'optional', kind: 'message', message: mesoctl_teams.DeleteTeam },
   { no: 39, name: "set_run_limits", label: 'optional', kind: 'message', message: mesoctl_claims.SetRunLimits },
+  { no: 40, name: "set_sso", label: 'optional', kind: 'message', message: mesoctl_sso.SetSso },
 ]);
 
-export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE' | 'CLAIM' | 'RELEASE_CLAIM' | 'LIST_CLAIMS' | 'SET_PREEMPTIBLE' | 'LIST' | 'OWN_DRIVER_VOLUMES' | 'RESOLVE_IMAGE' | 'SET_TEAM' | 'DELETE_TEAM' | 'LIST_TEAMS' | 'SET_RUN_LIMITS';
-export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35, CLAIM: 36, RELEASE_CLAIM: 37, LIST_CLAIMS: 38, SET_PREEMPTIBLE: 39, LIST: 40, OWN_DRIVER_VOLUMES: 41, RESOLVE_IMAGE: 42, SET_TEAM: 43, DELETE_TEAM: 44, LIST_TEAMS: 45, SET_RUN_LIMITS: 46 }, 'UNKNOWN');
+export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE' | 'CLAIM' | 'RELEASE_CLAIM' | 'LIST_CLAIMS' | 'SET_PREEMPTIBLE' | 'LIST' | 'OWN_DRIVER_VOLUMES' | 'RESOLVE_IMAGE' | 'SET_TEAM' | 'DELETE_TEAM' | 'LIST_TEAMS' | 'SET_RUN_LIMITS' | 'GET_SSO' | 'SET_SSO' | 'DELETE_SSO';
+export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35, CLAIM: 36, RELEASE_CLAIM: 37, LIST_CLAIMS: 38, SET_PREEMPTIBLE: 39, LIST: 40, OWN_DRIVER_VOLUMES: 41, RESOLVE_IMAGE: 42, SET_TEAM: 43, DELETE_TEAM: 44, LIST_TEAMS: 45, SET_RUN_LIMITS: 46, GET_SSO: 47, SET_SSO: 48, DELETE_SSO: 49 }, 'UNKNOWN');
 
 /** Makes roles owners of driver volumes, as the launch of a task does. */
 export interface Call_OwnDriverVolumes {
@@ -332,6 +335,8 @@ export interface Response {
   teams?: mesoctl_teams.Team[] | undefined;
   /** LIST_CLAIMS: sorted by role and account */
   run_limits?: mesoctl_claims.RunLimits[] | undefined;
+  /** GET_SSO, SET_SSO and DELETE_SSO */
+  sso?: mesoctl_sso.SsoStatus | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -362,6 +367,7 @@ export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Respo
   { no: 26, name: "resolve_image", label: 'optional', kind: 'message', message: mesoctl_images.ResolvedImage },
   { no: 27, name: "teams", label: 'repeated', kind: 'message', message: mesoctl_teams.Team },
   { no: 28, name: "run_limits", label: 'repeated', kind: 'message', message: mesoctl_claims.RunLimits },
+  { no: 29, name: "sso", label: 'optional', kind: 'message', message: mesoctl_sso.SsoStatus },
 ]);
 
 export interface Response_List {

@@ -34,6 +34,8 @@ export interface User {
   member?: boolean | undefined;
   /** further roles that a member may only view; "%" means all */
   view_roles?: string[] | undefined;
+  /** set if single sign-on created the account; its rights are derived like a member's */
+  external?: ExternalIdentity | undefined;
 }
 export const User: MessageType<User> = messageType('mesoctl.security.v1.User', () => [
   { no: 1, name: "name", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -45,6 +47,24 @@ export const User: MessageType<User> = messageType('mesoctl.security.v1.User', (
   { no: 7, name: "created_by", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 8, name: "member", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 9, name: "view_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 10, name: "external", label: 'optional', kind: 'message', message: ExternalIdentity },
+]);
+
+/** The person or the CI jobs behind an account (docs/sso.md). */
+export interface ExternalIdentity {
+  /** the provider's URL, or "ci" */
+  issuer: string;
+  /** the claim `sub`, or the team of the CI jobs */
+  subject: string;
+  groups?: string[] | undefined;
+  /** when the provider last confirmed the person; unset while signed out */
+  confirmed_at?: number | undefined;
+}
+export const ExternalIdentity: MessageType<ExternalIdentity> = messageType('mesoctl.security.v1.ExternalIdentity', () => [
+  { no: 1, name: "issuer", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "subject", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 3, name: "groups", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "confirmed_at", label: 'optional', kind: 'scalar', scalar: 'double' },
 ]);
 
 export interface Token {
@@ -66,6 +86,8 @@ export interface Token {
   replaces_agent?: string | undefined;
   /** also usable by v0 drivers */
   driver?: boolean | undefined;
+  /** digest of the rule that admitted a CI job */
+  ci_rule?: string | undefined;
 }
 export const Token: MessageType<Token> = messageType('mesoctl.security.v1.Token', () => [
   { no: 1, name: "id", label: 'required', kind: 'scalar', scalar: 'string' },
@@ -78,6 +100,7 @@ export const Token: MessageType<Token> = messageType('mesoctl.security.v1.Token'
   { no: 8, name: "uses_left", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 9, name: "replaces_agent", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 10, name: "driver", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 11, name: "ci_rule", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface Authority {

@@ -84,6 +84,9 @@ const PAYLOADS: PayloadFieldByCallType<api.Call_Type, api.Call> = {
   SET_TEAM: 'set_team',
   DELETE_TEAM: 'delete_team',
   LIST_TEAMS: null,
+  GET_SSO: null,
+  SET_SSO: 'set_sso',
+  DELETE_SSO: null,
 };
 
 /**

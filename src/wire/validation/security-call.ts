@@ -5,6 +5,7 @@ import type * as api from '../gen/mesoctl-api.js';
 import type * as security from '../gen/mesoctl-security.js';
 import { missingFieldError } from './call-shape.js';
 import { validateRolePattern } from './roles.js';
+import { validateSetSso } from './sso-call.js';
 
 /** Account names are principals. Basic authentication rules out colons, and Mesos frameworks need slashes. */
 export const USER_NAME = /^[A-Za-z0-9][A-Za-z0-9._@+/-]{0,127}$/;
@@ -24,6 +25,7 @@ export function validateSecurityCall(call: api.Call): Rejection | undefined {
   if (call.type === 'SET_USER' && set_user !== undefined) return validateUser(set_user);
   if (call.type === 'DELETE_USER' && delete_user?.name === '') return missingFieldError('delete_user.name');
   if (call.type === 'CREATE_TOKEN' && create_token !== undefined) return validateToken(create_token);
+  if (call.type === 'SET_SSO' && call.set_sso !== undefined) return validateSetSso(call.set_sso);
   if (call.type === 'DELETE_TOKEN' && delete_token?.id === '') return missingFieldError('delete_token.id');
   return undefined;
 }

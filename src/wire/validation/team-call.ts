@@ -53,7 +53,7 @@ export function findTeamError(team: Team): TeamError | undefined {
 function validateCiRule({ claims = {}, issuer }: CiRule): TeamError | undefined {
   if (!IDENTIFYING_CLAIMS.some((claim) => claims[claim]))
     return { key: 'ci', why: `each rule needs one of the claims ${IDENTIFYING_CLAIMS.join(', ')}` };
-  return matchAll('ci', [issuer], /^\S+$/, 'the name of an issuer');
+  return matchAll('ci', [issuer], /^(github|gitlab|https:\/\/[^\s?#@]+)$/, 'github, gitlab or an https URL');
 }
 
 function validatePolicy(policy: TeamPolicy): TeamError | undefined {

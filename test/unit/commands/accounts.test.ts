@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import type { AccountSession } from '../../../src/cli/account/account-calls.js';
+import { setSso } from '../../../src/cli/account/sso.js';
 import {
   type CreateTokenOptions,
   createToken,
@@ -69,6 +70,26 @@ function setUp(answers: Answers, options: FakeConsoleOptions = {}) {
   return { calls, console, session };
 }
 
+describe('sso set', () => {
+  const provider = { issuer: 'https://id.invalid', client_id: 'c', admin: ['group:a'], view: ['group:v'] };
+  const sso = { provider, ci_audience: 'mesoctl:1' };
+
+  it.each([
+    [{ view: [''] }, { ...provider, view: [] }, undefined],
+    [{ 'client-id': 'new' }, { ...provider, client_id: 'new' }, 'typed'],
+    [{ secret: true }, provider, 'typed'],
+    [{ secret: false }, provider, ''],
+  ])('with %j keeps the other settings, and prompts only for a new secret', async (flags, expected, client_secret) => {
+    const { calls, console, session } = setUp(
+      { GET_SSO: { sso }, SET_SSO: { sso } },
+      { canPrompt: true, answers: ['typed'] },
+    );
+    await setSso({ ...flags, json: true }, session);
+    expect(calls[1]?.set_sso).toMatchObject({ provider: expected, client_secret });
+    expect(schemaErrors('sso-show', JSON.parse(console.stdout))).toEqual([]);
+  });
+});
+
 describe('users', () => {
   const created = { SET_USER: { users: [ANN] }, CREATE_TOKEN: { created_token: { secret: SECRET, token: TOKEN } } };
 
@@ -102,6 +123,14 @@ describe('users', () => {
     expect(schemaErrors('user-list', await printed((to) => listUsers('json', to)))).toEqual([]);
     expect(schemaErrors('user-show', await printed((to) => showUser('ann', 'json', to)))).toEqual([]);
     expect(schemaErrors('user-show', await printed((to) => changeUser({ ...SETTINGS, json: true }, to)))).toEqual([]);
+  });
+
+  it.each(['table', 'json'] as const)('show the groups of single sign-on as %s', async (format) => {
+    const external = { issuer: 'https://id.invalid', subject: '7', groups: ['shop-dev'], confirmed_at: NOW_S };
+    const { console, session } = setUp({ LIST_USERS: { users: [{ ...ANN, external }] } });
+    await showUser('ann', format, session);
+    expect(console.stdout).toContain('shop-dev');
+    if (format === 'json') expect(schemaErrors('user-show', JSON.parse(console.stdout))).toEqual([]);
   });
 
   it('are updated only in the given fields, and a new password must be typed twice', async () => {

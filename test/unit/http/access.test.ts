@@ -48,6 +48,7 @@ test('every master route has the expected realm and permission', () => {
     '/api/mesoctl/v1/join': 'open',
     '/api/mesoctl/v1/renew': 'open',
     '/api/mesoctl/v1/review': 'open',
+    '/api/mesoctl/v1/sso': 'open',
     '/allocator/offer_constraints_debug': 'readonly: all of view_frameworks',
     '/api/mesoctl/v1/snapshot': 'extension: administer',
     '/api/v1/scheduler': 'scheduler: by call',

@@ -10,9 +10,11 @@ import {
 } from '../../../security/caller.js';
 import { rightsOfMember, type Teams } from '../../../security/rules/teams.js';
 import * as security from '../../../wire/gen/mesoctl-security.js';
+import { StoredCiLogin } from '../../../wire/gen/mesoctl-sso.js';
 import { Team } from '../../../wire/gen/mesoctl-teams.js';
 import { TypedRecords } from '../registry/decoded-records.js';
 import { isTeamKind, type RecordKey, type RecordStore } from '../registry/record-store.js';
+import { findProvider, rightsOfExternal } from './external-rights.js';
 
 const LEVEL_OF: Readonly<Record<security.Level, AccessLevel | undefined>> = {
   UNKNOWN_LEVEL: undefined,
@@ -36,6 +38,7 @@ export function toWireAccessLevel(level: AccessLevel | undefined): security.Leve
 export const USER_RECORD_TABLE = new TypedRecords('user', security.StoredUser);
 export const TOKEN_RECORD_TABLE = new TypedRecords('token', security.StoredToken);
 export const TEAM_RECORD_TABLE = new TypedRecords('team', Team);
+export const CI_LOGIN_RECORDS = new TypedRecords('ci-login', StoredCiLogin);
 
 export function readTeams(records: Pick<RecordStore, 'all'>): Teams {
   return new Map(TEAM_RECORD_TABLE.entries(records));
@@ -76,7 +79,7 @@ export function accountToCaller(
   proof: AuthenticationMethod,
   token?: security.Token,
 ): Caller | undefined {
-  const rights = rightsOf(records, stored);
+  const rights = rightsOf(records, stored, token);
   if (rights === undefined || stored.user.name === SERVICES_PRINCIPAL) return undefined;
   return {
     proof,
@@ -87,7 +90,9 @@ export function accountToCaller(
   };
 }
 
-function rightsOf(records: Records, { user }: security.StoredUser): AccountRights | undefined {
+function rightsOf(records: Records, { user }: security.StoredUser, token?: security.Token): AccountRights | undefined {
+  if (user.external !== undefined)
+    return rightsOfExternal(user, token, TEAM_RECORD_TABLE.all(records), findProvider(records));
   if (user.member === true) return rightsOfMember(TEAM_RECORD_TABLE.all(records), user.name);
   const level = LEVEL_OF[user.level];
   if (level === undefined) return undefined;
@@ -102,7 +107,7 @@ function rightsOf(records: Records, { user }: security.StoredUser): AccountRight
 /** Returns an account as the API shows it. A member has the rights that its teams give it now. */
 export function publicUser(records: Records, stored: security.StoredUser): security.User {
   const user = { ...stored.user, has_password: stored.password !== undefined };
-  const rights = user.member === true ? rightsOf(records, stored) : undefined;
+  const rights = user.member === true || user.external !== undefined ? rightsOf(records, stored) : undefined;
   if (rights === undefined) return user;
   const { level, roles = [], runAs = [], viewRoles = [] } = rights;
   return { ...user, level: WIRE_LEVEL_OF[level], roles: [...roles], run_as: [...runAs], view_roles: [...viewRoles] };

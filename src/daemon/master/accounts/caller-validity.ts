@@ -8,6 +8,7 @@ import {
   TOKEN_RECORD_TABLE,
   USER_RECORD_TABLE,
 } from './account-records.js';
+import { isUnconfirmed } from './external-rights.js';
 
 /** Returns whether the caller's account and credential still exist, have not expired, and grant the same rights. */
 export function isCallerStillValid(records: Pick<RecordStore, 'all' | 'get'>, caller: Caller, nowMs: number): boolean {
@@ -21,6 +22,6 @@ export function isCallerStillValid(records: Pick<RecordStore, 'all' | 'get'>, ca
     return false;
   // A ticket may outlive the token that it was issued for.
   if (token !== undefined && isTokenExpired(token.token, nowMs)) return false;
-  const now = accountToCaller(records, user, proof);
-  return now !== undefined && rightsKey(now) === rightsKey(caller);
+  const now = accountToCaller(records, user, proof, token?.token);
+  return now !== undefined && !isUnconfirmed(user.user, nowMs) && rightsKey(now) === rightsKey(caller);
 }

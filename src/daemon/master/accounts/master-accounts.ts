@@ -48,6 +48,7 @@ import {
 } from './account-records.js';
 import type { Accounts, BrowserSessionSecrets, JoinGrant } from './accounts.js';
 import { commitRecordsWithRetry, type RecordTransaction } from './change-records.js';
+import { isUnconfirmed } from './external-rights.js';
 import { JoinTokenRedeemer } from './join-token-redeemer.js';
 import { deleteOutdatedTokens } from './token-cleanup.js';
 
@@ -142,12 +143,19 @@ export class MasterAccounts implements Accounts {
       return reject('unauthenticated', `The ${what} belongs to a deleted user`);
     if (isTokenExpired(token, nowMs))
       return reject('unauthenticated', `The ${what} expired ${formatTimeSinceExpiry(token, nowMs)}`);
+    if (isUnconfirmed(user.user, nowMs))
+      return reject(
+        'unauthenticated',
+        `The ${what} expired, because the single sign-on provider has not confirmed it for an hour`,
+      );
     return this.#callerOf(user, proof, token);
   }
 
   #callerOf(user: security.StoredUser, proof: 'token' | 'session', token?: security.Token): Caller | Rejection {
     if (user.user.name === SERVICES_PRINCIPAL) return reject('unauthenticated', reservedName(SERVICES_PRINCIPAL));
     const caller = accountToCaller(this.#records, user, proof, token);
+    if (caller === undefined && user.user.external !== undefined)
+      return reject('unauthenticated', `${user.user.name} no longer has access to this cluster`);
     if (caller === undefined && user.user.member === true)
       return reject(
         'unauthenticated',
@@ -173,7 +181,7 @@ export class MasterAccounts implements Accounts {
       const expiresAtMs = Math.min(this.#nowMs + SESSION_MS, endOfToken * 1000);
       const token = { id, user: name, session: true, created_at: this.#now, expires_at: expiresAtMs / 1000 };
       const stored = {
-        token,
+        token: { ...token, ci_rule: presented?.token.ci_rule },
         account: user.account,
         digest: secret.digest,
         key_digest: key.digest,
@@ -220,6 +228,11 @@ export class MasterAccounts implements Accounts {
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
+  /** Whether single sign-on has created the account. */
+  isExternal(name = ''): boolean {
+    return USER_RECORD_TABLE.find(this.#records, name)?.user.external !== undefined;
+  }
+
   /** Creates or updates a user on behalf of the principal `by`. May return `invalid`, `not-found` or `conflict`. */
   async setUser(wanted: security.SetUser, by: string | undefined): Promise<security.User | Rejection> {
     const { name, create = false, password } = wanted;
@@ -231,6 +244,7 @@ export class MasterAccounts implements Accounts {
       const before = USER_RECORD_TABLE.find(this.#records, name);
       if (create && before !== undefined) return reject('conflict', `User ${name} already exists`);
       if (!create && before === undefined) return reject('not-found', `User ${name} not found`);
+      if (before?.user.external !== undefined) return managedExternally(`change ${name}`);
       if (before === undefined && this.#records.all('user').size >= MAX_USERS)
         return reject('conflict', `Cannot create the user: the limit of ${MAX_USERS} users is reached`);
       const user = changeRights(before?.user ?? { name, level: 'VIEW', created_at: this.#now, created_by: by }, wanted);
@@ -312,6 +326,7 @@ export class MasterAccounts implements Accounts {
       }
       const user = USER_RECORD_TABLE.find(this.#records, name ?? '');
       if (name === undefined || user === undefined) return reject('not-found', `User ${name ?? ''} not found`);
+      if (user.user.external !== undefined) return managedExternally(`create a token for ${name}`);
       if (this.#tokensOf(name).filter(({ session = false }) => !session).length >= MAX_TOKENS_PER_USER)
         return reject(
           'conflict',
@@ -425,6 +440,13 @@ function changeRights(before: security.User, wanted: security.SetUser): security
       `Cannot bind the admin ${name} to roles or users, because an admin can change its own account. Use level operate, or leave the account unbound`,
     );
   return user;
+}
+
+function managedExternally(operation: string): Rejection {
+  return reject(
+    'conflict',
+    `Cannot ${operation}: its logins come from single sign-on, and its rights from teams and mesoctl sso set`,
+  );
 }
 
 function reservedName(name: string): string {

@@ -1,5 +1,5 @@
 /**
- * Garbage-collects invalid tokens. Expired tokens, unlike sessions, are retained for some days, so that their owners get
+ * Garbage-collects invalid tokens. Expired tokens, unlike sessions and those of CI jobs, are retained for some days, so that their owners get
  * an error that explains what happened. Nothing is deleted for its age until the clock has settled, because a correction
  * would make it valid again.
  */
@@ -9,7 +9,7 @@ import type { Logger } from '../../../base/system/logger.js';
 import type * as security from '../../../wire/gen/mesoctl-security.js';
 import type { RecordStore } from '../registry/record-store.js';
 import { isLeadershipLost } from '../registry/registry.js';
-import { isOrphanedToken, isTokenExpired, TOKEN_RECORD_TABLE } from './account-records.js';
+import { CI_LOGIN_RECORDS, isOrphanedToken, isTokenExpired, TOKEN_RECORD_TABLE } from './account-records.js';
 
 const PERIOD_MS = 10 * 60_000;
 const RETENTION_MS = 7 * 86_400_000;
@@ -24,13 +24,15 @@ export async function deleteOutdatedTokens(records: RecordStore, nowMs?: number)
   const outdated = TOKEN_RECORD_TABLE.all(records)
     .filter((stored) => (nowMs !== undefined && isOutdated(stored, nowMs)) || isOrphanedToken(records, stored))
     .map(({ token }) => TOKEN_RECORD_TABLE.record(token.id, undefined));
+  for (const [id, { expires_at }] of CI_LOGIN_RECORDS.entries(records))
+    if (nowMs !== undefined && nowMs > expires_at * 1000) outdated.push(CI_LOGIN_RECORDS.record(id, undefined));
   // These tokens can never become valid again, so the deletion needs no precondition.
   for (let at = 0; at < outdated.length; at += BATCH_SIZE) await records.change(outdated.slice(at, at + BATCH_SIZE));
   return outdated.length;
 }
 
 function isOutdated({ token }: security.StoredToken, nowMs: number): boolean {
-  const retentionMs = token.session === true ? 0 : RETENTION_MS;
+  const retentionMs = token.session === true || token.ci_rule !== undefined ? 0 : RETENTION_MS;
   const isUsedUp = token.uses_left === 0 && nowMs - (token.created_at ?? 0) * 1000 >= retentionMs;
   return isUsedUp || isTokenExpired(token, nowMs - retentionMs);
 }

@@ -112,6 +112,9 @@ export const MASTER_EXTENSION_CALL_PERMISSIONS: CallPermissions<api.Call_Type> =
   LIST_NODES: requiresAction('administer'),
   REVOKE_NODE: requiresAction('administer'),
   ROTATE_AUTHORITY: requiresAction('administer'),
+  GET_SSO: requiresAction('administer'),
+  SET_SSO: requiresAction('administer'),
+  DELETE_SSO: requiresAction('administer'),
   // Access depends on namespace ownership. Framework data is not written to the audit log.
   STORE_READ: 'own',
   STORE_WRITE: 'own',

@@ -24,19 +24,7 @@ export async function openSessionAtLeader(
 ): Promise<BrowserSessionSecrets | Rejection> {
   try {
     const { ticket } = await issueTicket(caller, { audience: MASTERS_AUDIENCE, identity: keys.identity, nowMs });
-    const response = await sendRequest({
-      address: leader,
-      path: LOGIN_PATH,
-      headers: { 'Content-Type': 'application/json' },
-      body: JSON.stringify({ token: ticket }),
-      connectTimeoutMs: CONNECT_MS,
-      responseTimeoutMs: RESPONSE_TIMEOUT_MS,
-      access: { trust: { role: 'master', keys } },
-    });
-    const { headers, status } = response;
-    const text = (await readBody(response, { maxBytes: MAX_RESPONSE_BYTES, timeoutMs: RESPONSE_TIMEOUT_MS })).toString(
-      'utf8',
-    );
+    const { headers, status, text } = await postToLeader(leader, keys, { path: LOGIN_PATH, json: { token: ticket } });
     const secret = parseSessionCookie(headers['set-cookie']?.[0]);
     if (status !== 200 || secret === undefined) return reject('unavailable', text);
     const { key, expires_at } = JSON.parse(text) as { readonly key: string; readonly expires_at: number };
@@ -48,16 +36,28 @@ export async function openSessionAtLeader(
 
 export async function closeSessionAtLeader(leader: Address, secret: string, keys: KeyRing): Promise<void> {
   const [cookie = ''] = formatSessionSetCookie(secret, true).split(';');
+  const { status, text } = await postToLeader(leader, keys, { path: LOGOUT_PATH, headers: { Cookie: cookie } });
+  if (status !== 200) throw new MesoError('NO_LEADER', `Cannot close the session on the leading master: ${text}`);
+}
+
+interface LeaderRequest {
+  readonly path: string;
+  readonly json?: object;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly timeoutMs?: number;
+}
+
+export async function postToLeader(leader: Address, keys: KeyRing, request: LeaderRequest) {
+  const { headers, json = {}, path, timeoutMs = RESPONSE_TIMEOUT_MS } = request;
   const response = await sendRequest({
     address: leader,
-    path: LOGOUT_PATH,
-    headers: { Cookie: cookie },
-    body: '',
+    path,
+    headers: { 'Content-Type': 'application/json', ...headers },
+    body: JSON.stringify(json),
     connectTimeoutMs: CONNECT_MS,
-    responseTimeoutMs: RESPONSE_TIMEOUT_MS,
+    responseTimeoutMs: timeoutMs,
     access: { trust: { role: 'master', keys } },
   });
-  const body = await readBody(response, { maxBytes: MAX_RESPONSE_BYTES, timeoutMs: RESPONSE_TIMEOUT_MS });
-  if (response.status !== 200)
-    throw new MesoError('NO_LEADER', `Cannot close the session on the leading master: ${body.toString()}`);
+  const body = await readBody(response, { maxBytes: MAX_RESPONSE_BYTES, timeoutMs });
+  return { status: response.status, headers: response.headers, text: body.toString('utf8') };
 }

@@ -22,6 +22,7 @@ import type { ConnectionId, MasterEvent } from '../core/protocol.js';
 import type { DriverVolumeRecords } from '../registry/driver-volume-records.js';
 import type { Registry } from '../registry/registry.js';
 import type { SecretStore } from '../secrets/secret-store.js';
+import type { SingleSignOn } from '../sso/single-sign-on.js';
 import type { ResponseCache } from '../state-cache/response-cache.js';
 import type { StoreService } from '../store/store-service.js';
 import type { PendingExchanges } from '../term/pending-exchanges.js';
@@ -47,6 +48,8 @@ export interface MasterHandlerContext {
   readonly driverVolumes?: DriverVolumeRecords | undefined;
   /** Account management. Undefined in an open cluster. */
   readonly accountServices?: AccountServices | undefined;
+  /** Undefined in an open cluster. */
+  readonly sso?: SingleSignOn | undefined;
   readonly productVersion: string;
   readonly files: SandboxFiles;
   readonly verbosity: LogVerbosityController;

@@ -16,6 +16,7 @@ import { addFileRoutes } from '../../http/files.js';
 import { createCallApiRoute } from '../../http/handle-call.js';
 import { addVerbosityRoute } from '../../http/verbosity.js';
 import { addJoiningRoutes } from './auth/joining.js';
+import { addSsoRoute } from './auth/sso.js';
 import { addTicketRevocationCheckRoute } from './auth/ticket-review.js';
 import { createExtensionApi } from './extension/extension-api.js';
 import { handleGetLeader } from './extension/members.js';
@@ -110,6 +111,7 @@ export function addMasterRoutes(router: Router, context: MasterHandlerContext): 
     handle: (exchange) => download(context, exchange),
   });
   addJoiningRoutes(router, context);
+  addSsoRoute(router, context);
   addTicketRevocationCheckRoute(router, context);
   addDaemonRoutes(router, context, (caller) => filterContextForCaller(context, caller));
   // The log is the only file that a master exposes here.

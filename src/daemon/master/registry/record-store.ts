@@ -23,6 +23,12 @@ const TEAM_KINDS = [
   'team',
   /** The allocated users that a team has or had, by number. The value is the team's name. */
   'team-user',
+  /** The single sign-on provider. */
+  'sso',
+  /** The client secret and the refresh tokens, which a key rotation must re-encrypt. */
+  'sealed',
+  /** The identity tokens that CI jobs have exchanged. */
+  'ci-login',
 ] as const;
 
 export function isTeamKind(kind: string): boolean {

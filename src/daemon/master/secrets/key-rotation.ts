@@ -8,7 +8,7 @@ import type { StoredVersion } from '../../../wire/gen/mesoctl-secrets.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
 import { proposalErrorToRejection } from '../registry/registry-result.js';
 import { type DataKeys, type EncryptionKey, encryptValue } from './data-keys.js';
-import { DATA_KEY_RECORDS, SECRET_RECORDS, totalValueBytes } from './secret-records.js';
+import { DATA_KEY_RECORDS, SEALED_RECORDS, SECRET_RECORDS, totalValueBytes } from './secret-records.js';
 import type { SecretTransaction, SecretTransactions } from './secret-transactions.js';
 
 /** A slice ends with the secret that reaches one of these limits. They bound a log entry and the time to compute it. */
@@ -79,6 +79,13 @@ export class KeyRotation {
       size.versions += versions.length;
       size.bytes += totalValueBytes(stored);
       if (size.versions >= SLICE_LIMIT.versions || size.bytes >= SLICE_LIMIT.bytes) break;
+    }
+    for (const [name, stored] of SEALED_RECORDS.entries(records)) {
+      if (size.versions >= SLICE_LIMIT.versions || size.bytes >= SLICE_LIMIT.bytes) break;
+      if (!isOutdated(stored)) continue;
+      changes.push(SEALED_RECORDS.record(name, this.#reencrypt(name, stored, key)));
+      size.versions++;
+      size.bytes += stored.ciphertext.length;
     }
     const isLast = changes.length === 0;
     if (isLast) changes.push(...outdated.map((id) => DATA_KEY_RECORDS.record(id, undefined)));

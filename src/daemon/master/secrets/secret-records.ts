@@ -9,6 +9,7 @@ export const SECRET_RECORDS = new TypedRecords('secret', secrets.StoredSecret);
 export const TOMBSTONE_RECORDS = new TypedRecords('secret-tombstone', secrets.SecretTombstone);
 export const DATA_KEY_RECORDS = new TypedRecords('secret-key', secrets.StoredDataKey);
 export const STATE_RECORDS = new TypedRecords('secret-state', secrets.SecretStoreState);
+export const SEALED_RECORDS = new TypedRecords('sealed', secrets.StoredVersion);
 export const STATE_ID = 'store';
 
 export function readStoreState(records: RecordStore): secrets.SecretStoreState {

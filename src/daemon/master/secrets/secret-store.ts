@@ -33,6 +33,7 @@ import type { Registry } from '../registry/registry.js';
 import { describeOlderMaster, SECRETS_FEATURE_LEVEL } from '../registry/registry-codec.js';
 import { DataKeys, type EncryptionKey, encryptValue, type SealingCas } from './data-keys.js';
 import { KeyRotation } from './key-rotation.js';
+import { SealedValues } from './sealed-values.js';
 import { SecretReader } from './secret-reader.js';
 import {
   hasStoredSecrets,
@@ -68,6 +69,7 @@ export interface SecretStoreOptions {
 export class SecretStore {
   readonly reader: SecretReader;
   readonly rotation: KeyRotation;
+  readonly sealed: SealedValues;
   readonly #options: SecretStoreOptions;
   readonly #records: RecordStore;
   readonly #transactions: SecretTransactions;
@@ -80,6 +82,7 @@ export class SecretStore {
     this.#records = records;
     this.#transactions = new SecretTransactions(records, keys);
     this.reader = new SecretReader(records, keys);
+    this.sealed = new SealedValues(records, keys, this.#transactions);
     this.rotation = new KeyRotation({ records, keys, transactions: this.#transactions, logger: options.logger });
   }
 

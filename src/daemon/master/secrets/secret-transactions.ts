@@ -14,6 +14,8 @@ const MAX_QUEUED = 1_000;
 export interface SecretTransaction<T> {
   /** If empty, nothing is written to the log. */
   readonly changes: readonly RecordValue[];
+  /** Preconditions on records outside the secret store. */
+  readonly expected?: readonly RecordValue[];
   /** Raises `SecretStoreState.version_floor` to at least this value. */
   readonly versionFloor?: number;
   readonly result: T;
@@ -39,13 +41,13 @@ export class SecretTransactions {
       return commitRecordsWithRetry(records, () => {
         const transaction = plan(this.#keys.encryptionKey(ca));
         if (isRejection(transaction)) return transaction;
-        const { changes, result, versionFloor = 0 } = transaction;
+        const { changes, expected = [], result, versionFloor = 0 } = transaction;
         if (changes.length === 0) return { changes, expected: [], answer: result };
         const { revision, version_floor = 0 } = readStoreState(records);
         const state = { revision: Number(revision) + 1, version_floor: Math.max(version_floor, versionFloor) };
         return {
           changes: [...changes, STATE_RECORDS.record(STATE_ID, state)],
-          expected: [STATE_RECORDS.now(records, STATE_ID)],
+          expected: [...expected, STATE_RECORDS.now(records, STATE_ID)],
           answer: result,
         };
       });

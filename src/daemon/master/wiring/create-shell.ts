@@ -17,6 +17,7 @@ import { DriverVolumeRecords } from '../registry/driver-volume-records.js';
 import type { RaftRegistry } from '../registry/raft-registry.js';
 import { readRunLimits } from '../registry/run-limit-records.js';
 import { SecretStore } from '../secrets/secret-store.js';
+import { SingleSignOn } from '../sso/single-sign-on.js';
 import { storeLimits } from '../store/limits.js';
 import { StoreService } from '../store/store-service.js';
 import { addRelayMetrics } from '../term/agent-relay.js';
@@ -48,6 +49,16 @@ export function createShell(
     onChange: (changes) => shell.handlerContext.post({ kind: 'secrets-changed', changes }),
   });
   secured?.caManager.beforeRetiring(() => secrets.rotation.complete());
+  const sso =
+    secured &&
+    new SingleSignOn({
+      auditor,
+      clock: systemClock,
+      logger,
+      records: registry.records,
+      sealed: secrets.sealed,
+      readBarrier: () => registry.readBarrier(),
+    });
   const driverVolumes = secured && new DriverVolumeRecords(registry.records);
   const onInvalidCall = () => metrics.countInvalidSchedulerCall();
   const parts: TermDeps = {
@@ -92,6 +103,7 @@ export function createShell(
       approver: master.approver,
       secrets,
       driverVolumes,
+      sso,
       accountServices: secured?.accountServices,
       nodes: secured && {
         keys: secured.keys,
@@ -127,6 +139,7 @@ export function createShell(
       metrics.onLeadership(leadership.kind);
       store.onLeadership(leadership.kind === 'leading');
       secrets.onLeadership(leadership.kind === 'leading');
+      sso?.onLeadership(leadership.kind === 'leading');
       master.onLeadership(leadership);
       if (leadership.kind === 'leading') {
         void given.secured?.clusterIds.add(leadership.clusterId);

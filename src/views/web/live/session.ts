@@ -4,6 +4,8 @@
  *
  * On a cluster without authentication there is no session, and none of these requests are made.
  */
+
+import type { SsoRequest } from '../../../wire/sso-protocol.js';
 import { PATH_PREFIX } from './path-prefix.js';
 
 export interface Session {
@@ -23,11 +25,12 @@ export type UiAccessState =
   /** The user is authenticated but is not authorized to use the UI. */
   | { readonly kind: 'forbidden'; readonly user: string };
 
-/** Sign-in credentials: a user name and password, a token, or a one-time code. */
+/** Sign-in credentials: a user name and password, a token, a one-time code, or a provider's response. */
 export type SignInCredentials =
   | { readonly user: string; readonly password: string }
   | { readonly token: string }
-  | { readonly code: string };
+  | { readonly code: string }
+  | Extract<SsoRequest, { step: 'finish' }>;
 
 const API = `${PATH_PREFIX}/api/mesoctl/v1`;
 const STORAGE_KEY = `mesoctl-session${PATH_PREFIX}`;
@@ -82,7 +85,10 @@ export async function fetchOneTimeToken(): Promise<string | undefined> {
 /** Signs in. Resolves to an error message, or to an empty string on success. */
 export async function signIn(credentials: SignInCredentials): Promise<string> {
   try {
-    const response = await fetch(`${API}/login`, { method: 'POST', body: JSON.stringify(credentials) });
+    const response = await fetch(`${API}/${'step' in credentials ? 'sso' : 'login'}`, {
+      method: 'POST',
+      body: JSON.stringify(credentials),
+    });
     if (!response.ok) return await response.text();
     storeSession((await response.json()) as Session);
     setAccessState({ kind: 'open' });

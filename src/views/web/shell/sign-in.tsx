@@ -1,7 +1,9 @@
 /** Sign-in page, which replaces the UI until the user authenticates. The URL is kept, so the requested page follows. */
 import { type FormEvent, useEffect, useRef, useState } from 'react';
+import type { SsoInfo } from '../../../wire/sso-protocol.js';
 import { SeverityGlyph } from '../components/state.js';
 import { signIn, signOut, type UiAccessState } from '../live/session.js';
+import { clearSsoFailure, fetchSsoInfo, ownRedirect, ssoFailure, startSso } from '../live/sso.js';
 import { Logo } from './logo.js';
 
 type BlockedAccess = Exclude<UiAccessState, { readonly kind: 'open' }>;
@@ -30,6 +32,8 @@ function Form({ hasEnded, signOutError }: { readonly hasEnded: boolean; readonly
   const [byToken, setByToken] = useState(false);
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState('');
+  const [sso, setSso] = useState<SsoInfo>();
+  useEffect(() => void fetchSsoInfo().then(setSso), []);
   // biome-ignore lint/correctness/useExhaustiveDependencies: refocus when the form switches
   useEffect(() => first.current?.focus(), [byToken]);
   const submit = async (event: FormEvent<HTMLFormElement>) => {
@@ -50,6 +54,7 @@ function Form({ hasEnded, signOutError }: { readonly hasEnded: boolean; readonly
           {signOutError}
         </p>
       )}
+      {sso !== undefined && <SingleSignOn info={sso} />}
       <form onSubmit={(event) => void submit(event)}>
         {byToken ? (
           <label>
@@ -75,15 +80,8 @@ function Form({ hasEnded, signOutError }: { readonly hasEnded: boolean; readonly
             </label>
           </>
         )}
-        <div role="alert" id="sign-in-error">
-          {error !== '' && (
-            <p className="error">
-              <SeverityGlyph severity="bad" />
-              {error}
-            </p>
-          )}
-        </div>
-        <button type="submit" className="btn main" disabled={isBusy}>
+        <Failure id="sign-in-error" message={error} />
+        <button type="submit" className={sso === undefined ? 'btn main' : 'btn'} disabled={isBusy}>
           {isBusy ? 'Signing in…' : 'Sign in'}
         </button>
         <button
@@ -102,6 +100,41 @@ function Form({ hasEnded, signOutError }: { readonly hasEnded: boolean; readonly
         reset it: <code>mesoctl user set NAME --password</code>
       </p>
     </>
+  );
+}
+
+function SingleSignOn({ info }: { readonly info: SsoInfo }) {
+  const [error, setError] = useState(ssoFailure);
+  useEffect(clearSsoFailure, []);
+  const redirect = ownRedirect(info);
+  const [registered = ''] = info.redirects;
+  return (
+    <div className="sso">
+      {redirect === undefined ? (
+        <a className="btn main" href={registered}>
+          Use single sign-on at {new URL(registered).host}
+        </a>
+      ) : (
+        <button type="button" className="btn main" onClick={() => void startSso(redirect).then(setError)}>
+          Sign in with {new URL(info.issuer ?? redirect).hostname}
+        </button>
+      )}
+      <Failure id="sso-error" message={error} />
+      <p className="foot">Or use a local account:</p>
+    </div>
+  );
+}
+
+function Failure({ id, message }: { readonly id: string; readonly message: string }) {
+  return (
+    <div role="alert" id={id}>
+      {message !== '' && (
+        <p className="error">
+          <SeverityGlyph severity="bad" />
+          {message}
+        </p>
+      )}
+    </div>
   );
 }
 

@@ -103,6 +103,12 @@ async function dispatch(
   caller: Caller,
 ): Promise<Body | Rejection> {
   const { accounts } = accountServices;
+  // Such a credential would outlive the caller's off-boarding.
+  if (createsCredential(call) && accounts.isExternal(caller.principal))
+    return reject(
+      'forbidden',
+      `${caller.principal} logged in with single sign-on, and cannot create accounts, tokens or passwords. Use a local account, or root on a master`,
+    );
   switch (call.type) {
     case 'GET_TICKET':
       return getTicket(context, accountServices, call.get_ticket?.agent_id ?? '', caller);
@@ -119,6 +125,10 @@ async function dispatch(
     case 'DELETE_TOKEN':
       return deleteToken(accounts, call.delete_token?.id ?? '', caller);
   }
+}
+
+function createsCredential({ set_user, type }: AccountCall): boolean {
+  return type === 'CREATE_TOKEN' || (type === 'SET_USER' && (set_user?.create === true || Boolean(set_user?.password)));
 }
 
 async function getTicket(

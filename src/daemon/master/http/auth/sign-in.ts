@@ -88,8 +88,12 @@ async function login(signIn: SignInRouteDeps, exchange: Exchange): Promise<void>
     ? await signIn.openSession(caller)
     : signIn.browsers.local.open(caller, signIn.clock.now().unixMs);
   if (isRejection(session)) return exchange.reject(session);
-  const { expiresAtMs, key, secret } = session;
-  const { level, principal: user, roles } = caller;
+  sendSession(exchange, session);
+}
+
+/** Responds with a new session of `exchange.caller`. */
+export function sendSession(exchange: Exchange, { expiresAtMs, key, secret }: BrowserSessionSecrets): void {
+  const { level, principal: user, roles } = exchange.caller;
   const payload = { key, user, level, roles, expires_at: expiresAtMs / 1000 };
   sendSecret(exchange, payload, cookieHeaders(exchange, secret));
 }
@@ -150,7 +154,7 @@ function cookieHeaders(exchange: Exchange, secret: string | undefined): Readonly
   };
 }
 
-function sendSecret(exchange: Exchange, payload: object, headers: Readonly<Record<string, string>> = {}): void {
+export function sendSecret(exchange: Exchange, payload: object, headers: Readonly<Record<string, string>> = {}): void {
   exchange.send({
     status: 200,
     contentType: 'application/json',

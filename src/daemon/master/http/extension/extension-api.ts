@@ -14,6 +14,7 @@ import { describeFrameworkCallLog } from '../../core/read/framework-calls.js';
 import { describeOlderMaster, TEAMS_FEATURE_LEVEL } from '../../registry/registry-codec.js';
 import { handleAccountCall, isAccountCall, whoAmI } from '../auth/account-calls.js';
 import { handleNodeCall, isNodeCall } from '../auth/node-calls.js';
+import { handleSsoCall, isSsoCall } from '../auth/sso.js';
 import { filterContextForCaller, type MasterHandlerContext } from '../handler-context.js';
 import { requireLeader } from '../leader-only.js';
 import { ownDriverVolumes } from './driver-volumes.js';
@@ -81,6 +82,7 @@ async function answer(
   if (call.type === 'GET_RELEASES') return describeClusterVersions(context);
   if (isNodeCall(call)) return handleNodeCall(context, call);
   if (isAccountCall(call)) return handleAccountCall(context, call, caller);
+  if (isSsoCall(call)) return handleSsoCall(context, call, caller);
   if (isStoreCall(call)) return handleStoreCall(context, { exchange, call, format });
   if (isSecretCall(call)) return handleSecretCall(context.secrets, call, exchange);
   if (call.type === 'SET_RUN_LIMITS') return setRunLimits(context, call, exchange);

@@ -1,0 +1,157 @@
+/**
+ * The requests to an OpenID Connect provider. Import this module only dynamically, because it loads `openid-client`.
+ *
+ * A rejection has the code `unauthenticated` if the provider has refused the grant, and `unavailable` otherwise.
+ */
+import * as oidc from 'openid-client';
+import { type Rejection, reject } from '../../../base/rejection.js';
+import { fetchUrl } from '../../../runtime/fetcher/url-fetch.js';
+import type { SsoProvider } from '../../../wire/gen/mesoctl-sso.js';
+import type { CodeFlowChecks, CodeFlowStart, DeviceFlowStart, DevicePending } from '../../../wire/sso-protocol.js';
+
+const TIMEOUT_SECONDS = 10;
+const OPTIONAL_SCOPES = ['profile', 'email', 'groups', 'offline_access'];
+const DEVICE_GRANT = 'urn:ietf:params:oauth:grant-type:device_code';
+/** The polling interval if the provider names none (RFC 8628, section 3.2). */
+const DEFAULT_POLL_SECONDS = 5;
+const REFUSALS: ReadonlySet<string> = new Set(['invalid_grant', 'access_denied', 'expired_token']);
+const MAX_GROUPS = 1_000;
+const MAX_MESSAGE_CHARS = 300;
+
+export type Grant = oidc.TokenEndpointResponse & oidc.TokenEndpointResponseHelpers;
+
+export interface Person {
+  readonly subject: string;
+  /** Candidates for the account's name, best first. */
+  readonly names: readonly string[];
+  readonly groups: readonly string[];
+}
+
+export class OidcClient {
+  private constructor(
+    readonly provider: SsoProvider,
+    private readonly config: oidc.Configuration,
+  ) {}
+
+  /** Reads the discovery document. `secret` is empty for a public client. */
+  static discover(provider: SsoProvider, secret: string): Promise<OidcClient | Rejection> {
+    const authenticate: oidc.ClientAuth = (server, ...request) => {
+      // The form is preferred, because providers disagree about the escaping of Basic credentials.
+      const canPost = server.token_endpoint_auth_methods_supported?.includes('client_secret_post') === true;
+      const withSecret = canPost ? oidc.ClientSecretPost : oidc.ClientSecretBasic;
+      return (secret === '' ? oidc.None() : withSecret(secret))(server, ...request);
+    };
+    const options = { [oidc.customFetch]: fetchUrl, timeout: TIMEOUT_SECONDS };
+    return oidc.discovery(new URL(provider.issuer), provider.client_id, undefined, authenticate, options).then(
+      (config) => new OidcClient(provider, config),
+      (error) => reject('unavailable', `Cannot read the discovery document of ${provider.issuer}: ${describe(error)}`),
+    );
+  }
+
+  async startCodeFlow(redirect: string): Promise<CodeFlowStart> {
+    const [state, nonce, verifier] = [oidc.randomState(), oidc.randomNonce(), oidc.randomPKCECodeVerifier()];
+    const url = oidc.buildAuthorizationUrl(this.config, {
+      redirect_uri: redirect,
+      scope: this.#scopes.join(' '),
+      state,
+      nonce,
+      code_challenge: await oidc.calculatePKCECodeChallenge(verifier),
+      code_challenge_method: 'S256',
+      // Without it, a provider ignores offline_access (OpenID Connect Core, section 11).
+      ...(this.#scopes.includes('offline_access') && { prompt: 'consent' }),
+    });
+    return { url: url.href, checks: { redirect, state, nonce, verifier } };
+  }
+
+  /** `query` is the query string with which the provider has redirected the browser. */
+  async finishCodeFlow(query: string, checks: CodeFlowChecks): Promise<Grant | Rejection> {
+    const url = new URL(checks.redirect);
+    url.search = query;
+    if (url.searchParams.get('state') !== checks.state)
+      return reject('unauthenticated', 'Cannot sign in: the state belongs to another sign-in. Sign in again');
+    const expected = { expectedState: checks.state, expectedNonce: checks.nonce, pkceCodeVerifier: checks.verifier };
+    return oidc.authorizationCodeGrant(this.config, url, expected).catch((error) => this.#failure('sign in', error));
+  }
+
+  async startDeviceFlow(): Promise<DeviceFlowStart | Rejection> {
+    if (this.config.serverMetadata().device_authorization_endpoint === undefined)
+      return reject('conflict', `${this.provider.issuer} does not offer the device flow. Enable it at the provider`);
+    return oidc.initiateDeviceAuthorization(this.config, { scope: this.#scopes.join(' ') }).then(
+      (started) => ({
+        device_code: started.device_code,
+        user_code: started.user_code,
+        url: started.verification_uri_complete ?? started.verification_uri,
+        expires_in: started.expires_in,
+        interval: started.interval ?? DEFAULT_POLL_SECONDS,
+      }),
+      (error) => this.#failure('start the device flow', error),
+    );
+  }
+
+  pollDeviceFlow(deviceCode: string): Promise<Grant | DevicePending['pending'] | Rejection> {
+    return oidc.genericGrantRequest(this.config, DEVICE_GRANT, { device_code: deviceCode }).catch((error) => {
+      const code = error instanceof oidc.ResponseBodyError ? error.error : undefined;
+      return code === 'authorization_pending' || code === 'slow_down' ? code : this.#failure('sign in', error);
+    });
+  }
+
+  refresh(refreshToken: string): Promise<Grant | Rejection> {
+    return oidc.refreshTokenGrant(this.config, refreshToken).catch((error) => this.#failure('refresh a login', error));
+  }
+
+  /** Reads the claims from the ID token, or else from UserInfo. A refresh passes `known`, and needs no ID token. */
+  async identify(grant: Grant, known?: string): Promise<Person | Rejection> {
+    const { groups_claim: groupsClaim = 'groups', issuer, name_claim: nameClaim } = this.provider;
+    const idToken = grant.claims();
+    const subject = known ?? idToken?.sub;
+    if (subject === undefined || (idToken !== undefined && idToken.sub !== subject))
+      return reject('unauthenticated', `${issuer} returned no ID token for this person. Allow the scope openid there`);
+    const wanted = known === undefined ? [groupsClaim, nameClaim ?? 'preferred_username'] : [groupsClaim];
+    let claims: Readonly<Record<string, unknown>> = { ...idToken };
+    if (wanted.some((name) => claims[name] === undefined) && this.config.serverMetadata().userinfo_endpoint)
+      try {
+        claims = { ...(await oidc.fetchUserInfo(this.config, grant.access_token, subject)), ...idToken };
+      } catch (error) {
+        return this.#failure('read UserInfo', error);
+      }
+    const names = (nameClaim === undefined ? ['preferred_username', 'email', 'sub'] : [nameClaim])
+      .filter((name) => name !== 'email' || claims.email_verified === true)
+      .map((name) => claims[name]);
+    return { subject, names: stringsOf(names), groups: stringsOf(claims[groupsClaim]).slice(0, MAX_GROUPS) };
+  }
+
+  get #scopes(): readonly string[] {
+    const { scopes = [] } = this.provider;
+    const supported = this.config.serverMetadata().scopes_supported ?? OPTIONAL_SCOPES;
+    const wanted = scopes.length > 0 ? scopes : OPTIONAL_SCOPES.filter((scope) => supported.includes(scope));
+    return [...new Set(['openid', ...wanted])];
+  }
+
+  #failure(operation: string, error: unknown): Rejection {
+    const code = isRefusal(error) ? 'unauthenticated' : 'unavailable';
+    return reject(code, `Cannot ${operation} at ${this.provider.issuer}: ${describe(error)}`);
+  }
+}
+
+function isRefusal(error: unknown): boolean {
+  if (error instanceof oidc.ResponseBodyError) return REFUSALS.has(error.error) || error.status === 403;
+  if (!(error instanceof oidc.ClientError)) return error instanceof oidc.AuthorizationResponseError;
+  // Glewlwyd refuses a revoked refresh token with a bare 400, instead of invalid_grant.
+  const isBareRefusal = error.cause instanceof Response && error.cause.status === 400;
+  return isBareRefusal || error.code === 'OAUTH_JWT_CLAIM_COMPARISON_FAILED';
+}
+
+/** Uses only messages and error codes, because the errors' other properties can contain tokens. */
+function describe(error: unknown): string {
+  if (error instanceof oidc.ResponseBodyError || error instanceof oidc.AuthorizationResponseError)
+    return [error.error, error.error_description].filter(Boolean).join(': ').slice(0, MAX_MESSAGE_CHARS);
+  if (!(error instanceof Error)) return 'unknown error';
+  const { cause } = error;
+  if (cause instanceof Response) return `unexpected response with status ${cause.status}`;
+  // A SyntaxError quotes the response.
+  return cause instanceof Error && !(cause instanceof SyntaxError) ? describe(cause) : error.message || error.name;
+}
+
+function stringsOf(claim: unknown): string[] {
+  return [claim].flat().filter((value) => typeof value === 'string');
+}

@@ -1,0 +1,63 @@
+/** The page's part of the authorization code flow. Session storage ties the provider's response to the tab that asked for it. */
+import { type CodeFlowChecks, type CodeFlowStart, SSO_PATH, type SsoInfo } from '../../../wire/sso-protocol.js';
+import { PATH_PREFIX } from './path-prefix.js';
+import { signIn } from './session.js';
+
+const STORAGE_KEY = `mesoctl-sso${PATH_PREFIX}`;
+const UI_PATH = `${PATH_PREFIX}/ui`;
+
+let failure = '';
+
+/** Returns why the sign-in that led to this page has failed, or an empty string. */
+export function ssoFailure(): string {
+  return failure;
+}
+
+export function clearSsoFailure(): void {
+  failure = '';
+}
+
+/** Resolves to undefined if the web UI has no single sign-on. */
+export async function fetchSsoInfo(): Promise<SsoInfo | undefined> {
+  const info = await fetch(PATH_PREFIX + SSO_PATH)
+    .then((response) => response.json() as Promise<SsoInfo>)
+    .catch(() => undefined);
+  return info?.redirects.length ? info : undefined;
+}
+
+/** Returns the redirect URL that leads back to this page's origin. */
+export function ownRedirect({ redirects }: SsoInfo): string | undefined {
+  return redirects.find((url) => url.replace(/\/$/, '') === location.origin + UI_PATH);
+}
+
+/** Leaves for the provider. Resolves to an error message, or to an empty string on success. */
+export async function startSso(redirect: string): Promise<string> {
+  try {
+    const response = await fetch(PATH_PREFIX + SSO_PATH, {
+      method: 'POST',
+      body: JSON.stringify({ step: 'start', redirect }),
+    });
+    if (!response.ok) return await response.text();
+    const { checks, url } = (await response.json()) as CodeFlowStart;
+    sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ checks, page: location.href }));
+    location.assign(url);
+    return '';
+  } catch {
+    return 'The master is not responding, or the browser blocks session storage.';
+  }
+}
+
+/** Signs in and restores the requested page. Returns undefined unless the provider has redirected the browser here. */
+export function finishSso(): Promise<void> | undefined {
+  const query = location.search;
+  const parameters = new URLSearchParams(query);
+  if (!parameters.has('state') || !(parameters.has('code') || parameters.has('error'))) return undefined;
+  const started = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? '{}') as { checks?: CodeFlowChecks; page?: string };
+  sessionStorage.removeItem(STORAGE_KEY);
+  history.replaceState(null, '', started.page ?? `${UI_PATH}/`);
+  // A response that this tab did not request is dropped.
+  if (started.checks === undefined) return undefined;
+  return signIn({ step: 'finish', query, ...started.checks }).then((error) => {
+    failure = error;
+  });
+}

@@ -1,0 +1,40 @@
+/** The JSON bodies of the single sign-on route (docs/extension-api.md#single-sign-on). */
+
+export const SSO_PATH = '/api/mesoctl/v1/sso';
+
+/** The response to GET. */
+export interface SsoInfo {
+  /** Undefined if no provider is configured. */
+  readonly issuer?: string | undefined;
+  readonly redirects: readonly string[];
+  readonly ci_audience: string;
+}
+
+/** What the page keeps while the browser is at the provider. */
+export type CodeFlowChecks = Readonly<Record<'redirect' | 'state' | 'nonce' | 'verifier', string>>;
+
+/** The body of a POST. `finish` opens a browser session. `poll` and `ci` respond with `{token}`. */
+export type SsoRequest =
+  | { readonly step: 'start'; readonly redirect: string }
+  | ({ readonly step: 'finish'; readonly query: string } & CodeFlowChecks)
+  | { readonly step: 'device' }
+  | { readonly step: 'poll'; readonly device_code: string }
+  | { readonly step: 'ci'; readonly team: string; readonly id_token: string };
+
+export interface CodeFlowStart {
+  readonly url: string;
+  readonly checks: CodeFlowChecks;
+}
+
+/** Durations are in seconds. */
+export interface DeviceFlowStart {
+  readonly device_code: string;
+  readonly user_code: string;
+  readonly url: string;
+  readonly expires_in: number;
+  readonly interval: number;
+}
+
+export interface DevicePending {
+  readonly pending: 'authorization_pending' | 'slow_down';
+}
