@@ -6,7 +6,7 @@
  * A real master and scheduler serve emulated agents with 64 CPUs. Four tasks of 15 CPUs fill each agent, and end at time
  * limits that are spread over half an hour. The waiting runs belong to 200 jobs with different sizes, limits and
  * priorities, and a tenth are gangs. The cluster accepts 10,000 waiting runs, which must include the new ones.
- * The CPU time is that of the whole scheduler process, so it is an upper bound for planning.
+ * The CPU time is that of the whole scheduler process, so besides planning it includes offers, launches and storage.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';

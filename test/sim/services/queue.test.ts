@@ -147,6 +147,7 @@ describe('gang placement', () => {
       counts.add(sim.launched.length);
       if (sim.passes.at(-1)?.allowsGangs === true) world.cluster.loseAgent('a500', 'gone');
     };
+    sim.submitMs = 1_100;
     sim.submit('train', { nodes: 1_000 });
     expect([...counts]).toEqual([0, 1_000]);
     expect(world.cluster.tasks.size).toBe(1_000);

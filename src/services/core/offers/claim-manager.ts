@@ -31,7 +31,7 @@ const CLAIM_AFTER_MS = 5_000;
 const REPEAT_MS = 5_000;
 /** A new or larger claim is repeated early, because the leader preempts only for what two calls have claimed. */
 const CONFIRM_MS = 1_000;
-/** Minimum interval between two reviews of the queues. */
+/** Minimum interval between two reviews of the queues. It grows to 1 ms for each agent, up to `CONFIRM_MS`. */
 const REVIEW_MS = 250;
 /** How long work whose claim cannot be served is skipped. The longer time applies if a retry would undo progress. */
 const SKIP_MS = { min: 30_000, max: 600_000 };
@@ -238,7 +238,7 @@ export class ClaimManager implements ClaimHandler {
         this.#skipped.delete(key);
     const apps = firstByRole(this.#listApps(context), (one) => this.#isDue(context, one));
     for (const role of new Set([...this.#claims.keys(), ...apps.keys(), ...(options.jobs?.queue.roles ?? [])])) {
-      this.#notBefore = now.monotonicMs + REVIEW_MS;
+      this.#notBefore = now.monotonicMs + Math.max(REVIEW_MS, Math.min(CONFIRM_MS, context.state.agents.size));
       if (this.#inFlight.has(role) || this.#unsupported !== undefined) continue;
       this.#claimFor(context, role, this.#selectClaimants(context, role, apps.get(role) ?? []));
     }
