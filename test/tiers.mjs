@@ -207,7 +207,6 @@ export const SYSTEM_TIERS = [
       ...['docker.io', 'iptables', 'amqp-tools', 'python3-rq', 'rabbitmq-server', 'sqlite3'],
       ...['wireguard-go', 'wireguard-tools'],
     ],
-    longNeeds: ['chromium-headless-shell'],
     conda: { traefik: 3, 'docker-compose': 5 },
     sources: [
       'examples/mpi/',
