@@ -243,6 +243,7 @@ export function declareMemberSteps(getCluster: () => TeamCluster): void {
       await cluster.setTeam(name);
       await services('admin', 'DELETE', `/v2/apps/${name}/web?force=true`);
     }
-    expect(await call('pat', 'LIST_TOKENS', {})).toMatch(/^401 .*pat is in no team/s);
+    const { headers, status } = await cluster.call('pat', { type: 'WHOAMI' });
+    expect(`${status} ${headers['www-authenticate']}`).toMatch(/^401 .*pat is in no team/);
   });
 }
