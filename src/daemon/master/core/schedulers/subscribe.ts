@@ -4,6 +4,7 @@
  */
 
 import { isRejection, reject } from '../../../../base/rejection.js';
+import { teamOf, teamsOf } from '../../../../security/rules/teams.js';
 import { FRAMEWORK_REMOVED_MESSAGE } from '../../../../wire/framework-removed.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { publishChange } from '../events/publish.js';
@@ -86,7 +87,8 @@ function processSubscription(context: Context, subscription: Subscription, done:
   const { frameworkId } = subscription;
   const errorMessage = state.tombstones.has(frameworkId)
     ? FRAMEWORK_REMOVED_MESSAGE
-    : validateResubscription(state.frameworks.get(frameworkId), subscription);
+    : (validateResubscription(state.frameworks.get(frameworkId), subscription) ??
+      authorizePresentRoles(context, subscription));
   if (errorMessage !== undefined) {
     failQueued(context, subscription, errorMessage);
     done();
@@ -113,6 +115,27 @@ function validateResubscription(
   return before === (info.principal ?? '') || (before === '' && info.principal === caller.principal)
     ? undefined
     : `the principal of a framework cannot change: it is '${before}', not '${info.principal ?? ''}'`;
+}
+
+/**
+ * A scheduler controls all tasks of its framework, whichever roles it subscribes with. So a former member must not resume a
+ * framework of that team, and a team must not adopt another role's framework that has no principal.
+ */
+function authorizePresentRoles(
+  { approver, state, teams }: Context,
+  { caller, frameworkId }: Subscription,
+): string | undefined {
+  const known = state.frameworks.get(frameworkId);
+  if (known === undefined || caller.roles === undefined || teams.size === 0) return undefined;
+  const isAdoptedByTeam = !known.info.principal && teamsOf(teams, caller.roles).length > 0;
+  const tasks = [...known.tasks.values(), ...known.unreachableTasks.values()];
+  const roles = new Set([...known.roles, ...tasks.flatMap(({ resources }) => resources.allocationRole ?? [])]);
+  const isAllowed = [...roles]
+    .filter((role) => isAdoptedByTeam || teamOf(teams, role) !== undefined)
+    .every((value) => approver.approves(caller, 'register_frameworks', { value }));
+  return isAllowed
+    ? undefined
+    : `Not authorized to resume framework ${frameworkId}, which has roles that this account may not use. Subscribe without an id`;
 }
 
 /**
