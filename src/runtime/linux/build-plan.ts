@@ -49,7 +49,7 @@ export interface PlanSettings {
   /** The cgroup controllers that the isolators use. */
   readonly controllers?: readonly Controller[] | undefined;
   /** Settings inherited from the container that this one joins. */
-  readonly joined?: Pick<LaunchPlan, 'join' | 'workingDir' | 'privileges'> | undefined;
+  readonly joined?: Pick<LaunchPlan, 'join' | 'workingDir' | 'privileges' | 'isRevocable'> | undefined;
   readonly maxLogSizeBytes: number;
   readonly maxLogFiles: number;
   /** The agent's uid and gid. */
@@ -243,9 +243,14 @@ export function buildLaunchPlan(
     owner: settings.userMap && toHostIds(image?.user ?? user ?? { ...agent, groups: [] }, settings.userMap),
     userMap: (cloneFlags & CLONE_NEWUSER) === 0 ? undefined : settings.userMap,
     streams: spec.streams,
-    isRevocable: spec.requests.revocable?.includes('mem'),
+    isRevocable: mayUseUnreservedMemory(spec) || undefined,
     ...settings.joined,
   };
+}
+
+/** No quota counts what a team uses above its request, so that memory is as revocable as oversubscribed memory. */
+function mayUseUnreservedMemory({ limits, requests, team }: ContainerSpec): boolean {
+  return requests.revocable?.includes('mem') === true || (team !== undefined && (limits.memMb ?? 0) > requests.memMb);
 }
 
 /**

@@ -100,6 +100,8 @@ export class LaunchPreparation {
         join: parentInfo.init,
         workingDir: parentInfo.sandboxDir,
         privileges: readEncodedPrivileges(this.#runtime.records.path(spec.joins)),
+        // With a lower score, a command that exhausts the task's memory would get the task killed instead.
+        isRevocable: hasHighestOomScore(parentInfo.init.pid),
       };
       const environment = this.#environments.find(spec.joins);
       const userMap = this.#runtime.agent.uid === 0 ? readUserMap(parentInfo.init.pid) : undefined;
@@ -308,6 +310,14 @@ function parseVariables(stored: unknown): Readonly<Record<string, string>> | und
   const isText =
     typeof stored === 'object' && stored !== null && Object.values(stored).every((it) => typeof it === 'string');
   return isText ? (stored as Readonly<Record<string, string>>) : undefined;
+}
+
+function hasHighestOomScore(pid: number): boolean {
+  try {
+    return readFileSync(`/proc/${pid}/oom_score_adj`, 'utf8').trim() === '1000';
+  } catch {
+    return false;
+  }
 }
 
 /** Reads a process's id maps. Returns undefined if it has exited, so the join will fail anyway. */

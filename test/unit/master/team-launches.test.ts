@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import { createExplainMasterState } from '../../../src/daemon/master/core/read/explain-context.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
+import { createApprover } from '../../../src/security/rules/create-approver.js';
 import { dockerSemanticsLabels } from '../../../src/wire/docker-semantics.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import {
@@ -45,7 +46,7 @@ function setUp({ role = 'shop/web', supports_teams = true, teams = TEAMS, user =
     JSON.stringify(
       allocator.explain({ wanted: Resources.empty, role }, harness.now(), createExplainMasterState(harness.core.view)),
     );
-  return { harness, launch, scheduler, why };
+  return { agent, harness, launch, scheduler, why };
 }
 
 it.each(VIOLATIONS)('refuses a task, a group member and a custom executor, naming %s (%#)', (key, program) => {
@@ -63,6 +64,8 @@ it.each<[string, Partial<mesos.TaskInfo>]>([
   ['"networks"', { command: undefined, executor: { ...EXECUTOR, ...allowedProgram({ network_infos: [] }) } }],
   ['"host_user"', { health_check: { type: 'COMMAND', command: { value: 'true', user: 'root' } } }],
   ['"host_user"', { check: { type: 'COMMAND', command: { command: { value: 'true', user: 'root' } } } }],
+  ['write to', withVolume({ source: { type: 'HOST_PATH', host_path: { path: '/absent/docs' } } })],
+  ['CNI network labels', allowedProgram({ network_infos: [{ labels: { labels: [{ key: 'policy' }] } }] })],
   ['"privileged"', withParameter('privileged', 'true')],
   ['rtprio', withParameter('ulimit', 'rtprio=99')],
   ['the field later', allowedProgram({ later: true } as object)],
@@ -92,6 +95,12 @@ it("judges a group member without a network by its executor's", () => {
   expect(setUp().launch(member, { ...EXECUTOR, type: 'DEFAULT' })).toContain('"networks"');
 });
 
+it("judges the container of a group's default executor", () => {
+  const container: mesos.ContainerInfo = { type: 'MESOS', network_infos: [{ name: 'other' }] };
+  const member = allowedProgram({ network_infos: [] });
+  expect(setUp().launch(member, { ...EXECUTOR, type: 'DEFAULT', container })).toContain('"networks"');
+});
+
 it("refuses another role only the team's user and volumes", () => {
   const other = () => setUp({ role: 'shopping', user: 'root', supports_teams: false });
   expect(other().launch(allowedProgram({}, { user: USER }))).toContain('"host_user"');
@@ -113,4 +122,41 @@ it('refuses an offer of such an agent that is older than the team', () => {
   const { harness, launch } = setUp({ supports_teams: false, teams: new Map() });
   harness.send({ kind: 'teams', teams: TEAMS });
   expect(launch(allowedProgram())).toContain('cannot confine');
+});
+
+it.each([
+  { wanted: Infinity, expected: 2048 },
+  { wanted: Infinity, quota: 1000, expected: 1000 },
+  { wanted: 500, quota: 1000, expected: 500 },
+  { wanted: 4000, request: 3000, expected: 3000 },
+  { wanted: Infinity, role: 'other', expected: Infinity },
+])('bounds the memory limit of a task and of a group member: %o', ({ expected, quota, request = 64, role, wanted }) => {
+  for (const executor of [undefined, { ...EXECUTOR, type: 'DEFAULT' } as const]) {
+    const { agent, harness, launch } = setUp(role === undefined ? {} : { role, user: 'nobody' });
+    const quota_configs = quota === undefined ? [] : [{ role: 'shop', limits: { mem: { value: quota } } }];
+    harness.operatorCall({ type: 'UPDATE_QUOTA', update_quota: { quota_configs, force: true } });
+    harness.advance(10_000);
+    const limits = { cpus: { value: Infinity }, mem: { value: wanted } };
+    const program = allowedProgram({ linux_info: { share_cgroups: executor === undefined } });
+    launch({ ...program, limits, resources: res(`cpus:1;mem:${request}`).toWire() }, executor);
+    expect(agent.received('run_tasks')[0]?.tasks?.[0]?.limits).toEqual({ ...limits, mem: { value: expected } });
+  }
+});
+
+it.each([
+  ['a former member', { role: 'shop', principal: 'ann' }, 'blog', 'ERROR'],
+  ['a team, of a framework without a principal', { role: 'legacy' }, 'shop', 'ERROR'],
+  ['a team, of its own framework without a principal', { role: 'shop' }, 'shop', 'SUBSCRIBED'],
+  ['an account that has moved into a team', { role: 'legacy', principal: 'ann' }, 'shop', 'SUBSCRIBED'],
+])('judges the resubscription of %s by the present roles, after a failover', (_who, info, role, expected) => {
+  const first = new Harness();
+  const original = first.scheduler({ ...info, user: USER, failover_timeout: 3600 });
+  original.subscribe();
+  const second = new Harness({ store: first.store, approver: createApprover({ hasAccounts: true }) });
+  second.send({ kind: 'teams', teams: TEAMS });
+  const successor = second.scheduler({ ...original.info, principal: 'ann', role, user: 'root' });
+  successor.caller = { proof: 'token', principal: 'ann', level: 'operate', roles: [role] };
+  successor.subscribe();
+  expect(successor.types()[0]).toBe(expected);
+  expect(second.core.view.frameworks.get(original.id)?.info.user).toBe(USER);
 });

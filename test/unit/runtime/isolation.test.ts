@@ -444,6 +444,14 @@ describe('a launch plan', () => {
     expect([plan.mounts.length, plan.cgroupWrites.length]).toEqual([1, 1]);
   });
 
+  it("makes only a team's container with a limit above its request the OOM killer's first choice", () => {
+    const team = { name: 'shop', policy: {} };
+    const [at, above] = [{ memMb: SPEC.requests.memMb }, { memMb: SPEC.requests.memMb + 1 }];
+    const specs = [{ team, limits: above }, { team, limits: at }, { team, limits: {} }, { limits: above }];
+    const plans = specs.map((spec) => buildLaunchPlan({ ...SPEC, ...spec }, [], settings));
+    expect(plans.map(({ isRevocable }) => isRevocable === true)).toEqual([true, false, false, false]);
+  });
+
   it('merges variables, devices, files and the root, with protective mounts last', () => {
     const mount = (target: string) => ({ source: 'x', target, type: 'tmpfs', flags: 0, data: '' });
     const spec = { ...SPEC, environment: { PATH: '/bin', NET: 'of the task' }, root: { layers: ['/layer'] } };

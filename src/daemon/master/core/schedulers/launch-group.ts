@@ -13,7 +13,7 @@ import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport } from './docker-semantics.js';
 import { authorizeTask, recordExecutorIfNew, recordLaunchedTask, refuseTask } from './launch.js';
 import { resolveLaunchSecrets } from './launch-secrets.js';
-import { teamOfLaunch, withTeamDefaults } from './launch-teams.js';
+import { teamOfLaunch, withTeamDefaults, withTeamMemoryLimit } from './launch-teams.js';
 
 export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Operation): void {
   const { context, framework, agent, role } = scope;
@@ -43,7 +43,7 @@ export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Ope
       refuseAll(prepared.message);
       return;
     }
-    tasks.push(prepared);
+    tasks.push(withTeamMemoryLimit(scope, prepared));
   }
   const forbidden = tasks.map(({ info }) => authorizeTask(scope, info)).find(Boolean);
   if (forbidden !== undefined) {

@@ -8,7 +8,11 @@ import {
 import { teamOf } from '../../../../security/rules/teams.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { HOST_NETWORK_LABEL, isCliLaunchFramework } from '../../../../wire/launch-label.js';
+import type { NormalizedTask } from '../validation/normalization.js';
 import type { AcceptCallContext } from './accept-scope.js';
+
+/** The part of an agent's memory up to which a team's task may exceed its request. */
+const MAX_AGENT_MEMORY_FRACTION = 0.5;
 
 /** Returns the part of the role's team that agents get. */
 export function teamOfLaunch({ context, role }: AcceptCallContext): ConfinedTeam | undefined {
@@ -23,6 +27,20 @@ export function authorizeTeamPolicy(scope: AcceptCallContext, task: mesos.TaskIn
   if (teamOf(context.teams, role) !== undefined && !agent.capabilitySet.has('TEAMS'))
     return `Agent ${agent.info.hostname} cannot confine the tasks of a team. Use another offer`;
   return findRoleViolation(context.teams, role, needsOfTask(task, framework.info));
+}
+
+/**
+ * Lowers the memory limit of a team's task to the team's quota and to a part of the agent, but not below its request. A
+ * higher limit is not refused, because Compose services are unlimited by default.
+ */
+export function withTeamMemoryLimit({ agent, context, role }: AcceptCallContext, task: NormalizedTask): NormalizedTask {
+  const { info, resources } = task;
+  const team = teamOf(context.teams, role);
+  if (team === undefined || info.limits?.mem === undefined) return task;
+  const quota = context.state.quotas.get(team.name)?.limits?.mem?.value ?? Number.POSITIVE_INFINITY;
+  const ofAgent = agent.total.filter(({ kind }) => !kind.revocable).scalar('mem') * MAX_AGENT_MEMORY_FRACTION;
+  const value = Math.min(info.limits.mem.value, Math.max(resources.scalar('mem'), Math.min(quota, ofAgent)));
+  return { ...task, info: { ...info, limits: { ...info.limits, mem: { value } } } };
 }
 
 /**

@@ -27,7 +27,7 @@ import { validateLaunch } from '../validation/task.js';
 import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport, withDefaultHostUser } from './docker-semantics.js';
 import { resolveLaunchSecrets } from './launch-secrets.js';
-import { authorizeTeamPolicy, teamOfLaunch, withTeamDefaults } from './launch-teams.js';
+import { authorizeTeamPolicy, teamOfLaunch, withTeamDefaults, withTeamMemoryLimit } from './launch-teams.js';
 
 export function launchTasks(scope: AcceptCallContext, operation: mesos.Offer_Operation): void {
   const tasks = operation.launch?.task_infos ?? [];
@@ -43,7 +43,7 @@ export function launchTasks(scope: AcceptCallContext, operation: mesos.Offer_Ope
     for (const task of tasks) refuseTask(scope, task, 'REASON_TASK_INVALID', invalid.message);
     return;
   }
-  for (const task of prepared) if (!isRejection(task)) launchWithLoan(scope, task);
+  for (const task of prepared) if (!isRejection(task)) launchWithLoan(scope, withTeamMemoryLimit(scope, task));
 }
 
 /** A borrower uses lent resources first, which leaves the others to the ordinary tasks of the call. */
