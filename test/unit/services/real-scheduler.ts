@@ -8,7 +8,8 @@ import { createServicesDeps } from '../../../src/services/parts.js';
 import { runSchedulingTerm } from '../../../src/services/shell/scheduling-term.js';
 import type { ActiveScheduler } from '../../../src/services/shell/services.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
-import { Response } from '../../../src/wire/gen/mesoctl-api.js';
+import { type Call, Event, Response } from '../../../src/wire/gen/mesoctl-api.js';
+import { encodeRecord } from '../../../src/wire/recordio.js';
 import { FakeMaster } from '../client/fake-master.js';
 import { silentLogger, until } from '../http/fixture.js';
 import { startPort } from './http/fixture.js';
@@ -19,13 +20,17 @@ const INFO = encodeProtobuf(Response, {
   info: { cluster_id: 'c1', term: 1, api_version: 1, master_info: { id: 'm1', ip: 0, port: 0 } },
 });
 const MEMBERS = encodeProtobuf(Response, { type: 'MEMBERS', members: { term: 1, commit_index: 1, last_index: 1 } });
+const EMPTY_SNAPSHOT = encodeRecord(encodeProtobuf(Event, { type: 'SNAPSHOT_END', time: 0 }));
 
-/** Starts a scheduler whose masters list no roles and accept no framework, so it never launches a task. */
-export async function startScheduler(store: MemoryStore, accessControl?: AccessControl) {
+/** Starts a scheduler whose masters list no roles or teams and accept no framework, so it never launches a task. */
+export async function startScheduler(store: MemoryStore, accessControl?: AccessControl, { knowsTeams = true } = {}) {
   const master = await FakeMaster.start(({ call, path }, response) => {
     if (call.type === 'MEMBERS') response.writeHead(200, { 'content-type': 'application/x-protobuf' }).end(MEMBERS);
     else if (call.type === 'GET_INFO') response.end(INFO);
-    else response.writeHead(path === '/api/v1' ? 200 : 503).end();
+    else if (!(call as Call).subscribe?.kinds?.includes('TEAMS'))
+      response.writeHead(path === '/api/v1' ? 200 : 503).end();
+    else if (knowsTeams) response.write(EMPTY_SNAPSHOT);
+    else response.writeHead(400).end('subscribe.kinds has an unknown kind');
   });
   const masters = [{ host: '127.0.0.1', port: master.port }];
   const common = { access: undefined, hostname: '127.0.0.1', logger: silentLogger, masters, user: 'nobody' };

@@ -190,3 +190,8 @@ describe('a small store', () => {
     expect((await ask('POST', '/v2/apps', large('/last'))).status).toBe(201);
   });
 });
+
+test('begins a term under a master of a release without teams', async () => {
+  const { services } = await startScheduler(new MemoryStore(), undefined, { knowsTeams: false });
+  expect(services.view.teams.size).toBe(0);
+});
