@@ -17,7 +17,8 @@ const DATABASE = {
   ...{ ...COMMON, id: '/ledger', image: 'postgres', hostUser: 'nobody', cpus: 0.5, mem: 512 },
   args: ['postgres', '-c', 'fsync=off', '-c', 'listen_addresses=*'],
   env: { POSTGRES_PASSWORD: 'secret' },
-  ports: { pg: 5432 },
+  scope: 'ledger',
+  ports: { pg: { container: 5432, private: true } },
 };
 /** It is on the host network, listens only on IPv6, and answers when the client has finished sending. */
 const COUNTER = {

@@ -588,10 +588,7 @@ export class HierarchicalAllocator implements Allocator {
   }
 
   #getFramework(frameworkId: string): FrameworkState {
-    return assertPresent(
-      this.#ledger.frameworks.get(frameworkId),
-      `framework ${frameworkId} must be known to the allocator`,
-    );
+    return assertPresent(this.#ledger.frameworks.get(frameworkId), `the allocator must know framework ${frameworkId}`);
   }
 
   #getAgent(agentId: string): AgentState {

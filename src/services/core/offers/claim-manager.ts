@@ -1,5 +1,5 @@
 /**
- * Keeps the claims of each role, for the first work of its plan (placement/backfill/DESIGN.md).
+ * Keeps the claims of each role, for the first work of its plan (src/services/placement/backfill/DESIGN.md).
  *
  * Invariants: a claim has at most one call in flight, so its calls arrive in order. Every call is built from the current
  * queue, so a repetition never claims for work that has started. Nothing is stored.

@@ -10,7 +10,8 @@ import {
   PRIVATE_PORT_LABEL,
 } from '../app-traits.js';
 import { isDeepEqual } from '../configuration.js';
-import { expandNetwork, PRIVATE_NEEDS_SCOPE } from '../network/scope.js';
+import { PRIVATE_NEEDS_SCOPE } from '../network/private-ports.js';
+import { expandNetwork } from '../network/scope.js';
 import { isAssignableServicePort, servicePortsOf } from '../network/service-ports.js';
 import type { PodEndpoint } from '../pod-spec.js';
 import type { FieldPath } from '../spec-errors.js';

@@ -3,14 +3,11 @@
 import { defaultTeamNetwork } from '../../../security/rules/team-policy.js';
 import type { TeamDefaults } from '../account-defaults.js';
 import type { AppNetwork, AppSpec } from '../app-spec.js';
-import { declaredPortsOf, isPrivatePort, PORT_VARIABLES_LABEL, PRIVATE_PORT_LABEL } from '../app-traits.js';
+import { PORT_VARIABLES_LABEL } from '../app-traits.js';
 import type { AppJson } from '../schemas/app-schema.js';
 import type { FieldError } from '../spec-errors.js';
-import { vipsOf } from './vips.js';
 
 const BRIDGE_NETWORK = { mode: 'container/bridge' } as const;
-export const PRIVATE_NEEDS_SCOPE =
-  'a private port admits only its scope, so it needs an app with "scope" on the bridge network';
 
 const SCOPE_NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
 const MAX_ALIASES = 20;
@@ -78,18 +75,6 @@ export function* validateScope(
     yield { at, why: 'a Docker Engine container cannot join a scope: use "image", or a container of type MESOS' };
   if (executor) yield { at, why: 'a custom executor cannot join a scope: remove "executor", or remove the scope' };
   yield* validateAliases(aliases);
-}
-
-export function* validatePrivatePorts(spec: AppSpec): Iterable<FieldError> {
-  for (const [i, port] of declaredPortsOf(spec).entries()) {
-    const at = 'containerPort' in port ? ['container', 'portMappings', i] : ['portDefinitions', i];
-    if (!['true', 'false'].includes(port.labels?.[PRIVATE_PORT_LABEL] ?? 'false'))
-      yield { at, why: `the label ${PRIVATE_PORT_LABEL} must be "true" or "false"` };
-    if (!isPrivatePort(port)) continue;
-    if (spec.scope === undefined) yield { at, why: PRIVATE_NEEDS_SCOPE };
-    if (vipsOf(spec).some(({ portIndex }) => portIndex === i))
-      yield { at, why: 'a VIP serves the whole role, so its port cannot be private: remove one of the two labels' };
-  }
 }
 
 function* validateAliases(aliases: readonly string[]): Iterable<FieldError> {

@@ -3,8 +3,8 @@
 import { MAX_APP_ID_LENGTH } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { isPrivatePort } from '../app-traits.js';
+import { PRIVATE_NEEDS_SCOPE } from '../network/private-ports.js';
 import { validateRoutes } from '../network/routes.js';
-import { PRIVATE_NEEDS_SCOPE } from '../network/scope.js';
 import { containerAsApp } from '../pod-as-app.js';
 import type { PodCheck, PodCommand, PodContainer, PodEndpoint } from '../pod-spec.js';
 import type { PodJson } from '../schemas/pod-schema.js';
