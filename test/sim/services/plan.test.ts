@@ -174,7 +174,8 @@ describe('on GPU agents', () => {
     sim.submit('one', { cpus: 8 });
     sim.submit('cpu', { cpus: 8, array: '1-4' });
     sim.submit('more', { cpus: 1, ...on('0') });
-    sim.advance(30_000);
+    sim.advance(8_000);
+    expect(sim.master.list()).toEqual([]);
     expect((await sim.whyJob('more')).summary).toContain('kept for GPUs');
     sim.submit('gpu', { cpus: 2, gpus: 1, array: '1-4' });
     expect(['one', 'cpu', 'more', 'gpu'].map((id) => agentsOf(sim, id))).toEqual([[1], [0, 1, 1, 1], [], [0, 0, 0, 0]]);

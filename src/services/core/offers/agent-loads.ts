@@ -60,6 +60,13 @@ export class AgentLoads {
     return new Timeline(sizeOf(agent), uses, now.unixMs);
   }
 
+  /** Whether only the reserve of the GPUs keeps a task off the agent. The master would consider the agent free. */
+  isKeptForGpus(context: ServicesContext, profile: ResourceProfile, agent: SchedulerAgent): boolean {
+    if (!profile.sparesGpus || !hasGpus(agent)) return false;
+    const [timeline, now] = [this.timelineOf(context, agent), context.now.unixMs];
+    return covers(timeline.freeNow, profile.amounts) && !timeline.fits(profile, now, now);
+  }
+
   /** Returns the connected agents that could hold a task. Equal results are the same object. */
   poolOf({ capacity }: ServicesContext, profile: ResourceProfile, nodes = 1): Pool {
     if (capacity !== this.#capacity || this.#pools.size > MAX_CACHED_POOLS) this.#pools.clear();

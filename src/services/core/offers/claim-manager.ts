@@ -45,7 +45,7 @@ interface Claimant {
   readonly candidate: ClaimCandidate;
   readonly agents: readonly SchedulerAgent[];
   readonly preferred: readonly string[];
-  /** True if the slots ahead of it have taken some of its agents. */
+  /** True if the slots ahead of it, or the reserve of the GPUs, have taken some of its agents. */
   readonly isConfined: boolean;
 }
 
@@ -290,7 +290,11 @@ export class ClaimManager implements ClaimHandler {
     const usable = pool.filter(
       (agent) => !isAgentLeaving(agent, context.now.unixMs) && unusable?.has(agent.id) !== true,
     );
-    const left = isFirst ? usable : usable.filter(({ id }) => taken?.has(id) !== true);
+    const left = usable.filter(
+      (agent) =>
+        (isFirst || taken?.has(agent.id) !== true) &&
+        !this.#plans.loads.isKeptForGpus(context, candidate.profile, agent),
+    );
     return {
       candidate,
       preferred,
