@@ -5,10 +5,11 @@
  */
 import { toMilli } from '../../offers/resources/resource-value.js';
 import type { Run } from '../api/records/jobs.js';
-import type { RunHold } from '../api/records/queues.js';
+import type { RunHold, WaitReason } from '../api/records/queues.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import { type ClusterCapacity, SCALAR_NAMES } from '../placement/capacity.js';
 import { resourceProfileOf } from '../placement/resource-profile.js';
+import { isDeepEqual } from '../spec/configuration.js';
 import { priorityOf } from '../spec/priority.js';
 import { appSpecOf } from './run-demand.js';
 import type { RunCounts, RunQueue } from './run-queue.js';
@@ -25,7 +26,7 @@ interface Entry {
   /** What each task takes. */
   readonly needs: readonly { readonly budget: Budget; readonly milli: number }[];
   admitted: number;
-  hold?: RunHold | undefined;
+  hold?: WaitReason | undefined;
 }
 
 interface Account {
@@ -123,9 +124,11 @@ function admit(entry: Entry, capacity: ClusterCapacity): void {
   const { nodes = 1 } = run.spec.run;
   const exceeded = needs.find(({ budget, milli }) => milli * nodes > toMilli(budget.hold.limit));
   const lacking = exceeded ?? needs.find(({ budget, milli }) => milli * nodes > budget.leftMilli);
-  // The queue explains a run that fits no agent, and cannot place it.
-  if (!exceeded && capacity.isKnown && capacity.of(resourceProfileOf(appSpecOf(run.spec))).agents < nodes) {
-    Object.assign(entry, { admitted: nodes, hold: undefined });
+  const tooLarge = capacity.whyTooLarge(resourceProfileOf(appSpecOf(run.spec)), nodes);
+  // It must not be admitted for free, because the offers of a new agent can arrive before the capacity includes it.
+  if (exceeded === undefined && tooLarge !== undefined) {
+    entry.admitted = 0;
+    if (!isDeepEqual(entry.hold, tooLarge)) entry.hold = tooLarge;
     return;
   }
   entry.hold = lacking?.budget.hold;

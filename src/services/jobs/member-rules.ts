@@ -106,7 +106,7 @@ function concludeArray(run: Run, set: MemberSet, at: number): Run {
   const lowest = set.findLowestFailed();
   if (lowest === undefined) return finishRun(run, 'stopped', at);
   const { cause, exitStatus, index, isAgentLost, state } = lowest;
-  const isCutShort = run.ending === undefined && failed + succeeded < total;
+  const isCutShort = run.ending === undefined && mustStopMembers(run, set) && failed + succeeded < total;
   const summary = `${failed} of ${total} indexes failed${isCutShort ? ', so the others were stopped' : ''}`;
   const message = `${summary}; index ${index}: ${lowest.message ?? state}`;
   return finishRun({ ...run, failedIndex: index, exitStatus, cause, message, isAgentLost }, run.ending ?? state, at);

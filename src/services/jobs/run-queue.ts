@@ -6,7 +6,7 @@ import { assertPresent } from '../../base/assert.js';
 import type { TaskPriority } from '../../wire/gen/mesoctl-claims.js';
 import { describeOfferRejections } from '../api/messages/offer-rejections.js';
 import type { Run } from '../api/records/jobs.js';
-import type { OfferRejectionCount, QueuedRun, RunHold, WaitReason } from '../api/records/queues.js';
+import type { OfferRejectionCount, QueuedRun, WaitReason } from '../api/records/queues.js';
 import type { ClaimCandidate, JobQueueHooks, JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import type { JobRecord, QueueView } from '../core/protocol/job-protocol.js';
 import { buildTaskSize, type OffersByRole } from '../placement/capacity.js';
@@ -40,7 +40,7 @@ export interface RunCounts {
   /** The number of tasks that are placed and have not terminated. */
   readonly live: number;
   /** Why `ready` is 0 although a task waits. */
-  readonly hold?: RunHold | undefined;
+  readonly hold?: WaitReason | undefined;
 }
 
 interface Group extends RunGroup {
@@ -321,8 +321,8 @@ export class RunQueue implements QueueView, JobQueueHooks {
   #reasonOf(entry: Entry, group: Group): WaitReason {
     const { capacity, claims } = this.#deps.host;
     const { id, spec } = entry.run;
-    const { agents, largest, suitable } = capacity.of(group.profile);
-    if (capacity.isKnown && agents < (spec.run.nodes ?? 1)) return { type: 'too-large', agents, suitable, largest };
+    const tooLarge = capacity.whyTooLarge(group.profile, spec.run.nodes);
+    if (tooLarge !== undefined) return tooLarge;
     const claim = claims.reasonOf({ id, key: group.key, role: spec.run.role, nodes: spec.run.nodes });
     return claim ?? { type: 'offers', message: this.describeRejections(id) };
   }

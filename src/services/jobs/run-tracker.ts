@@ -381,6 +381,8 @@ export class RunTracker {
         message: `unschedulable at the start deadline: it ${describeWaitReason(queued)}`,
         isUnschedulable: true,
       };
+    if (queued?.reason.type === 'account-limit')
+      return { message: `its account was at its limit in role ${queued.reason.role} at the start deadline` };
     const why = this.#table.queue.describeRejections(id);
     return { message: `no suitable offer before the start deadline${why === undefined ? '' : `: ${why}`}` };
   }

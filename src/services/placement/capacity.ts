@@ -2,7 +2,7 @@
 
 import { groupBy } from '../../base/group-by.js';
 import { toMilli } from '../../offers/resources/resource-value.js';
-import type { TaskSize } from '../api/records/queues.js';
+import type { TaskSize, WaitReason } from '../api/records/queues.js';
 import { isAgentLeaving, type OpenOffer, openOffer } from './open-offer.js';
 import type { PlacementInput } from './placement.js';
 import { agentSuitsProfile, fitsOffer, type ResourceProfile, usableAmountsOf } from './resource-profile.js';
@@ -106,6 +106,12 @@ export class ClusterCapacity {
     if (this.#byProfile.size >= MAX_CACHED_PROFILES) this.#byProfile.clear();
     this.#byProfile.set(profile.key, capacity);
     return capacity;
+  }
+
+  /** Returns a reason if the cluster is known to have fewer than `nodes` agents that could hold a task. */
+  whyTooLarge(profile: ResourceProfile, nodes = 1): WaitReason | undefined {
+    const { agents, largest, suitable } = this.of(profile);
+    return this.isKnown && agents < nodes ? { type: 'too-large', agents, suitable, largest } : undefined;
   }
 
   /** Returns the agents that would accept a task at the time `at` if they were empty. */

@@ -19,6 +19,12 @@ it('never starts a stopped index, also after a takeover, and a retry runs only t
   expect(world.succeed().newest).toMatchObject({ state: 'succeeded', members: { total: 6 } });
 });
 
+it('does not blame a failed index for those that the user stopped', () => {
+  const world = new MemberSimulation().start({ array: '0-2' });
+  stop(world, '2');
+  expect(world.wait(10).exit(0, 1).succeed().newest.message).toMatch(/^1 of 3 indexes failed; index 0/);
+});
+
 it('finishes a queued array once all its indexes are stopped', () => {
   const world = new MemberSimulation().start({ array: '1-5000', cpus: 1000 });
   stop(world, '2-5000');

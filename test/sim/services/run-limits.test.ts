@@ -68,6 +68,23 @@ describe('an account limit', () => {
     expect(sim.world.core.jobs.queue.list().map(canNeverStart)).toEqual([true, true]);
   });
 
+  it('holds when the first agent that fits is offered before it is listed', () => {
+    const sim = new LimitedQueue(cpus(20));
+    sim.submit('large', { cpus: 10 }, { ...ALICE, count: 6 });
+    sim.world.cluster.addAgent('new', 60);
+    sim.advance(2000);
+    sim.postAgents();
+    sim.advance(2000);
+    expect(sim.names).toEqual(['large', 'large']);
+  });
+
+  it('is named by a run that misses its start deadline', () => {
+    const sim = new LimitedQueue(cpus(1));
+    for (const id of ['first', 'late']) sim.submit(id, { cpus: 1, maxLaunchDelaySeconds: 5 }, ALICE);
+    sim.advance(6000);
+    expect(sim.world.core.jobs.runsOf('late')[0]?.message).toContain('its account was at its limit');
+  });
+
   it('is shared by subroles, whatever their own limits', () => {
     const sim = new LimitedQueue({ role: 'ml', ...cpus(2) }, { role: 'ml/b', ...cpus(8) });
     for (const name of ['a', 'b']) sim.submit(name, { cpus: 2, role: `ml/${name}` }, ALICE);

@@ -60,7 +60,7 @@ function redirectionLines(
     `mesoctl_file=${pattern.startsWith('/') ? '' : '"$PWD"/'}${path}`,
     `mkdir -p "\${mesoctl_file%/*}/" && true >>"$mesoctl_file" || exit ${NOT_STARTED}`,
     // A task must not erase the output of another member, or of an earlier attempt.
-    ...(isShared ? [] : ['case $MESOS_TASK_ID in *.1) true >"$mesoctl_file";; esac']),
+    ...(isShared ? [] : ['case $MESOCTL_RUN_ATTEMPT.$MESOCTL_RUN_PREEMPTIONS in 1.0) true >"$mesoctl_file";; esac']),
     `echo "mesoctl: ${stream} goes to $mesoctl_file on ${SYMBOLS.N}" >&2`,
     `exec ${stream === 'stderr' ? 2 : 1}>>"$mesoctl_file"${stream === 'output' ? ' 2>&1' : ''}`,
   ];

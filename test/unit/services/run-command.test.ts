@@ -1,0 +1,23 @@
+/** Runs the shell lines that open a run's output file. */
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import type { RunSpec } from '../../../src/services/spec/job-spec.js';
+import { commandOfRun } from '../../../src/services/spec/jobs/run-command.js';
+
+it.each([
+  ['empties the file after a failed launch', '1', '0', 'new\n'],
+  ['appends after a failed attempt', '2', '0', 'old\nnew\n'],
+  ['appends after a preemption', '1', '1', 'old\nnew\n'],
+])('the second task of a run %s', (_, attempt, preemptions, expected) => {
+  const directory = mkdtempSync(join(tmpdir(), 'mesoctl-output-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const output = join(directory, 'out');
+  writeFileSync(output, 'old\n');
+  const { cmd = '' } = commandOfRun({ cmd: 'echo new', env: {}, output } as RunSpec);
+  const env = { MESOS_TASK_ID: 'run.2', MESOCTL_RUN_ATTEMPT: attempt, MESOCTL_RUN_PREEMPTIONS: preemptions };
+  execFileSync('/bin/sh', ['-c', cmd], { env: { ...process.env, ...env }, stdio: 'pipe' });
+  expect(readFileSync(output, 'utf8')).toBe(expected);
+});
