@@ -27,7 +27,7 @@ export async function startScheduler(store: MemoryStore, accessControl?: AccessC
   const master = await FakeMaster.start(({ call, path }, response) => {
     if (call.type === 'MEMBERS') response.writeHead(200, { 'content-type': 'application/x-protobuf' }).end(MEMBERS);
     else if (call.type === 'GET_INFO') response.end(INFO);
-    else if (!(call as Call).subscribe?.kinds?.includes('TEAMS'))
+    else if (!(call as Partial<Call>).subscribe?.kinds?.includes('TEAMS'))
       response.writeHead(path === '/api/v1' ? 200 : 503).end();
     else if (knowsTeams) response.write(EMPTY_SNAPSHOT);
     else response.writeHead(400).end('subscribe.kinds has an unknown kind');
