@@ -123,7 +123,10 @@ test("task launch defaults to the account's role and user, and --where selects a
   expect(await output('app show idle --definition')).toContain('gpu_model: T4');
 });
 
-test('why job names the missed stage of a pipeline', async () => {
+test('why job names a condition that no agent meets, and the missed stage of a pipeline', async () => {
+  expect(await run('job run typo -d --where gpu_model=t4 -- true')).toMatchObject(failure(0, 'It stays queued'));
+  expect(await output('why job typo')).toContain('Compare its --where conditions');
+  await output('job stop typo');
   await output('job run extract -d --where gpu_model=H100 --max-wait 1s -- true');
   await output('job schedule clean --after extract -- true');
   await output('job schedule report --after clean -- true');

@@ -8,9 +8,10 @@ import { sh } from '../../base/text/shell-word.js';
 import type { ChangeResponse, RunRequest } from '../../services/api/changes.js';
 import { SUBMIT_DIR_VARIABLE } from '../../services/api/definitions.js';
 import type { JobDocument } from '../../services/api/documents.js';
+import { canNeverStart, describeWaitReason } from '../../services/api/messages/queue-messages.js';
 import type { Run } from '../../services/api/records/jobs.js';
 import { jobIdFromRunId } from '../../services/api/records/run-id.js';
-import type { JobReport } from '../../services/api/reports.js';
+import type { JobReport, RunReport } from '../../services/api/reports.js';
 import { isRunActive, runToRetry } from '../../views/fields/services/job.js';
 import { submitDocuments } from '../../views/operations/submit-documents.js';
 import { documentOfFlags, printWarnings } from '../app/apply-documents.js';
@@ -147,6 +148,8 @@ export async function followNewRun(
     const run = await fetchRun((await start()).name, session);
     if (watch !== undefined) return await new RunWatch(run, session, watch, interrupts, flags).follow(flags);
     if (run.state === 'skipped') session.console.printMessage(`mesoctl: ${run.jobId} was skipped: ${run.message}`);
+    if (run.queued !== undefined && canNeverStart(run.queued))
+      session.console.printMessage(`mesoctl: warning: ${run.jobId} ${describeWaitReason(run.queued)}. It stays queued`);
     await session.console.print(`${flags.json ? JSON.stringify(jobRunToJson(run)) : run.id}\n`);
     return 0;
   } finally {
@@ -155,7 +158,7 @@ export async function followNewRun(
   }
 }
 
-async function fetchRun(id: string, session: ServicesSession): Promise<Run> {
+async function fetchRun(id: string, session: ServicesSession): Promise<RunReport> {
   const jobId = jobIdFromRunId(id);
   const report = await send(session, (signal) => session.services.jobWithRun({ id, jobId }, signal));
   const run = report?.runs.find((one) => one.id === id);

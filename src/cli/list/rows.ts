@@ -54,7 +54,7 @@ function* idsOf<R>(rows: readonly R[], idOf: (row: R) => string): Generator<stri
 
 /**
  * Returns the columns to print. Agent lists gain a version column while any row differs from the leader's version, to
- * show upgrade progress.
+ * show upgrade progress, and a GPU column if a row has GPUs.
  */
 export function selectColumnsToPrint<N extends TableName>(
   { table }: EntityType<N>,
@@ -66,12 +66,17 @@ export function selectColumnsToPrint<N extends TableName>(
 ): readonly Column<RowByTable[N]>[] {
   const version = getTableColumns(table).find(({ key }) => key === 'version');
   if (table !== 'agents' || isUntruncated || version === undefined) return columns;
-  const versions = agentVersions ?? (rows() as readonly AgentRow[]).flatMap(({ agent }) => agent.mesoctl_version ?? []);
+  const agents = rows() as readonly AgentRow[];
+  const hasGpus = agents.some(({ agent }) => (agent.total?.gpus ?? 0) > 0);
+  const gpu = getTableColumns(table)
+    .filter(({ key }) => hasGpus && key === 'gpu')
+    .map(({ isWide: _hidden, ...column }) => ({ ...column, priority: RELEASE_PRIORITY }));
+  const versions = agentVersions ?? agents.flatMap(({ agent }) => agent.mesoctl_version ?? []);
   const isMixed = versions.some((one) => one !== cluster.info?.version);
-  if (!isMixed) return columns;
+  if (!isMixed) return [...columns, ...gpu];
   // Build versions differ at the end, so never truncate this column. Narrow terminals drop resource columns first.
   const { maxWidth: _cut, isWide: _wide, ...whole } = version;
-  return [...columns, { ...whole, priority: RELEASE_PRIORITY }];
+  return [...columns, { ...whole, priority: RELEASE_PRIORITY }, ...gpu];
 }
 
 /** Returns the message for an empty list, with the filter if there is one. */

@@ -32,6 +32,12 @@ function buildWaitingTask(run: Run, unit: Run, appId: string): WaitingTask {
     MESOCTL_RUN_ATTEMPT: String(attempt),
     MESOCTL_RUN_PREEMPTIONS: String(preemptions),
   };
+  const { container, user = '' } = run.spec.run;
+  // A team's allocated user has no passwd entry, so functions such as Python's getuser() fail without these variables.
+  if (container?.docker === undefined && /^\d+$/.test(user)) {
+    extraEnv.USER = run.account ?? user;
+    extraEnv.LOGNAME = extraEnv.USER;
+  }
   if (run.spec.run.array !== undefined) {
     extraEnv.MESOCTL_ARRAY_INDEX = String(index);
     extraEnv.MESOCTL_ARRAY_COUNT = String(run.arrayCount ?? run.members?.total);

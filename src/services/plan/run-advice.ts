@@ -45,6 +45,12 @@ function adviseOnQueue({ jobId, reason, role }: QueuedRun, isPreemptible: boolea
     case 'limit':
       return adviseOnQuota(role, reason.isPermanent ? 'exceeds-limit' : 'limit-used');
     case 'too-large':
+      if (reason.suitable === 0)
+        return step(
+          "Compare its --where conditions or constraints with the agents' attributes.",
+          'mesoctl agent list --columns host,state,gpu,attributes',
+          sh`mesoctl job stop ${jobId}`,
+        );
       return step(
         'Add agents, or stop the run and submit one that requests less.',
         'mesoctl agent list',

@@ -115,7 +115,7 @@ function describeRun(run: RunReport, nowMs: number): readonly (string | false | 
   return [
     `${state === 'running' ? `It started ${age} ago` : `It has waited for ${age}`}${message && `: ${message}`}.`,
     queued?.reason.type === 'behind' && `It has position ${queued.position} in the queue of role ${queued.role}.`,
-    queued && describePlan(queued, nowMs),
+    queued && describePlan(queued, nowMs, state === 'waiting' ? 'It' : 'Its next task'),
     members?.waiting !== members?.total && `So far, ${memberCountsText(run)}.`,
     queued?.avoidance,
     preemptions > 0 && `It was preempted ${formatCountWithNoun(preemptions, 'time')}.`,

@@ -1,6 +1,7 @@
 /** Claims of the built-in scheduler against the real master core, and what `why` says about them. */
 import { describe, expect, it } from 'vitest';
 import { Resources } from '../../../src/offers/resources/resources.js';
+import { runFactsOf } from '../../../src/services/core/read/job-facts.js';
 import { taskInfo } from '../../unit/master/support/fake-scheduler.js';
 import { cpusMem } from '../../unit/master/support/harness.js';
 import { MasterSimulation } from './master-simulation.js';
@@ -163,6 +164,16 @@ describe('with the unused guarantee of another role', () => {
     sim.master.quota('b', { guarantee: 2 });
     return sim;
   }
+
+  it('names the guarantee to readers who may see no other work', () => {
+    const sim = guaranteedCluster();
+    sim.submit('all', { nodes: 3, cpus: 2 });
+    sim.advance(8_000);
+    const { jobs } = sim.world.core;
+    expect(jobs.runsOf('all').map((run) => runFactsOf(jobs, run).queued?.reason)).toMatchObject([
+      { message: 'the resources are set aside for the guarantees of other roles' },
+    ]);
+  });
 
   it('why job names the guarantee for a gang that needs the whole cluster', async () => {
     const sim = guaranteedCluster();

@@ -41,7 +41,7 @@ describe('an account limit', () => {
     sim.advance(10_000);
     expect(sim.names).toEqual(['sweep', 'sweep', 'sweep', 'bob', 'carol', 'carol']);
     expect(sim.waits).toEqual([
-      "sweep waits because its account's other tasks take the account limit of 3 cpus in role *",
+      "sweep waits because its account's running and queued tasks take the account limit of 3 cpus in role *",
     ]);
     expect(sim.calls).toEqual([]);
     expect(sim.end('sweep', 1)).toEqual(['sweep']);

@@ -105,6 +105,14 @@ describe('list', () => {
     ]);
   });
 
+  it.each([0, 4])('has a GPU column only if an agent has GPUs (%i)', async (gpus) => {
+    const client = new FakeCluster({ agents: [agentOf(0, { total: { cpus: 8, mem: 1024, gpus } })] });
+    const console = new FakeConsole({ columns: 80 });
+    const session = { client, console, timeoutMs: 5000, nowMs: () => NOW_MS };
+    await printList(AGENT_ENTITY_TYPE, parseListOptions(FLAGS, 'agents'), session);
+    expect(console.stdout).toMatch(gpus === 0 ? / AGE\n/ : / GPU\n.* 0\/4\n$/);
+  });
+
   it("shows the full version of agents while any differs from the leader's", async () => {
     const table = async (versions: readonly (string | undefined)[], flags = {}) => {
       const client = new FakeCluster({ agents: versions.map((mesoctl_version, i) => agentOf(i, { mesoctl_version })) });

@@ -70,7 +70,7 @@ export function describeWaitReason({ needs, reason, role, since }: QueuedRun): s
       const limit = formatTaskSize({ ...needs, [reason.resource]: reason.limit }, [reason.resource]);
       const verb = exceedsAccountLimit(needs, reason)
         ? 'needs more than'
-        : "waits because its account's other tasks take";
+        : "waits because its account's running and queued tasks take";
       return `${verb} the account limit of ${limit} in role ${reason.role}`;
     }
     case 'backoff':
@@ -100,7 +100,7 @@ export function describeWaitReason({ needs, reason, role, since }: QueuedRun): s
 }
 
 /** Returns sentences about where and when the run is planned, if it is. */
-export function describePlan({ estimatedStartAt, plan }: QueuedRun, now: number): string | undefined {
+export function describePlan({ estimatedStartAt, plan }: QueuedRun, now: number, subject = 'It'): string | undefined {
   if (plan === undefined) return undefined;
   const { hosts, lacking, sparesGpus, yieldsTo } = plan;
   const reserve = sparesGpus === true ? ', where the free CPUs or memory are kept for GPUs' : '';
@@ -112,7 +112,7 @@ export function describePlan({ estimatedStartAt, plan }: QueuedRun, now: number)
     estimatedStartAt === undefined
       ? 'Its start is unknown, because it depends on work with no known end.'
       : `It starts by ${formatStartBy(estimatedStartAt, now)}.`;
-  return `It is planned on ${named}${obstacle}.${yields} ${start}`;
+  return `${subject} is planned on ${named}${obstacle}.${yields} ${start}`;
 }
 
 /** Rounds up to a minute, because the time is an upper bound. */

@@ -28,5 +28,6 @@ export function redactWaitReason(reason: WaitReason, maySee: (id: string) => boo
     ...agent,
     taskIds: agent.taskIds.filter((id) => maySee(runIdFromTaskId(id) ?? '')),
   }));
-  return { ...reason, awaited, message: undefined };
+  // The leader describes each cause with a fixed text that names no work.
+  return { ...reason, awaited, message: reason.cause && reason.message };
 }

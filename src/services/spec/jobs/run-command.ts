@@ -16,7 +16,7 @@ const SYMBOLS: Readonly<Record<string, string>> = {
   N: `\${HOST:-$(uname -n)}`,
   n: '$((MESOCTL_RANK))',
   t: '$((MESOCTL_RANK))',
-  u: '$(id -un)',
+  u: `\${LOGNAME:-$(id -un)}`,
   x: '$MESOCTL_JOB_ID',
 };
 const SYMBOL = /%(\d{0,2})(.?)/gs;
@@ -29,7 +29,7 @@ export function commandOfRun(run: RunSpec): Command {
   if (workdir !== undefined) lines.push(changeDirectoryLine(workdir));
   else if (env[SUBMIT_DIR_VARIABLE] && container?.docker === undefined)
     lines.push(
-      `cd -- "$${SUBMIT_DIR_VARIABLE}" 2>/dev/null || echo "mesoctl: ${SYMBOLS.u} cannot enter $${SUBMIT_DIR_VARIABLE} on ${SYMBOLS.N}, so the command runs in its sandbox" >&2`,
+      `cd -- "$${SUBMIT_DIR_VARIABLE}" 2>/dev/null || echo "mesoctl: $(id -un 2>/dev/null) cannot enter $${SUBMIT_DIR_VARIABLE} on ${SYMBOLS.N}, so the command runs in its sandbox" >&2`,
     );
   if (output !== undefined) lines.push(...redirectionLines(run, output, error === undefined ? 'output' : 'stdout'));
   if (error !== undefined) lines.push(...redirectionLines(run, error, 'stderr'));
