@@ -118,17 +118,17 @@ export class AccountLimiter {
   }
 }
 
-/** Gives the entry as many tasks as its budgets have left. A run that can never start takes nothing. */
+/** Gives the entry as many tasks as its budgets have left. A run that exceeds them or lacks agents takes nothing. */
 function admit(entry: Entry, capacity: ClusterCapacity): void {
   const { counts, needs, run } = entry;
   const { nodes = 1 } = run.spec.run;
   const exceeded = needs.find(({ budget, milli }) => milli * nodes > toMilli(budget.hold.limit));
   const lacking = exceeded ?? needs.find(({ budget, milli }) => milli * nodes > budget.leftMilli);
-  const tooLarge = capacity.whyTooLarge(resourceProfileOf(appSpecOf(run.spec)), nodes);
+  const shortage = capacity.whyTooFewAgents(resourceProfileOf(appSpecOf(run.spec)), nodes);
   // It must not be admitted for free, because the offers of a new agent can arrive before the capacity includes it.
-  if (exceeded === undefined && tooLarge !== undefined) {
+  if (exceeded === undefined && shortage !== undefined) {
     entry.admitted = 0;
-    if (!isDeepEqual(entry.hold, tooLarge)) entry.hold = tooLarge;
+    if (!isDeepEqual(entry.hold, shortage)) entry.hold = shortage;
     return;
   }
   entry.hold = lacking?.budget.hold;

@@ -280,7 +280,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
     const { reason, role } = queued;
     const { capacity, claims } = this.#deps.host;
     const { ahead, ...outlook } = claims.outlookOf(this.#toCandidate(entry.run, entry.group));
-    const isBehind = ahead !== undefined && (reason.type === 'claim' || reason.type === 'offers');
+    const isBehind = ahead !== undefined && (reason.type === 'claim' || (reason.type === 'offers' && !reason.isOutage));
     const usageShare = this.#usage.of(entry.run, capacity.total) / (this.#usage.sumIn(role, capacity.total) || 1);
     const position = this.#positionsIn(role).get(entry);
     return { ...queued, ...outlook, usageShare, position, reason: isBehind ? this.#behind(entry, ahead) : reason };
@@ -321,8 +321,8 @@ export class RunQueue implements QueueView, JobQueueHooks {
   #reasonOf(entry: Entry, group: Group): WaitReason {
     const { capacity, claims } = this.#deps.host;
     const { id, spec } = entry.run;
-    const tooLarge = capacity.whyTooLarge(group.profile, spec.run.nodes);
-    if (tooLarge !== undefined) return tooLarge;
+    const shortage = capacity.whyTooFewAgents(group.profile, spec.run.nodes);
+    if (shortage !== undefined) return shortage;
     const claim = claims.reasonOf({ id, key: group.key, role: spec.run.role, nodes: spec.run.nodes });
     return claim ?? { type: 'offers', message: this.describeRejections(id) };
   }

@@ -73,6 +73,8 @@ interface ProfileCapacity {
   /** The number of those agents that are large enough, and the tasks that they hold together. */
   readonly agents: number;
   readonly tasks: number;
+  /** The hosts among those agents that are draining or unreachable. */
+  readonly outOfService: readonly string[];
 }
 
 /** A snapshot of the agents' sizes. Agents that are away or draining count, because they usually return. */
@@ -102,16 +104,22 @@ export class ClusterCapacity {
       largest: buildTaskSize((name) => suitable.reduce((max, { total }) => Math.max(max, total?.[name] ?? 0), 0)),
       agents: counts.length,
       tasks: counts.reduce((sum, count) => sum + count, 0),
+      outOfService: suitable
+        .filter((agent) => (agent.isDraining || agent.isUnreachable === true) && countOnAgent(profile, agent) > 0)
+        .map(({ host }) => host),
     };
     if (this.#byProfile.size >= MAX_CACHED_PROFILES) this.#byProfile.clear();
     this.#byProfile.set(profile.key, capacity);
     return capacity;
   }
 
-  /** Returns a reason if the cluster is known to have fewer than `nodes` agents that could hold a task. */
-  whyTooLarge(profile: ResourceProfile, nodes = 1): WaitReason | undefined {
-    const { agents, largest, suitable } = this.of(profile);
-    return this.isKnown && agents < nodes ? { type: 'too-large', agents, suitable, largest } : undefined;
+  /** Returns a reason if the cluster is known to have fewer than `nodes` agents in service that could hold a task. */
+  whyTooFewAgents(profile: ResourceProfile, nodes = 1): WaitReason | undefined {
+    const { agents, largest, outOfService, suitable } = this.of(profile);
+    if (!this.isKnown || agents - outOfService.length >= nodes) return undefined;
+    if (agents < nodes) return { type: 'too-large', agents, suitable, largest };
+    const others = outOfService.length > 1 ? `and ${outOfService.length - 1} more are` : 'is';
+    return { type: 'offers', isOutage: true, message: `${outOfService[0]} ${others} out of service` };
   }
 
   /** Returns the agents that would accept a task at the time `at` if they were empty. */

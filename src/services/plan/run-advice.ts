@@ -56,6 +56,10 @@ function adviseOnQueue({ jobId, reason, role }: QueuedRun, isPreemptible: boolea
         'mesoctl agent list',
         sh`mesoctl job stop ${jobId}`,
       );
+    case 'offers':
+      return reason.isOutage
+        ? step('Wait until the agents are active again, or add agents.', 'mesoctl agent list')
+        : step('Wait.', queue);
     case 'no-claims':
       return step('Upgrade the masters, and start them without --no-claims.', 'mesoctl upgrade check');
     case 'claim':

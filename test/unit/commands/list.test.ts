@@ -106,7 +106,7 @@ describe('list', () => {
   });
 
   it.each([0, 4])('has a GPU column only if an agent has GPUs (%i)', async (gpus) => {
-    const client = new FakeCluster({ agents: [agentOf(0, { total: { cpus: 8, mem: 1024, gpus } })] });
+    const client = new FakeCluster({ agents: [agentOf(0, { total: { cpus: 8, gpus } })] });
     const console = new FakeConsole({ columns: 80 });
     const session = { client, console, timeoutMs: 5000, nowMs: () => NOW_MS };
     await printList(AGENT_ENTITY_TYPE, parseListOptions(FLAGS, 'agents'), session);

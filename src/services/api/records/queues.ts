@@ -116,8 +116,8 @@ export type WaitReason =
   | ({ readonly type: 'claim' } & ClaimProgress)
   /** The leader is of an earlier release or runs with --no-claims. `message` is its response. */
   | { readonly type: 'no-claims'; readonly message: string }
-  /** The run is first and has no claim yet. `message` says why recent offers did not match. */
-  | { readonly type: 'offers'; readonly message?: string | undefined };
+  /** The run is first and has no claim yet. `message` says why recent offers did not match, or with `isOutage`, which needed agents are out of service. */
+  | { readonly type: 'offers'; readonly isOutage?: true | undefined; readonly message?: string | undefined };
 
 export interface ClaimProgress {
   /**
