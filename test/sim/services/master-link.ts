@@ -1,9 +1,11 @@
 /** Connects a services core to a real master core, as the scheduler's shell does. */
 
+import { isRejection } from '../../../src/base/rejection.js';
 import type { ServicesEffect } from '../../../src/services/core/protocol/protocol.js';
 import { RECLAIMS_LABEL } from '../../../src/wire/claims.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { toOfferBudgetRequest } from '../../../src/wire/offer-budget.js';
+import { parseTaskDigest } from '../../../src/wire/task-digests.js';
 import type { FakeScheduler } from '../../unit/master/support/fake-scheduler.js';
 import type { Harness } from '../../unit/master/support/harness.js';
 import { FakeCluster } from './cluster.js';
@@ -24,7 +26,6 @@ export class UnusedCluster extends FakeCluster {
 
 export class MasterLink {
   readonly scheduler: FakeScheduler;
-  offerCount = 0;
   readonly #suppressed = new Set<string>();
 
   constructor(
@@ -39,16 +40,18 @@ export class MasterLink {
   deliver(): boolean {
     const { scheduler, world } = this;
     if (scheduler.events.length === 0) return false;
-    for (const { offers, rescind, update } of scheduler.events.splice(0)) {
-      this.offerCount += offers?.offers?.length ?? 0;
+    for (const { message, offers, rescind, update } of scheduler.events.splice(0)) {
       if (offers?.offers !== undefined) world.post({ kind: 'offers', offers: offers.offers });
+      const digest = message && parseTaskDigest(message);
+      if (digest !== undefined && !isRejection(digest)) world.post({ kind: 'digest', digest });
       if (rescind !== undefined) world.post({ kind: 'rescinded', offerId: rescind.offer_id.value });
       if (update !== undefined) world.post({ kind: 'status', status: update.status });
     }
     return true;
   }
 
-  perform(effect: ServicesEffect): void {
+  /** Without `hasSeveralClaims`, the master acts like a release before 0.3.0. */
+  perform(effect: ServicesEffect, hasSeveralClaims = true): void {
     const { scheduler } = this;
     if (effect.kind === 'accept') {
       const offer_ids = effect.offerIds.map((value) => ({ value }));
@@ -61,7 +64,7 @@ export class MasterLink {
     else if (effect.kind === 'kill') scheduler.kill(effect.taskId, effect.agentId);
     else if (effect.kind === 'acknowledge') scheduler.acknowledge(effect.status);
     else if (effect.kind === 'reconcile') scheduler.reconcile(...effect.tasks);
-    else if (effect.kind === 'claim') this.#claim(effect);
+    else if (effect.kind === 'claim') this.#claim(effect, hasSeveralClaims);
   }
 
   setRoles(roles: readonly string[]): void {
@@ -88,13 +91,15 @@ export class MasterLink {
     );
   }
 
-  #claim({ id, request, role }: Extract<ServicesEffect, { readonly kind: 'claim' }>): void {
-    const key = { framework_id: { value: this.scheduler.id }, role, id };
+  #claim({ id, request, role }: Extract<ServicesEffect, { readonly kind: 'claim' }>, hasSeveralClaims: boolean): void {
+    const ignored = hasSeveralClaims ? {} : { id: 0, position: undefined, preferred_agents: [] };
+    const key = { framework_id: { value: this.scheduler.id }, role, id, ...ignored };
     const outcome = this.harness.extensionCall(
       request ? { type: 'CLAIM', claim: { ...request, ...key } } : { type: 'RELEASE_CLAIM', release_claim: key },
     );
     if (outcome === undefined || !('extension' in outcome)) throw new Error(`CLAIM failed: ${JSON.stringify(outcome)}`);
-    const { claim: status } = outcome.extension;
+    const { claim } = outcome.extension;
+    const status = claim && { ...claim, max_claims: hasSeveralClaims ? claim.max_claims : undefined };
     this.world.post({
       kind: 'claim-result',
       role,

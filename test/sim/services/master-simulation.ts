@@ -5,7 +5,6 @@ import { isRejection } from '../../../src/base/rejection.js';
 import { createWhyHandler, type WhyContext } from '../../../src/daemon/master/http/extension/why.js';
 import type { JobReport } from '../../../src/services/api/reports.js';
 import { withJobVerdict } from '../../../src/services/compat/add-verdicts.js';
-import type { ServicesEffect } from '../../../src/services/core/protocol/protocol.js';
 import { buildAppReport } from '../../../src/services/http/extension/apps.js';
 import { measureOffers } from '../../../src/services/placement/capacity.js';
 import { matchOffersInTimeSlices } from '../../../src/services/placement/matching/match-offers.js';
@@ -17,25 +16,16 @@ import type { ExplainClient } from '../../../src/views/explain/explanation.js';
 import type { WhyExplanation } from '../../../src/views/fields/health/problems.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { toOfferBudgetRequest } from '../../../src/wire/offer-budget.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 import { ClaimCluster } from '../../unit/master/support/claim-cluster.js';
 import { cpusMem } from '../../unit/master/support/harness.js';
-import { FakeCluster } from './cluster.js';
 import { JobSimulation, jobSpec } from './job-simulation.js';
+import { MasterLink, PORTS, UnusedCluster } from './master-link.js';
 import { appSpec } from './specs.js';
 
 const ROLE = 'a';
 const MEM = 4096;
 const STEP_MS = 250;
-const PORTS: mesos.Resource = { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 31_000, end: 32_000 }] } };
-
-/** Ignores the scheduler's calls, which go to the real master instead. */
-class UnusedCluster extends FakeCluster {
-  override offer(): void {}
-  override accept(): void {}
-  override reconcile(): void {}
-}
 
 export class MasterSimulation {
   readonly master = new ClaimCluster(0);
@@ -43,7 +33,7 @@ export class MasterSimulation {
     cluster: new UnusedCluster(),
     hasDigests: true,
     core: { measureOffers, match: matchOffersInTimeSlices },
-    onEffect: (effect) => this.#perform(effect),
+    onEffect: (effect) => effect.kind !== 'reconcile' && this.#link.perform(effect, this.hasSeveralClaims),
   });
   /** The ids of the tasks that have started on any agent, oldest first. */
   readonly started: string[] = [];
@@ -52,7 +42,7 @@ export class MasterSimulation {
   hasSeveralClaims = true;
   /** Returns the status with which a launch on the agent with this number fails, if it does. */
   launchFailureOf = (_agent: number, _taskId: string): Partial<mesos.TaskStatus> | undefined => undefined;
-  readonly #scheduler = this.master.harness.scheduler({
+  readonly #link: MasterLink = new MasterLink(this.master.harness, this.world, {
     roles: [ROLE],
     capabilities: [{ type: 'MULTI_ROLE' }, { type: 'GPU_RESOURCES' }],
   });
@@ -71,7 +61,7 @@ export class MasterSimulation {
       return { id, host, isDraining: false, attributes: [], total: { cpus, mem: MEM, disk: 0, gpus } };
     });
     this.world.post({ kind: 'agents', changed, gone: [], isWhole: true });
-    this.#scheduler.subscribe();
+    this.#link.subscribe();
   }
 
   submit(id: string, run: Partial<RunSpec> = {}): void {
@@ -92,12 +82,8 @@ export class MasterSimulation {
     for (let elapsed = 0; elapsed < ms; elapsed += STEP_MS) {
       this.master.harness.advance(STEP_MS);
       this.#runAgents();
-      for (const { offers, rescind, update } of this.#scheduler.events.splice(0)) {
-        this.offerCount += offers?.offers?.length ?? 0;
-        if (offers?.offers !== undefined) this.world.post({ kind: 'offers', offers: offers.offers });
-        if (rescind !== undefined) this.world.post({ kind: 'rescinded', offerId: rescind.offer_id.value });
-        if (update !== undefined) this.world.post({ kind: 'status', status: update.status });
-      }
+      for (const { offers } of this.#link.scheduler.events) this.offerCount += offers?.offers?.length ?? 0;
+      this.#link.deliver();
       this.world.advance(STEP_MS);
     }
   }
@@ -162,39 +148,5 @@ export class MasterSimulation {
         agent.update(kill_task.task_id.value, 'TASK_KILLED', { reason });
       }
     }
-  }
-
-  #perform(effect: ServicesEffect): void {
-    const scheduler = this.#scheduler;
-    if (effect.kind === 'accept') {
-      const offer_ids = effect.offerIds.map((value) => ({ value }));
-      const accept = { offer_ids, operations: [...effect.operations], filters: { refuse_seconds: 0 } };
-      scheduler.call({ type: 'ACCEPT', accept });
-    } else if (effect.kind === 'decline') {
-      const offer_ids = effect.offerIds.map((value) => ({ value }));
-      scheduler.call({ type: 'DECLINE', decline: { offer_ids, filters: { refuse_seconds: effect.refuseSeconds } } });
-    } else if (effect.kind === 'revive' || effect.kind === 'suppress') {
-      if (effect.kind === 'revive' && effect.budgets.length > 0)
-        scheduler.call({ type: 'REQUEST', request: { requests: effect.budgets.map(toOfferBudgetRequest) } });
-      if (effect.roles.length === 0 || effect.roles.includes(ROLE))
-        scheduler.call({ type: effect.kind === 'revive' ? 'REVIVE' : 'SUPPRESS' });
-    } else if (effect.kind === 'kill') scheduler.kill(effect.taskId, effect.agentId);
-    else if (effect.kind === 'acknowledge') scheduler.acknowledge(effect.status);
-    else if (effect.kind === 'claim') this.#claim(effect);
-  }
-
-  #claim({ id, request, role }: Extract<ServicesEffect, { readonly kind: 'claim' }>): void {
-    const ignored = this.hasSeveralClaims ? {} : { id: 0, position: undefined, preferred_agents: [] };
-    const key = { framework_id: { value: this.#scheduler.id }, role, id, ...ignored };
-    const { claim } = this.master.send(
-      request ? { type: 'CLAIM', claim: { ...request, ...key } } : { type: 'RELEASE_CLAIM', release_claim: key },
-    );
-    const status = claim && { ...claim, max_claims: this.hasSeveralClaims ? claim.max_claims : undefined };
-    this.world.post({
-      kind: 'claim-result',
-      role,
-      id,
-      result: status ? { type: 'status', status } : { type: 'released' },
-    });
   }
 }

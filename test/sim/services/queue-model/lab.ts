@@ -1,0 +1,313 @@
+/** The real scheduler, master core and allocator, with agents that run the commands of a scenario in virtual time. */
+import { assertPresent } from '../../../../src/base/assert.js';
+import { seededRandom } from '../../../../src/base/random.js';
+import { Timers } from '../../../../src/base/timers.js';
+import { ServicesCore } from '../../../../src/services/core/services-core.js';
+import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
+import { measureOffers } from '../../../../src/services/placement/capacity.js';
+import { matchOffersInTimeSlices } from '../../../../src/services/placement/matching/match-offers.js';
+import { nextDue } from '../../../../src/services/spec/schedule/next-due.js';
+import { failureCauseLabel } from '../../../../src/wire/failure-cause.js';
+import type * as master from '../../../../src/wire/gen/master.js';
+import type * as mesos from '../../../../src/wire/gen/mesos.js';
+import type { FakeAgent } from '../../../unit/master/support/fake-agent.js';
+import { cpusMem, Harness, resource } from '../../../unit/master/support/harness.js';
+import { realAllocator } from '../../../unit/master/support/real-allocator.js';
+import { jobSpec } from '../job-simulation.js';
+import { MasterLink, PORTS, UnusedCluster } from '../master-link.js';
+import { indexOfTask } from '../member-simulation.js';
+import { ServicesSimulation, START_UNIX_MS } from '../services-simulation.js';
+import {
+  GRACE_SECONDS,
+  type Job,
+  MAINTENANCE_NOTICE_SECONDS,
+  type Outage,
+  type Policy,
+  type Size,
+} from './scenario.js';
+
+export const PRODUCT = { ServicesCore, JobScheduler, matchOffersInTimeSlices, measureOffers };
+export type Product = typeof PRODUCT;
+
+export interface Machine extends Size {
+  readonly rack: number;
+  readonly agent: FakeAgent;
+  outage?: Outage['do'] | undefined;
+  unavailableAt?: number | undefined;
+}
+
+export interface Task {
+  readonly id: string;
+  readonly job: Job;
+  readonly index: number;
+  readonly machine: Machine;
+  readonly launchedAt: number;
+  isRunning?: boolean;
+  isDying?: boolean;
+}
+
+/** `killed` is by the scheduler, `interrupted` by a crash or a drain, and `refused` by a broken agent. */
+export type TaskFate = 'succeeded' | 'failed' | 'killed' | 'preempted' | 'interrupted' | 'refused';
+
+interface LabObserver {
+  launched(task: Task): void;
+  ended(task: Task, fate: TaskFate): void;
+  machineChanged(machine: Machine, before: Machine['outage']): void;
+}
+
+const MEM_PER_CPU = 1024;
+const LAUNCH_SECONDS = 1;
+const CAPABILITIES = ['PARTITION_AWARE', 'MULTI_ROLE', 'GPU_RESOURCES'] as const;
+const LAUNCH_FAILED = { reason: 'REASON_CONTAINER_LAUNCH_FAILED' } as const;
+const MAX_STEPS_PER_SECOND = 300;
+
+export class Lab {
+  readonly machines: readonly Machine[];
+  readonly tasks = new Map<string, Task>();
+  readonly world: ServicesSimulation;
+  readonly #harness = new Harness({ allocator: realAllocator(), config: { maxCompletedTasksPerFramework: 10 } });
+  readonly #link: MasterLink;
+  readonly #timers = new Timers<() => void>();
+  readonly #jobs = new Map<string, Job>();
+  readonly #flaked = new Set<string>();
+  #hasEvents = true;
+
+  constructor(
+    private readonly policy: Policy,
+    private readonly observer: LabObserver,
+    product: Product,
+  ) {
+    const harness = this.#harness;
+    harness.aheadMs = START_UNIX_MS - harness.now().unixMs;
+    this.machines = policy.agents.map(({ cpus, gpus }, at) => {
+      const resources = [...cpusMem(cpus, cpus * MEM_PER_CPU), PORTS, ...(gpus > 0 ? [resource('gpus', gpus)] : [])];
+      const agent = harness.agent({ hostname: `n${at}`, ip: `127.0.0.${at + 1}`, resources });
+      agent.info.attributes = [{ name: 'rack', type: 'TEXT', text: { value: `r${at % 2}` } }];
+      return { cpus, gpus, rack: at % 2, agent: agent.register() };
+    });
+    const quota_configs = [
+      { role: 'a', limits: toAmounts(policy.roleLimit) },
+      { role: 'b', guarantees: toAmounts(policy.guarantee ? { gpus: policy.guarantee } : {}) },
+    ];
+    this.#operate({ type: 'UPDATE_QUOTA', update_quota: { force: true, quota_configs } });
+    this.world = new ServicesSimulation({
+      cluster: new UnusedCluster(),
+      hasDigests: true,
+      Core: product.ServicesCore,
+      core: { match: product.matchOffersInTimeSlices, measureOffers: product.measureOffers },
+      jobs: () => new product.JobScheduler({ random: seededRandom(1), nextDue }),
+      onEffect: (effect) => {
+        if (effect.kind === 'roles') this.#link.setRoles(effect.roles);
+        else this.#link.perform(effect);
+      },
+    });
+    const capabilities = CAPABILITIES.map((type) => ({ type }));
+    this.#link = new MasterLink(harness, this.world, { roles: ['*'], capabilities, failover_timeout: 1e6 });
+    this.#link.scheduler.wantsDigests = true;
+    this.#connect();
+  }
+
+  get now(): number {
+    return this.#harness.nowMs / 1000;
+  }
+
+  /** Returns whether the scheduler accepts the run. */
+  submit(job: Job): boolean {
+    const { account, cpus, gpus, id, indexes, limit, maxActive, nodes, preemptible, priority, rack, role } = job;
+    const spec = jobSpec([], {
+      ...{ cpus, gpus, nodes, preemptible, priority, role },
+      mem: cpus * MEM_PER_CPU,
+      array: indexes === undefined ? undefined : `0-${indexes - 1}${maxActive ? `%${maxActive}` : ''}`,
+      constraints: rack === undefined ? [] : [['rack', 'IS', `r${rack}`]],
+      retries: job.retries ?? 0,
+      timeoutSeconds: limit,
+      taskKillGracePeriodSeconds: GRACE_SECONDS,
+      maxLaunchDelaySeconds: 1e9,
+    });
+    this.#jobs.set(id, job);
+    this.world.submitJobChange({ type: 'put-job', spec: { ...spec, id } });
+    this.world.submitJobChange({ type: 'run-job', jobId: id, account });
+    this.#stepScheduler();
+    return this.world.core.jobs.runsOf(id).length > 0;
+  }
+
+  stop(jobId: string): void {
+    const [run] = this.world.core.jobs.runsOf(jobId);
+    if (run !== undefined) this.world.submitJobChange({ type: 'stop-run', jobId, runId: run.id });
+    this.#stepScheduler();
+  }
+
+  takeOver(): void {
+    this.#link.scheduler.disconnect();
+    this.world.restart();
+    this.#connect();
+  }
+
+  #connect(): void {
+    const { accountLimit, maxLimit: max_timeout, maxPriority: max_priority } = this.policy;
+    const limits = [{ role: 'a', account_limit: toAmounts(accountLimit), max_priority, max_timeout }];
+    this.world.post({ kind: 'run-limits', limits });
+    this.#link.subscribe();
+    this.#postAgents(this.machines);
+  }
+
+  /** An agent has one outage at a time. */
+  begin({ agent: at, do: kind, seconds }: Outage): void {
+    const machine = this.machines[at];
+    if (machine === undefined || machine.outage !== undefined) return;
+    const notice = kind === 'maintain' ? MAINTENANCE_NOTICE_SECONDS : 0;
+    if (kind === 'maintain') {
+      this.#schedule(machine, this.now + notice);
+      this.#after(notice, () => this.#setOutage(machine, 'crash'));
+    }
+    this.#setOutage(machine, kind);
+    this.#after(notice + seconds, () => {
+      if (kind === 'maintain') this.#schedule(machine, undefined);
+      this.#setOutage(machine, undefined);
+    });
+  }
+
+  #setOutage(machine: Machine, outage: Machine['outage']): void {
+    const { agent, outage: before } = machine;
+    const agent_id = { value: agent.id };
+    const tasks = [...this.tasks.values()].filter((task) => task.machine === machine);
+    machine.outage = outage;
+    if (outage === 'crash') {
+      agent.disconnect();
+      for (const task of tasks) this.#end(task, 'interrupted', 'TASK_FAILED');
+    } else if (outage === 'drain') {
+      this.#operate({ type: 'DRAIN_AGENT', drain_agent: { agent_id } });
+      for (const task of tasks) this.#kill(task, 'interrupted', 'REASON_AGENT_DRAINING');
+    } else if (before === 'crash') {
+      agent.reregister();
+      for (const id of [...agent.tasks.keys()])
+        agent.update(id, 'TASK_FAILED', { reason: 'REASON_EXECUTOR_TERMINATED' });
+    } else if (before === 'drain') this.#operate({ type: 'REACTIVATE_AGENT', reactivate_agent: { agent_id } });
+    if ((outage ?? before) !== 'break') this.#postAgents([machine]);
+    this.observer.machineChanged(machine, before);
+  }
+
+  #schedule(machine: Machine, at: number | undefined): void {
+    machine.unavailableAt = at;
+    const windows = this.machines.flatMap(({ agent: { info, ip }, unavailableAt }) => {
+      if (unavailableAt === undefined) return [];
+      const start = { nanoseconds: toUnixMs(unavailableAt) * 1e6 };
+      return { machine_ids: [{ hostname: info.hostname, ip }], unavailability: { start } };
+    });
+    this.#operate({ type: 'UPDATE_MAINTENANCE_SCHEDULE', update_maintenance_schedule: { schedule: { windows } } });
+  }
+
+  #operate(call: master.Call): void {
+    const outcome = this.#harness.operatorCall(call);
+    if (outcome?.status !== 200) throw new Error(`${call.type} failed: ${JSON.stringify(outcome)}`);
+  }
+
+  #postAgents(machines: readonly Machine[]): void {
+    const changed = machines.map(({ agent: { id, info }, cpus, gpus, outage, unavailableAt }) => ({
+      id,
+      host: info.hostname,
+      attributes: info.attributes ?? [],
+      total: { cpus, gpus, mem: cpus * MEM_PER_CPU, disk: 0 },
+      isDraining: outage === 'drain',
+      isAway: outage === 'crash' || undefined,
+      unavailableAt: unavailableAt && toUnixMs(unavailableAt),
+    }));
+    this.world.post({ kind: 'agents', changed, gone: [], isWhole: machines === this.machines });
+    this.#hasEvents = true;
+  }
+
+  /** Advances to `seconds`, from one deadline to the next. Messages take no time. */
+  advanceTo(seconds: number): void {
+    const harness = this.#harness;
+    const maxSteps = MAX_STEPS_PER_SECOND * (1 + seconds - this.now);
+    for (let steps = 0; steps < maxSteps; steps++) {
+      const dueAt = (one: { nextDeadlineMs(): number | undefined }) => one.nextDeadlineMs() ?? Infinity;
+      this.#timers.pop(harness.nowMs)?.();
+      if (dueAt(harness.core) <= harness.nowMs) harness.send({ kind: 'tick' });
+      for (const machine of this.machines) if (machine.agent.messages.length > 0) this.#obey(machine);
+      if (this.#link.deliver() || this.#hasEvents || dueAt(this.world.core) <= harness.nowMs) {
+        this.#stepScheduler();
+        continue;
+      }
+      const nextMs = Math.min(dueAt(harness.core), dueAt(this.world.core), dueAt(this.#timers));
+      harness.nowMs = Math.max(harness.nowMs, Math.min(nextMs, seconds * 1000));
+      if (nextMs <= seconds * 1000) continue;
+      // The harness records everything, which weeks of virtual time cannot afford.
+      for (const list of [harness.effects, this.#link.scheduler.history]) list.length = 0;
+      for (const map of [harness.requests, harness.answers]) map.clear();
+      return;
+    }
+    throw new Error('the scheduler and the master keep each other busy');
+  }
+
+  #stepScheduler(): void {
+    this.#hasEvents = false;
+    this.world.elapsedMs = this.#harness.nowMs;
+    this.world.settle();
+  }
+
+  #obey(machine: Machine): void {
+    for (const { kill_task, ping, run_tasks } of machine.agent.messages.splice(0)) {
+      if (ping !== undefined && machine.outage !== 'crash') machine.agent.pong();
+      if (ping?.connected === false) machine.agent.reregister();
+      for (const info of run_tasks?.tasks ?? []) this.#launch(machine, info);
+      const task = this.tasks.get(kill_task?.task_id.value ?? '');
+      if (task === undefined) continue;
+      if (kill_task?.preemption === undefined) this.#kill(task, 'killed', undefined);
+      else this.#kill(task, 'preempted', 'REASON_CONTAINER_PREEMPTED');
+    }
+  }
+
+  #launch(machine: Machine, { name, task_id: { value: id } }: mesos.TaskInfo): void {
+    const job = assertPresent(this.#jobs.get(name), 'a task must have a job');
+    const task: Task = { id, job, index: indexOfTask(id), machine, launchedAt: this.now };
+    this.tasks.set(id, task);
+    this.observer.launched(task);
+    this.#after(LAUNCH_SECONDS, () => {
+      const labels = { labels: [failureCauseLabel('sandbox')] };
+      if (machine.outage === 'break') this.#end(task, 'refused', 'TASK_FAILED', { ...LAUNCH_FAILED, labels });
+      else if (job.quirk === 'typo') this.#end(task, 'failed', 'TASK_FAILED', LAUNCH_FAILED);
+      if (!this.tasks.has(id) || task.isDying) return;
+      task.isRunning = true;
+      machine.agent.update(id, 'TASK_RUNNING');
+      this.#after(job.seconds * (job.indexes ? 1 - (task.index % 5) / 8 : 1), () => this.#exit(task));
+    });
+  }
+
+  /** The ranks of a gang finish together, and hang if one is missing. */
+  #exit(task: Task): void {
+    const { id, index, job } = task;
+    const ranks = job.nodes === undefined ? [task] : [...this.tasks.values()].filter((other) => other.job === job);
+    if (!this.tasks.has(id) || ranks.filter(({ isDying }) => !isDying).length < (job.nodes ?? 1)) return;
+    if (job.quirk === 'flaky' && (job.nodes !== undefined || index === 0) && !this.#flaked.has(job.id)) {
+      this.#flaked.add(job.id);
+      this.#end(task, 'failed', 'TASK_FAILED', { message: 'Command exited with status 1' });
+    } else for (const rank of ranks) this.#end(rank, 'succeeded', 'TASK_FINISHED');
+  }
+
+  #kill(task: Task, fate: TaskFate, reason: mesos.TaskStatus_Reason | undefined): void {
+    if (task.isDying) return;
+    task.isDying = true;
+    this.#after(task.job.quirk === 'stubborn' ? GRACE_SECONDS : 0.1, () =>
+      this.#end(task, fate, 'TASK_KILLED', { reason }),
+    );
+  }
+
+  #end(task: Task, fate: TaskFate, state: mesos.TaskState, more?: Partial<mesos.TaskStatus>): void {
+    if (!this.tasks.delete(task.id)) return;
+    this.observer.ended(task, fate);
+    if (task.machine.outage !== 'crash') task.machine.agent.update(task.id, state, more);
+  }
+
+  #after(seconds: number, run: () => void): void {
+    this.#timers.arm(this.#harness.nowMs + Math.round(seconds * 1000), run);
+  }
+}
+
+function toUnixMs(seconds: number): number {
+  return START_UNIX_MS + seconds * 1000;
+}
+
+function toAmounts(size: Partial<Size> = {}): Record<string, mesos.Value_Scalar> {
+  return Object.fromEntries(Object.entries(size).map(([name, value]) => [name, { value }]));
+}
