@@ -245,3 +245,14 @@ describe('with the unused guarantee of another role', () => {
     expect((await sim.whyJob('three')).summary).toContain(FREE_BUT_GUARANTEED);
   });
 });
+
+it('keeps the claim of an array whose indexes exceed the limit of the role only together', () => {
+  const sim = new MasterSimulation([32]);
+  sim.master.quota('a', { limit: 20 });
+  sim.submit('first', { cpus: 16 });
+  sim.submit('sweep', { cpus: 8, array: '1-3' });
+  sim.advance(15_000);
+  sim.submit('small', { cpus: 4 });
+  expect(sim.world.core.jobs.queue.list()[0]?.reason).toMatchObject({ type: 'limit', isPermanent: false });
+  expect(sim.tasksOf('small')).toEqual([]);
+});

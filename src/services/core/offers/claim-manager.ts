@@ -57,6 +57,8 @@ interface Claim {
   /** The count of the last call; 0 before the first. */
   count: number;
   maxCount: number;
+  /** True if the last call lowered the count to 1. A refusal in its response is still about the larger claim. */
+  hasShrunk?: boolean;
   repeatAt: number;
   /** When the claim was created or last led to a launch, in monotonic ms. */
   progressAt: number;
@@ -392,6 +394,7 @@ export class ClaimManager implements ClaimHandler {
     claim.isConfined = claimant.isConfined;
     const isConfirmed = request.count <= claim.count && monotonicMs - claim.progressAt >= CONFIRM_MS;
     claim.repeatAt = monotonicMs + (isConfirmed ? REPEAT_MS : CONFIRM_MS);
+    claim.hasShrunk = request.count === 1 && claim.count > 1;
     claim.count = request.count;
     this.#send(context, { role, id }, claim, request);
   }
@@ -446,7 +449,9 @@ export class ClaimManager implements ClaimHandler {
     return JSON.stringify([[...claimed], facts, countAllowedTasks(context, claim), general]);
   }
 
-  #handleStatus(context: ServicesContext, claim: Claim, status: claims.ClaimStatus): void {
+  #handleStatus(context: ServicesContext, claim: Claim, response: claims.ClaimStatus): void {
+    const isOutdated = claim.hasShrunk && claim.throttle === undefined && claimStateOf(response) === 'no-agents';
+    const status: claims.ClaimStatus = isOutdated ? { ...response, reason: 'PENDING', message: undefined } : response;
     const { now, offerManager } = context;
     const { role } = claim.candidate.spec;
     const before = countAllowedTasks(context, claim);
