@@ -254,5 +254,7 @@ it('keeps the claim of an array whose indexes exceed the limit of the role only 
   sim.advance(15_000);
   sim.submit('small', { cpus: 4 });
   expect(sim.world.core.jobs.queue.list()[0]?.reason).toMatchObject({ type: 'limit', isPermanent: false });
-  expect(sim.tasksOf('small')).toEqual([]);
+  sim.advance(10_000);
+  // A run that is held back must not hold the rest of the quota either.
+  expect([sim.tasksOf('small'), sim.master.list().length]).toEqual([[], 1]);
 });

@@ -156,15 +156,24 @@ export class ClaimManager implements ClaimHandler {
   }
 
   readFacts(context: ServicesContext, role: string): (candidate: ClaimCandidate) => ClaimFacts {
-    const throttling = this.forPlacement(context).get(role);
-    let isBehind = false;
-    return ({ isApp, key, nodes, spec }) => {
-      const isHeldBack = isBehind && isApp !== true && (throttling?.limited?.some((name) => spec[name] > 0) ?? true);
-      isBehind ||= key === throttling?.key && throttling.maxRunTasks === 0;
+    const isHeldBack = this.#readThrottle(context, role);
+    return (candidate) => {
+      const { key, nodes } = candidate;
       const claim = this.#find(role, key);
       const lacksClaims = this.#unsupported !== undefined || (!this.isSupported && claim?.error !== undefined);
-      if (isHeldBack || (nodes !== undefined && lacksClaims)) return { refusal: 'always' };
+      if (isHeldBack(candidate) || (nodes !== undefined && lacksClaims)) return { refusal: 'always' };
       return factsOf(this.#skipped.get(key)?.status ?? (claim && relevantStatusOf(claim)));
+    };
+  }
+
+  /** Returns whether a throttle holds the work back. That function must be called in queue order. */
+  #readThrottle(context: ServicesContext, role: string): (candidate: ClaimCandidate) => boolean {
+    const throttling = this.forPlacement(context).get(role);
+    let isBehind = false;
+    return ({ isApp, key, spec }) => {
+      const isHeldBack = isBehind && isApp !== true && (throttling?.limited?.some((name) => spec[name] > 0) ?? true);
+      isBehind ||= key === throttling?.key && throttling.maxRunTasks === 0;
+      return isHeldBack;
     };
   }
 
@@ -256,10 +265,13 @@ export class ClaimManager implements ClaimHandler {
       (key) => context.options.jobs?.queue.candidateOf(role, key) ?? [],
     );
     const selected: Claimant[] = [];
+    const isHeldBack = this.#readThrottle(context, role);
     const ahead: { candidate: ClaimCandidate; pool: readonly SchedulerAgent[] }[] = [];
     for (const candidate of [...apps, ...runs].sort((a, b) => b.priority - a.priority)) {
       const { key, nodes = 1, profile } = candidate;
       if (selected.length === this.#maxClaims) break;
+      // Its claim would hold the quota that the work ahead waits for. After a reconnection, any claim may be the first.
+      if (isHeldBack(candidate) && selected.length > 0) continue;
       const pool = this.#plans.loads.poolOf(context, profile, nodes);
       const known = this.#find(role, key);
       const { isPreempting } = factsOf(known?.status);
