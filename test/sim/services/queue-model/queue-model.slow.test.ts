@@ -3,12 +3,12 @@ import { randomInt } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { commitSeed } from '../../../harness/commit-seed.js';
 import { isLong, soakDurationMs } from '../../../harness/long.js';
-import { cpuTimeMs } from '../../../harness/random-budget.js';
 import { checkSeed, play } from './check-seed.js';
 import { plantProduct, QUEUE_BUGS } from './planted-bugs.js';
 import { isFortnight, scenarioOf } from './scenario.js';
 
-const CPU_BUDGET_MS = 8_000;
+/** A seed takes about a second, so the search for new faults is left to the long form. */
+const SHORT_FORM_SEEDS = [1, 2, 3, 4, 160, 303];
 const SOAK_MS = isLong ? soakDurationMs('1h') : 0;
 /** A fortnight that begins late in the soak is played to its end. */
 const DEADLINE_MS = isLong ? 3_600_000 : 600_000;
@@ -19,10 +19,7 @@ function* seeds(): Generator<number> {
   else if (isLong) {
     const endMs = performance.now() + SOAK_MS;
     for (let seed = randomInt(2 ** 30); performance.now() < endMs; seed++) yield seed;
-  } else {
-    const endMs = cpuTimeMs() + CPU_BUDGET_MS;
-    for (let seed = commitSeed(); cpuTimeMs() < endMs; seed++) if (!isFortnight(seed)) yield seed;
-  }
+  } else yield* SHORT_FORM_SEEDS;
 }
 
 it('keeps the invariants of the queue for many seeds', { timeout: SOAK_MS + DEADLINE_MS }, async ({ annotate }) => {
