@@ -94,3 +94,26 @@ it.each([
     message: expect.stringContaining(message),
   });
 });
+
+it.each([false, true])(
+  'admits the machine of an unreachable agent only if it has the guard (%s), until the agent is gone',
+  (hasGuard) => {
+    const { admit, client, harness, server } = setUp();
+    const edge = addBridgeAgent(harness, EDGE);
+    if (hasGuard) admit(EDGE);
+    confirm(harness, server, client, edge);
+    edge.disconnect();
+    for (let i = 0; i < 200; i++) {
+      harness.advance(5_000);
+      for (const agent of [server, client]) agent.pong();
+    }
+    expect([...harness.core.view.unreachableAgents.keys()]).toEqual([edge.id]);
+    admit(EDGE);
+    confirm(harness, server, client);
+    expect(admittedBy(server)?.includes(EDGE)).toBe(hasGuard);
+    harness.operatorCall({ type: 'MARK_AGENT_GONE', mark_agent_gone: { agent_id: { value: edge.id } } });
+    harness.advance(5_000);
+    confirm(harness, server, client);
+    expect(admittedBy(server)).toContain(EDGE);
+  },
+);

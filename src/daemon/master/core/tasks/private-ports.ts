@@ -27,7 +27,7 @@ export function schedulePrivatePortUpdates(context: Context): void {
   context.after(BATCH_MS, () => {
     table.isUpdateDue = false;
     for (const scope of table.changedScopes) table.setClients(scope, findClients(context, scope));
-    const awaitedHosts = new Set(Array.from(context.state.recoveredAgents.values(), ({ hostname }) => hostname));
+    const awaitedHosts = findAwaitedHosts(context);
     for (const address of table.changedAddresses)
       for (const agent of agentsAt(context, address)) updateAgent(context, agent, awaitedHosts);
     table.changedScopes.clear();
@@ -48,6 +48,14 @@ export function handlePrivatePortsApplied({ state }: Context, agent: AgentRecord
   rules.confirmed = rules.guarded;
   rules.pending = undefined;
   if (rules.served.size + rules.guarded.size === 0) table.rules.delete(agent.id);
+}
+
+/** The machines of recovered and unreachable agents. Their tasks may still run, but they get no new guards. */
+function findAwaitedHosts({ state }: Context): ReadonlySet<string> {
+  return new Set([
+    ...Array.from(state.recoveredAgents.values(), ({ hostname }) => hostname),
+    ...Array.from(state.lostAgents.values(), ({ info, ip }) => ip ?? info.hostname),
+  ]);
 }
 
 function agentsAt({ state }: Context, address: string): readonly AgentRecord[] {
@@ -101,15 +109,17 @@ function withAdmissions(
   const {
     frameworks,
     privatePorts: { rules },
+    recoveredAgents,
   } = context.state;
   const key = privatePortKey(port);
   const earlier = new Set(rules.get(port.agent_id)?.served.get(key)?.admitted);
-  const isRecovering = awaitedHosts.size > 0 || !frameworks.get(port.framework_id)?.networkScopes.find(port.scope);
+  const isRecovering = recoveredAgents.size > 0 || !frameworks.get(port.framework_id)?.networkScopes.find(port.scope);
   if (isRecovering) recheckLater(context);
   const isGuarded = (address: string) => {
     const guards = agentsAt(context, address).map(({ id }) => rules.get(id));
     if (!guards.every((one) => one?.guarded.has(key))) return false;
     const isAwaited = guards.length === 0 && awaitedHosts.has(address);
+    if (isAwaited && !earlier.has(address)) recheckLater(context);
     return earlier.has(address) || (!isAwaited && guards.every((one) => one?.confirmed?.has(key)));
   };
   const byResult = groupBy([...new Set([...clients, ...(isRecovering ? earlier : [])])].sort(), isGuarded);
