@@ -83,9 +83,11 @@ export class MemoryStore implements StoreTables {
     else this.owners.set(name, namespace.owner);
   }
 
-  totals(): ReturnType<StoreTables['totals']> {
-    const bytes = [...this.owners.keys()].reduce((sum, name) => sum + (this.namespace(name)?.bytes ?? 0), 0);
-    return { namespaces: this.owners.size, bytes, leases: this.leases.size };
+  totals(owner?: string): ReturnType<StoreTables['totals']> {
+    const all = [...this.owners.keys()].flatMap((name) => this.namespace(name) ?? []);
+    const owned = all.filter((one) => owner === undefined || one.owner === owner);
+    const total = (key: 'bytes' | 'leases') => owned.reduce((sum, one) => sum + one[key], 0);
+    return { namespaces: owned.length, bytes: total('bytes'), leases: total('leases') };
   }
 
   find(namespace: string, key: string): ReturnType<StoreTables['find']> {

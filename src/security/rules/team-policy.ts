@@ -263,6 +263,13 @@ export function findRoleViolation(all: Teams, role: string, needs: Needs): strin
   return undefined;
 }
 
+/** Whether a role may own a driver volume: a team only those that it is granted, and other roles only the rest. */
+export function mayOwnVolume(all: Teams, role: string, name: string): boolean {
+  const team = teamOf(all, role);
+  if (team !== undefined) return claimsVolume(team.policy, name);
+  return ![...all.values()].some(({ policy }) => claimsVolume(policy, name));
+}
+
 /** Ignores the driver and the case, because one plugin can have several names, and some drivers ignore case. */
 function claimsVolume({ driver_volumes: grants = [] }: teams.TeamPolicy, name: string): boolean {
   return grants

@@ -27,6 +27,20 @@ export function teamsOf(teams: Teams, roles: readonly string[]): readonly Team[]
   return [...new Set(roles.flatMap((role) => teamOf(teams, role) ?? []))];
 }
 
+/**
+ * A team owns its name as the first part of the names of apps, groups, jobs, projects and secrets. Returns why an account
+ * with these roles may not create one that starts with `firstPart`, as a clause of an error message.
+ */
+export function whyNameIsReserved(
+  teams: Teams,
+  boundRoles: readonly string[] | undefined,
+  firstPart = '',
+): string | undefined {
+  const team = teams.get(firstPart);
+  if (team === undefined || boundRoles === undefined || teamsOf(teams, boundRoles).includes(team)) return undefined;
+  return `the name ${firstPart} and the names below it belong to a team that you do not operate. Choose another name`;
+}
+
 export function rolesOfTeam({ name }: Pick<Team, 'name'>): readonly string[] {
   return [name, `${name}/%`];
 }

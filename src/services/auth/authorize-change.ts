@@ -69,7 +69,11 @@ export function authorizeJobChange(permissions: Permissions, jobs: JobsView, cha
   const repeated = change.type === 'retry-run' && run?.given?.hasDefinition ? run.spec : undefined;
   const defined = change.type === 'put-job' ? change.spec : repeated;
   if (defined !== undefined)
-    return permissions.whyNotUnderTeamPolicy(defined.run) ?? permissions.whyNotDefine(defined.run, current);
+    return (
+      permissions.whyNotUnderTeamPolicy(defined.run) ??
+      permissions.whyNotDefine(defined.run, current) ??
+      (current === undefined ? permissions.whyNotUseId(id) : undefined)
+    );
   if (change.type === 'renew-run') return undefined;
   const onlyStops =
     change.type === 'delete-job' || change.type === 'stop-run' || (change.type === 'switch-job' && !change.isEnabled);
@@ -246,6 +250,8 @@ class AppChecks {
    */
   #addToGroup(id: string, subject = id): string | undefined {
     if (this.permissions.mayUseAllRoles) return undefined;
+    const reserved = this.permissions.whyNotUseId(id, subject);
+    if (reserved !== undefined) return reserved;
     for (let group = parentGroupId(id); group !== '/'; group = parentGroupId(group)) {
       const roles = this.#rolesOf(group);
       if (roles === undefined) continue;

@@ -11,7 +11,7 @@ import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { matchesRolePattern } from '../../security/rules/matching.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
 import { type ContainerNeed, findRoleViolation } from '../../security/rules/team-policy.js';
-import { NO_TEAMS, soleTeamName, type Teams, teamOf } from '../../security/rules/teams.js';
+import { NO_TEAMS, soleTeamName, type Teams, teamOf, whyNameIsReserved } from '../../security/rules/teams.js';
 import type { Release } from '../api/records/projects.js';
 import { workloadOf } from '../core/read/project-definitions.js';
 import type { CallerDefaults, TeamDefaults } from '../spec/account-defaults.js';
@@ -194,6 +194,13 @@ export class Permissions {
   whyNotUnderTeamPolicy(workload: AppSpec | RunSpec): string | undefined {
     if (this.teams.size === 0 || !this.mayUseRole(workload.role)) return undefined;
     return findRoleViolation(this.teams, workload.role, this.needsOf(workload));
+  }
+
+  /** Authorizes the id of a new app, group or job. */
+  whyNotUseId(id: string, subject = id): string | undefined {
+    const firstPart = id.startsWith('/') ? id.split('/')[1] : id.split('.')[0];
+    const cause = whyNameIsReserved(this.teams, this.caller.roles, firstPart);
+    return cause && `Cannot create ${subject}: ${cause}`;
   }
 
   needsOf(workload: AppSpec | RunSpec): readonly ContainerNeed[] {

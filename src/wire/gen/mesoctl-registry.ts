@@ -472,6 +472,8 @@ export interface StoreLimits {
   namespace_keys: number;
   namespaces: number;
   leases: number;
+  /** Limits on all namespaces of one owner. They are set only for teams, which no master before 0.3.0 can join. */
+  of_owner?: StoreTotals | undefined;
 }
 export const StoreLimits: MessageType<StoreLimits> = messageType('mesoctl.registry.v1.StoreLimits', () => [
   { no: 1, name: "namespace_bytes", label: 'required', kind: 'scalar', scalar: 'uint64' },
@@ -479,6 +481,18 @@ export const StoreLimits: MessageType<StoreLimits> = messageType('mesoctl.regist
   { no: 3, name: "namespace_keys", label: 'required', kind: 'scalar', scalar: 'uint32' },
   { no: 4, name: "namespaces", label: 'required', kind: 'scalar', scalar: 'uint32' },
   { no: 5, name: "leases", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 6, name: "of_owner", label: 'optional', kind: 'message', message: StoreTotals },
+]);
+
+export interface StoreTotals {
+  bytes: Int64;
+  namespaces: number;
+  leases: number;
+}
+export const StoreTotals: MessageType<StoreTotals> = messageType('mesoctl.registry.v1.StoreTotals', () => [
+  { no: 1, name: "bytes", label: 'required', kind: 'scalar', scalar: 'uint64' },
+  { no: 2, name: "namespaces", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 3, name: "leases", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 /** A query from a master's main thread to its Raft thread. The store is not cached in memory. */

@@ -200,3 +200,12 @@ it('responds with 501 under --no-claims', () => {
     rejection: { message: expect.stringContaining('--no-claims') },
   });
 });
+
+it("refuses new claims above a team's share, but no repetition and none of another role", () => {
+  const cluster = new ClaimCluster(1);
+  cluster.harness.send({ kind: 'teams', teams: new Map([['a', { name: 'a', policy: {}, share: 0.2 }]]) });
+  for (const id of [1, 2, 1]) cluster.claim('a', 1, { id });
+  expect(() => cluster.claim('a', 1, { id: 3 })).toThrow('team a has all the claims');
+  cluster.claim('b', 1);
+  expect(cluster.list()).toHaveLength(3);
+});

@@ -1,8 +1,10 @@
 /** The rules that protect secrets: who may use them, which requests are valid, and what a rotation or deletion retains. */
+
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
+import { TEAM_RECORD_TABLE } from '../../../src/daemon/master/accounts/account-records.js';
 import type { SecretChange } from '../../../src/daemon/master/core/secrets.js';
 import type { Registry } from '../../../src/daemon/master/registry/registry.js';
 import { DATA_KEY_RECORDS, TOMBSTONE_RECORDS } from '../../../src/daemon/master/secrets/secret-records.js';
@@ -344,4 +346,13 @@ describe('the secrets below a project', () => {
     expect(await set('shop/key', 'v15', {}, OWNER)).toBe(15);
     expect(await readOld()).toEqual(['not-found', 'not-found', 'v3']);
   });
+});
+
+it("keeps new names below a team's name for that team", async () => {
+  const master = masterWith([]);
+  expect(await master.set('shop/old', 'x', {}, ANN)).toBe(1);
+  await records.change([TEAM_RECORD_TABLE.record('shop', { name: 'shop', policy: {} })]);
+  expect(await master.set('shop/old', 'y', {}, ANN)).toBe(2);
+  expect(await master.set('shop/db', 'x', {}, ANN)).toBe('forbidden');
+  expect(await master.set('shop/db', 'x', {}, account('sam', 'operate', ['shop']))).toBe(1);
 });

@@ -145,3 +145,18 @@ test('a namespace that writes 10 MiB/s is throttled without affecting other name
   expect(loggedMib).toBeGreaterThan(55);
   expect(loggedMib).toBeLessThanOrEqual(56);
 });
+
+test("a team's account gets its share of namespaces and leases, and leaves the rest to others", async () => {
+  const teams = [{ name: 'blog', policy: {}, share: 0.2 }];
+  const write = (principal: string, namespace: string) =>
+    inTime(desk.write({ namespace, changes: [put('k')] }, { principal }, teams));
+  const take = (principal: string, name: string) =>
+    inTime(desk.takeLease({ namespace: principal, name, holder: 'h', ttl_ms: 60_000 }, { principal }, teams));
+  for (const account of ['bob', 'ann']) {
+    expect(
+      [await write(account, account), await take(account, 'a'), await take(account, 'b')].filter(isRejection),
+    ).toEqual([]);
+    expect(await write(account, 'more')).toMatchObject({ message: expect.stringContaining('allows 1 namespace') });
+    expect(await take(account, 'c')).toMatchObject({ message: expect.stringContaining('allows 2 leases') });
+  }
+});

@@ -60,7 +60,9 @@ const record = fc.record(
 
 // Small value domains, and limits that are low enough to be reached.
 const writer = fc.constantFrom({ principal: 'ann' }, { principal: 'vic' }, {}, { principal: 'root', may_all: true });
-const limits = fc.constant({ namespace_bytes: 12, total_bytes: 16, namespace_keys: 3, namespaces: 2, leases: 2 });
+const limits = fc
+  .constantFrom(undefined, { bytes: 8, namespaces: 1, leases: 1 })
+  .map((of_owner) => ({ namespace_bytes: 12, total_bytes: 16, namespace_keys: 3, namespaces: 2, leases: 2, of_owner }));
 const namespace = fc.constantFrom('n', 'm', 'o');
 const revision = fc.integer({ min: 0, max: 12 });
 const change = fc

@@ -1,4 +1,5 @@
 /** Which permission each change of an app, group or job needs. Each refusal has an allowed twin that differs in one respect. */
+
 import { beforeEach, describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import type { Caller } from '../../../src/security/caller.js';
@@ -13,6 +14,7 @@ import type { Deployment } from '../../../src/services/core/model/records.js';
 import type { OrphanedReservation } from '../../../src/services/core/model/view.js';
 import type { JobChange } from '../../../src/services/core/protocol/job-protocol.js';
 import type { GroupChange, ServicesChange } from '../../../src/services/core/protocol/protocol.js';
+import { readJob } from '../../../src/services/spec/jobs/read-job.js';
 import { appSpec, podKeys } from '../../sim/services/specs.js';
 import { FakeServices } from './http/fake-services.js';
 
@@ -290,4 +292,26 @@ it('allows metrics by the rule for their path, and changes by the level', () => 
     undefined,
     verdict('may not change apps and jobs: level operate is required'),
   ]);
+});
+
+describe("a team's name", () => {
+  const teams = new Map([['shop', { name: 'shop', policy: {} }]]);
+  const boundTo = (roles?: readonly string[]) =>
+    new Permissions({ ...ANN.caller, roles }, createApprover({ hasAccounts: true }), 'nobody', teams);
+
+  it.each(['/shop', '/shop/web'])('is refused to other bound accounts in the new app %s', (id) => {
+    expect(authorize(boundTo(['a']), put(id))).toContain('belong to a team');
+    for (const roles of [undefined, ['a', 'shop/staging']]) expect(authorize(boundTo(roles), put(id))).toBeUndefined();
+    run(id, 'a');
+    expect(authorize(boundTo(['a']), put(id))).toBeUndefined();
+  });
+
+  it.each([
+    ['shop.report', 'belong to a team'],
+    ['shopping.report', undefined],
+  ])('decides on the new job %s', (id, text) => {
+    const spec = readJob({ id, run: { role: 'a', cmd: 'true' } });
+    const change = { type: 'put-job', spec } as JobChange;
+    expect(authorizeJobChange(boundTo(['a']), services.jobs, change)).toEqual(verdict(text));
+  });
 });

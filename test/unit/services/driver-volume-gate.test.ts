@@ -28,7 +28,7 @@ function start(...stored: AppSpec[]) {
         if (leader.status !== 200) throw fail(leader.status, 'refused');
         // Each call reaches a new leader, which has only what is stored.
         const context = { approver: ALLOW_ALL_APPROVER, driverVolumes: new DriverVolumeRecords(leader.records) };
-        const response = await ownDriverVolumes(context, call, SERVICES_CALLER);
+        const response = await ownDriverVolumes(context, call, SERVICES_CALLER, new Map());
         if (isRejection(response)) throw fail(409, response.message);
         return response;
       },
@@ -84,4 +84,20 @@ test('a role leaves a quarter of the names to others', async () => {
   leader.records.put(Array.from({ length: 74_999 }, (_, i) => ({ kind: 'driver-volume', id: `v${i}`, value })));
   const results = [await use('a', 'last'), await use('a', 'more'), await use('a', 'v1'), await use('b', 'more')];
   expect(results).toEqual(['ok', expect.stringContaining('75,000 driver volumes'), 'ok', 'ok']);
+});
+
+test.each([
+  ['shop', 'shop-db', false],
+  ['shop', 'orders', true],
+  ['other', 'shop-db', true],
+  ['other', 'orders', false],
+])('an account of role %s that asks the master for %s is refused: %s', async (role, name, isRefused) => {
+  const shop = { name: 'shop', policy: { driver_volumes: [{ driver: 'nfs', names: ['shop-*'] }] } };
+  const response = await ownDriverVolumes(
+    { approver: ALLOW_ALL_APPROVER, driverVolumes: new DriverVolumeRecords(new MemoryRecordStore()) },
+    { type: 'OWN_DRIVER_VOLUMES', own_driver_volumes: { volumes: [{ name, role }] } },
+    { proof: 'token', principal: 'ann', level: 'operate', roles: [role] },
+    new Map([['shop', shop]]),
+  );
+  expect(isRejection(response)).toBe(isRefused);
 });

@@ -28,8 +28,8 @@ export interface StoreTables {
   namespace(name: string): NamespaceUsage | undefined;
   /** Writes a namespace's metadata, or deletes it if undefined. */
   putNamespace(name: string, namespace: NamespaceUsage | undefined): void;
-  /** Returns the totals across all namespaces. */
-  totals(): { readonly namespaces: number; readonly bytes: number; readonly leases: number };
+  /** Returns the totals across all namespaces, or across those of `owner`. */
+  totals(owner?: string): { readonly namespaces: number; readonly bytes: number; readonly leases: number };
   /** Returns an entry's revision and size without reading its value. */
   find(namespace: string, key: string): { readonly revision: number; readonly bytes: number } | undefined;
   /** Writes an entry, or deletes it if `value` is undefined. */
@@ -156,7 +156,25 @@ function checkLimits(
     return `The store has reached its limit of ${limits.leases} leases`;
   if (isNew && after.keys + after.leases > 0 && totals.namespaces >= limits.namespaces)
     return `The store has reached its limit of ${limits.namespaces} namespaces`;
-  return undefined;
+  return limits.of_owner && checkOwnerLimits(tables, before, after, limits.of_owner);
+}
+
+function checkOwnerLimits(
+  tables: StoreTables,
+  before: NamespaceUsage,
+  after: NamespaceUsage,
+  limits: registry.StoreTotals,
+): string | undefined {
+  const totals = tables.totals(after.owner);
+  const growth = {
+    bytes: after.bytes - before.bytes,
+    leases: after.leases - before.leases,
+    namespaces: Math.sign(after.keys + after.leases) - Math.sign(before.keys + before.leases),
+  };
+  const unit = (['bytes', 'leases', 'namespaces'] as const).find(
+    (one) => growth[one] > 0 && totals[one] + growth[one] > Number(limits[one]),
+  );
+  return unit && `The store is full for ${after.owner}: its team's "share" allows ${limits[unit]} ${unit}`;
 }
 
 function nextRevision(tables: StoreTables): number {

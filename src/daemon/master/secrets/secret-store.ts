@@ -15,7 +15,7 @@ import {
   isBoundTo,
   type SharedLimit,
 } from '../../../security/rules/shares.js';
-import { type Teams, teamOf, teamsOf } from '../../../security/rules/teams.js';
+import { type Teams, teamOf, teamsOf, whyNameIsReserved } from '../../../security/rules/teams.js';
 import { decodeSecretClaim, SECRET_CLAIM_PREFIX, type SecretClaim } from '../../../security/secrets/project-claims.js';
 import {
   DEFAULT_SECRET_ROLES,
@@ -154,6 +154,12 @@ export class SecretStore {
     return [...entries.map(({ value }) => decodeSecretClaim(value)), ...rest];
   }
 
+  #whyNotUseName(name: string, caller: Caller, claims: readonly SecretClaim[]): string | undefined {
+    return claims.some(({ role }) => !this.#mayChange(caller, [role]))
+      ? 'its name is below a project of another role. Choose another name'
+      : whyNameIsReserved(readTeams(this.#records), caller.roles, name.split('/')[0]);
+  }
+
   #planSet(
     request: secrets.SetSecret,
     caller: Caller,
@@ -167,11 +173,8 @@ export class SecretStore {
     // Authorization comes before any comparison of values. A caller who may change a secret may also reveal it.
     const roles = this.#authorizeRoles(request, before, caller);
     if (isRejection(roles)) return roles;
-    if (before === undefined && claims.some(({ role }) => !this.#mayChange(caller, [role])))
-      return reject(
-        'forbidden',
-        `cannot set secret ${name}: its name is below a project of another role. Choose another name`,
-      );
+    const taken = before === undefined ? this.#whyNotUseName(name, caller, claims) : undefined;
+    if (taken !== undefined) return reject('forbidden', `cannot set secret ${name}: ${taken}`);
     const value = before === undefined ? request.value : this.#changedValue(request, before);
     if (isRejection(value)) return value;
     const versions = [...(before?.versions ?? [])];

@@ -34,15 +34,19 @@ export function limitsForBuiltInScheduler(limits: registry.StoreLimits): registr
 }
 
 /**
- * Returns the limits for an account in these teams. Namespaces have no role, so teams cannot be counted separately. They
+ * Returns the limits for an account in these teams. Namespaces have no role, so the share applies to each account. Teams
  * stop at half of each total, which leaves room for the apps and jobs of all teams.
  */
 export function limitsForTeams(limits: registry.StoreLimits, teams: readonly Team[]): registry.StoreLimits {
   if (teams.length === 0) return limits;
-  const share = Math.max(...teams.map((team) => teamShareOf(Number(limits.total_bytes), team)));
+  const share = (max: number) => Math.max(1, ...teams.map((team) => teamShareOf(max, team)));
   return {
     ...limits,
-    namespace_bytes: Math.min(Number(limits.namespace_bytes), share),
+    of_owner: {
+      bytes: share(Number(limits.total_bytes)),
+      namespaces: share(limits.namespaces),
+      leases: share(limits.leases),
+    },
     total_bytes: Math.floor(Number(limits.total_bytes) / 2),
     namespaces: Math.floor(limits.namespaces / 2),
     leases: Math.floor(limits.leases / 2),

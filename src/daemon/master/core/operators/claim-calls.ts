@@ -1,9 +1,12 @@
 /** CLAIM, RELEASE_CLAIM and LIST_CLAIMS of the extension API. Source: mesoctl/claims.proto. */
+
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import { validateResources } from '../../../../offers/resources/validation.js';
 import type { Caller } from '../../../../security/caller.js';
 import { FORBIDDEN } from '../../../../security/rules/approver.js';
+import { teamShareOf } from '../../../../security/rules/shares.js';
+import { teamOf } from '../../../../security/rules/teams.js';
 import { CLAIM_LIMITS } from '../../../../wire/claims.js';
 import type { Claim, ClaimStatus, ReleaseClaim } from '../../../../wire/gen/mesoctl-claims.js';
 import { validateOfferConstraints } from '../../../../wire/validation/offer-constraints.js';
@@ -123,14 +126,22 @@ function validateRequest({ config }: Context, { constraints, resources = [], rol
 }
 
 function findConflict(
-  { state }: Context,
+  { state, teams }: Context,
   framework: FrameworkRecord | undefined,
   { id, role }: Claim,
 ): Rejection | undefined {
   if (!framework?.active || !framework.roles.includes(role)) return NOT_SUBSCRIBED;
+  if (framework.claims.has(claimKeyOf({ id, role }))) return undefined;
+  const team = teamOf(teams, role);
+  const ofTeam = team ? [...state.claims].filter(({ request }) => teamOf(teams, request.role) === team).length : 0;
+  if (team !== undefined && ofTeam >= Math.max(1, teamShareOf(CLAIM_LIMITS.claims, team)))
+    return reject(
+      'conflict',
+      `Cannot claim resources: team ${team.name} has all the claims that its "share" allows. Retry later`,
+    );
   // Half of the claims are kept for the first of each framework and role.
   const isFirst = ![...framework.claims.values()].some(({ request }) => request.role === role);
   const limit = CLAIM_LIMITS.claims / (isFirst ? 1 : 2);
-  if (framework.claims.has(claimKeyOf({ id, role })) || state.claims.size < limit) return undefined;
+  if (state.claims.size < limit) return undefined;
   return reject('conflict', `Cannot claim resources: the cluster already has ${state.claims.size} claims. Retry later`);
 }

@@ -4,11 +4,13 @@
  * change is applied speculatively and sent to the agent; the agent's resources show whether it succeeded. A rejected
  * call changes and rescinds nothing. See docs/protocol.md#operator-calls.
  */
+
 import { isRejection, type Rejection, type RejectionCode, reject } from '../../../../base/rejection.js';
 import { listOperationResources, type ResourceConversion } from '../../../../offers/resources/operations.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type { Caller } from '../../../../security/caller.js';
 import { FORBIDDEN } from '../../../../security/rules/approver.js';
+import { teamOf } from '../../../../security/rules/teams.js';
 import type * as master from '../../../../wire/gen/master.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { AgentRecord } from '../model/agent.js';
@@ -82,6 +84,15 @@ const STATUS: Readonly<Partial<Record<RejectionCode, 403 | 409 | 503>>> = {
   unavailable: 503,
 };
 
+const TEAM_RESERVATION = reject(
+  'forbidden',
+  'A team may not reserve resources through the operator API, which ignores quotas. Reserve them from an offer, or ask an administrator',
+);
+
+function isForTeam({ teams }: Context, { converted }: ResourceConversion): boolean {
+  return converted.entries.some(({ kind }) => teamOf(teams, kind.reservationRole) !== undefined);
+}
+
 /** Validates and starts the operation. Returns a rejection, or undefined on success. */
 function convert(
   context: Context,
@@ -95,15 +106,18 @@ function convert(
   if (isRejection(info)) return invalidOperation(agent, operation, info);
   if (authorizeOperation(context.approver, caller, info) !== undefined) return FORBIDDEN;
   const { roles } = context.config;
+  const seesAllRoles = context.approver.approvesAll(caller, 'view_roles');
   const conversion = validateAndBuildConversion(
-    { agent, framework: undefined, principal: caller.principal, roles },
+    { agent, framework: undefined, principal: caller.principal, roles, seesAllRoles },
     info,
   );
   if (isRejection(conversion)) return invalidOperation(agent, operation, conversion);
+  if (info.type === 'RESERVE' && caller.roles !== undefined && isForTeam(context, conversion)) return TEAM_RESERVATION;
   if (agent.link === undefined)
     return reject('conflict', `agent '${agent.id}' is not connected: try again after it reconnects`);
   const taken = takeAvailable(context, agent, conversion);
-  if (taken !== undefined) return taken;
+  if (taken !== undefined)
+    return seesAllRoles ? taken : reject('conflict', `the requested resources are in use: ${conversion.consumed}`);
   applyConversionToAgentTotal(context, agent, conversion.consumed, conversion.converted);
   startOperation(context, agent, undefined, info);
   // Do not offer immediately: operators often reserve and then create, and each call would rescind the new offer.

@@ -3,6 +3,7 @@
  * master applies them before the agent does, and later operations of the call can use the result. A resized volume
  * cannot be used until it is offered again. A rejected operation changes nothing. See docs/protocol.md#accept.
  */
+
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import { applyConversion, type ResourceConversion } from '../../../../offers/resources/operations.js';
 import { Resources } from '../../../../offers/resources/resources.js';
@@ -14,6 +15,7 @@ import { authorizeOperation } from '../validation/authorization.js';
 import { normalizeOperation } from '../validation/normalization.js';
 import { validateAndBuildConversion } from '../validation/operation.js';
 import type { AcceptCallContext } from './accept-scope.js';
+import { validateTeamPorts } from './launch-teams.js';
 import { refuseOperation } from './operation-feedback.js';
 
 export function applyResourceOperation(scope: AcceptCallContext, operation: mesos.Offer_Operation): void {
@@ -44,7 +46,11 @@ function rejectionOf(...outcomes: readonly unknown[]): Rejection {
 function coveredConversion(scope: AcceptCallContext, info: mesos.Offer_Operation): ResourceConversion | Rejection {
   const { context, framework, agent, caller, remaining } = scope;
   const { principal } = framework.info;
-  const conversion = validateAndBuildConversion({ agent, framework, principal, roles: context.config.roles }, info);
+  const seesAllRoles = context.approver.approvesAll(caller, 'view_roles');
+  const conversion = validateAndBuildConversion(
+    { agent, framework, principal, roles: context.config.roles, seesAllRoles },
+    info,
+  );
   if (isRejection(conversion)) return conversion;
   const forbidden = authorizeOperation(context.approver, caller, info);
   if (forbidden !== undefined) return reject('forbidden', forbidden);
@@ -52,6 +58,8 @@ function coveredConversion(scope: AcceptCallContext, info: mesos.Offer_Operation
   if (isRejection(after))
     return reject('conflict', `the offers do not contain the resources for this operation: ${after.message}`);
   const { consumed, converted } = conversion;
+  const excess = info.type === 'RESERVE' ? validateTeamPorts(scope, [{ resources: consumed }]) : undefined;
+  if (excess !== undefined) return reject('conflict', excess);
   return info.type === 'DESTROY' ? { consumed: allCopies(remaining, consumed), converted } : conversion;
 }
 

@@ -13,7 +13,7 @@ import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport } from './docker-semantics.js';
 import { authorizeTask, recordExecutorIfNew, recordLaunchedTask, refuseTask } from './launch.js';
 import { resolveLaunchSecrets } from './launch-secrets.js';
-import { teamOfLaunch, withTeamDefaults, withTeamMemoryLimit } from './launch-teams.js';
+import { teamOfLaunch, validateTeamPorts, withTeamDefaults, withTeamMemoryLimit } from './launch-teams.js';
 
 export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Operation): void {
   const { context, framework, agent, role } = scope;
@@ -52,6 +52,7 @@ export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Ope
   }
   const error =
     validateGroupLaunch(scope, tasks, executor) ??
+    validateTeamPorts(scope, tasks, executor) ??
     tasks.map((task) => validateAgentSupport(scope, task.info) ?? validateScopeLabel(agent, task.info)).find(Boolean);
   if (error !== undefined) {
     refuseAll(error);

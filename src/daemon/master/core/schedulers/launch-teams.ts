@@ -1,4 +1,6 @@
 /** Applies the policy of the offer's role to a launch, whichever framework and account make it. */
+import { Resources } from '../../../../offers/resources/resources.js';
+import { shareOf } from '../../../../security/rules/shares.js';
 import {
   type ConfinedTeam,
   defaultTeamNetwork,
@@ -13,6 +15,9 @@ import type { AcceptCallContext } from './accept-scope.js';
 
 /** The part of an agent's memory up to which a team's task may exceed its request. */
 const MAX_AGENT_MEMORY_FRACTION = 0.5;
+
+/** A team may always have this many ports of an agent, so that it can use an agent that offers only a few. */
+const MIN_AGENT_PORTS = 32;
 
 /** Returns the part of the role's team that agents get. */
 export function teamOfLaunch({ context, role }: AcceptCallContext): ConfinedTeam | undefined {
@@ -63,4 +68,29 @@ export function withTeamDefaults<T extends Pick<mesos.TaskInfo, 'command' | 'con
     command: command && { ...command, user: command.user || policy.host_user },
     container: keepsNetwork ? container : { type: 'MESOS', ...container, network_infos: [{ name }] },
   };
+}
+
+/** Ports have no quota, so a team's tasks and reservations must leave a part of each agent's ports to other roles. */
+export function validateTeamPorts(
+  { agent, context, framework, role, used }: AcceptCallContext,
+  parts: readonly { readonly resources: Resources }[],
+  executor?: mesos.ExecutorInfo,
+): string | undefined {
+  const team = teamOf(context.teams, role);
+  if (team === undefined) return undefined;
+  const isRunning = agent.allocations.get(framework.id)?.executors.has(executor?.executor_id.value ?? '') === true;
+  const ofExecutor = Resources.of(isRunning ? [] : (executor?.resources ?? []));
+  const wanted = Resources.sum([ofExecutor, ...parts.map(({ resources }) => resources)]);
+  if (countPorts(wanted.unreserved()) === 0) return undefined;
+  const isOwn = (other: string) => teamOf(context.teams, other) === team;
+  const reserved = countPorts(agent.total.filter(({ kind }) => isOwn(kind.reservationRole)));
+  const allocated = [...agent.allocated().byAllocationRole()].flatMap(([other, part]) => (isOwn(other) ? [part] : []));
+  const count = reserved + countPorts(Resources.sum([...allocated, ...used, wanted]).unreserved());
+  const limit = Math.max(MIN_AGENT_PORTS, shareOf(reserved + countPorts(agent.total.unreserved()), 0));
+  if (count <= limit) return undefined;
+  return `Team ${team.name} would have ${count} ports of agent ${agent.info.hostname}, and may have ${limit}. Use fewer ports or other agents`;
+}
+
+function countPorts(resources: Resources): number {
+  return resources.quantities().get('ports') ?? 0;
 }

@@ -27,7 +27,13 @@ import { validateLaunch } from '../validation/task.js';
 import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport, withDefaultHostUser } from './docker-semantics.js';
 import { resolveLaunchSecrets } from './launch-secrets.js';
-import { authorizeTeamPolicy, teamOfLaunch, withTeamDefaults, withTeamMemoryLimit } from './launch-teams.js';
+import {
+  authorizeTeamPolicy,
+  teamOfLaunch,
+  validateTeamPorts,
+  withTeamDefaults,
+  withTeamMemoryLimit,
+} from './launch-teams.js';
 
 export function launchTasks(scope: AcceptCallContext, operation: mesos.Offer_Operation): void {
   const tasks = operation.launch?.task_infos ?? [];
@@ -73,7 +79,11 @@ function launchTask(scope: AcceptCallContext, prepared: NormalizedTask): void {
     refuseTask(scope, task, 'REASON_TASK_UNAUTHORIZED', forbidden);
     return;
   }
-  const error = validateLaunch(scope, prepared) ?? validateAgentSupport(scope, task) ?? validateScopeLabel(agent, task);
+  const error =
+    validateLaunch(scope, prepared) ??
+    validateAgentSupport(scope, task) ??
+    validateScopeLabel(agent, task) ??
+    validateTeamPorts(scope, [prepared], task.executor);
   if (error !== undefined) {
     refuseTask(scope, task, 'REASON_TASK_INVALID', error);
     return;

@@ -24,6 +24,8 @@ export interface OperationContext {
   readonly framework: FrameworkRecord | undefined;
   /** The value of `--roles`. Undefined if all roles are allowed. */
   readonly roles: readonly string[] | undefined;
+  /** Whether a refusal may list the agent's resources, which name the reservations and volumes of all roles. */
+  readonly seesAllRoles: boolean;
 }
 
 const PROVIDERS_MISSING = 'is not supported: it needs a resource provider, which this master does not support';
@@ -51,7 +53,11 @@ export function validateAndBuildConversion(
   if (error !== undefined) return reject('invalid', error);
   if (context.agent.operations.size >= MAX_OPERATIONS_PER_AGENT) return reject('unavailable', TOO_MANY);
   const after = applyConversion(context.agent.total, unallocateConversion(conversion));
-  return isRejection(after) ? after : conversion;
+  if (!isRejection(after)) return conversion;
+  const { consumed } = unallocateConversion(conversion);
+  return context.seesAllRoles || context.agent.total.contains(consumed)
+    ? after
+    : reject('conflict', `the agent does not contain ${consumed}`);
 }
 
 function validateOperationId({ framework }: OperationContext, { id }: mesos.Offer_Operation): string | undefined {

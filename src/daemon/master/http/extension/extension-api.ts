@@ -8,6 +8,7 @@ import { isRejection, type Rejection, reject } from '../../../../base/rejection.
 import * as api from '../../../../wire/gen/mesoctl-api.js';
 import { validateExtensionCall } from '../../../../wire/validation/extension-call.js';
 import type { CallApiDefinition, CallApiResult, ReceivedCall } from '../../../http/handle-call.js';
+import { readTeams } from '../../accounts/account-records.js';
 import { MASTER_EXTENSION_CALL_PERMISSIONS } from '../../auth/call-permissions.js';
 import { findEntities } from '../../core/read/find.js';
 import { describeFrameworkCallLog } from '../../core/read/framework-calls.js';
@@ -87,7 +88,8 @@ async function answer(
   if (isSecretCall(call)) return handleSecretCall(context.secrets, call, exchange);
   if (call.type === 'SET_RUN_LIMITS') return setRunLimits(context, call, exchange);
   if (call.type === 'SET_PREEMPTIBLE') return setPreemptible(context, call, exchange);
-  if (call.type === 'OWN_DRIVER_VOLUMES') return ownDriverVolumes(context, call, caller);
+  if (call.type === 'OWN_DRIVER_VOLUMES')
+    return ownDriverVolumes(context, call, caller, readTeams(context.registry.records));
   if (call.type === 'WHY') {
     const viewer = context.visibilityFilters.of(caller)?.authorizerOf(context.view());
     const restricted = viewer && { viewer, owner: caller.roles?.join() ?? caller.principal ?? '' };

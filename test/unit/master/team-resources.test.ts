@@ -1,0 +1,68 @@
+/** A team can neither take an agent's resources past its quota, nor learn what other roles have reserved. */
+import { expect, it } from 'vitest';
+import type { Caller } from '../../../src/security/caller.js';
+import { createApprover } from '../../../src/security/rules/create-approver.js';
+import { allowedProgram, TEAM_GRANTS } from '../../harness/team-violations.js';
+import { res } from '../offers/fixtures.js';
+import { taskInfo } from './support/fake-scheduler.js';
+import { Harness } from './support/harness.js';
+import { realAllocator } from './support/real-allocator.js';
+
+const USER = '2001020000';
+const ADMIN: Caller = { proof: 'token', principal: 'ann', level: 'admin' };
+const reserved = (text: string, role: string) =>
+  res(text)
+    .toWire()
+    .map((one) => ({ ...one, reservations: [{ type: 'DYNAMIC' as const, role, principal: 'ann' }] }));
+
+function setUp() {
+  const harness = new Harness({ allocator: realAllocator(), approver: createApprover({ hasAccounts: true }) });
+  harness.caller = ADMIN;
+  harness.send({
+    kind: 'teams',
+    teams: new Map([['shop', { name: 'shop', policy: { ...TEAM_GRANTS, host_user: USER } }]]),
+  });
+  const agent = harness.agent({ resources: res('cpus:4;mem:4096;disk:100;ports:[1-100]').toWire() }).register();
+  harness.settle();
+  agent.reregister({ supports_teams: true });
+  const reserve = (text: string, role: string, isBound = false) => {
+    harness.caller = isBound ? { ...ADMIN, level: 'operate', roles: [role] } : ADMIN;
+    const reserve_resources = { agent_id: { value: agent.id }, resources: reserved(text, role) };
+    return harness.operatorCall({ type: 'RESERVE_RESOURCES', reserve_resources });
+  };
+  return { agent, harness, reserve };
+}
+
+it('lets only unbound accounts reserve for a team through the operator API', () => {
+  const { reserve } = setUp();
+  expect(reserve('cpus:1', 'shop/web', true)).toMatchObject({ status: 403 });
+  expect(reserve('cpus:1', 'shop/web')).toMatchObject({ status: 202 });
+  expect(reserve('cpus:1', 'other', true)).toMatchObject({ status: 202 });
+});
+
+it("hides other roles' reservations in a refusal", () => {
+  const { reserve } = setUp();
+  reserve('cpus:1', 'shop');
+  expect(JSON.stringify(reserve('cpus:9', 'other'))).toContain('shop');
+  expect(JSON.stringify(reserve('cpus:9', 'other', true))).toContain('"the agent does not contain cpus:9"');
+});
+
+it.each([
+  ['shop/web', 75, 3],
+  ['shop/web', 76, 2],
+  ['other', 100, 3],
+])('counts the reserved, running and new ports of %s up to %d, and launches %d tasks', (role, last, launched) => {
+  const { agent, harness, reserve } = setUp();
+  reserve('ports:[1-20]', 'shop');
+  const scheduler = harness.scheduler({ role, principal: 'ann', user: role === 'other' ? 'nobody' : USER });
+  scheduler.subscribe();
+  for (const ranges of [['21-40'], ['41-60', `61-${last}`]]) {
+    scheduler.call({ type: 'REVIVE' });
+    harness.advance(2_000);
+    const offer = scheduler.takeOffer();
+    const task = (range: string) =>
+      taskInfo(offer, range, { ...allowedProgram(), resources: res(`cpus:1;mem:32;ports:[${range}]`).toWire() });
+    scheduler.launch(offer, ...ranges.map(task));
+  }
+  expect(agent.received('run_tasks')).toHaveLength(launched);
+});
