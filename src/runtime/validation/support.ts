@@ -69,7 +69,8 @@ const REQUIRED_ISOLATORS: readonly (readonly [
     ({ requests, within }) => [requests, within?.size?.requests].some((one) => (one?.gpus ?? 0) > 0),
   ],
   ['limits.cpus', 'cgroups/cpu', (spec) => limitsOn(spec).some(({ cpus }) => Number.isFinite(cpus))],
-  ['limits.mem', 'cgroups/mem', (spec) => limitsOn(spec).some(({ memMb }) => Number.isFinite(memMb))],
+  // The masters give even a team's unlimited tasks a finite limit, which must not make them fail here.
+  ['limits.mem', 'cgroups/mem', (spec) => !spec.team && limitsOn(spec).some(({ memMb }) => Number.isFinite(memMb))],
 ];
 
 /** Returns the first field that this agent's isolators cannot provide, if any. */

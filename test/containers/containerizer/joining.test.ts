@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { ContainerProcess } from '../../../src/runtime/containerizer.js';
 import { ACCOUNTING, Agent, findProcesses, NAMESPACES, until } from './fixture.js';
 
@@ -85,4 +85,18 @@ describe.each(VARIANTS)('a container with $name', ({ cgroupMount, isolation }) =
     await expect(agent.shell('true', { joins: task.containerId })).rejects.toThrow('is not running');
     expect(existsSync(task.checkpoint.sandboxDir)).toBe(true);
   });
+});
+
+it.each([
+  [32, '0'],
+  [64, '1000'],
+])("a team's task with 32 MB and a limit of %i, and its exec process, have the OOM score %s", async (memMb, score) => {
+  const agent = await Agent.open();
+  onTestFinished(() => agent.dispose());
+  const [show, user] = ['cat /proc/self/oom_score_adj', 'nobody'];
+  const team = { name: 'shop', policy: { host_user: user } };
+  const task = await agent.shell(`${show}; echo ready; exec sleep 600`, { team, user, limits: { memMb } });
+  await agent.printed(task, 'ready');
+  const joined = await agent.run(show, { joins: task.containerId, user });
+  expect([agent.log(task, 'stdout'), joined.stdout]).toEqual([`${score}\nready\n`, `${score}\n`]);
 });
