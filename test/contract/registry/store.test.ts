@@ -37,6 +37,7 @@ const write = (key: string): registry.Operation => ({
 
 test.each([
   ['driver', false],
+  ['run-limits', false],
   ['authority', true],
 ])('a snapshot with a record of kind %s is from a secured cluster: %s', async (kind, isSecured) => {
   const registry = open(temporary());

@@ -42,7 +42,7 @@ export function readSnapshot(file: string, migrations: readonly Migration[] = MI
       suggestions: ['restore it with that version'],
     });
   const has = (rows: string) => info.format >= FORMAT_WITH_RECORDS_AND_STORE && countRows(file, rows) > 0;
-  const isSecured = has("records WHERE kind != 'driver'");
+  const isSecured = has("records WHERE kind IN ('authority', 'node', 'token', 'user')");
   const hasServices = has(`store_entries WHERE namespace = '${SERVICES_NAMESPACE}'`);
   const secretCount = info.format >= FORMAT_WITH_SECRETS ? countRows(file, "secrets WHERE kind = 'secret'") : 0;
   return { info, isSecured, hasServices, secretCount, restore: (target) => restore(file, info, target, migrations) };
