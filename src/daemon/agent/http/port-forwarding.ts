@@ -3,7 +3,7 @@
  * same connection. See docs/extension-api.md#port-forwarding.
  */
 import { once } from 'node:events';
-import type { Duplex } from 'node:stream';
+import { type Duplex, finished } from 'node:stream';
 import { getErrorMessage } from '../../../base/error.js';
 import { HTTP_STATUS_OF_REJECTION, isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Auditor } from '../../../http/audit/auditor.js';
@@ -58,6 +58,7 @@ export function createForwardUpgradeRoute(
   approver: Approver,
   auditor: Auditor | undefined,
 ): UpgradeRoute {
+  const connectionsByContainer = new WeakMap<TaskView['container'], { count: number }>();
   const take: UpgradeHandler = (request, socket, head, caller) => {
     const query = new URLSearchParams(request.url?.split('?')[1]);
     const approves: Exchange['approves'] = (action, object) => approver.approves(caller, action, object);
@@ -66,13 +67,22 @@ export function createForwardUpgradeRoute(
     const audited = { caller, request, remoteIp: unmapIpv4(socket.remoteAddress) };
     const object = `${target.task.taskId}:${target.port}`;
     const audit = (status: number) => auditor?.record(audited, status, { event: 'request', action: 'FORWARD', object });
+    const open = connectionsByContainer.get(target.task.container) ?? { count: 0 };
+    if (open.count >= MAX_FORWARDED_CONNECTIONS) {
+      audit(409);
+      return { status: 409, message: `the task already has ${open.count} forwarded connections: close one first` };
+    }
+    open.count++;
+    connectionsByContainer.set(target.task.container, open);
     connect(context, target).then(
       (connection) => {
+        finished(connection, () => open.count--);
         audit(101);
         acceptUpgrade(socket, FORWARD_PROTOCOL, head);
         spliceConnections(socket, connection);
       },
       (error: NodeJS.ErrnoException) => {
+        open.count--;
         audit(409);
         endWith(socket, { status: 409, message: describeConnectError(error, target.port) });
       },
@@ -152,7 +162,7 @@ function describeConnectError(error: NodeJS.ErrnoException, port: number): strin
     case 'ENOENT':
       return 'the task was started by an earlier release: restart it';
     case 'ABORT_ERR':
-      return `port ${port} did not answer in time, or the task already has ${MAX_FORWARDED_CONNECTIONS} forwarded connections`;
+      return `port ${port} did not answer in time`;
     default:
       return getErrorMessage(error);
   }
