@@ -3,11 +3,11 @@ import { exportJWK, generateKeyPair, SignJWT, UnsecuredJWT } from 'jose';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection, type Rejection, reject } from '../../../src/base/rejection.js';
-import { TEAM_RECORD_TABLE } from '../../../src/daemon/master/accounts/account-records.js';
+import { TEAM_RECORD_TABLE, USER_RECORD_TABLE } from '../../../src/daemon/master/accounts/account-records.js';
 import { isCallerStillValid } from '../../../src/daemon/master/accounts/caller-validity.js';
 import { commitRecordsWithRetry } from '../../../src/daemon/master/accounts/change-records.js';
 import { PROVIDER_ID, PROVIDER_RECORDS } from '../../../src/daemon/master/accounts/external-rights.js';
-import { MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
+import { MAX_USERS, MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import { deleteOutdatedTokens } from '../../../src/daemon/master/accounts/token-cleanup.js';
 import { SecretStore, type SecretStoreOptions } from '../../../src/daemon/master/secrets/secret-store.js';
 import { CiTokenVerifier } from '../../../src/daemon/master/sso/ci-tokens.js';
@@ -109,6 +109,15 @@ describe("a person's account", () => {
     });
     await expect(logIn('eve', { groups: ['sso/ops'] })).rejects.toThrow('no access');
     expect(records.get('user', 'sso/eve')).toBeUndefined();
+  });
+
+  it('counts toward the limit of accounts only while it is signed in', async () => {
+    const { value } = USER_RECORD_TABLE.record('', { account: 'a', user: { name: 'local', level: 'VIEW' } });
+    await records.change(Array.from({ length: MAX_USERS - 1 }, (_, i) => ({ kind: 'user', id: `u${i}`, value })));
+    await logIn();
+    await expect(logIn('bob')).rejects.toThrow('limit');
+    await refreshAfter(60);
+    expect(callerOf(await logIn('ann', { subject: 'other' })).principal).toMatch(/^sso\/ann-/);
   });
 
   it('gets no token or level from an admin, and has at most 50 logins', async () => {
@@ -238,6 +247,16 @@ describe("a CI job's identity token", () => {
     await expect(exchange(idToken)).rejects.toThrow('already used');
     await deleteOutdatedTokens(records, nowMs + 2_000);
     expect([records.all('ci-login').size, records.all('token').size]).toEqual([0, 0]);
+  });
+
+  it("is refused when the team's share of tokens is full, while a person's login replaces the oldest", async () => {
+    await records.change([TEAM_RECORD_TABLE.record('shop', { ...SHOP, share: 1 })]);
+    await exchange(await sign());
+    const [value] = records.all('token').values();
+    await records.change(Array.from({ length: 997 }, (_, i) => ({ kind: 'token', id: `t${i}`, value })));
+    for (const name of ['ann', 'ann', 'ann', 'bob']) callerOf(await logIn(name));
+    expect(accounts.tokens('sso/ann')).toHaveLength(2);
+    await expect(exchange(await sign({ jti: '2' }))).rejects.toThrow('"share"');
   });
 
   it('grants access only while its rule exists', async () => {

@@ -14,7 +14,7 @@ import { StoredCiLogin } from '../../../wire/gen/mesoctl-sso.js';
 import { Team } from '../../../wire/gen/mesoctl-teams.js';
 import { TypedRecords } from '../registry/decoded-records.js';
 import { isTeamKind, type RecordKey, type RecordStore } from '../registry/record-store.js';
-import { findProvider, rightsOfExternal } from './external-rights.js';
+import { CI_ISSUER, findProvider, rightsOfExternal } from './external-rights.js';
 
 const LEVEL_OF: Readonly<Record<security.Level, AccessLevel | undefined>> = {
   UNKNOWN_LEVEL: undefined,
@@ -42,6 +42,14 @@ export const CI_LOGIN_RECORDS = new TypedRecords('ci-login', StoredCiLogin);
 
 export function readTeams(records: Pick<RecordStore, 'all'>): Teams {
   return new Map(TEAM_RECORD_TABLE.entries(records));
+}
+
+/** Leaves out the people who are signed out of single sign-on, whose records only reserve their names. */
+export function countAccounts(records: Pick<RecordStore, 'all'>): number {
+  const signedOut = USER_RECORD_TABLE.all(records).filter(
+    ({ user: { external } }) => external && external.issuer !== CI_ISSUER && external.confirmed_at === undefined,
+  );
+  return records.all('user').size - signedOut.length;
 }
 
 /** Returns whether the account for which the token was issued has been deleted. */

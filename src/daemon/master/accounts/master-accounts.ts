@@ -37,6 +37,7 @@ import type { RecordStore, RecordValue } from '../registry/record-store.js';
 import {
   accountToCaller,
   asMember,
+  countAccounts,
   formatTimeSinceExpiry,
   isOrphanedToken,
   isRestrictedUser,
@@ -245,7 +246,7 @@ export class MasterAccounts implements Accounts {
       if (create && before !== undefined) return reject('conflict', `User ${name} already exists`);
       if (!create && before === undefined) return reject('not-found', `User ${name} not found`);
       if (before?.user.external !== undefined) return managedExternally(`change ${name}`);
-      if (before === undefined && this.#records.all('user').size >= MAX_USERS)
+      if (before === undefined && countAccounts(this.#records) >= MAX_USERS)
         return reject('conflict', `Cannot create the user: the limit of ${MAX_USERS} users is reached`);
       const user = changeRights(before?.user ?? { name, level: 'VIEW', created_at: this.#now, created_by: by }, wanted);
       if (isRejection(user)) return user;
@@ -332,7 +333,7 @@ export class MasterAccounts implements Accounts {
           'conflict',
           `User ${name} has reached the limit of ${MAX_TOKENS_PER_USER} tokens: delete unused tokens`,
         );
-      const exceeded = by === name ? this.#findExceededTokenShare(publicUser(this.#records, user)) : undefined;
+      const exceeded = by === name ? findExceededTokenShare(this.#records, user) : undefined;
       if (exceeded !== undefined)
         return reject('conflict', `Cannot create a token for ${name}: ${exceeded}. Delete unused tokens`);
       const owned = { ...token, user: name, driver: isForDriver || undefined };
@@ -375,27 +376,6 @@ export class MasterAccounts implements Accounts {
     };
   }
 
-  /** The tokens of all accounts that have one of the user's roles count together. Sessions are never refused for a share. */
-  #findExceededTokenShare({ roles = [] }: security.User): string | undefined {
-    const total = this.#records.all('token').size;
-    const teams = teamsOf(readTeams(this.#records), roles);
-    const smallestShare = Math.min(shareOf(MAX_TOKENS, 0), ...teams.map((team) => teamShareOf(MAX_TOKENS, team)));
-    if (roles.length === 0 || total < smallestShare) return undefined;
-    const rolesByUser = new Map(this.users().map((user) => [user.name, user.roles]));
-    const countOf = (owner: readonly string[]) =>
-      TOKEN_RECORD_TABLE.all(this.#records).filter(({ token }) =>
-        rolesByUser.get(token.user ?? '')?.some((role) => isBoundTo(owner, role)),
-      ).length;
-    const limit = countLimit(MAX_TOKENS, 'tokens');
-    for (const team of teams) {
-      const count = countOf(rolesOfTeam(team));
-      const cause = findExceededTeamShare(limit, team, count, count + 1);
-      if (cause !== undefined) return cause;
-    }
-    const own = countOf(roles);
-    return findExceededLimit(limit, { total, own }, { total: total + 1, own: own + 1 });
-  }
-
   #tokensOf(user: string): security.Token[] {
     return TOKEN_RECORD_TABLE.all(this.#records).flatMap(({ token }) => (token.user === user ? [token] : []));
   }
@@ -416,6 +396,30 @@ export class MasterAccounts implements Accounts {
   get #now(): number {
     return this.#nowMs / 1000;
   }
+}
+
+/** The tokens of all accounts that have one of the user's roles count together. Sessions are never refused for a share. */
+export function findExceededTokenShare(records: RecordStore, account: security.StoredUser): string | undefined {
+  const { roles = [] } = publicUser(records, account);
+  const total = records.all('token').size;
+  const teams = teamsOf(readTeams(records), roles);
+  const smallestShare = Math.min(shareOf(MAX_TOKENS, 0), ...teams.map((team) => teamShareOf(MAX_TOKENS, team)));
+  if (roles.length === 0 || total < smallestShare) return undefined;
+  const rolesByUser = new Map(
+    USER_RECORD_TABLE.all(records).map((one) => [one.user.name, publicUser(records, one).roles]),
+  );
+  const countOf = (owner: readonly string[]) =>
+    TOKEN_RECORD_TABLE.all(records).filter(({ token }) =>
+      rolesByUser.get(token.user ?? '')?.some((role) => isBoundTo(owner, role)),
+    ).length;
+  const limit = countLimit(MAX_TOKENS, 'tokens');
+  for (const team of teams) {
+    const count = countOf(rolesOfTeam(team));
+    const cause = findExceededTeamShare(limit, team, count, count + 1);
+    if (cause !== undefined) return cause;
+  }
+  const own = countOf(roles);
+  return findExceededLimit(limit, { total, own }, { total: total + 1, own: own + 1 });
 }
 
 function changeRights(before: security.User, wanted: security.SetUser): security.User | Rejection {

@@ -6,12 +6,13 @@ import { USER_NAME } from '../../../wire/validation/security-call.js';
 import {
   accountToCaller,
   CI_LOGIN_RECORDS,
+  countAccounts,
   TOKEN_RECORD_TABLE,
   USER_RECORD_TABLE,
 } from '../accounts/account-records.js';
 import type { RecordTransaction } from '../accounts/change-records.js';
 import { CI_ISSUER, ciRuleDigest, isUnconfirmed } from '../accounts/external-rights.js';
-import { MAX_TOKENS, MAX_USERS } from '../accounts/master-accounts.js';
+import { findExceededTokenShare, MAX_TOKENS, MAX_USERS } from '../accounts/master-accounts.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
 import type { Seal } from '../secrets/sealed-values.js';
 import { SEALED_RECORDS } from '../secrets/secret-records.js';
@@ -22,6 +23,8 @@ import type { Person } from './oidc-client.js';
 const PERSON_TOKENS = { ttlSeconds: 12 * 3_600, maxCount: 50 };
 const CI_TOKENS = { ttlSeconds: 30 * 60, maxCount: 200 };
 const MAX_CI_LOGINS_PER_TEAM = 5_000;
+/** Includes signed-out people. They are never evicted, because the next owner of a name would inherit its grants. */
+const MAX_USER_RECORDS = 50_000;
 const MAX_LISTED_GROUPS = 20;
 
 export const REFRESH_TOKEN_PREFIX = 'sso/refresh/';
@@ -68,10 +71,16 @@ export function planPersonLogin(
       `${after.user.name} has no access to this cluster (groups: ${groups.slice(0, MAX_LISTED_GROUPS).join(', ') || 'none'}). Ask an admin to add you to a team`,
     );
   // A new login must not revive the tokens that have lapsed.
-  const maxCount = isUnconfirmed(before.user, nowMs) ? 1 : PERSON_TOKENS.maxCount;
+  const maxCount = isUnconfirmed(before.user, nowMs) ? 1 : maxLoginsOf(records, after);
   const login = planToken(records, after, { ...PERSON_TOKENS, maxCount, isBrowser, nowMs });
   if (isRejection(login) || refreshToken === undefined) return login;
   return { ...login, changes: [...login.changes, seal(refreshTokenName(after), refreshToken)] };
+}
+
+/** A full share of tokens must not lock out the people who can free it, so their login replaces their oldest. */
+function maxLoginsOf(records: RecordStore, person: StoredUser): number {
+  if (findExceededTokenShare(records, person) === undefined) return PERSON_TOKENS.maxCount;
+  return Math.max(1, TOKEN_RECORD_TABLE.all(records).filter(({ account }) => account === person.account).length);
 }
 
 export function planCiLogin(
@@ -93,6 +102,8 @@ export function planCiLogin(
     );
   const account = findOrCreate(records, { issuer: CI_ISSUER, subject: team }, [`ci/${team}`, 'ci/team'], nowMs);
   if (isRejection(account)) return account;
+  const exceeded = findExceededTokenShare(records, account);
+  if (exceeded !== undefined) return reject('conflict', `Cannot log in: ${exceeded}. Delete unused tokens`);
   const login = planToken(records, account, { ...CI_TOKENS, ciRule: ciRuleDigest(job.rule), nowMs });
   if (isRejection(login)) return login;
   const use = CI_LOGIN_RECORDS.record(used.id, { team, expires_at: job.expiresAt });
@@ -119,7 +130,12 @@ function findOrCreate(
   const users = USER_RECORD_TABLE.all(records);
   const found = users.find(({ user }) => user.external?.issuer === issuer && user.external.subject === subject);
   if (found !== undefined) return found;
-  if (users.length >= MAX_USERS)
+  if (issuer !== CI_ISSUER && users.length >= MAX_USER_RECORDS)
+    return reject(
+      'conflict',
+      `Cannot create the account: ${MAX_USER_RECORDS} are stored. Ask an admin to delete unused ones`,
+    );
+  if (countAccounts(records) >= MAX_USERS)
     return reject('conflict', `Cannot create the account: the limit of ${MAX_USERS} users is reached`);
   const suffix = `-${hexDigest(`${issuer} ${subject}`).slice(0, 8)}`;
   const name = names

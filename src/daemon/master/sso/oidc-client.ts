@@ -136,8 +136,8 @@ export class OidcClient {
 function isRefusal(error: unknown): boolean {
   if (error instanceof oidc.ResponseBodyError) return REFUSALS.has(error.error) || error.status === 403;
   if (!(error instanceof oidc.ClientError)) return error instanceof oidc.AuthorizationResponseError;
-  // Glewlwyd refuses a revoked refresh token with a bare 400, instead of invalid_grant.
-  const isBareRefusal = error.cause instanceof Response && error.cause.status === 400;
+  // Glewlwyd refuses a revoked refresh token with an empty 400, instead of invalid_grant. A proxy's error page has a body.
+  const isBareRefusal = error.cause instanceof Response && error.cause.status === 400 && error.cause.body === null;
   return isBareRefusal || error.code === 'OAUTH_JWT_CLAIM_COMPARISON_FAILED';
 }
 
