@@ -127,8 +127,9 @@ function isWithinRoles(account: AccountCaller, action: Action, object: ActionObj
   if (roles === undefined || !isMesosAction(action)) return true;
   if (!belongsToRoles(action)) return onlyReads(action, object.value);
   if (DIVIDES_CLUSTER.has(action)) return false;
-  // The owner's roles were checked when it registered the framework.
-  if (OWNER_ACTIONS.has(action) && object.owner !== undefined && object.owner === account.principal) return true;
+  // Ownership does not outlast a role, except at the level `framework`, whose rights consist of it.
+  const isOwn = OWNER_ACTIONS.has(action) && object.owner !== undefined && object.owner === account.principal;
+  if (isOwn && (account.level === 'framework' || !object.roles?.length)) return true;
   const ofRule = MESOS_ACTIONS[action].object === 'roles' && object.value !== undefined ? [object.value] : undefined;
   const requested = object.roles ?? ofRule ?? [];
   return requested.length > 0 && requested.every((role) => roles.some((bound) => matchesRolePattern(bound, role)));

@@ -18,10 +18,13 @@ export type ConfinedTeam = Pick<teams.Team, 'name' | 'policy'>;
 /** The value of the team key `seccomp` that turns the filter off. */
 export const UNCONFINED_PROFILE = 'unconfined';
 
-/** Something that a container uses, by the team key that grants it. No key grants a `forbidden` setting. */
+/** Agents give every container this much memory, so a smaller request would evade the team's quota. */
+export const MIN_TEAM_MEM_MB = 32;
+
+/** Something that a container uses, by the team key that grants it. No key grants a `forbidden` setting or `uncounted_mem`. */
 export type ContainerNeed =
   | { readonly key: 'host_user' | 'networks' | 'seccomp' | 'forbidden'; readonly name: string }
-  | { readonly key: 'without_image' }
+  | { readonly key: 'without_image' | 'uncounted_mem' }
   | { readonly key: 'host_paths'; readonly path: string; readonly writable: boolean }
   | { readonly key: 'driver_volumes'; readonly driver: string; readonly name: string; readonly options: string[] };
 
@@ -149,7 +152,7 @@ export function needsOfNestedContainer(program: Program): Needs {
  * inside the container, so only their user matters. Of our labels, only the Docker parameters configure the container.
  */
 export function needsOfTask(
-  task: Pick<mesos.TaskInfo, 'check' | 'command' | 'container' | 'executor' | 'health_check' | 'labels'>,
+  task: Pick<mesos.TaskInfo, 'check' | 'command' | 'container' | 'executor' | 'health_check' | 'labels' | 'resources'>,
   framework: Pick<mesos.FrameworkInfo, 'user'>,
 ): Needs {
   const { executor } = task;
@@ -157,12 +160,15 @@ export function needsOfTask(
   const [launched, other = {}] = executor?.command === undefined ? [task, executor] : [executor, task];
   const hasNetwork = [launched, executor].some((one) => namedNetworks(one?.container).length > 0);
   const users = [launched.command?.user || framework.user, ...usersOfTask(task, framework)];
+  const resources = [...new Set([task, launched])].flatMap((one) => one.resources ?? []);
+  const memMb = resources.reduce((sum, one) => sum + (one.name === 'mem' ? (one.scalar?.value ?? 0) : 0), 0);
   return [
     ...needsOfNestedContainer(launched),
     ...needsOfSession(other),
     ...(parseDockerSemantics(task)?.parameters ?? []).flatMap(needsOfDockerParameter),
     ...users.map((name) => ({ key: 'host_user', name }) as const),
     ...(hasNetwork ? [] : [{ key: 'networks', name: 'host' } as const]),
+    ...(memMb < MIN_TEAM_MEM_MB ? [{ key: 'uncounted_mem' } as const] : []),
   ];
 }
 
@@ -178,6 +184,7 @@ export function findTeamViolation({ name, policy }: ConfinedTeam, needs: Needs):
   const need = needs.find((one) => !isGranted(policy, one));
   if (need === undefined) return undefined;
   const refusal = `Team ${name} may not ${describeNeed(need, policy)}`;
+  if (need.key === 'uncounted_mem') return `${refusal}. Raise "mem"`;
   if (need.key === 'forbidden') return `${refusal}. No team key allows that: remove the setting`;
   return `${refusal}. Change the workload, or ask an administrator to change the team's "${need.key}"`;
 }
@@ -197,6 +204,7 @@ function isGranted(policy: teams.TeamPolicy, need: ContainerNeed): boolean {
       return volumeGrantsOf(policy, need).some(({ options = [] }) =>
         need.options.every((key) => options.includes(key)),
       );
+    case 'uncounted_mem':
     case 'forbidden':
       return false;
   }
@@ -218,6 +226,8 @@ function describeNeed(need: ContainerNeed, policy: teams.TeamPolicy): string {
       const options = need.options.length === 0 ? '' : ` with the options ${quotedExcerpt(need.options.join(', '))}`;
       return `use the volume ${quotedExcerpt(need.name)} of the driver ${quotedExcerpt(need.driver)}${options}`;
     }
+    case 'uncounted_mem':
+      return `request less than ${MIN_TEAM_MEM_MB} MB of memory for a container`;
     case 'forbidden':
       return `use ${need.name}`;
   }
@@ -249,15 +259,17 @@ function volumeGrantsOf(
   return (policy.driver_volumes ?? []).filter((grant) => grant.driver === driver && grant.names?.some(matches));
 }
 
-/** Like `findTeamViolation`, for any role. A role outside all teams may not use a team's allocated user or driver volumes. */
+/**
+ * Like `findTeamViolation`, for any role. A role outside all teams may not use a team's driver volumes or any allocated
+ * user, so the definitions that a deleted team leaves behind do not run unconfined.
+ */
 export function findRoleViolation(all: Teams, role: string, needs: Needs): string | undefined {
   const team = teamOf(all, role);
   if (team !== undefined) return findTeamViolation(team, needs);
-  const policies = () => Array.from(all.values(), ({ policy }) => policy);
   for (const need of needs) {
-    if (need.key === 'host_user' && isAllocatedUser(need.name) && policies().some((one) => isGranted(one, need)))
-      return `Role ${role} may not run as ${need.name}, which is a team's "host_user". Choose another user`;
-    if (need.key === 'driver_volumes' && policies().some((one) => claimsVolume(one, need.name)))
+    if (need.key === 'host_user' && isAllocatedUser(need.name))
+      return `Role ${role} may not run as ${need.name}, which is reserved for a team's "host_user". Choose another user`;
+    if (need.key === 'driver_volumes' && !mayOwnVolume(all, role, need.name))
       return `Role ${role} may not use the volume ${quotedExcerpt(need.name)}, which is in a team's "driver_volumes". Choose another name`;
   }
   return undefined;
@@ -266,15 +278,19 @@ export function findRoleViolation(all: Teams, role: string, needs: Needs): strin
 /** Whether a role may own a driver volume: a team only those that it is granted, and other roles only the rest. */
 export function mayOwnVolume(all: Teams, role: string, name: string): boolean {
   const team = teamOf(all, role);
-  if (team !== undefined) return claimsVolume(team.policy, name);
-  return ![...all.values()].some(({ policy }) => claimsVolume(policy, name));
+  const claims = (one: ConfinedTeam) => volumePatternsOf(one).some((pattern) => isVolumeClaimedBy(name, pattern));
+  return team === undefined ? ![...all.values()].some(claims) : claims(team);
 }
 
-/** Ignores the driver and the case, because one plugin can have several names, and some drivers ignore case. */
-function claimsVolume({ driver_volumes: grants = [] }: teams.TeamPolicy, name: string): boolean {
-  return grants
-    .flatMap(({ names = [] }) => names.map((pattern) => pattern.toLowerCase()))
-    .some((one) => (one.endsWith('*') ? name.toLowerCase().startsWith(one.slice(0, -1)) : name.toLowerCase() === one));
+/** Returns the volume names that a team claims for all drivers, because one plugin can have several names. */
+export function volumePatternsOf({ policy }: ConfinedTeam): readonly string[] {
+  return (policy.driver_volumes ?? []).flatMap(({ names = [] }) => names);
+}
+
+/** Ignores case, because some drivers do. */
+export function isVolumeClaimedBy(name: string, pattern: string): boolean {
+  const [volume, claim] = [name.toLowerCase(), pattern.toLowerCase()];
+  return claim.endsWith('*') ? volume.startsWith(claim.slice(0, -1)) : volume === claim;
 }
 
 /** Returns the network of a container that names none: the `usual` one if the team may use it, and otherwise the team's first. */

@@ -24,6 +24,8 @@ export function needsOfWorkload(workload: AppSpec | RunSpec, defaultUser: string
     random: seededRandom(0),
     hasEngine: true,
   });
-  const tasks = group?.task_group.tasks?.map((member) => ({ ...member, executor: group.executor })) ?? [task];
+  const tasks = group?.task_group.tasks?.map((member) => ({ ...member, executor: group.executor })) ?? [
+    { ...task, resources: [{ name: 'mem', type: 'SCALAR', scalar: { value: spec.mem } } as const] },
+  ];
   return tasks.flatMap((one) => needsOfTask(one, { user: defaultUser }));
 }

@@ -22,9 +22,16 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(workDir, { recursive: true, force: true }));
 
-it.each([undefined, { value: 'task' }])(
-  'the fetcher has no limits for a client container without resources and with parent %j',
-  async (parent) => {
+const OF_TEAM = { parent: { value: 'task' }, team: { name: 'shop', policy: {} }, expected: { cpus: 1, memMb: 128 } };
+
+it.each<Partial<typeof OF_TEAM> & Pick<mesos.TaskInfo, 'resources'>>([
+  { expected: NONE },
+  { parent: { value: 'task' }, expected: NONE },
+  OF_TEAM,
+  { ...OF_TEAM, resources: [{ name: 'mem', type: 'SCALAR', scalar: { value: 9999 } }] },
+])(
+  'the fetcher of a client container has fixed limits only in a team (%#)',
+  async ({ expected, parent, resources, team }) => {
     const path = join(workDir, 'task');
     mkdirSync(path);
     const limits: unknown[] = [];
@@ -44,7 +51,8 @@ it.each([undefined, { value: 'task' }])(
       findTaskContainer: ({ value }: mesos.ContainerID) =>
         value === 'task' ? { containerId: 'task', sandbox: { path, top: path } } : undefined,
     } as unknown as ClientContainerManagerDeps);
-    expect(await containers.launch({ container_id: { value: 'a', parent }, command: COMMAND })).toBe('launched');
-    expect(limits).toEqual([NONE]);
+    const call = { container_id: { value: 'a', parent }, command: COMMAND, resources };
+    expect(await containers.launch(call, undefined, team)).toBe('launched');
+    expect(limits).toEqual([expected]);
   },
 );

@@ -92,6 +92,14 @@ describe('RESIZE_TASK', () => {
     expect(allocatedOf(harness, agent)).toEqual([1, 512]);
   });
 
+  it("does not shrink a team's task below the memory that agents give it", () => {
+    const { agent, harness } = running({ role: 'shop' });
+    harness.send({ kind: 'teams', teams: new Map([['shop', { name: 'shop', policy: {} }]]) });
+    expect(messageOf(requestResize(harness, { mem_mb: 31 })())).toContain('at least 32 MB');
+    requestResize(harness, { mem_mb: 32 });
+    expect(agent.received('resize_task')).toHaveLength(1);
+  });
+
   it('only validates in a dry run', () => {
     const { agent, harness } = running();
     expect(requestResize(harness, { cpus: 2, dry_run: true })()).toMatchObject({

@@ -101,6 +101,23 @@ it("judges the container of a group's default executor", () => {
   expect(setUp().launch(member, { ...EXECUTOR, type: 'DEFAULT', container })).toContain('"networks"');
 });
 
+it.each(['cpus:1', 'cpus:1;mem:31'])('refuses a container with %s, but only in a team', (text) => {
+  const small = { ...allowedProgram(), resources: res(text).toWire() };
+  expect(setUp().launch(small)).toContain('less than 32 MB');
+  expect(setUp().launch(small, { ...EXECUTOR, type: 'DEFAULT' })).toContain('less than 32 MB');
+  const executor = { ...EXECUTOR, ...allowedProgram() };
+  const custom = { command: undefined, resources: small.resources };
+  expect(setUp().launch({ ...custom, executor: { ...executor, resources: [] } })).toContain('less than 32 MB');
+  expect(setUp().launch({ ...custom, executor })).toEqual(SHOP);
+  expect(setUp({ role: 'other', user: 'nobody' }).launch(small)).toBeUndefined();
+});
+
+it.each([[[]], [['blog']]])('refuses the user of a deleted team while the teams %j remain', (names) => {
+  const { harness, launch } = setUp();
+  harness.send({ kind: 'teams', teams: new Map(names.map((name) => [name, { name, policy: {} }])) });
+  expect(launch(allowedProgram())).toContain('reserved for a team');
+});
+
 it("refuses another role only the team's user and volumes", () => {
   const other = () => setUp({ role: 'shopping', user: 'root', supports_teams: false });
   expect(other().launch(allowedProgram({}, { user: USER }))).toContain('"host_user"');

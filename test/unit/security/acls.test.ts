@@ -137,6 +137,12 @@ describe('access levels', () => {
     expect(approver.approvesAll(account('framework'), 'view_tasks')).toBe(false);
   });
 
+  it.each(['view', 'operate'] as const)('%s loses its own tasks with their role', (level) => {
+    const sees = (roles: string[]) =>
+      approver.approves(account(level, { roles: ['blog'] }), 'view_tasks', { owner: 'me', roles });
+    expect([['shop'], ['blog'], []].map(sees)).toEqual([false, true, true]);
+  });
+
   it('role and user restrictions apply to operate, and make role-less objects read-only', () => {
     const ann = account('operate', { roles: ['web'], runAs: ['www'] });
     const may = (action: Action, object: object = {}) => approver.approves(ann, action, object);

@@ -65,3 +65,11 @@ it.each([...FULL_APPS, ...FULL_JOBS])('judges $id by its role', (json) => {
   expect(admin.whyNotUnderTeamPolicy({ ...spec, role: 'other' })).toBeUndefined();
   expect(admin.whyNotUnderTeamPolicy({ ...spec, role: 'shop' })).toContain('Team shop may not');
 });
+
+it.each([
+  { kind: 'app', name: 'a', image: 'web', mem: '16M' },
+  { kind: 'job', name: 'a', image: 'web', mem: '16M' },
+  { kind: 'pod', name: 'a', containers: { web: { image: 'web', mem: '16M' } } },
+])('refuses the kind $kind with less memory than agents give it', (json) => {
+  expect(member.whyNotUnderTeamPolicy(read(json, member))).toContain('less than 32 MB');
+});

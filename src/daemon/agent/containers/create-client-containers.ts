@@ -16,6 +16,9 @@ import { ClientContainerManager, type ClientContainerManagerOptions } from './cl
 import { ClientSandboxes } from './client-sandboxes.js';
 import { buildClientContainerSpec, computeLaunchRequestsAndLimits, stripIgnoredLaunchFields } from './launch-spec.js';
 
+/** No quota counts the resources in a launch call, so a team does not choose the size of its fetch worker. */
+const TEAM_FETCH_SIZE = { requests: { cpus: 0.1, memMb: 32, diskMb: 0 }, limits: { cpus: 1, memMb: 128 } };
+
 export interface ClientContainerManagerDeps extends Pick<ClientContainerManagerOptions, 'findTaskContainer'> {
   readonly config: Pick<AgentConfig, 'switchUser' | 'workDir'>;
   readonly containerizer: Containerizer;
@@ -48,7 +51,8 @@ export function createClientContainerManager(deps: ClientContainerManagerDeps): 
     const image = await images.provide(containerId, call.container, launching.signal, { roles });
     const spec = { ...buildClientContainerSpec(call, run, image), imageVolumes: images.findVolumes(containerId) };
     // The fetcher runs outside the parent container, so it needs its own limits.
-    const confine = (pid: number) => containerizer.confine(pid, computeLaunchRequestsAndLimits(call, false));
+    const size = team === undefined ? computeLaunchRequestsAndLimits(call, false) : TEAM_FETCH_SIZE;
+    const confine = (pid: number) => containerizer.confine(pid, size);
     await sandboxes.create(sandbox, owner, async (sandboxDir) => {
       if (uris.length === 0) fetcher.recordEmptyFetch();
       else

@@ -122,7 +122,7 @@ function namesOf({ executor, task }: LaunchRequest): readonly string[] {
 
 /**
  * Returns the command's user, or else the framework's, if either is set. A team's user replaces the framework's, because
- * after a master failover the agent's FrameworkInfo may differ from the one that was authorized.
+ * a framework that the registry lacks can resubscribe with another user than the one in the agent's FrameworkInfo.
  */
 export function commandOrFrameworkUser({
   executor,

@@ -8,6 +8,7 @@
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import { ROOT_PRINCIPAL, SERVICES_PRINCIPAL } from '../../../security/caller.js';
 import { isBoundTo } from '../../../security/rules/shares.js';
+import { isVolumeClaimedBy, volumePatternsOf } from '../../../security/rules/team-policy.js';
 import { isAllocatedUser, isInDomain, rolesOfTeam, TEAM_USERS } from '../../../security/rules/teams.js';
 import { createTokenId } from '../../../security/tokens/tokens.js';
 import type { StoredUser, User } from '../../../wire/gen/mesoctl-security.js';
@@ -16,7 +17,7 @@ import { GROUP_PREFIX } from '../../../wire/validation/team-call.js';
 import type { AccountOrigin, TeamChange, TeamPlanner } from '../core/teams.js';
 import type { RecordStore } from '../registry/record-store.js';
 import { readRunLimits, toRunLimitsRecord } from '../registry/run-limit-records.js';
-import { asMember, isRestrictedUser, TEAM_RECORD_TABLE, USER_RECORD_TABLE } from './account-records.js';
+import { asMember, countAccounts, isRestrictedUser, TEAM_RECORD_TABLE, USER_RECORD_TABLE } from './account-records.js';
 import { MAX_USERS } from './master-accounts.js';
 
 export class TeamRecords implements TeamPlanner {
@@ -89,7 +90,7 @@ export class TeamRecords implements TeamPlanner {
         );
     }
     const existing = this.#records.all('user');
-    return existing.size + accounts.filter(({ user }) => !existing.has(user.name)).length > MAX_USERS
+    return countAccounts(this.#records) + accounts.filter(({ user }) => !existing.has(user.name)).length > MAX_USERS
       ? reject('conflict', `members: the cluster is limited to ${MAX_USERS} accounts`)
       : accounts;
   }
@@ -115,10 +116,6 @@ function findOverlap(team: Team, other: Team): string | undefined {
     ({ begin }, outer) => begin >= outer.begin && begin <= outer.end,
   );
   if (ports !== undefined) return `listen: ${ports.begin}-${ports.end}`;
-  // One plugin can have several names, and some drivers ignore case.
-  const volume = find(
-    ({ policy }) => policy.driver_volumes?.flatMap(({ names = [] }) => names.map((name) => name.toLowerCase())),
-    (name, pattern) => (pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern),
-  );
+  const volume = find(volumePatternsOf, isVolumeClaimedBy);
   return volume && `driver_volumes: ${volume}`;
 }

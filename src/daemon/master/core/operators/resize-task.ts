@@ -10,6 +10,8 @@ import { formatExactAmounts } from '../../../../offers/resources/amount-text.js'
 import { resizeResources, type ScalarAmountsByName } from '../../../../offers/resources/resize.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type { Caller } from '../../../../security/caller.js';
+import { MIN_TEAM_MEM_MB } from '../../../../security/rules/team-policy.js';
+import { teamOf } from '../../../../security/rules/teams.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import { buildResizeResponse, isBeingResized } from '../agents/resizes.js';
 import { sendToAgent } from '../events/agent.js';
@@ -55,6 +57,9 @@ function planResize(context: Context, caller: Caller, call: api.Call_ResizeTask)
   const agent = assertPresent(context.state.agents.get(task.agentId), 'the agent of a live task must exist');
   const error = validateState(task, agent) ?? validateLimits(task, wantedOf(call));
   if (error !== undefined) return reject('conflict', error);
+  const team = teamOf(context.teams, task.resources.allocationRole ?? '');
+  if (team !== undefined && call.mem_mb !== undefined && call.mem_mb < MIN_TEAM_MEM_MB)
+    return reject('conflict', `a task of team ${team.name} must keep at least ${MIN_TEAM_MEM_MB} MB of memory`);
   if (agent.link === undefined)
     return reject('conflict', `agent '${agent.id}' is not connected: try again after it reconnects`);
   const after = resizeResources(task.resources, wantedOf(call), agent.unused());

@@ -7,9 +7,10 @@ import {
   findRoleViolation,
   needsOfTask,
 } from '../../../../security/rules/team-policy.js';
-import { teamOf } from '../../../../security/rules/teams.js';
+import { isAllocatedUser, teamOf } from '../../../../security/rules/teams.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { HOST_NETWORK_LABEL, isCliLaunchFramework } from '../../../../wire/launch-label.js';
+import { usersOfTask } from '../../../../wire/validation/task-users.js';
 import type { NormalizedTask } from '../validation/normalization.js';
 import type { AcceptCallContext } from './accept-scope.js';
 
@@ -27,7 +28,7 @@ export function teamOfLaunch({ context, role }: AcceptCallContext): ConfinedTeam
 
 export function authorizeTeamPolicy(scope: AcceptCallContext, task: mesos.TaskInfo): string | undefined {
   const { agent, context, framework, role } = scope;
-  if (context.teams.size === 0) return undefined;
+  if (context.teams.size === 0 && ![...usersOfTask(task, framework.info)].some(isAllocatedUser)) return undefined;
   // The offer may be older than the team.
   if (teamOf(context.teams, role) !== undefined && !agent.capabilitySet.has('TEAMS'))
     return `Agent ${agent.info.hostname} cannot confine the tasks of a team. Use another offer`;
