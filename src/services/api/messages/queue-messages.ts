@@ -100,8 +100,13 @@ export function describeWaitReason({ needs, reason, role, since }: QueuedRun): s
 }
 
 /** Returns sentences about where and when the run is planned, if it is. */
-export function describePlan({ estimatedStartAt, plan }: QueuedRun, now: number, subject = 'It'): string | undefined {
-  if (plan === undefined) return undefined;
+export function describePlan(
+  { estimatedStartAt, plan, reason }: QueuedRun,
+  now: number,
+  subject = 'It',
+): string | undefined {
+  // The plan takes what a guarantee withholds for the tasks of another framework.
+  if (plan === undefined || (reason.type === 'claim' && reason.cause === 'QUOTA_HEADROOM')) return undefined;
   const { hosts, lacking, sparesGpus, yieldsTo } = plan;
   const reserve = sparesGpus === true ? ', where the free CPUs or memory are kept for GPUs' : '';
   const obstacle = lacking.length > 0 ? `, where it waits for ${lacking.join(' and ')}` : reserve;
