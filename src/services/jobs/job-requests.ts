@@ -1,6 +1,5 @@
 /** Handles requests that change jobs and runs. */
 
-import { groupBy } from '../../base/group-by.js';
 import type { Random } from '../../base/random.js';
 import {
   type BoundRoles,
@@ -9,7 +8,6 @@ import {
   findExceededTeamShare,
   isBoundTo,
   shareOf,
-  teamShareOf,
 } from '../../security/rules/shares.js';
 import { type Teams, teamOf } from '../../security/rules/teams.js';
 import { isRunFinished, type Job, type Run } from '../api/records/jobs.js';
@@ -304,13 +302,11 @@ function prepareRun(
 /** Schedules and dependencies start runs beyond any share, so the runs of another role count only up to the largest share. */
 function findExceededQueueLimit(table: JobTable, ownRole: string, boundRoles: BoundRoles): string | undefined {
   const largestShare = shareOf(WAITING_RUNS.max, 0);
-  if (table.activeRunCount < largestShare) return undefined;
-  const waiting = [...table.live()].filter(({ state }) => state === 'waiting');
   let [total, own] = [0, 0];
-  for (const [role, { length }] of groupBy(waiting, ({ spec }) => spec.run.role)) {
+  for (const [role, count] of table.waitingByRole) {
     const isOwn = isBoundTo(boundRoles, role);
-    total += isOwn || role === ownRole ? length : Math.min(length, largestShare);
-    if (isOwn) own += length;
+    total += isOwn || role === ownRole ? count : Math.min(count, largestShare);
+    if (isOwn) own += count;
   }
   const after = { total: total + 1, own: boundRoles === undefined ? 0 : own + 1 };
   return findExceededLimit(WAITING_RUNS, { total, own }, after);
@@ -318,11 +314,10 @@ function findExceededQueueLimit(table: JobTable, ownRole: string, boundRoles: Bo
 
 function findExceededTeamQueue(table: JobTable, role: string, teams: Teams): string | undefined {
   const team = teamOf(teams, role);
-  if (team === undefined || table.activeRunCount < teamShareOf(WAITING_RUNS.max, team)) return undefined;
-  const own = [...table.live()].filter(
-    ({ spec, state }) => state === 'waiting' && teamOf(teams, spec.run.role) === team,
-  );
-  return findExceededTeamShare(WAITING_RUNS, team, own.length, own.length + 1);
+  if (team === undefined) return undefined;
+  let own = 0;
+  for (const [other, count] of table.waitingByRole) if (teamOf(teams, other) === team) own += count;
+  return findExceededTeamShare(WAITING_RUNS, team, own, own + 1);
 }
 
 function stopRun(

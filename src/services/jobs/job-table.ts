@@ -22,6 +22,7 @@ export class JobTable implements JobsView {
   readonly #ended = new Map<string, readonly Run[]>();
   #endedCount = 0;
   readonly #jobOfRun = new Map<string, string>();
+  readonly #waitingByRole = new Map<string, number>();
   /** The highest `serial` of the jobs that this table has held. */
   lastSerial = 0;
   /** Called in the step that stores the end of a run. */
@@ -66,8 +67,9 @@ export class JobTable implements JobsView {
     return this.#live.get(jobId) ?? NONE;
   }
 
-  get activeRunCount(): number {
-    return this.#jobOfRun.size;
+  /** The number of waiting runs in each role that has any. */
+  get waitingByRole(): ReadonlyMap<string, number> {
+    return this.#waitingByRole;
   }
 
   *live(): Iterable<Run> {
@@ -191,13 +193,24 @@ export class JobTable implements JobsView {
     this.#ended.set(jobId, runs);
   }
 
+  #countWaiting(run: Run | undefined, change: 1 | -1): void {
+    if (run?.state !== 'waiting') return;
+    const { role } = run.spec.run;
+    const count = (this.#waitingByRole.get(role) ?? 0) + change;
+    if (count === 0) this.#waitingByRole.delete(role);
+    else this.#waitingByRole.set(role, count);
+  }
+
   #addActive(run: Run): void {
+    this.#countWaiting(this.run(run.id), -1);
+    this.#countWaiting(run, 1);
     const runs = this.#live.get(run.jobId) ?? new Map<string, Run>();
     this.#live.set(run.jobId, runs.set(run.id, run));
     this.#jobOfRun.set(run.id, run.jobId);
   }
 
   #removeActive({ id, jobId }: Run): void {
+    this.#countWaiting(this.run(id), -1);
     const runs = this.#live.get(jobId);
     runs?.delete(id);
     if (runs?.size === 0) this.#live.delete(jobId);

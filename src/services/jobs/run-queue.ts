@@ -169,9 +169,10 @@ export class RunQueue implements QueueView, JobQueueHooks {
   }
 
   listTaskPriorities(role: string): readonly TaskPriority[] {
-    return [...this.#entries.values()].flatMap(({ live, run: { id, members, spec } }) => {
+    const started = [...this.#entries.values()].filter(({ live }) => live > 0);
+    return started.flatMap(({ run: { id, members, spec } }) => {
       const { priority } = spec.run;
-      if (live === 0 || priority === undefined || spec.run.role !== role) return [];
+      if (priority === undefined || spec.run.role !== role) return [];
       return { task_id_prefix: members === undefined ? `${id}.` : `${id}_`, priority };
     });
   }

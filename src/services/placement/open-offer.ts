@@ -92,8 +92,13 @@ export function openOffer(
 }
 
 /** Whether the agent is draining or avoided, or its maintenance is too near to start a task there. */
-export function isAgentLeaving({ isDraining, launchFault, unavailableAt }: SchedulerAgent, at: number): boolean {
-  return isDraining || launchFault === 'avoided' || (unavailableAt !== undefined && unavailableAt <= at + LEAVING_MS);
+export function isAgentLeaving(agent: SchedulerAgent, at: number): boolean {
+  return at >= usableUntil(agent);
+}
+
+/** Returns the Unix time from which no task may start on the agent. */
+export function usableUntil({ isDraining, launchFault, unavailableAt = Infinity }: SchedulerAgent): number {
+  return isDraining || launchFault === 'avoided' ? -Infinity : unavailableAt - LEAVING_MS;
 }
 
 export function offeredAmountsOf(offer: mesos.Offer): ReturnType<RemainingOffer['free']> {

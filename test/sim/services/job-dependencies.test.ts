@@ -230,5 +230,6 @@ describe('dependencies between runs', () => {
     expect(world.states('b')).toHaveLength(10_000);
     world.end('a', 'TASK_FAILED');
     expect(new Set(world.states('b'))).toEqual(new Set(['skipped']));
+    expect(world.start('b')).toMatchObject({ type: 'run' });
   });
 });

@@ -2,7 +2,7 @@
 import { groupBy } from '../../../base/group-by.js';
 import { HOLD_TIMEOUT } from '../../../offers/claims/claim.js';
 import { SCALAR_NAMES } from '../capacity.js';
-import { isAgentLeaving } from '../open-offer.js';
+import { isAgentLeaving, usableUntil } from '../open-offer.js';
 import type { ScalarMilliAmounts } from '../resource-profile.js';
 import type { SchedulerAgent } from '../scheduler-agent.js';
 import { covers, isKnownTime, type Load, type Timeline, UNLIMITED_MS } from './timeline.js';
@@ -71,6 +71,7 @@ type Place = Pick<Slot, 'agents' | 'start' | 'patience'>;
 interface Lane {
   readonly agent: SchedulerAgent;
   readonly timeline: Timeline;
+  readonly usableUntil: number;
   /** The result of the current search. */
   start: number;
 }
@@ -268,7 +269,7 @@ class Attempt {
       const found: Lane[] = [];
       for (const lane of lanes) {
         if (from === now || lane.start < from) lane.start = lane.timeline.earliest(work, durationMs, from, latest);
-        if (lane.start === Infinity || (horizon < Infinity && isAgentLeaving(lane.agent, lane.start))) continue;
+        if (lane.start === Infinity || (horizon < Infinity && lane.start >= lane.usableUntil)) continue;
         found.push(lane);
         if (nodes === 1) latest = lane.start;
       }
@@ -296,7 +297,12 @@ class Attempt {
     const lanes =
       this.#pools.get(agents) ??
       agents.map((agent) => {
-        const lane = this.#lanes.get(agent) ?? { agent, timeline: this.input.timelineOf(agent), start: Infinity };
+        const lane = this.#lanes.get(agent) ?? {
+          agent,
+          timeline: this.input.timelineOf(agent),
+          usableUntil: usableUntil(agent),
+          start: Infinity,
+        };
         this.#lanes.set(agent, lane);
         return lane;
       });

@@ -53,6 +53,8 @@ class Pass {
   readonly #claimants = new Map<string, PendingApp[]>();
   /** The number of placed tasks of runs, by role. */
   readonly #runTasks = new Map<string, number>();
+  /** The results of `#offersFor`, by profile key. */
+  readonly #largeEnough = new Map<string, readonly OpenOffer[]>();
   #residents: ResidentPlacement | undefined;
   /** The outcome for each demand with pinned tasks, with the demand's id. */
   readonly #pinned: (PinnedPlacementResult & { readonly id: string })[] = [];
@@ -196,10 +198,22 @@ class Pass {
       compareFullness(a.remaining.free(), b.remaining.free());
   }
 
+  /** Returns the offers that were large enough for the first run with this profile. Offers only shrink during a pass. */
+  #offersFor({ amounts, key }: ResourceProfile): readonly OpenOffer[] {
+    const offers =
+      this.#largeEnough.get(key) ??
+      this.#open.filter(({ remaining }) => {
+        const { cpus, mem } = remaining.free();
+        return amounts.cpus <= cpus && amounts.mem <= mem;
+      });
+    this.#largeEnough.set(key, offers);
+    return offers;
+  }
+
   #placeRunTask(run: PendingApp): void {
     const [profile, compare] = [resourceProfileOf(run.demand.spec), this.#preferenceOf(run)];
     let best: OpenOffer | undefined;
-    for (const offer of this.#open)
+    for (const offer of this.#offersFor(profile))
       if (
         fitsOffer(profile, offer, this.#input.region) &&
         (best === undefined || compare(offer, best) < 0) &&
@@ -219,7 +233,9 @@ class Pass {
   }
 
   *#placeGang(gang: PendingApp): Generator<undefined, void, undefined> {
-    const offers = this.#open.filter((offer) => this.#allows(gang, offer)).sort(this.#preferenceOf(gang));
+    const offers = this.#offersFor(resourceProfileOf(gang.demand.spec))
+      .filter((offer) => this.#allows(gang, offer))
+      .sort(this.#preferenceOf(gang));
     for (const member of yield* placeGang(gang.demand, offers, this.#input)) {
       this.#record(gang, member, member.place.values);
     }
