@@ -172,6 +172,10 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         context.runLimits = new RunLimitTable(event.limits);
         options.jobs?.limitsChanged(jobsHost);
         break;
+      case 'quotas':
+        if (!isDeepEqual(context.quotas, event.quotas)) offerManager.plans.invalidate();
+        context.quotas = event.quotas;
+        break;
       case 'probed':
         for (const result of event.results) handleProbeResult(context, result);
         break;

@@ -1,6 +1,6 @@
 /**
  * Feeds the leading master's agents and run limits to the core: a snapshot after each connection, then changes. The maintenance
- * schedule is polled, because it has no event stream and is planned well ahead.
+ * schedule and the quotas are polled, because they rarely change and have no events of their own.
  */
 import { getErrorMessage } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
@@ -28,7 +28,7 @@ const UNSCHEDULABLE_STATES: ReadonlySet<extension.Agent_State> = new Set(['DRAIN
 const AWAY: ReadonlySet<extension.Agent_State> = new Set(['DISCONNECTED', 'UNREACHABLE', 'RECOVERED']);
 /** The first version of the extension API that reports `labeled_reservations`. */
 const INVENTORY_API_VERSION = 12;
-const SCHEDULE_INTERVAL_MS = 15_000;
+const POLL_INTERVAL_MS = 15_000;
 
 interface Known {
   readonly agent: extension.Agent;
@@ -55,7 +55,7 @@ export class AgentWatcher {
 
   /** Runs until the signal aborts. Rejects if the masters deny access to the agents. */
   async run(): Promise<void> {
-    await Promise.race([this.#follow(), this.#pollMaintenance()]);
+    await Promise.race([this.#follow(), this.#poll()]);
   }
 
   ipOf(agentId: string): string | undefined {
@@ -80,7 +80,7 @@ export class AgentWatcher {
       }
   }
 
-  async #pollMaintenance(): Promise<void> {
+  async #poll(): Promise<void> {
     const { logger, operator, signal } = this.#options;
     while (!signal.aborted) {
       try {
@@ -89,11 +89,13 @@ export class AgentWatcher {
           { signal },
         );
         this.#plan(windowsOf(answer?.schedule, systemClock.now().unixMs));
+        const { get_quota } = await operator.call({ type: 'GET_QUOTA' }, { signal });
+        if (get_quota !== undefined) this.#options.post({ kind: 'quotas', quotas: get_quota.status.configs ?? [] });
       } catch (error) {
         if (!signal.aborted)
-          logger.debug({ reason: getErrorMessage(error) }, 'failed to fetch the maintenance schedule');
+          logger.debug({ reason: getErrorMessage(error) }, 'failed to fetch the maintenance schedule or the quotas');
       }
-      await pause(SCHEDULE_INTERVAL_MS, signal);
+      await pause(POLL_INTERVAL_MS, signal);
     }
   }
 

@@ -1,5 +1,7 @@
 /** Mixed waiting work in one role, with the real scheduler, master and allocator. */
 import { describe, expect, it } from 'vitest';
+import { planWork } from '../../../src/services/placement/backfill/planner.js';
+import { Timeline } from '../../../src/services/placement/backfill/timeline.js';
 import type { RunSpec } from '../../../src/services/spec/job-spec.js';
 import { cpusMem } from '../../unit/master/support/harness.js';
 import { MasterSimulation } from './master-simulation.js';
@@ -152,6 +154,45 @@ describe('estimates', () => {
       sim.advance(at - sim.world.unixMs);
       expect(sim.tasksOf(id)).toHaveLength(1);
     }
+  });
+
+  it.each([
+    ['a', 'cpus', 3, false],
+    ['a', 'cpus', 16, true],
+    ['a', 'gpus', 0, true],
+    ['b', 'cpus', 3, true],
+  ])('are withdrawn only if a limit can delay the run (role %s, %s %d)', (role, name, value, hasEstimate) => {
+    const sim = new MasterSimulation([GPU_AGENT]);
+    for (const id of ['busy', 'next']) sim.submit(id, { cpus: 16, timeoutSeconds: 600 });
+    sim.world.post({ kind: 'quotas', quotas: [{ role, limits: { [name]: { value } } }] });
+    sim.advance(250);
+    expect(queued(sim, 'next')?.estimatedStartAt !== undefined).toBe(hasEstimate);
+  });
+
+  it('are not given behind a run that a limit can delay', () => {
+    const sim = new MasterSimulation([GPU_AGENT]);
+    sim.world.post({ kind: 'quotas', quotas: [{ role: 'a', limits: { gpus: { value: 2 } } }] });
+    for (const [id, gpus] of Object.entries({ busy: 0, early: 0, limited: 1, late: 0 }))
+      sim.submit(id, { cpus: 16, gpus, timeoutSeconds: 600 });
+    const estimates = ['early', 'limited', 'late'].map((id) => queued(sim, id)?.estimatedStartAt);
+    expect(estimates).toEqual([expect.any(Number), undefined, undefined]);
+  });
+
+  it.each([
+    ['other', 'other'],
+    ['array', undefined],
+  ])('name only another run as the cause of a wait (%s)', (id, yieldsTo) => {
+    const amounts = { cpus: 1, mem: 1, disk: 0, gpus: 0 };
+    const agents = [{ id: 'n0', host: 'n0', isDraining: false, attributes: [], total: amounts }];
+    const first = { id: 'array', priority: 50, nodes: 1, durationMs: 60_000, amounts, agents };
+    const work = [first, { ...first, id }];
+    const previous = work.map((one, rank) => {
+      const start = rank === 0 ? 70_000 : 10_000;
+      return { work: one, rank, agents, start, promise: start, isDue: false };
+    });
+    const timelineOf = () => new Timeline(amounts, [], 0);
+    const { slots } = planWork({ now: 0, work, previous, offered: new Map(), mayPromise: true, timelineOf });
+    expect(slots[0]).toMatchObject({ start: 70_000, yieldsTo });
   });
 
   it('include the grace period, and give way to a higher priority', () => {

@@ -72,6 +72,23 @@ test('AgentWatcher posts the agent snapshot, agent changes and maintenance windo
   expect(told.flatMap(({ gone }) => gone)).toEqual(['b']);
 });
 
+test('AgentWatcher posts the quotas to the core', async () => {
+  const posted: ServicesEvent[] = [];
+  const stop = new AbortController();
+  const configs = [{ role: 'lab', limits: { gpus: { value: 4 } } }];
+  const operator: AgentWatcherOptions['operator'] = {
+    async *watchInBatches() {
+      await until('the quotas', () => posted.length > 0);
+      yield [];
+    },
+    call: async ({ type }) =>
+      type === 'GET_QUOTA' ? { type, get_quota: { status: { configs } } } : { type: 'GET_MAINTENANCE_SCHEDULE' },
+  };
+  await new AgentWatcher({ operator, logger: silentLogger, signal: stop.signal, post: (it) => posted.push(it) }).run();
+  stop.abort();
+  expect(posted).toEqual([{ kind: 'quotas', quotas: configs }]);
+});
+
 test('AgentWatcher keeps the changes that arrive during a snapshot', async () => {
   const posted: ServicesEvent[] = [];
   const stop = new AbortController();

@@ -1,4 +1,5 @@
 /** The plan of one role: its input, its slots, and what the offers have shown about resources that others use. */
+import { isStrictSubroleOf } from '../../../offers/resources/roles.js';
 import type { PlannedStart } from '../../api/records/queues.js';
 import { estimateOf, hasGpus, overlaps, planWork, type Slot, type Work } from '../../placement/backfill/planner.js';
 import { SlotGuard, slotDurationOf } from '../../placement/backfill/slot-guard.js';
@@ -52,6 +53,9 @@ export class RolePlan {
   /** By claim key, the agents that placement has rejected for a reason that the plan does not model, such as ports. */
   readonly #rejected = new Map<string, { readonly agentIds: ReadonlySet<string>; readonly until: number }>();
   #hasRefused = false;
+  /** The resources that quota limits, and whether any waiting work needs one. Such work can also hold back the rest. */
+  #limited: readonly (keyof ScalarMilliAmounts)[] = [];
+  #hasLimitedWork = false;
 
   constructor(
     private readonly context: ServicesContext,
@@ -64,9 +68,17 @@ export class RolePlan {
     const { monotonicMs, unixMs: now } = this.context.now;
     for (const [key, { until }] of this.#rejected) if (until <= monotonicMs) this.#rejected.delete(key);
     this.#inferWithheld();
+    [this.#limited, this.#hasLimitedWork] = [listLimitedResources(this.context, this.role), false];
     const work = this.#listWork(sources);
     const timelineOf = (agent: SchedulerAgent) => this.#timelineOf(agent);
-    const { cost, slots } = planWork({ now, work, previous: this.#slots, offered: sources.offered, timelineOf });
+    const { cost, slots } = planWork({
+      now,
+      work,
+      previous: this.#slots,
+      offered: sources.offered,
+      mayPromise: !this.#hasLimitedWork,
+      timelineOf,
+    });
     this.#slots = slots;
     this.#dueSince = new Map(this.#dueSlots.map(({ work: { id } }) => [id, this.#dueSince.get(id) ?? monotonicMs]));
     const times = slots.flatMap(({ agents, isDue, patience, start }) =>
@@ -103,6 +115,7 @@ export class RolePlan {
     const add = (candidate: ClaimCandidate): boolean => {
       const { id, key, nodes, profile, spec } = candidate;
       const pool = loads.poolOf(context, profile, nodes);
+      this.#hasLimitedWork ||= this.#isLimited(profile.amounts);
       const room = Math.ceil(DEPTH.perPool * scale) - (depths.get(pool) ?? 0);
       if (room >= 0 && !byKey.has(key)) byKey.set(key, this.#workOf(candidate, pool, sources));
       const work = room >= 0 ? byKey.get(key) : undefined;
@@ -129,6 +142,10 @@ export class RolePlan {
     });
     addApps(0);
     return list;
+  }
+
+  #isLimited(amounts: ScalarMilliAmounts): boolean {
+    return this.#limited.some((name) => amounts[name] > 0);
   }
 
   #workOf(candidate: ClaimCandidate, pool: Work['agents'], { factsOf }: PlanSources): Work | undefined {
@@ -311,7 +328,9 @@ export class RolePlan {
       (agent) =>
         this.#withheld.has(agent.id) && this.#expected.has(agent.id) && this.#expected.get(agent.id) === undefined,
     );
-    return { ahead, estimatedStartAt: isUnknown ? undefined : estimateOf(slot), plan: this.#describe(slot) };
+    // A limit may be newer than the promise.
+    const estimatedStartAt = isUnknown || this.#isLimited(profile.amounts) ? undefined : estimateOf(slot);
+    return { ahead, estimatedStartAt, plan: this.#describe(slot) };
   }
 
   #describe({ agents, work, yieldsTo }: Slot): PlannedStart {
@@ -328,4 +347,12 @@ export class RolePlan {
       yieldsTo,
     };
   }
+}
+
+/** Returns the resources of which the role or an ancestor may use less than the cluster has. */
+function listLimitedResources({ capacity, quotas }: ServicesContext, role: string): (keyof ScalarMilliAmounts)[] {
+  const own = quotas.filter((quota) => quota.role === role || isStrictSubroleOf(role, quota.role));
+  return SCALAR_NAMES.filter((name) =>
+    own.some(({ limits }) => (limits?.[name]?.value ?? Infinity) < capacity.total[name]),
+  );
 }

@@ -10,6 +10,7 @@ import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type { TaskDigest } from '../../../wire/gen/mesoctl-digests.js';
 import type { ScopeID } from '../../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { QuotaConfig } from '../../../wire/gen/quota.js';
 import type { OfferBudget } from '../../../wire/offer-budget.js';
 import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, Rollout } from '../../api/records/apps.js';
 import type { EndedTask, Instance, TaskFailure } from '../../api/records/instances.js';
@@ -75,6 +76,7 @@ export type StoredRecordId =
 export type ServicesEvent =
   /** The masters' complete list of run limits. */
   | { readonly kind: 'run-limits'; readonly limits: readonly claims.RunLimits[] }
+  | { readonly kind: 'quotas'; readonly quotas: readonly QuotaConfig[] }
   /**
    * Stored records, delivered before any other event, in one or more batches: apps first, then versions, then the rest.
    * `hasMore` means that another batch follows.

@@ -10,6 +10,7 @@ import type { Rejection } from '../../../base/rejection.js';
 import { type TimerHandle, Timers } from '../../../base/timers.js';
 import { isSandboxFault } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { QuotaConfig } from '../../../wire/gen/quota.js';
 import type { Rollout } from '../../api/records/apps.js';
 import type { InstancePlacement } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
@@ -189,6 +190,7 @@ export class ServicesContext {
   #isWatchingSecrets = false;
   origin: StoreOrigin = {};
   runLimits = new RunLimitTable();
+  quotas: readonly QuotaConfig[] = [];
   #now: Instant = { monotonicMs: 0, unixMs: 0 };
 
   /** The handlers are injected, because their implementations depend on this class. */

@@ -62,6 +62,8 @@ interface PlanInput {
   readonly previous: readonly Slot[];
   /** What is on offer, by agent id. */
   readonly offered: ReadonlyMap<string, ScalarMilliAmounts>;
+  /** False if something that is not planned may delay slots. Earlier promises still hold. */
+  readonly mayPromise: boolean;
   /** Returns a new timeline with the agent's tasks. */
   timelineOf(agent: SchedulerAgent): Timeline;
 }
@@ -93,7 +95,7 @@ export function planWork(input: PlanInput): { readonly slots: readonly Slot[]; r
         slots: withPromises(
           withYields(slots, ideal, (rank) => kept.has(before[rank])),
           before,
-          input.now,
+          input,
         ),
         cost,
       };
@@ -151,18 +153,25 @@ function withYields(
   const kept = slots.filter(({ rank }) => isKept(rank));
   return slots.map((slot) => {
     if (slot.isDue || slot.start === ideal[slot.rank]?.start) return slot;
-    const other = kept.find(({ agents, rank }) => rank > slot.rank && overlaps(slot.work.agents, agents));
+    const other = kept.find(
+      ({ agents, rank, work }) => rank > slot.rank && work.id !== slot.work.id && overlaps(slot.work.agents, agents),
+    );
     return { ...slot, yieldsTo: other?.work.id };
   });
 }
 
 /** A promise only moves forward to when the work ahead is over, because slack lets later plans follow the order. */
-function withPromises(slots: readonly Slot[], before: readonly (Slot | undefined)[], now: number): readonly Slot[] {
+function withPromises(
+  slots: readonly Slot[],
+  before: readonly (Slot | undefined)[],
+  { mayPromise, now }: PlanInput,
+): readonly Slot[] {
   const uncertain = new Set<Work['agents']>();
   return slots.map((slot) => {
     const { agents, isDue, rank, start, work } = slot;
     const old = isLate(start, before[rank], now) ? undefined : before[rank]?.promise;
-    const isCertain = old !== undefined || isDue || ![...uncertain].some((pool) => overlaps(pool, agents));
+    const isCertain =
+      old !== undefined || (mayPromise && (isDue || ![...uncertain].some((pool) => overlaps(pool, agents))));
     if (!isCertain || !isKnownTime(start, now)) {
       if (agents.length > 0 || work.isBeyondDepth === true || slot.patience !== undefined) uncertain.add(work.agents);
       return slot;

@@ -147,6 +147,7 @@ export class Lab {
     const { accountLimit, maxLimit: max_timeout, maxPriority: max_priority } = this.policy;
     const limits = [{ role: 'a', account_limit: toAmounts(accountLimit), max_priority, max_timeout }];
     this.world.post({ kind: 'run-limits', limits });
+    this.world.post({ kind: 'quotas', quotas: [{ role: 'a', limits: toAmounts(this.policy.roleLimit) }] });
     this.#link.subscribe();
     this.#postAgents(this.machines);
   }

@@ -1,4 +1,4 @@
-/** One bug for each invariant of the queue model, with a short scenario that shows it. */
+/** Bugs for each invariant of the queue model, each with a short scenario that shows it. */
 import { bug, type PlantedBug, plant } from '../planted-bugs.js';
 import type { Product } from './lab.js';
 import { type Scenario, submit } from './scenario.js';
@@ -37,6 +37,14 @@ export const QUEUE_BUGS: readonly QueueBug[] = [
         submit(140, { account: 'bob', cpus: 8, seconds: 100 }),
         submit(141, { cpus: 8 }),
       ],
+    },
+  },
+  {
+    ...bug('estimates ignore quota', 'offers/role-plan.ts', 'quota.role === role', 'false'),
+    invariant: 'estimate',
+    scenario: {
+      policy: { ...policy, roleLimit: { cpus: 1 } },
+      steps: [submit(0, { seconds: 40 }), submit(5, {}), submit(6, {})],
     },
   },
   {

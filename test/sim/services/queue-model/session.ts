@@ -58,7 +58,7 @@ interface Run {
   /** The earliest estimate that still binds, and the oracle's own for a run that has nothing ahead of it. */
   estimate?: number | undefined;
   turn?: number | undefined;
-  /** An estimate that the manual excuses: by a quota, another role or a takeover. Its misses are counted. */
+  /** An estimate that the manual excuses: by another role or a takeover. Its misses are counted. */
   excused?: number | undefined;
 }
 
@@ -278,8 +278,9 @@ export class Session {
     if (!hasLimits || !isCalm) run.estimate = undefined;
     else if (queued?.estimatedStartAt !== undefined)
       run.estimate = Math.min(run.estimate ?? Infinity, (queued.estimatedStartAt - START_UNIX_MS) / 1000);
-    const hasQuota = (job.role === 'a' && policy.roleLimit) || (job.role !== 'b' && policy.guarantee);
-    if (hasQuota || ahead.some((other) => other.job.role !== job.role)) this.#excuse((other) => other === run);
+    const hasGuaranteedRival = job.role !== 'b' && policy.guarantee;
+    if (hasGuaranteedRival || ahead.some((other) => other.job.role !== job.role))
+      this.#excuse((other) => other === run);
     this.#checkDeadlines(run);
   }
 
