@@ -10,6 +10,7 @@ import type { SchedulerAgent } from './scheduler-agent.js';
 
 export const SCALAR_NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const;
 const MAX_CACHED_PROFILES = 20_000;
+const MAX_CACHED_AGENT_LISTS = 100;
 
 export function buildTaskSize(amountOf: (name: keyof TaskSize) => number): TaskSize {
   return { cpus: amountOf('cpus'), mem: amountOf('mem'), disk: amountOf('disk'), gpus: amountOf('gpus') };
@@ -85,6 +86,7 @@ export class ClusterCapacity {
   readonly isKnown: boolean;
   readonly #region: string | undefined;
   readonly #byProfile = new Map<string, ProfileCapacity>();
+  readonly #usable = new Map<string, readonly SchedulerAgent[]>();
 
   constructor(agents: Iterable<SchedulerAgent>, region: string | undefined) {
     const all = [...agents];
@@ -127,6 +129,14 @@ export class ClusterCapacity {
     return this.agents.filter(
       (agent) => !isAgentLeaving(agent, at) && this.#suits(profile, agent) && countOnAgent(profile, agent) > 0,
     );
+  }
+
+  /** Yields the ids of the usable agents that are not away. Only the first call for a profile reads all agents. */
+  *presentAgentIds(profile: ResourceProfile, at: number): Iterable<string> {
+    const usable = this.#usable.get(profile.key) ?? this.usableAgents(profile, -Infinity);
+    if (this.#usable.size >= MAX_CACHED_AGENT_LISTS) this.#usable.clear();
+    this.#usable.set(profile.key, usable);
+    for (const agent of usable) if (agent.isAway !== true && !isAgentLeaving(agent, at)) yield agent.id;
   }
 
   #suits(profile: ResourceProfile, agent: SchedulerAgent): boolean {

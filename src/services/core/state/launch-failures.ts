@@ -32,10 +32,10 @@ export interface FailedLaunch extends Pick<FailingAgent, 'agentId' | 'host' | 'm
 interface LaunchEvidence {
   /** Whether a task of the same definition has started. */
   readonly hasStarted: boolean;
-  /** The agents of the work's live tasks. */
-  readonly liveOn: readonly string[];
+  /** The work's instances or members. The live ones have a place. */
+  readonly units: Iterable<{ readonly place?: { readonly agentId: string } | undefined }>;
   /** The agents that could run the work, and how many of them it needs. */
-  readonly usable: readonly string[];
+  readonly usable: Iterable<string>;
   readonly nodes: number;
 }
 
@@ -142,8 +142,10 @@ export class LaunchFailures {
 }
 
 function blamesAgent({ rounds }: Failure, failed: ReadonlyMap<string, Failure>, evidence: LaunchEvidence): boolean {
-  const { hasStarted, liveOn, nodes, usable } = evidence;
-  if (usable.filter((id) => !failed.has(id)).length < nodes) return false;
-  if (liveOn.some((id) => !failed.has(id))) return true;
+  const { hasStarted, nodes, units, usable } = evidence;
+  let others = 0;
+  for (const id of usable) if (!failed.has(id) && ++others === nodes) break;
+  if (others < nodes) return false;
+  for (const { place } of units) if (place !== undefined && !failed.has(place.agentId)) return true;
   return hasStarted ? rounds <= MAX_ROUNDS : rounds === 1 && failed.size < MAX_AGENTS;
 }

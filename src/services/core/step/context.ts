@@ -238,14 +238,12 @@ export class ServicesContext {
     const { launchFailures } = this.state;
     const launch = { agentId, host, message: status.message ?? status.state };
     if (isSandboxFault(status)) return launchFailures.failed(this, { ...launch, workId: ALL_WORK, role: undefined });
-    const agents = this.capacity.usableAgents(resourceProfileOf(spec), this.#now.unixMs);
     // Work with a shared volume can use only that volume's agent.
-    const usable = spec.sharedVolumes ? [] : agents.flatMap((agent) => (agent.isAway ? [] : agent.id));
-    const liveOn = [...units].flatMap(({ place }) => place?.agentId ?? []);
+    const usable = spec.sharedVolumes ? [] : this.capacity.presentAgentIds(resourceProfileOf(spec), this.#now.unixMs);
     return launchFailures.failed(
       this,
       { ...launch, workId: id, role: spec.role },
-      { hasStarted, liveOn, nodes, usable },
+      { hasStarted, nodes, units, usable },
     );
   }
 
