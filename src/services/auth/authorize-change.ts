@@ -7,6 +7,7 @@
 import { findLastHealthyVersion } from '../api/records/app-versions.js';
 import type { App } from '../api/records/apps.js';
 import { appIdFromInstanceId } from '../api/records/instance-id.js';
+import { isRunFinished } from '../api/records/jobs.js';
 import { buildGroupRevertChanges } from '../core/changes/revert.js';
 import type { Deployment } from '../core/model/records.js';
 import type { ServicesView } from '../core/model/view.js';
@@ -61,8 +62,12 @@ export function authorizeJobChange(permissions: Permissions, jobs: JobsView, cha
   const id = jobIdInChange(change);
   const current = jobs.jobs.get(id)?.spec.run;
   const run = 'runId' in change ? jobs.findRun(change.runId) : undefined;
-  const existing = [current, run?.jobId === id ? run.spec.run : undefined].filter((one) => one !== undefined);
-  for (const workload of existing) {
+  const changesRuns = change.type === 'delete-job' || change.type === 'set-priority';
+  const active = changesRuns ? jobs.runsOf(id).flatMap((one) => (isRunFinished(one) ? [] : one.spec.run)) : [];
+  const existing = [current, run?.jobId === id ? run.spec.run : undefined, ...active].filter(
+    (one) => one !== undefined,
+  );
+  for (const workload of new Set(existing)) {
     const reason = permissions.whyNotStop(workload);
     if (reason !== undefined) return permissions.maySee(workload) ? reason : forbiddenIdMessage(id);
   }
@@ -77,9 +82,11 @@ export function authorizeJobChange(permissions: Permissions, jobs: JobsView, cha
   if (change.type === 'renew-run') return undefined;
   const onlyStops =
     change.type === 'delete-job' || change.type === 'stop-run' || (change.type === 'switch-job' && !change.isEnabled);
-  return onlyStops
-    ? undefined
-    : current && (permissions.whyNotUnderTeamPolicy(current) ?? permissions.whyNotRun(current));
+  if (onlyStops || current === undefined) return undefined;
+  return (
+    permissions.whyNotUnderTeamPolicy(current) ??
+    firstDenialOf(Array.from(new Set([current, ...active]), (workload) => permissions.whyNotRun(workload)))
+  );
 }
 
 /** Returns the ids of the apps that the change names. */

@@ -203,7 +203,7 @@ function setPriority(job: Job, { account, priority }: SetPriority, context: JobR
   // Runs that shared a definition keep sharing it, because placement caches its results by identity.
   const specs = new Map<JobSpec, JobSpec>();
   for (const run of [...context.table.liveOf(job.spec.id).values()]) {
-    // The caller was authorized for the job's current role, and an older run may have another.
+    // The priority was checked against the limits of the job's current role, and an older run may have another.
     if (run.spec.run.role !== job.spec.run.role || run.spec.run.priority === priority) continue;
     const spec = specs.get(run.spec) ?? withPriority(run.spec);
     specs.set(run.spec, spec);

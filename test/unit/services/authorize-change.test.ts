@@ -228,6 +228,17 @@ describe('a change of a job', () => {
     );
   });
 
+  it.each<[JobChange, Workload, string | undefined]>([
+    [{ type: 'delete-job', jobId: 'j', stopsRuns: true }, { role: 'other' }, HIDDEN],
+    [{ type: 'set-priority', jobId: 'j', priority: 1 }, { role: 'other' }, HIDDEN],
+    [{ type: 'switch-job', jobId: 'j', isEnabled: false }, { role: 'other' }, undefined],
+  ])('needs the roles of the active runs that it changes: %j', (change, definition, refusal) => {
+    services.jobs.jobs.set('j', jobOf({ role: 'a' }));
+    expect(authorizeJobChange(ANN, services.jobs, change)).toBeUndefined();
+    services.startRun(jobOf(definition));
+    expect(authorizeJobChange(ANN, services.jobs, change)).toEqual(verdict(refusal));
+  });
+
   it('needs the role in which the named run was started', () => {
     const job = jobOf({ role: 'a' });
     services.jobs.jobs.set('j', job);
