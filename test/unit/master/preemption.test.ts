@@ -1,6 +1,7 @@
 /** Which tasks the master preempts for a claim, and when. */
 import { describe, expect, it } from 'vitest';
 import { Resources } from '../../../src/offers/resources/resources.js';
+import { SERVICES_PRINCIPAL } from '../../../src/security/caller.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { ClaimCluster, labelled } from './support/claim-cluster.js';
 import { taskInfo } from './support/fake-scheduler.js';
@@ -131,6 +132,16 @@ describe('within a role', () => {
 });
 
 describe('between roles', () => {
+  it('does not name the built-in framework', () => {
+    const cluster = fullCluster('b');
+    cluster.harness.scheduler({ name: 'marathon', role: 'ml', principal: SERVICES_PRINCIPAL }).subscribe();
+    cluster.quota('ml', { guarantee: 1 });
+    cluster.claim('ml', 1, { name: 'confidential' });
+    expect(cluster.agent(agentOf(cluster.victims[0])).received('kill_task')[0]?.preemption?.message).toBe(
+      'Preempted for an app or job in role ml',
+    );
+  });
+
   it('takes a guarantee from unlabelled tasks of a preemptible role, and offers it only to the claimant', () => {
     const cluster = fullCluster('b', {});
     cluster.quota('a', { guarantee: 2 });

@@ -1,6 +1,6 @@
 /** Kills the victims of a claim, and tracks them until they have terminated. offers/claims/victims.ts selects them. */
 import { planPreemption, searchVictims } from '../../../../offers/claims/victims.js';
-import type { Caller } from '../../../../security/caller.js';
+import { type Caller, SERVICES_PRINCIPAL } from '../../../../security/caller.js';
 import type { TaskPriority } from '../../../../wire/gen/mesoctl-claims.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import { sendToAgent } from '../events/agent.js';
@@ -98,8 +98,12 @@ function describePlans({ state }: Context) {
 }
 
 function preemptVictim(context: Context, task: TaskRecord, { message, request }: ClaimRecord, caller: Caller): void {
-  const owner = `framework ${context.state.frameworks.get(request.frameworkId)?.info.name.slice(0, 255)} in role ${request.role}`;
-  const claimant = message.name ? `${message.name} of ${owner}` : owner;
+  const info = context.state.frameworks.get(request.frameworkId)?.info;
+  const framework = `framework ${info?.name.slice(0, 255)}`;
+  // Users know the apps and jobs of the built-in scheduler, but not its name.
+  const [work, of] = info?.principal === SERVICES_PRINCIPAL ? ['an app or job', ''] : [framework, ` of ${framework}`];
+  const owner = `${work} in role ${request.role}`;
+  const claimant = message.name ? `${message.name}${of} in role ${request.role}` : owner;
   // The victim's team may not be allowed to view the work of another role.
   preemptTask(context, task, caller, claimant, task.resources.allocationRole === request.role ? claimant : owner);
 }
