@@ -96,6 +96,8 @@ export interface AllocatorLending {
   countBorrower(resources: Resources, sign: 1 | -1): void;
   /** Whether the guarantees that are not lent lack free resources. */
   readonly isDue: boolean;
+  /** Whether `lent` has a resource whose loans are due. */
+  includesDue(lent: Resources): boolean;
   /** Returns the first of the borrowers that must terminate for those guarantees, in addition to `terminating`. */
   selectDue<B>(borrowers: Iterable<B>, resourcesOf: (borrower: B) => Resources, terminating: Resources): B[];
 }

@@ -162,6 +162,11 @@ export class Lending implements AllocatorLending {
     return this.isActive && this.names.names.some((_, index) => this.lendable(index) < 0);
   }
 
+  includesDue(lent: Resources): boolean {
+    const { quotaScalars } = this.#amounts.take(lent);
+    return this.names.names.some((_, index) => quotaScalars.get(index) > 0 && this.lendable(index) < 0);
+  }
+
   selectDue<B>(borrowers: Iterable<B>, resourcesOf: (borrower: B) => Resources, terminating: Resources): B[] {
     const due = this.names.names.map((_, index) => Math.min(-this.lendable(index), this.onLoan(index)));
     const released = new Map<string, Quantities>();

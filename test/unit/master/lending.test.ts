@@ -103,6 +103,23 @@ it('takes loans back after a failover for a framework that only wants offers', (
   expect(liveTasks(cluster)).toEqual(['ordinary']);
 });
 
+it.each([
+  ['gpus', 4],
+  ['cpus', 0],
+])('rescinds an offer of lent cpus only if they are due: a guarantee of %s', (name, launched) => {
+  const cluster = lendingCluster();
+  const quota_configs = [{ role: 'c', guarantees: { [name]: { value: 9 } } }];
+  cluster.harness.operatorCall({ type: 'UPDATE_QUOTA', update_quota: { force: true, quota_configs } });
+  cluster.operate('b', 0, (offer) => {
+    for (const role of ['b', 'c']) cluster.scheduler(role).call({ type: 'REVIVE' });
+    cluster.harness.advance(11_000);
+    return [
+      { type: 'LAUNCH', launch: { task_infos: ['1', '2', '3', '4'].map((id) => taskInfo(offer, id, BORROWER)) } },
+    ];
+  });
+  expect(liveTasks(cluster)).toHaveLength(launched);
+});
+
 it.each([1, 2, 3, 4, 5])('launches exactly the tasks that a reference model allows (seed %d)', (seed) => {
   const random = seededRandom(seed);
   const below = (count: number) => Math.floor(random.next() * count);

@@ -29,7 +29,8 @@ function* recallLoans(context: Context): Generator<void, void> {
       if (candidate !== undefined) candidates.push(candidate);
       yield;
     }
-    for (const offer of [...state.offers.values()]) if (offer.lent !== undefined) rescindOffer(context, offer);
+    for (const offer of [...state.offers.values()])
+      if (offer.lent !== undefined && allocator.lending.includesDue(offer.lent)) rescindOffer(context, offer);
   }
   const victims = allocator.lending.selectDue(
     sortCandidates(
