@@ -2,6 +2,8 @@
  * Enforces account limits between the run tracker and the queue. An account's runs take its limits in the order of
  * priority and age, and the queue sees only the admitted tasks. So no pass, plan or claim can exceed a limit, and a run
  * that waits for one delays no other account.
+ *
+ * A run that would not start even with the whole limit is *blocked*. It goes last, and gets only what the others leave.
  */
 import { toMilli } from '../../offers/resources/resource-value.js';
 import type { Run } from '../api/records/jobs.js';
@@ -9,7 +11,6 @@ import type { RunHold, WaitReason } from '../api/records/queues.js';
 import type { JobSchedulerContext } from '../core/protocol/job-hooks.js';
 import { type ClusterCapacity, SCALAR_NAMES } from '../placement/capacity.js';
 import { resourceProfileOf } from '../placement/resource-profile.js';
-import { isDeepEqual } from '../spec/configuration.js';
 import { priorityOf } from '../spec/priority.js';
 import { appSpecOf } from './run-demand.js';
 import type { RunCounts, RunQueue } from './run-queue.js';
@@ -21,10 +22,14 @@ interface Budget {
 }
 
 interface Entry {
-  readonly run: Run;
-  readonly counts: RunCounts;
+  run: Run;
+  counts: RunCounts;
   /** What each task takes. */
-  readonly needs: readonly { readonly budget: Budget; readonly milli: number }[];
+  needs: readonly { readonly budget: Budget; readonly milli: number }[];
+  /** What blocks it, if that is known without a claim. */
+  obstacle?: WaitReason | undefined;
+  /** The number of the refusal that blocks it. The latest goes last, so that refused runs take turns to claim again. */
+  refusal?: number | undefined;
   admitted: number;
   hold?: WaitReason | undefined;
 }
@@ -32,12 +37,16 @@ interface Entry {
 interface Account {
   readonly entries: Map<string, Entry>;
   readonly budgets: Map<string, Budget>;
+  /** The entries in order. It can include deleted ones until the next division. */
+  line: Entry[];
+  isSorted?: boolean;
 }
 
 export class AccountLimiter {
   readonly #accounts = new Map<string | undefined, Account>();
   readonly #changed = new Set<Account>();
   #capacity: ClusterCapacity | undefined;
+  #refusals = 0;
 
   constructor(private readonly queue: Pick<RunQueue, 'delete' | 'update'>) {}
 
@@ -59,8 +68,21 @@ export class AccountLimiter {
       return;
     }
     const before = account.entries.get(run.id);
-    const left = before === undefined ? 0 : before.admitted - Math.max(0, counts.live - before.counts.live);
-    const entry = { run, counts, needs, admitted: Math.max(0, Math.min(left, counts.ready)), hold: before?.hold };
+    const entry: Entry = before ?? { run, counts, needs, admitted: 0 };
+    const launched = Math.max(0, counts.live - entry.counts.live);
+    const mayMove = run.spec !== before?.run.spec || (launched > 0 && entry.refusal !== undefined);
+    Object.assign(entry, {
+      run,
+      counts,
+      needs,
+      admitted: Math.max(0, Math.min(entry.admitted - launched, counts.ready)),
+    });
+    if (mayMove) {
+      entry.obstacle = findObstacle(entry, host);
+      entry.refusal = undefined;
+      account.isSorted = false;
+    }
+    if (before === undefined) account.line.push(entry);
     account.entries.set(run.id, entry);
     this.#changed.add(account);
     this.#publish(entry, host);
@@ -73,24 +95,42 @@ export class AccountLimiter {
     if (account?.entries.size === 0) this.#accounts.delete(run.account);
   }
 
+  /** Blocks or unblocks the run, and the account's runs with the same needs. */
+  claimDecided(run: Run, isRefused: boolean): void {
+    const account = this.#accounts.get(run.account);
+    if (account === undefined || (!isRefused && account.entries.get(run.id)?.refusal === undefined)) return;
+    const [key, refusal] = [needsKeyOf(run), isRefused ? ++this.#refusals : undefined];
+    for (const entry of account.line) if (needsKeyOf(entry.run) === key) entry.refusal = refusal;
+    account.isSorted = false;
+    this.#changed.add(account);
+  }
+
   /** Divides the limits of the accounts whose runs have changed. Called once in each step, before placement. */
   run(host: JobSchedulerContext): void {
     const capacity = this.#accounts.size === 0 ? undefined : host.capacity;
-    for (const account of capacity === this.#capacity ? this.#changed : this.#accounts.values())
-      this.#divide(account, host);
+    for (const account of capacity === this.#capacity ? [] : this.#accounts.values()) {
+      for (const entry of account.line) entry.obstacle = findObstacle(entry, host);
+      account.isSorted = false;
+      this.#changed.add(account);
+    }
+    for (const account of this.#changed) this.#divide(account, host);
     this.#capacity = capacity;
     this.#changed.clear();
   }
 
-  #divide({ budgets, entries }: Account, host: JobSchedulerContext): void {
+  #divide(account: Account, host: JobSchedulerContext): void {
+    const { budgets, entries, line } = account;
+    if (line.length > entries.size) account.line = line.filter((entry) => entries.get(entry.run.id) === entry);
+    // The line is nearly in order, so this takes linear time.
+    if (account.isSorted !== true) account.line.sort(compareEntries);
+    account.isSorted = true;
     for (const budget of budgets.values()) budget.leftMilli = toMilli(budget.hold.limit);
     for (const { counts, needs } of entries.values())
       for (const { budget, milli } of needs) budget.leftMilli -= counts.live * milli;
-    const waiting = [...entries.values()].filter(({ counts }) => counts.ready > 0);
-    waiting.sort(({ run: a }, { run: b }) => priorityOf(b.spec.run) - priorityOf(a.spec.run) || a.dueAt - b.dueAt);
-    for (const entry of waiting) {
+    for (const entry of account.line) {
+      if (entry.counts.ready === 0) continue;
       const { admitted, hold } = entry;
-      admit(entry, host.capacity);
+      admit(entry);
       if (entry.admitted !== admitted || entry.hold !== hold) this.#publish(entry, host);
     }
   }
@@ -104,7 +144,7 @@ export class AccountLimiter {
       SCALAR_NAMES.flatMap((resource) => {
         const [limit, milli] = [account_limit?.[resource]?.value, toMilli(run[resource])];
         if (limit === undefined || milli === 0) return [];
-        const account: Account = this.#accounts.get(name) ?? { entries: new Map(), budgets: new Map() };
+        const account: Account = this.#accounts.get(name) ?? { entries: new Map(), budgets: new Map(), line: [] };
         const key = `${role} ${resource}`;
         const budget = account.budgets.get(key) ?? {
           hold: { type: 'account-limit', role, resource, limit },
@@ -118,27 +158,46 @@ export class AccountLimiter {
   }
 }
 
-/** Gives the entry as many tasks as its budgets have left. A run that exceeds them or lacks agents takes nothing. */
-function admit(entry: Entry, capacity: ClusterCapacity): void {
-  const { counts, needs, run } = entry;
+function needsKeyOf({ spec }: Run): string {
+  return `${priorityOf(spec.run)} ${spec.run.nodes} ${resourceProfileOf(appSpecOf(spec)).key}`;
+}
+
+function findObstacle({ needs, run: { id, spec } }: Entry, host: JobSchedulerContext): WaitReason | undefined {
+  const { nodes, role } = spec.run;
+  return (
+    needs.find(({ budget, milli }) => milli * (nodes ?? 1) > toMilli(budget.hold.limit))?.budget.hold ??
+    host.capacity.whyTooFewAgents(resourceProfileOf(appSpecOf(spec)), nodes) ??
+    // Without a key, the only reason is that the leader accepts no claims.
+    host.claims.reasonOf({ id, key: '', nodes, role })
+  );
+}
+
+/** Returns 0 unless the run is blocked. */
+function blockedRankOf({ obstacle, refusal = 0 }: Entry): number {
+  return obstacle === undefined ? refusal : Number.MAX_SAFE_INTEGER;
+}
+
+function compareEntries(a: Entry, b: Entry): number {
+  return (
+    blockedRankOf(a) - blockedRankOf(b) ||
+    priorityOf(b.run.spec.run) - priorityOf(a.run.spec.run) ||
+    a.run.dueAt - b.run.dueAt
+  );
+}
+
+/** Gives the entry as many tasks as its budgets have left. */
+function admit(entry: Entry): void {
+  const { counts, needs, obstacle, run } = entry;
   const { nodes = 1 } = run.spec.run;
-  const exceeded = needs.find(({ budget, milli }) => milli * nodes > toMilli(budget.hold.limit));
-  const lacking = exceeded ?? needs.find(({ budget, milli }) => milli * nodes > budget.leftMilli);
-  const shortage = capacity.whyTooFewAgents(resourceProfileOf(appSpecOf(run.spec)), nodes);
-  // It must not be admitted for free, because the offers of a new agent can arrive before the capacity includes it.
-  if (exceeded === undefined && shortage !== undefined) {
-    entry.admitted = 0;
-    if (!isDeepEqual(entry.hold, shortage)) entry.hold = shortage;
-    return;
-  }
-  entry.hold = lacking?.budget.hold;
+  const lacking = needs.find(({ budget, milli }) => milli * nodes > budget.leftMilli);
+  entry.hold = lacking && (obstacle ?? lacking.budget.hold);
   entry.admitted = lacking
     ? 0
     : Math.min(counts.ready, ...needs.map(({ budget, milli }) => Math.floor(budget.leftMilli / milli)));
-  if (exceeded !== undefined) return;
+  const keepsRest = entry.admitted < counts.ready && blockedRankOf(entry) === 0;
   for (const { budget, milli } of needs) {
     budget.leftMilli -= entry.admitted * milli;
     // The rest is kept for this run, or the account's smaller runs could overtake it forever.
-    if (entry.admitted < counts.ready && milli * nodes > budget.leftMilli) budget.leftMilli = 0;
+    if (keepsRest && milli * nodes > budget.leftMilli) budget.leftMilli = 0;
   }
 }

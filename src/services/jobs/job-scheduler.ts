@@ -135,6 +135,11 @@ export class JobScheduler implements JobSchedulerHooks {
     return this.#tracker.isWaiting(taskId);
   }
 
+  claimDecided(runId: string, isRefused: boolean): void {
+    const run = this.view.findRun(runId);
+    if (run !== undefined) this.#tracker.limiter.claimDecided(run, isRefused);
+  }
+
   limitsChanged(host: JobSchedulerContext): void {
     this.#tracker.limitsChanged(host);
   }

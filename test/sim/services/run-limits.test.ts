@@ -6,7 +6,7 @@ import type { JobChange } from '../../../src/services/core/protocol/job-protocol
 import type { RunSpec } from '../../../src/services/spec/job-spec.js';
 import type { RunLimits } from '../../../src/wire/gen/mesoctl-claims.js';
 import { jobSpec } from './job-simulation.js';
-import { QueueSimulation } from './queue-simulation.js';
+import { claimStatus, QueueSimulation } from './queue-simulation.js';
 import { appSpec } from './specs.js';
 
 const ALICE = { account: 'alice' };
@@ -102,6 +102,34 @@ describe('an account limit', () => {
       expect(sim.names).toEqual(['small', 'gang', 'gang']);
     },
   );
+
+  it.each([
+    claimStatus({ state: 'WAITING', reason: 'QUOTA_HEADROOM' }),
+    claimStatus({ state: 'WAITING', reason: 'LONG_RUNNING' }),
+    { type: 'unsupported', message: 'no claims' } as const,
+  ])('is not kept for runs whose claim is refused: %j', (result) => {
+    const sim = new LimitedQueue(cpus(6));
+    sim.respond = () => result;
+    sim.submit('other', { cpus: 6 }, { account: 'bob' });
+    sim.submit('refused', { cpus: 3, nodes: 2 }, { ...ALICE, count: 20 });
+    sim.submit('small', { cpus: 1 }, ALICE);
+    sim.advance(10_000);
+    sim.submit('later', { cpus: 1 }, ALICE);
+    expect(sim.names).toEqual(['other', 'small', 'later']);
+  });
+
+  it('goes to refused runs in turn, so that one starts when it can', () => {
+    const sim = new LimitedQueue({ account: 'alice', ...cpus(8) });
+    sim.respond = () => claimStatus({ state: 'WAITING', reason: 'QUOTA_HEADROOM' });
+    for (const [id, size] of Object.entries({ whole: 8, part: 6, rest: 2 })) sim.submit(id, { cpus: size });
+    sim.submit('never', { cpus: 8 }, ALICE);
+    sim.submit('later', { cpus: 6 }, ALICE);
+    sim.advance(120_000);
+    expect(sim.calls.length).toBeLessThan(30);
+    sim.end('part');
+    sim.advance(60_000);
+    expect(sim.names.slice(3)).toEqual(['later']);
+  });
 
   it('is shared by subroles, whatever their own limits', () => {
     const sim = new LimitedQueue({ role: 'ml', ...cpus(2) }, { role: 'ml/b', ...cpus(8) });

@@ -245,7 +245,7 @@ export class ClaimManager implements ClaimHandler {
     const { now, options } = context;
     this.#reviewAt = Number.POSITIVE_INFINITY;
     for (const [key, { at, candidate, waitedMs }] of this.#skipped)
-      if (candidate.countWaiting() === 0 || now.monotonicMs - at > 2 * Math.max(SKIP_MS.max, waitedMs))
+      if (!isWaiting(context, candidate) || now.monotonicMs - at > 2 * Math.max(SKIP_MS.max, waitedMs))
         this.#skipped.delete(key);
     const apps = firstByRole(this.#listApps(context), (one) => this.#isDue(context, one));
     for (const role of new Set([...this.#claims.keys(), ...apps.keys(), ...(options.jobs?.queue.roles ?? [])])) {
@@ -422,7 +422,7 @@ export class ClaimManager implements ClaimHandler {
     context.outbox.push({ type: 'afterPersist', kind: 'claim', role, id, request });
   }
 
-  #skip({ now }: ServicesContext, claim: Claim, status: claims.ClaimStatus | undefined): void {
+  #skip({ now, options }: ServicesContext, claim: Claim, status: claims.ClaimStatus | undefined): void {
     const wasCostly = claim.unusableAgents.size > 0 || claim.throttle !== undefined;
     this.#skipped.set(claim.candidate.key, {
       candidate: claim.candidate,
@@ -431,6 +431,7 @@ export class ClaimManager implements ClaimHandler {
       wasCostly,
       status,
     });
+    options.jobs?.claimDecided(claim.candidate.id, true);
     this.requestReview();
   }
 
@@ -447,6 +448,7 @@ export class ClaimManager implements ClaimHandler {
     else if (result.type === 'unsupported') {
       this.#unsupported = result.message;
       this.#claims.clear();
+      context.options.jobs?.limitsChanged(context.jobsHost);
       context.outbox.log('info', 'the leading master accepts no claims; gangs cannot start', {
         reason: result.message,
       });
@@ -485,6 +487,7 @@ export class ClaimManager implements ClaimHandler {
     else this.#skipped.delete(claim.candidate.key);
     if (claim.throttle?.state === 'failed') this.#skip(context, claim, status);
     else if (state === 'no-agents') this.#handleRefusal(context, claim, status);
+    else if (state === 'holding') context.options.jobs?.claimDecided(claim.candidate.id, false);
     claim.readySince = status.state === 'READY' ? (claim.readySince ?? now.monotonicMs) : undefined;
     if (claim.readySince === undefined || now.monotonicMs - claim.readySince < UNUSED_MS) return;
     for (const { agent_id } of status.agents ?? []) claim.unusableAgents.add(agent_id.value);
@@ -517,6 +520,13 @@ function firstByRole(apps: readonly ClaimCandidate[], accepts: (app: ClaimCandid
     if (first.length < CLAIM_LIMITS.claimsPerRole && accepts(app)) byRole.set(app.spec.role, [...first, app]);
   }
   return byRole;
+}
+
+/** A refused run that has yielded its account's limit still waits, or it would claim again without a pause. */
+function isWaiting({ jobs, options }: ServicesContext, candidate: ClaimCandidate): boolean {
+  const { id, key, spec } = candidate;
+  if (candidate.countWaiting() > 0 || options.jobs?.queue.candidateOf(spec.role, key)?.id === id) return true;
+  return jobs.queue.findWithoutPosition(id)?.reason.type === 'account-limit';
 }
 
 function createClaim(candidate: ClaimCandidate, id: number, progressAt: number): Claim {

@@ -99,6 +99,8 @@ export interface JobSchedulerHooks {
   volumesChanged(host: JobSchedulerContext): void;
   /** Re-evaluates a run after the agents that it avoids have changed. Ignores other ids. */
   avoidanceChanged(runId: string, host: JobSchedulerContext): void;
+  /** Records that the claim for a run was given up, or holds agents. Ignores other ids. */
+  claimDecided(runId: string, isRefused: boolean): void;
   /** Records the placement of job tasks. Their ACCEPT is sent after these records are stored. */
   placed(tasks: readonly PlacedTask[], host: JobSchedulerContext): void;
   /** Returns the tasks to reconcile after a SUBSCRIBE. */
