@@ -13,7 +13,7 @@ import { Permissions, type Workload } from '../../../src/services/auth/permissio
 import type { Deployment } from '../../../src/services/core/model/records.js';
 import type { OrphanedReservation } from '../../../src/services/core/model/view.js';
 import type { JobChange } from '../../../src/services/core/protocol/job-protocol.js';
-import type { GroupChange, ServicesChange } from '../../../src/services/core/protocol/protocol.js';
+import type { DefinitionChange, GroupChange } from '../../../src/services/core/protocol/protocol.js';
 import { readJob } from '../../../src/services/spec/jobs/read-job.js';
 import { appSpec, podKeys } from '../../sim/services/specs.js';
 import { FakeServices } from './http/fake-services.js';
@@ -48,9 +48,9 @@ beforeEach(() => {
 });
 
 const run = (id: string, role: string, more: object = {}) => services.run({ id, role, cmd: 'true', ...more });
-const authorize = (permissions: Permissions, change: ServicesChange) =>
+const authorize = (permissions: Permissions, change: DefinitionChange) =>
   authorizeAppChanges(permissions, services.view, change);
-const put = (id: string, role = 'a', force = false): ServicesChange => ({
+const put = (id: string, role = 'a', force = false): DefinitionChange => ({
   type: 'apps',
   apps: [{ id, spec: appSpec(id, { role }), basedOn: null }],
   force,
@@ -71,7 +71,7 @@ function addDeployment(original: Readonly<Record<string, App | null>>): void {
 describe('a change of an app', () => {
   const instanceId = `web.instance-${UUID}`;
 
-  it.each<ServicesChange>([
+  it.each<DefinitionChange>([
     put('/web'),
     { type: 'apps', apps: [{ id: '/web', spec: null, basedOn: null }], force: false },
     { type: 'kill', instances: [instanceId], scale: false, wipe: false, force: false },
@@ -88,7 +88,7 @@ describe('a change of an app', () => {
     expect(authorize(ANN, change)).toBe(`/web ${HIDDEN}. Choose another id`);
   });
 
-  it.each<[ServicesChange, string | undefined]>([
+  it.each<[DefinitionChange, string | undefined]>([
     [{ type: 'create-reservation', appId: '/web', agentId: 'a1' }, 'as root'],
     [{ type: 'finish-import', appId: '/web', instanceId }, 'as root'],
     [{ type: 'rollout', appId: '/web', action: 'resume' }, 'as root'],
@@ -141,7 +141,7 @@ describe('a change of an app', () => {
 });
 
 describe('the destruction of volumes', () => {
-  const remove: ServicesChange = { type: 'apps', apps: [{ id: '/db', spec: null, basedOn: null }], force: false };
+  const remove: DefinitionChange = { type: 'apps', apps: [{ id: '/db', spec: null, basedOn: null }], force: false };
   const reserve = (role: string, state: string) =>
     services.reservations.push({ appId: '/db', role, state } as ReservationStatus);
 
@@ -201,7 +201,7 @@ describe('a group', () => {
     [settings('/b/new'), HIDDEN],
     [settings('/new', { enforceRole: true }), 'you may not use role new'],
   ])('is changed by a bound account only if it has no other role: %j', (group, refusal) => {
-    const change: ServicesChange = { type: 'apps', apps: [], groups: [group], force: false };
+    const change: DefinitionChange = { type: 'apps', apps: [], groups: [group], force: false };
     expect([authorize(ANN, change), authorize(UNBOUND, change)]).toEqual([verdict(refusal), undefined]);
   });
 
