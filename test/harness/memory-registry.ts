@@ -83,9 +83,9 @@ export class MemoryStore implements StoreTables {
     else this.owners.set(name, namespace.owner);
   }
 
-  totals(owner?: string): ReturnType<StoreTables['totals']> {
+  totals(owners?: readonly string[]): ReturnType<StoreTables['totals']> {
     const all = [...this.owners.keys()].flatMap((name) => this.namespace(name) ?? []);
-    const owned = all.filter((one) => owner === undefined || one.owner === owner);
+    const owned = all.filter((one) => owners?.includes(one.owner) ?? true);
     const total = (key: 'bytes' | 'leases') => owned.reduce((sum, one) => sum + one[key], 0);
     return { namespaces: owned.length, bytes: total('bytes'), leases: total('leases') };
   }

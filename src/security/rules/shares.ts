@@ -11,6 +11,7 @@
 import { formatCount } from '../../base/text/format.js';
 import type { Team } from '../../wire/gen/mesoctl-teams.js';
 import { matchesRolePattern } from './matching.js';
+import { type Teams, teamOf, teamsOf } from './teams.js';
 
 /** The roles and role patterns of an account. Undefined for an unbound caller. */
 export type BoundRoles = readonly string[] | undefined;
@@ -68,4 +69,37 @@ export function findExceededTeamShare(
   const share = teamShareOf(limit.max, team);
   if (after <= Math.max(share, before)) return undefined;
   return `team ${team.name} would have ${limit.format(after)}, and its "share" allows ${limit.format(share)}`;
+}
+
+/** Every agent is offered to each waiting role in turn. Only teams have this limit. */
+const TEAM_ROLES = { subroles: countLimit(500, 'subroles'), maxNameLength: 255 };
+
+/** Like `findExceededTeamShare`, for adding the `wanted` roles to those in use. The ancestors of a role count too. */
+export function findExceededRoleShare(
+  teams: Teams,
+  inUse: Iterable<string>,
+  wanted: readonly string[],
+): string | undefined {
+  if (teams.size === 0) return undefined;
+  const known = new Set(inUse);
+  const added = wanted.filter((role) => !known.has(role) && teamOf(teams, role) !== undefined);
+  if (added.some((role) => role.length > TEAM_ROLES.maxNameLength))
+    return `the name of a team's role is limited to ${TEAM_ROLES.maxNameLength} characters`;
+  return teamsOf(teams, added)
+    .map((team) =>
+      findExceededTeamShare(
+        TEAM_ROLES.subroles,
+        team,
+        countSubroles(team, known),
+        countSubroles(team, [...known, ...added]),
+      ),
+    )
+    .find(Boolean);
+}
+
+function countSubroles({ name }: Team, roles: Iterable<string>): number {
+  const found = new Set<string>();
+  for (const role of roles)
+    for (let path = role; path.startsWith(`${name}/`); path = path.slice(0, path.lastIndexOf('/'))) found.add(path);
+  return found.size;
 }

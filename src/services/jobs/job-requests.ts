@@ -5,6 +5,7 @@ import {
   type BoundRoles,
   countLimit,
   findExceededLimit,
+  findExceededRoleShare,
   findExceededTeamShare,
   isBoundTo,
   shareOf,
@@ -102,6 +103,11 @@ export function checkJobChanges(
   return checkGraph(specs, context);
 }
 
+function whyNotUseRole({ id, run: { role } }: JobSpec, host: JobSchedulerContext): string | undefined {
+  const cause = findExceededRoleShare(host.teams, host.rolesInUse(), [role]);
+  return host.findOtherOwner(id, role) ?? (cause && `cannot store job "${id}": ${cause}. Use an existing role`);
+}
+
 function putJob(
   { account, basedOn, imageDigests, isDryRun = false, isNew = false, isTemporary, spec }: PutJob,
   context: JobRequestContext,
@@ -112,7 +118,7 @@ function putJob(
   if (before !== undefined && isNew) return refuse(409, `a job with id "${spec.id}" already exists`);
   if (basedOn !== undefined && basedOn !== before?.version)
     return refuse(409, `job "${spec.id}" was modified concurrently; no change was applied`);
-  const taken = before?.spec.run.role === spec.run.role ? undefined : host.findOtherOwner(spec.id, spec.run.role);
+  const taken = before?.spec.run.role === spec.run.role ? undefined : whyNotUseRole(spec, host);
   if (taken !== undefined) return refuse(409, taken);
   const schedules = readSchedules(spec.schedules, now, before?.spec.schedules);
   if (isSpecErrors(schedules)) return refuseInvalid(schedules.errors);

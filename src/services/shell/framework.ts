@@ -232,7 +232,7 @@ export class FrameworkConnection {
   #info(): mesos.FrameworkInfo {
     const { hostname, logger, url, user } = this.#options;
     const roles = this.#onlyListed(this.#roles);
-    const unlisted = this.#roles.filter((role) => !roles.includes(role));
+    const unlisted = this.#roles.filter((role) => this.#listed?.has(role) === false);
     if (unlisted.length > 0)
       logger.warn({ roles: unlisted }, 'cannot launch apps and jobs whose roles are missing from --roles');
     return {

@@ -11,6 +11,7 @@ import type { Core } from '../../base/core.js';
 import { MesoError } from '../../base/error.js';
 import { deferred } from '../../base/system/deferred.js';
 import type { Logger } from '../../base/system/logger.js';
+import { removeListenerLimit } from '../../base/system/shared-signal.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import type { SchedulerClientOptions } from '../../client/scheduler-client.js';
 import type { Lease } from '../../client/store.js';
@@ -73,7 +74,7 @@ export async function runSchedulingTerm(
 ): Promise<void> {
   const { clock, cluster, createCore, logger, store } = options;
   const over = new AbortController();
-  const signal = AbortSignal.any([over.signal, lease.lost, options.signal]);
+  const signal = removeListenerLimit(AbortSignal.any([over.signal, lease.lost, options.signal]));
   const failed = new Promise<never>((_, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true });
   });

@@ -472,7 +472,7 @@ export interface StoreLimits {
   namespace_keys: number;
   namespaces: number;
   leases: number;
-  /** Limits on all namespaces of one owner. They are set only for teams, which no master before 0.3.0 can join. */
+  /** Limits on all namespaces of one owner and its peers. They are set only for teams, which no master before 0.3.0 can join. */
   of_owner?: StoreTotals | undefined;
 }
 export const StoreLimits: MessageType<StoreLimits> = messageType('mesoctl.registry.v1.StoreLimits', () => [
@@ -488,11 +488,14 @@ export interface StoreTotals {
   bytes: Int64;
   namespaces: number;
   leases: number;
+  /** The accounts whose namespaces count together with the owner's. */
+  peers?: string[] | undefined;
 }
 export const StoreTotals: MessageType<StoreTotals> = messageType('mesoctl.registry.v1.StoreTotals', () => [
   { no: 1, name: "bytes", label: 'required', kind: 'scalar', scalar: 'uint64' },
   { no: 2, name: "namespaces", label: 'required', kind: 'scalar', scalar: 'uint32' },
   { no: 3, name: "leases", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 4, name: "peers", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 /** A query from a master's main thread to its Raft thread. The store is not cached in memory. */

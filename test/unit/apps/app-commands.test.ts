@@ -35,6 +35,7 @@ describe('app lookup by name', () => {
 
   test('distinguishes a mistyped app of a group from an instance', () => {
     expect(() => findAppAndInstance(apps, 'data/cache_db')).toThrow('Did you mean "data/cache-db"?');
+    expect(() => findAppAndInstance(apps, 'store/db')).toThrow('app "store/db" not found');
     expect(findAppAndInstance([...apps, { id: '/db/x' }], 'db/7f')).toEqual({ app: apps[2], instance: '7f' });
   });
 

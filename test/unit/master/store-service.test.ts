@@ -146,12 +146,17 @@ test('a namespace that writes 10 MiB/s is throttled without affecting other name
   expect(loggedMib).toBeLessThanOrEqual(56);
 });
 
-test("a team's account gets its share of namespaces and leases, and leaves the rest to others", async () => {
-  const teams = [{ name: 'blog', policy: {}, share: 0.2 }];
+test("a team's accounts together get its share of namespaces and leases, and leaves the rest to others", async () => {
+  const teamsOf = (account: string) => ({
+    teams: [{ name: 'team', policy: {}, share: 0.2 }],
+    accounts: account === 'ann' ? ['ann'] : ['bob', 'ben'],
+  });
   const write = (principal: string, namespace: string) =>
-    inTime(desk.write({ namespace, changes: [put('k')] }, { principal }, teams));
+    inTime(desk.write({ namespace, changes: [put('k')] }, { principal }, teamsOf(principal)));
   const take = (principal: string, name: string) =>
-    inTime(desk.takeLease({ namespace: principal, name, holder: 'h', ttl_ms: 60_000 }, { principal }, teams));
+    inTime(
+      desk.takeLease({ namespace: principal, name, holder: 'h', ttl_ms: 60_000 }, { principal }, teamsOf(principal)),
+    );
   for (const account of ['bob', 'ann']) {
     expect(
       [await write(account, account), await take(account, 'a'), await take(account, 'b')].filter(isRejection),
@@ -159,4 +164,6 @@ test("a team's account gets its share of namespaces and leases, and leaves the r
     expect(await write(account, 'more')).toMatchObject({ message: expect.stringContaining('allows 1 namespace') });
     expect(await take(account, 'c')).toMatchObject({ message: expect.stringContaining('allows 2 leases') });
   }
+  expect(await write('ben', 'ben')).toMatchObject({ message: expect.stringContaining('allows 1 namespace') });
+  expect(await take('ben', 'a')).toMatchObject({ message: expect.stringContaining('allows 2 leases') });
 });

@@ -66,3 +66,19 @@ it.each([
   }
   expect(agent.received('run_tasks')).toHaveLength(launched);
 });
+
+it("limits the subroles of a team's frameworks together", () => {
+  const { harness } = setUp();
+  harness.caller = { ...ADMIN, level: 'framework', roles: ['shop/%'] };
+  for (const [name, length] of [
+    ['a', 30],
+    ['b', 21],
+    ['c', 20],
+  ] as const) {
+    const roles = Array.from({ length }, (_, i) => `shop/${name}${i}`);
+    harness
+      .scheduler({ name, roles, capabilities: [{ type: 'MULTI_ROLE' }], principal: 'ann', user: USER })
+      .subscribe();
+  }
+  expect([...harness.core.view.frameworks.values()].map(({ info }) => info.name)).toEqual(['a', 'c']);
+});

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
 import { isArchiveGap } from '../../../src/services/core/apps/archive.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { JobSimulation, jobSpec } from '../../sim/services/job-simulation.js';
 import { ServicesSimulation } from '../../sim/services/services-simulation.js';
 import { appSpec } from '../../sim/services/specs.js';
 
@@ -56,4 +57,48 @@ it('limits the archive of deleted apps, leaves one gap per remaining group, and 
   world.restart();
   world.settle();
   expect(world.core.view.archive).toEqual(before);
+});
+
+function withTeams() {
+  const world = new JobSimulation();
+  world.post({
+    kind: 'teams',
+    teams: new Map(['shop', 'blog'].map((name) => [name, { name, policy: {}, share: 0.6 }])),
+  });
+  const deploy = (id: string, role: string, port = 0) =>
+    change(world, id, appSpec(id, { role, instances: 0, portDefinitions: [{ port, protocol: 'tcp', labels: {} }] }))
+      ?.type;
+  return { deploy, world };
+}
+
+it("limits the subroles of a team's apps and jobs together, with their ancestors", () => {
+  const { deploy, world } = withTeams();
+  const put = (id: string) => ({ type: 'put-job', spec: { ...jobSpec([], { role: `blog/${id}` }), id } }) as const;
+  expect([deploy('/a', `blog/${'x'.repeat(251)}`), deploy('/a', 'blog/a/b')]).toEqual(['refused', 'deployed']);
+  world.ask({
+    type: 'apps',
+    apps: [],
+    jobs: ['c', 'd'].map((id) => ({ change: put(id), basedOn: null })),
+    force: false,
+  });
+  world.advance(10);
+  expect(world.core.jobs.jobs.size).toBe(0);
+  expect(world.answerTo(put('c'))).toMatchObject({ type: 'job' });
+  expect(world.answerTo(put('d'))).toMatchObject({ message: expect.stringContaining('allows 3 subroles') });
+  expect(deploy('/d', 'blog/d')).toBe('refused');
+  for (const role of ['blog', 'blog/a', 'shop/a', 'other/a/b/c/d']) expect(deploy('/d', role)).toBe('deployed');
+});
+
+it('shares a service port only within a team, or among roles without one', () => {
+  const { deploy } = withTeams();
+  for (const [id, role, port, outcome] of [
+    ['/a', 'shop', 9000, 'deployed'],
+    ['/b', 'shop/b', 9000, 'deployed'],
+    ['/c', 'blog', 9000, 'refused'],
+    ['/c', 'one', 9000, 'refused'],
+    ['/c', 'one', 9001, 'deployed'],
+    ['/d', 'two', 9001, 'deployed'],
+    ['/a', 'shop', 9001, 'refused'],
+  ] as const)
+    expect(deploy(id, role, port), `${role} ${port}`).toBe(outcome);
 });

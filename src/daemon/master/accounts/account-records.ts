@@ -12,6 +12,7 @@ import { rightsOfMember, type Teams } from '../../../security/rules/teams.js';
 import * as security from '../../../wire/gen/mesoctl-security.js';
 import { StoredCiLogin } from '../../../wire/gen/mesoctl-sso.js';
 import { Team } from '../../../wire/gen/mesoctl-teams.js';
+import { GROUP_PREFIX } from '../../../wire/validation/team-call.js';
 import { TypedRecords } from '../registry/decoded-records.js';
 import { isTeamKind, type RecordKey, type RecordStore } from '../registry/record-store.js';
 import { CI_ISSUER, findProvider, rightsOfExternal } from './external-rights.js';
@@ -42,6 +43,18 @@ export const CI_LOGIN_RECORDS = new TypedRecords('ci-login', StoredCiLogin);
 
 export function readTeams(records: Pick<RecordStore, 'all'>): Teams {
   return new Map(TEAM_RECORD_TABLE.entries(records));
+}
+
+/** Returns the accounts that operate one of these teams or are bound to its roles. */
+export function listAccountsOfTeams(records: Pick<RecordStore, 'all'>, teams: readonly Team[]): readonly string[] {
+  const names = new Set(teams.map(({ name }) => name));
+  const entries = new Set(teams.flatMap(({ members }) => members?.operate ?? []));
+  const belongs = ({ external, member, name, roles = [] }: security.User) => {
+    if (external?.issuer === CI_ISSUER) return names.has(external.subject);
+    if (external === undefined && member !== true) return roles.some((role) => names.has(role.split('/', 1)[0] ?? ''));
+    return entries.has(name) || external?.groups?.some((group) => entries.has(GROUP_PREFIX + group)) === true;
+  };
+  return USER_RECORD_TABLE.all(records).flatMap(({ user }) => (belongs(user) ? user.name : []));
 }
 
 /** Leaves out the people who are signed out of single sign-on, whose records only reserve their names. */

@@ -28,8 +28,8 @@ export interface StoreTables {
   namespace(name: string): NamespaceUsage | undefined;
   /** Writes a namespace's metadata, or deletes it if undefined. */
   putNamespace(name: string, namespace: NamespaceUsage | undefined): void;
-  /** Returns the totals across all namespaces, or across those of `owner`. */
-  totals(owner?: string): { readonly namespaces: number; readonly bytes: number; readonly leases: number };
+  /** Returns the totals across all namespaces, or across those of `owners`. */
+  totals(owners?: readonly string[]): { readonly namespaces: number; readonly bytes: number; readonly leases: number };
   /** Returns an entry's revision and size without reading its value. */
   find(namespace: string, key: string): { readonly revision: number; readonly bytes: number } | undefined;
   /** Writes an entry, or deletes it if `value` is undefined. */
@@ -165,7 +165,7 @@ function checkOwnerLimits(
   after: NamespaceUsage,
   limits: registry.StoreTotals,
 ): string | undefined {
-  const totals = tables.totals(after.owner);
+  const totals = tables.totals([after.owner, ...(limits.peers ?? [])]);
   const growth = {
     bytes: after.bytes - before.bytes,
     leases: after.leases - before.leases,

@@ -33,19 +33,30 @@ export function limitsForBuiltInScheduler(limits: registry.StoreLimits): registr
   };
 }
 
+/** The teams of an account, and all accounts that may write for them. */
+export interface WriterTeams {
+  readonly teams: readonly Team[];
+  readonly accounts: readonly string[];
+}
+
 /**
- * Returns the limits for an account in these teams. Namespaces have no role, so the share applies to each account. Teams
+ * Returns the limits for an account in these teams. Namespaces have no role, so they count by their owners. Teams
  * stop at half of each total, which leaves room for the apps and jobs of all teams.
  */
-export function limitsForTeams(limits: registry.StoreLimits, teams: readonly Team[]): registry.StoreLimits {
-  if (teams.length === 0) return limits;
-  const share = (max: number) => Math.max(1, ...teams.map((team) => teamShareOf(max, team)));
+export function limitsForTeams(limits: registry.StoreLimits, writer: WriterTeams | undefined): registry.StoreLimits {
+  if (writer === undefined) return limits;
+  const share = (max: number) =>
+    Math.max(
+      1,
+      writer.teams.reduce((sum, team) => sum + teamShareOf(max, team), 0),
+    );
   return {
     ...limits,
     of_owner: {
       bytes: share(Number(limits.total_bytes)),
       namespaces: share(limits.namespaces),
       leases: share(limits.leases),
+      peers: [...writer.accounts],
     },
     total_bytes: Math.floor(Number(limits.total_bytes) / 2),
     namespaces: Math.floor(limits.namespaces / 2),

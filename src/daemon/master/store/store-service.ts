@@ -12,13 +12,18 @@ import { isRejection, type Rejection, reject } from '../../../base/rejection.js'
 import type { Caller } from '../../../security/caller.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
-import type { Team } from '../../../wire/gen/mesoctl-teams.js';
 import { type LeaseKey, parseLeaseHeader, SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 import type { Registry } from '../registry/registry.js';
 import { failedResultToRejection } from '../registry/registry-result.js';
 import { mayUseNamespace, rejectNotOwner } from '../registry/store-operations.js';
 import { LeaseManager } from './lease-manager.js';
-import { computeNamespaceCapacity, limitsForBuiltInScheduler, limitsForTeams, MAX_CONCURRENT_READS } from './limits.js';
+import {
+  computeNamespaceCapacity,
+  limitsForBuiltInScheduler,
+  limitsForTeams,
+  MAX_CONCURRENT_READS,
+  type WriterTeams,
+} from './limits.js';
 import { StoreWatches, type WatchRequest } from './store-watches.js';
 import { WriteRateLimiter } from './write-rate-limiter.js';
 
@@ -81,7 +86,7 @@ export class StoreService {
   async write(
     { changes = [], lease, namespace }: store.Write,
     writer: registry.StoreWriter,
-    teams: readonly Team[] = [],
+    teams?: WriterTeams,
   ): Promise<number | Rejection> {
     const { clock, limits, registry } = this.#options;
     const bytes = changes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
@@ -131,7 +136,7 @@ export class StoreService {
   takeLease(
     take: store.TakeLease,
     writer: registry.StoreWriter,
-    teams: readonly Team[] = [],
+    teams?: WriterTeams,
   ): Promise<store.Lease | Rejection> {
     return this.#leading.leases.take(take, writer, limitsForTeams(this.#options.limits, teams));
   }

@@ -19,7 +19,7 @@ import { DependencyResolver } from '../validation/dependencies.js';
 import { findIdClash } from '../validation/id-clashes.js';
 import { validateResidentAppChange } from '../validation/resident-changes.js';
 import { findScopeConflict } from '../validation/scope-conflicts.js';
-import { checkSharedLimits } from '../validation/shared-limits.js';
+import { checkRoleShare, checkSharedLimits, checkTeamServicePorts } from '../validation/shared-limits.js';
 
 type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 
@@ -106,7 +106,10 @@ function tryChange(
   const change = { ...request, apps: request.apps.filter((app) => continuing(app) === undefined) };
   const running = request.apps.map(continuing).find((deployment) => deployment !== undefined);
 
-  const exceeded = checkSharedLimits(context, change.apps, request.boundRoles);
+  const exceeded =
+    checkSharedLimits(context, change.apps, request.boundRoles) ??
+    checkRoleShare(context, change.apps) ??
+    checkTeamServicePorts(context, change.apps);
   if (exceeded !== undefined) return exceeded;
   const groups = changedGroups(context, change);
   const idClash = findIdClash(state, change.apps, groups) ?? findScopeConflict(state.apps, change.apps);

@@ -16,6 +16,7 @@ import { beginRollback, forgetFailures, isRolloutHalted, setRollout } from '../r
 import type { AppEntry } from '../state/app-entry.js';
 import { isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
+import { checkRoleShare } from '../validation/shared-limits.js';
 import { isVolumeMounted, releaseReservation } from '../volumes/reservations.js';
 import { createReservation, deleteOrphan, finishImport } from '../volumes/volume-requests.js';
 import { changeApps } from './changes.js';
@@ -63,7 +64,7 @@ function changeAppsAndJobs(
   const versionOf = (id: string) => scheduler.view.jobs.get(id)?.version ?? null;
   if (jobs.some(({ basedOn, change }) => versionOf(jobIdInChange(change)) !== basedOn)) return { type: 'stale' };
   const changes = jobs.map(({ change }) => ({ ...change, account: by.principal, boundRoles }));
-  const refusal = scheduler.checkAll(changes, context.jobsHost);
+  const refusal = checkRoleShare(context, apps, changes) ?? scheduler.checkAll(changes, context.jobsHost);
   if (refusal?.type === 'refused') return refusal;
   if (apps.length === 0 && isDryRun === true) return { type: 'planned', steps: [] };
   const result = apps.length === 0 ? ({ type: 'done' } as const) : changeApps(context, request, by);

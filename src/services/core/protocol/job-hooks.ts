@@ -48,6 +48,7 @@ export interface JobSchedulerContext {
   killed(taskId: string): void;
   /** Notifies the core that the set of runs waiting for offers has changed. */
   demandChanged(): void;
+  rolesInUse(): Iterable<string>;
   /** Adjusts the number of jobs that use `role`. The framework subscribes to every role in use. */
   countRole(role: string, change: 1 | -1): void;
   push(effect: Extract<ServicesEffect, { readonly kind: 'job-answer' | 'publish' | 'log' | 'reconcile' }>): void;

@@ -385,6 +385,7 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
     kill: (kill) => context.kills.enqueue(kill),
     killed: (taskId) => context.kills.ended(context, taskId),
     demandChanged: () => context.offerManager.jobsChanged(context),
+    rolesInUse: () => context.state.roles,
     countRole: (role, change) => context.state.countRole(role, change),
     push: (effect) => context.outbox.push(effect),
   };

@@ -1,10 +1,12 @@
 /** The cluster-wide limits on what the definitions of apps declare. They are checked before anything is allocated. */
 
+import { groupBy } from '../../../base/group-by.js';
 import { formatBytes } from '../../../base/text/format.js';
 import {
   type BoundRoles,
   countLimit,
   findExceededLimit,
+  findExceededRoleShare,
   findExceededTeamShare,
   isBoundTo,
   type SharedLimit,
@@ -12,8 +14,10 @@ import {
 import { teamOf, teamsOf } from '../../../security/rules/teams.js';
 import { SCOPE_WIRE_LIMITS } from '../../../wire/scopes.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { countServicePorts, SERVICE_PORT_COUNT } from '../../spec/network/service-ports.js';
+import { isOnHostNetwork } from '../../spec/app-traits.js';
+import { countServicePorts, SERVICE_PORT_COUNT, servicePortsOf } from '../../spec/network/service-ports.js';
 import { measureDefinition } from '../../spec/rules/definition-size.js';
+import type { JobChange } from '../protocol/job-protocol.js';
 import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
 import type { ServicesContext } from '../step/context.js';
 import { countDeclaredEntries, countScopes, countVipLabels } from './scope-conflicts.js';
@@ -126,4 +130,49 @@ export function checkSharedLimits(
     return { type: 'refused', status: limit.status, message: `cannot deploy ${subject}: ${cause}. ${limit.fix}` };
   }
   return undefined;
+}
+
+export function checkRoleShare(
+  { state }: ServicesContext,
+  apps: readonly AppChange[],
+  jobs: readonly JobChange[] = [],
+): AppChangeResult | undefined {
+  const roles = [
+    ...apps.flatMap(({ spec }) => spec?.role ?? []),
+    ...jobs.flatMap((job) => (job.type === 'put-job' ? job.spec.run.role : [])),
+  ];
+  const cause = findExceededRoleShare(state.teams, state.roles, roles);
+  return cause === undefined
+    ? undefined
+    : { type: 'refused', status: 409, message: `cannot deploy: ${cause}. Use an existing role` };
+}
+
+/** A load balancer merges the apps of one service port, so a team shares none with other roles. An app keeps those that it has. */
+export function checkTeamServicePorts(
+  { state: { apps, servicePorts, teams } }: ServicesContext,
+  changes: readonly AppChange[],
+): AppChangeResult | undefined {
+  if (teams.size === 0) return undefined;
+  // A required host port belongs to one agent.
+  const portsOf = (spec?: AppSpec | null) =>
+    !spec || (spec.requirePorts && isOnHostNetwork(spec)) ? [] : servicePortsOf(spec);
+  const added = changes.flatMap(({ id, spec }) => {
+    const before = apps.get(id);
+    const kept = new Set(before?.isDeleting ? [] : portsOf(before?.spec));
+    const team = teamOf(teams, spec?.role ?? '');
+    return portsOf(spec).flatMap((port) => (servicePorts.taken.has(port) && !kept.has(port) ? { id, port, team } : []));
+  });
+  if (added.length === 0) return undefined;
+  const uses = [...apps.values()].flatMap(({ isDeleting, spec }) =>
+    isDeleting ? [] : portsOf(spec).map((port) => ({ port, team: teamOf(teams, spec.role) })),
+  );
+  const byPort = groupBy(uses, ({ port }) => port);
+  const clash = added.find(({ port, team }) => byPort.get(port)?.every((use) => use.team !== team));
+  return (
+    clash && {
+      type: 'refused',
+      status: 409,
+      message: `cannot deploy ${clash.id}: service port ${clash.port} belongs to another role. Specify another port, or 0`,
+    }
+  );
 }

@@ -67,8 +67,8 @@ export function findAppAndInstance<App extends { readonly id: string }>(
   } catch (error) {
     if (at <= 0 || !(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
     const parent = target.slice(0, at);
-    // A name below a group is a mistyped app, not an instance.
-    if (appsBelow(apps, parent).length > 0 && !apps.some(({ id }) => id.endsWith(absoluteId(parent)))) throw error;
+    // Unless its parent is an app, the name is a mistyped app, not an instance.
+    if (!apps.some(({ id }) => id.endsWith(absoluteId(parent)))) throw error;
     return { app: findApp(apps, parent), instance: target.slice(at + 1) };
   }
 }

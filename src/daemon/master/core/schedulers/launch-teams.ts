@@ -1,6 +1,7 @@
 /** Applies the policy of the offer's role to a launch, whichever framework and account make it. */
 import { Resources } from '../../../../offers/resources/resources.js';
-import { shareOf } from '../../../../security/rules/shares.js';
+import { type Caller, SERVICES_PRINCIPAL } from '../../../../security/caller.js';
+import { findExceededRoleShare, shareOf } from '../../../../security/rules/shares.js';
 import {
   type ConfinedTeam,
   defaultTeamNetwork,
@@ -10,7 +11,9 @@ import {
 import { isAllocatedUser, teamOf } from '../../../../security/rules/teams.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { HOST_NETWORK_LABEL, isCliLaunchFramework } from '../../../../wire/launch-label.js';
+import { rolesOfFramework } from '../../../../wire/validation/framework-info.js';
 import { usersOfTask } from '../../../../wire/validation/task-users.js';
+import type { Context } from '../step/context.js';
 import type { NormalizedTask } from '../validation/normalization.js';
 import type { AcceptCallContext } from './accept-scope.js';
 
@@ -94,4 +97,18 @@ export function validateTeamPorts(
 
 function countPorts(resources: Resources): number {
   return resources.quantities().get('ports') ?? 0;
+}
+
+/** A team's own frameworks have one share of subroles together. The services scheduler counts those of apps and jobs. */
+export function validateTeamRoles(
+  { state, teams }: Context,
+  caller: Caller,
+  info: mesos.FrameworkInfo,
+): string | undefined {
+  if (caller.roles === undefined || teams.size === 0) return undefined;
+  const inUse = [...state.frameworks.values()].flatMap((one) =>
+    one.info.principal === SERVICES_PRINCIPAL ? [] : one.roles,
+  );
+  const cause = findExceededRoleShare(teams, inUse, rolesOfFramework(info));
+  return cause && `Cannot subscribe to these roles: ${cause}`;
 }

@@ -45,7 +45,8 @@ function resolveRoles(
   framework: FrameworkRecord,
   roles: readonly string[],
 ): readonly string[] | undefined {
-  const foreign = roles.find((role) => !framework.roles.includes(role));
+  const subscribed = new Set(framework.roles);
+  const foreign = roles.find((role) => !subscribed.has(role));
   if (foreign === undefined) return roles.length === 0 ? framework.roles : roles;
   const fields = { frameworkId: framework.id, role: foreign };
   context.outbox.log('warn', 'call ignored: the framework is not subscribed to the role', fields);

@@ -19,6 +19,7 @@ import { frameworkQueueKey } from '../step/keyed-queue.js';
 import { authorizeFrameworkRegistration, validateFrameworkPrincipal } from '../validation/authorization.js';
 import { parseFrameworkSettings } from '../validation/framework.js';
 import { summarizeCall } from './call-summary.js';
+import { validateTeamRoles } from './launch-teams.js';
 import { continueReconciliations } from './reconcile.js';
 import { logRejectedCall, refuseCall } from './refuse-call.js';
 
@@ -57,7 +58,8 @@ export function handleSubscribe(context: Context, event: SubscribeEvent): void {
     fail(context, event, settings.message);
     return;
   }
-  const forbidden = authorizeFrameworkRegistration(context.approver, caller, wanted);
+  const forbidden =
+    authorizeFrameworkRegistration(context.approver, caller, wanted) ?? validateTeamRoles(context, caller, wanted);
   if (forbidden !== undefined) {
     fail(context, event, forbidden);
     return;

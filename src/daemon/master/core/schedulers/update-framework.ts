@@ -13,6 +13,7 @@ import { frameworkQueueKey } from '../step/keyed-queue.js';
 import { authorizeFrameworkRegistration } from '../validation/authorization.js';
 import { parseFrameworkSettings } from '../validation/framework.js';
 import { summarizeCall } from './call-summary.js';
+import { validateTeamRoles } from './launch-teams.js';
 import { refuseCall, type SchedulerRequest } from './refuse-call.js';
 
 export function handleUpdateFramework(
@@ -30,7 +31,9 @@ export function handleUpdateFramework(
     refuseCall(context, request, 400, checked);
     return;
   }
-  const forbidden = authorizeFrameworkRegistration(context.approver, request.caller, info);
+  const forbidden =
+    authorizeFrameworkRegistration(context.approver, request.caller, info) ??
+    validateTeamRoles(context, request.caller, info);
   if (forbidden !== undefined) {
     refuseCall(context, request, 403, reject('forbidden', forbidden));
     return;

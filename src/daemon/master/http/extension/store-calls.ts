@@ -14,7 +14,8 @@ import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
 import type { MessageFormat } from '../../../../wire/media-type.js';
 import { parseLeaseHeader, SERVICES_NAMESPACE } from '../../../../wire/validation/store-call.js';
 import type { ReceivedCall } from '../../../http/handle-call.js';
-import { readTeams } from '../../accounts/account-records.js';
+import { listAccountsOfTeams, readTeams } from '../../accounts/account-records.js';
+import type { WriterTeams } from '../../store/limits.js';
 import type { MasterHandlerContext } from '../handler-context.js';
 
 /** Names the lease under which a scheduler acts. Its calls are rejected once another holder has the lease. */
@@ -95,24 +96,27 @@ async function dispatch(
   const { exchange, format, writer } = by;
   const { lease_release: release, lease_take: take, store_read: read, store_watch: watch, store_write: write } = call;
   const { store } = context;
-  const { roles } = exchange.caller;
-  const teams = roles && teamsOf(readTeams(context.registry.records), roles);
   if (call.type === 'STORE_READ' && read !== undefined) {
     const entries = await store.read(read, writer);
     return isRejection(entries) ? entries : { type: call.type, store_entries: entries };
   }
   if (call.type === 'STORE_WRITE' && write !== undefined) {
-    const revision = await store.write(write, writer, teams);
+    const revision = await store.write(write, writer, teamsOfWriter(context, exchange.caller));
     return isRejection(revision) ? revision : { type: call.type, store_written: { revision } };
   }
   if (call.type === 'LEASE_TAKE' && take !== undefined) {
-    const lease = await store.takeLease(take, writer, teams);
+    const lease = await store.takeLease(take, writer, teamsOfWriter(context, exchange.caller));
     return isRejection(lease) ? lease : { type: call.type, lease };
   }
   if (call.type === 'LEASE_RELEASE' && release !== undefined)
     return (await store.releaseLease(release, writer)) ?? { type: call.type };
   if (call.type === 'STORE_WATCH' && watch !== undefined) return store.watch({ exchange, format, watch }, writer);
   return reject('invalid', 'The store call has no payload');
+}
+
+function teamsOfWriter(context: MasterHandlerContext, { roles }: Caller): WriterTeams | undefined {
+  const teams = roles === undefined ? [] : teamsOf(readTeams(context.registry.records), roles);
+  return teams.length === 0 ? undefined : { teams, accounts: listAccountsOfTeams(context.registry.records, teams) };
 }
 
 function namespaceOf(call: StoreCall): string {

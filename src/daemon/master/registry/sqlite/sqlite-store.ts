@@ -77,8 +77,8 @@ export class SqliteStore implements StoreTables {
     this.#writable().putNamespace.run(name, owner, keys, bytes, leases, columnsCrc(name, owner, keys, bytes, leases));
   }
 
-  totals(owner?: string): typeof NO_TOTALS {
-    return this.#statements?.totals.get(owner ?? null) ?? NO_TOTALS;
+  totals(owners?: readonly string[]): typeof NO_TOTALS {
+    return this.#statements?.totals.get({ owners: owners === undefined ? null : JSON.stringify(owners) }) ?? NO_TOTALS;
   }
 
   find(namespace: string, key: string): { readonly revision: number; readonly bytes: number } | undefined {
@@ -230,9 +230,9 @@ function prepare(database: Database) {
     delete: database.prepare<[string, string]>('DELETE FROM store_entries WHERE namespace = ? AND key = ?'),
     namespace: database.prepare<[string], NamespaceRow>('SELECT * FROM store_namespaces WHERE name = ?'),
     namespaces: database.prepare<[], NamespaceRow>('SELECT * FROM store_namespaces ORDER BY name'),
-    totals: database.prepare<[string | null], typeof NO_TOTALS>(
+    totals: database.prepare<[{ owners: string | null }], typeof NO_TOTALS>(
       `SELECT count(*) AS namespaces, coalesce(sum(bytes), 0) AS bytes, coalesce(sum(leases), 0) AS leases
-       FROM store_namespaces WHERE owner = coalesce(?, owner)`,
+       FROM store_namespaces WHERE @owners IS NULL OR owner IN (SELECT value FROM json_each(@owners))`,
     ),
     putNamespace: database.prepare<[string, string, number, number, number, number]>(
       `INSERT INTO store_namespaces VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (name)
