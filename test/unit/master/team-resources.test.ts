@@ -69,16 +69,17 @@ it.each([
 
 it("limits the subroles of a team's frameworks together", () => {
   const { harness } = setUp();
-  harness.caller = { ...ADMIN, level: 'framework', roles: ['shop/%'] };
+  const caller: Caller = { ...ADMIN, level: 'framework', roles: ['shop/%'] };
   for (const [name, length] of [
     ['a', 30],
     ['b', 21],
     ['c', 20],
   ] as const) {
     const roles = Array.from({ length }, (_, i) => `shop/${name}${i}`);
-    harness
-      .scheduler({ name, roles, capabilities: [{ type: 'MULTI_ROLE' }], principal: 'ann', user: USER })
-      .subscribe();
+    Object.assign(
+      harness.scheduler({ name, roles, capabilities: [{ type: 'MULTI_ROLE' }], principal: 'ann', user: USER }),
+      { caller },
+    ).subscribe();
   }
   expect([...harness.core.view.frameworks.values()].map(({ info }) => info.name)).toEqual(['a', 'c']);
 });

@@ -140,19 +140,21 @@ export class ClaimManager implements ClaimHandler {
 
   forPlacement(context: ServicesContext): ReadonlyMap<string, RoleClaim> {
     const byRole = new Map<string, RoleClaim>();
-    for (const [role, all] of this.#claims) {
-      const claim = all.find(({ throttle }) => throttle !== undefined) ?? all[0];
-      if (claim === undefined) continue;
-      const { key, priority } = claim.candidate;
-      byRole.set(role, {
-        key,
-        priority,
-        maxRunTasks: countAllowedTasks(context, claim),
-        limited: claim.throttle?.limited,
-      });
+    for (const role of [...this.#claims.keys(), ...(this.#recovering?.keys() ?? [])]) {
+      const claim = this.#roleClaimOf(context, role);
+      if (claim !== undefined) byRole.set(role, claim);
     }
-    for (const [role, { key, priority }] of this.#recovering ?? []) byRole.set(role, { key, priority, maxRunTasks: 0 });
     return byRole;
+  }
+
+  #roleClaimOf(context: ServicesContext, role: string): RoleClaim | undefined {
+    const gang = this.#recovering?.get(role);
+    if (gang !== undefined) return { key: gang.key, priority: gang.priority, maxRunTasks: 0 };
+    const all = this.#claims.get(role) ?? [];
+    const claim = all.find(({ throttle }) => throttle !== undefined) ?? all[0];
+    if (claim === undefined) return undefined;
+    const { key, priority } = claim.candidate;
+    return { key, priority, maxRunTasks: countAllowedTasks(context, claim), limited: claim.throttle?.limited };
   }
 
   readFacts(context: ServicesContext, role: string): (candidate: ClaimCandidate) => ClaimFacts {
@@ -168,7 +170,7 @@ export class ClaimManager implements ClaimHandler {
 
   /** Returns whether a throttle holds the work back. That function must be called in queue order. */
   #readThrottle(context: ServicesContext, role: string): (candidate: ClaimCandidate) => boolean {
-    const throttling = this.forPlacement(context).get(role);
+    const throttling = this.#roleClaimOf(context, role);
     let isBehind = false;
     return ({ isApp, key, spec }) => {
       const isHeldBack = isBehind && isApp !== true && (throttling?.limited?.some((name) => spec[name] > 0) ?? true);
