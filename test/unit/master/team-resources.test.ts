@@ -83,3 +83,29 @@ it("limits the subroles of a team's frameworks together", () => {
   }
   expect([...harness.core.view.frameworks.values()].map(({ info }) => info.name)).toEqual(['a', 'c']);
 });
+
+it.each([
+  ['shop', 120, 2],
+  ['shop', 5, 1],
+  ['other', 120, 1],
+])(
+  'after a subrole of %s declines for %d s, has made %d offers within the interval',
+  (parent, refuse_seconds, count) => {
+    const { harness } = setUp();
+    const roles = [`${parent}/a`, `${parent}/b`];
+    const scheduler = harness.scheduler({
+      roles,
+      capabilities: [{ type: 'MULTI_ROLE' }],
+      principal: 'ann',
+      user: USER,
+    });
+    scheduler.subscribe();
+    harness.advance(2_000);
+    scheduler.call({
+      type: 'DECLINE',
+      decline: { offer_ids: [scheduler.takeOffer().id], filters: { refuse_seconds } },
+    });
+    harness.advance(10);
+    expect(scheduler.history.filter(({ type }) => type === 'OFFERS')).toHaveLength(count);
+  },
+);

@@ -1,4 +1,6 @@
 /** Handles DECLINE, SUPPRESS, REVIVE, REQUEST and responses to inverse offers. See docs/protocol.md#offers-and-filters. */
+
+import { teamOf } from '../../../../security/rules/teams.js';
 import type * as allocator from '../../../../wire/gen/allocator.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
@@ -10,6 +12,9 @@ import { recordInverseOfferResponse } from '../offers/inverse-offers.js';
 import { recoverOfferedResources, removeOffer } from '../offers/outstanding-offers.js';
 import type { Context } from '../step/context.js';
 
+/** A filter of this length cannot cause a loop of offers and declines. */
+const LONG_REFUSAL_MS = 60_000;
+
 /** Declines offers. Unknown offers and those of other frameworks are ignored. */
 export function declineOffers(
   context: Context,
@@ -19,6 +24,7 @@ export function declineOffers(
 ): void {
   const untilMs = computeFilterExpiryMs(context, filters);
   const result = { outcome: 'DECLINED', refuseSeconds: secondsUntilFilterExpiry(context, untilMs) } as const;
+  const isLong = untilMs !== undefined && untilMs >= context.now.monotonicMs + LONG_REFUSAL_MS;
   for (const { value } of offerIds) {
     const offer = framework.offers.get(value);
     if (offer === undefined) {
@@ -28,6 +34,9 @@ export function declineOffers(
     framework.count('offers/declined');
     removeOffer(context, offer, result);
     recoverOfferedResources(context, offer, untilMs);
+    // Otherwise each waiting subrole of a team would keep the agent from other teams for one allocation interval.
+    if (isLong && offer.role.includes('/') && teamOf(context.teams, offer.role) !== undefined)
+      context.allocation.requestNow(context.now.monotonicMs, offer.agentId);
   }
 }
 
