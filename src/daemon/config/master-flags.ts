@@ -167,7 +167,8 @@ export const MASTER_FLAGS = {
   }),
   rescindHeldOffersAfterMs: optionalFlag({
     name: 'rescind-held-offers-after',
-    summary: 'rescind offers older than this while a framework without offers is waiting (default: never)',
+    summary:
+      'rescind offers older than this while a framework without offers is waiting (default: 30secs for a team, otherwise never)',
     kind: kinds.duration({ min: 1000 }),
     group: 'cluster',
   }),

@@ -55,6 +55,19 @@ it.each(VIOLATIONS)('refuses a task, a group member and a custom executor, namin
   expect(setUp().launch({ command: undefined, executor: { ...EXECUTOR, ...program } })).toContain(key);
 });
 
+it.each([
+  ['shop/web', 1],
+  ['other', 0],
+])('after role %s has held an offer for 30 s, gives a waiting framework %d offers', (role, count) => {
+  const { harness } = setUp({ role });
+  const waiting = harness.scheduler({ role: 'blog' });
+  waiting.subscribe();
+  harness.advance(25_000);
+  expect(waiting.offers).toHaveLength(0);
+  harness.advance(7_000);
+  expect(waiting.offers).toHaveLength(count);
+});
+
 const withParameter = (key: string, value: string) => ({
   labels: { labels: dockerSemanticsLabels({ parameters: [{ key, value }], usesImageHealthCheck: false }) },
 });
