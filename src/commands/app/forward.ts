@@ -19,6 +19,7 @@ export default class AppForward extends BaseCommand {
     next: 'mesoctl app show APP',
     exits: '1 the local port is in use · 3 no such app or instance · 4 not allowed · 6 not running · 130 Ctrl-C',
   };
+  static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override strict = false;
   static override args = {

@@ -15,6 +15,7 @@ export default class TaskForward extends BaseCommand {
     next: 'mesoctl task logs -f TASK',
     exits: '1 the local port is in use · 3 no such task, or ambiguous · 4 not allowed · 6 not running · 130 Ctrl-C',
   };
+  static override changes = true as const;
   static override baseFlags = clientFlagsWithTimeout;
   static override strict = false;
   static override args = {
