@@ -21,7 +21,12 @@ async function read(text: string): Promise<Team> {
   return (await readTeamFiles([directory]))[0] as Team;
 }
 
-const EXAMPLE = /```yaml\n(.*?)```/s.exec(readFileSync(join(projectRoot, 'docs/teams.md'), 'utf8'))?.[1] ?? '';
+const exampleOf = (page: string) => /```yaml\n(.*?)```/s.exec(readFileSync(join(projectRoot, page), 'utf8'))?.[1] ?? '';
+const EXAMPLE = exampleOf('docs/teams.md');
+
+test("the manual's file for CI is valid", async () => {
+  expect(await read(exampleOf('docs/sso.md'))).toMatchObject({ name: 'shop', ci: [{ issuer: 'github' }] });
+});
 
 test("the manual's file and all other keys survive printing", async () => {
   const more =

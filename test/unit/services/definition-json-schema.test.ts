@@ -26,6 +26,8 @@ describe('the definitions in the manual', () => {
     [...readDoc(page).matchAll(/^```yaml\n(.*?)^```/gms)]
       .flatMap(([, text = '']) => [...parseAllDocuments(text)])
       .filter((document) => document.has('kind') || document.has('id'))
+      // `team apply` reads these, and team-file.test.ts checks them.
+      .filter((document) => document.get('kind') !== 'team')
       .map((document) => ({ page, name: document.get('name') ?? document.get('id'), document })),
   );
 

@@ -108,8 +108,8 @@ const portEntry = z.union(
 );
 
 const health = fields({
-  http: key(text, 'Requests this path, and passes on a status from 200 to 399.'),
-  https: key(text, 'The same over TLS.'),
+  http: key(text, 'Requests this path, and passes on a status from 200 to 399. `https` does the same over TLS.'),
+  https: text.optional(),
   tcp: key(flag, 'With `true`, passes if the port accepts a connection.'),
   cmd: key(nonEmptyText, 'Runs this shell command in the container, and passes if it exits with 0.'),
   port: key(z.union([port.min(1), portName]), 'The name or number of the port. The default is the first port.'),

@@ -99,8 +99,9 @@ it('reports a job run until it has finished', async () => {
   cluster.advance(0);
   cluster.jobs.startRun();
   cluster.advance(1_000);
-  await cluster.evacuate('n1');
-  expect(await cluster.evacuationOf('n1')).toMatchObject([{ state: 'job' }]);
+  // Runs are packed, so it is on the smallest agent.
+  await cluster.evacuate('n4');
+  expect(await cluster.evacuationOf('n4')).toMatchObject([{ state: 'job' }]);
   cluster.advance(5 * MINUTE);
-  expect(await cluster.evacuationOf('n1')).toEqual([]);
+  expect(await cluster.evacuationOf('n4')).toEqual([]);
 });

@@ -135,9 +135,8 @@ struct PortSpec {
 
 /// A check with one of `http`, `https`, `tcp` and `cmd`. Without it, an app uses its image's check, which `false` disables. `{grace: unlimited}` alone applies to that check.
 struct HealthSpec {
-  /// Requests this path, and passes on a status from 200 to 399.
+  /// Requests this path, and passes on a status from 200 to 399. `https` does the same over TLS.
   std::optional<std::string> http{};
-  /// The same over TLS.
   std::optional<std::string> https{};
   /// With `true`, passes if the port accepts a connection.
   std::optional<bool> tcp{};

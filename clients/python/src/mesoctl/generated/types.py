@@ -94,9 +94,8 @@ class PortSpec(TypedDict):
 class HealthSpec(TypedDict):
     """A check with one of `http`, `https`, `tcp` and `cmd`. Without it, an app uses its image's check, which `false` disables. `{grace: unlimited}` alone applies to that check."""
     http: NotRequired[str]
-    """Requests this path, and passes on a status from 200 to 399."""
+    """Requests this path, and passes on a status from 200 to 399. `https` does the same over TLS."""
     https: NotRequired[str]
-    """The same over TLS."""
     tcp: NotRequired[bool]
     """With `true`, passes if the port accepts a connection."""
     cmd: NotRequired[str]

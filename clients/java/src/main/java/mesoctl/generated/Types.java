@@ -203,13 +203,11 @@ public final class Types {
   public static final class HealthSpec extends JsonObject {
     public HealthSpec() { }
     public HealthSpec(ObjectNode json) { super(json); }
-    /** Requests this path, and passes on a status from 200 to 399. */
+    /** Requests this path, and passes on a status from 200 to 399. <code>https</code> does the same over TLS. */
     public String http() { return readField("http", STRING); }
-    /** Requests this path, and passes on a status from 200 to 399. */
+    /** Requests this path, and passes on a status from 200 to 399. <code>https</code> does the same over TLS. */
     public HealthSpec http(String value) { set("http", value); return this; }
-    /** The same over TLS. */
     public String https() { return readField("https", STRING); }
-    /** The same over TLS. */
     public HealthSpec https(String value) { set("https", value); return this; }
     /** With <code>true</code>, passes if the port accepts a connection. */
     public Boolean tcp() { return readField("tcp", BOOLEAN); }
