@@ -12,9 +12,9 @@ import { createSteps } from '../harness/steps.js';
 import { buildServerImages, postgresHome } from '../images/server-images.js';
 import type { MultihostCluster } from './cluster.js';
 
-const COMMON = { role: 'a', constraints: [['node', 'IS', 'a1']], rollout: { drain: '0s', min_healthy: '0s' } };
+const COMMON = { kind: 'app', role: 'a', where: { node: 'a1' }, rollout: { drain: '0s', min_healthy: '0s' } };
 const DATABASE = {
-  ...{ ...COMMON, id: '/ledger', image: 'postgres', hostUser: 'nobody', cpus: 0.5, mem: 512 },
+  ...{ ...COMMON, name: 'ledger', image: 'postgres', host_user: 'nobody', cpus: 0.5, mem: '512M' },
   args: ['postgres', '-c', 'fsync=off', '-c', 'listen_addresses=*'],
   env: { POSTGRES_PASSWORD: 'secret' },
   scope: 'ledger',
@@ -22,7 +22,7 @@ const DATABASE = {
 };
 /** It is on the host network, listens only on IPv6, and answers when the client has finished sending. */
 const COUNTER = {
-  ...{ ...COMMON, id: '/counter', cpus: 0.1, mem: 32, portDefinitions: [{ name: 'count', port: 0 }] },
+  ...{ ...COMMON, name: 'counter', cpus: 0.1, mem: '32M', ports: { count: 0 } },
   cmd: `exec /usr/bin/python3 -c "
 import socket
 server = socket.create_server(('::1', $PORT0), family=socket.AF_INET6)
