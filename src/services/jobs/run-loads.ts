@@ -29,15 +29,27 @@ export class RunLoads {
   }
 
   usesOn(agentId: string, now: number): readonly Use[] {
-    return [...(this.#byAgent.get(agentId)?.values() ?? [])].map((unit, index) => {
-      const { amounts, sparesGpus } = resourceProfileOf(appSpecOf(unit.spec));
-      const limitMs = limitMsOf(unit) ?? UNLIMITED_MS;
-      // Tasks without limits get distinct ends, so that a slot counts on no more of them than it needs.
-      const startedAt =
-        limitMs >= UNLIMITED_MS
-          ? (unit.place?.launchedAt ?? now) + index
-          : (attemptStartOf(unit) ?? now) - (unit.spentMs ?? 0);
-      return { amounts, sparesGpus, endsAt: Math.max(now + OVERDUE_MS, startedAt + Math.min(limitMs, UNLIMITED_MS)) };
-    });
+    return toUses([...(this.#byAgent.get(agentId)?.values() ?? [])], now);
   }
+
+  usesIn(includes: (role: string) => boolean, now: number): readonly Use[] {
+    const units = [...this.#byAgent.values()].flatMap((byId) => [...byId.values()]);
+    return toUses(
+      units.filter(({ spec }) => includes(spec.run.role)),
+      now,
+    );
+  }
+}
+
+function toUses(units: readonly Run[], now: number): readonly Use[] {
+  return units.map((unit, index) => {
+    const { amounts, sparesGpus } = resourceProfileOf(appSpecOf(unit.spec));
+    const limitMs = limitMsOf(unit) ?? UNLIMITED_MS;
+    // Tasks without limits get distinct ends, so that a slot counts on no more of them than it needs.
+    const startedAt =
+      limitMs >= UNLIMITED_MS
+        ? (unit.place?.launchedAt ?? now) + index
+        : (attemptStartOf(unit) ?? now) - (unit.spentMs ?? 0);
+    return { amounts, sparesGpus, endsAt: Math.max(now + OVERDUE_MS, startedAt + Math.min(limitMs, UNLIMITED_MS)) };
+  });
 }

@@ -233,6 +233,10 @@ export class RunQueue implements QueueView, JobQueueHooks {
     return this.loads.usesOn(agentId, this.#deps.host.now.unixMs);
   }
 
+  usesIn(includes: (role: string) => boolean): ReturnType<JobQueueHooks['usesIn']> {
+    return this.loads.usesIn(includes, this.#deps.host.now.unixMs);
+  }
+
   rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void {
     for (const [id, rejections] of rejects) {
       const group = this.#entries.get(id)?.group;

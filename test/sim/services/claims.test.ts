@@ -149,7 +149,7 @@ describe('a gang that can never start', () => {
     ],
   ])('holds nothing, and why job says that it is larger than %s', async (_, nodes, summary, first_step) => {
     const sim = new MasterSimulation([2, 2, 2]);
-    sim.master.quota('a', { limit: 2 });
+    sim.limit('cpus', 2);
     sim.submit('train', { nodes });
     sim.submit('next');
     sim.advance(8_000);
@@ -248,7 +248,7 @@ describe('with the unused guarantee of another role', () => {
 
 it('keeps the claim of an array whose indexes exceed the limit of the role only together', () => {
   const sim = new MasterSimulation([32]);
-  sim.master.quota('a', { limit: 20 });
+  sim.limit('cpus', 20);
   sim.submit('first', { cpus: 16 });
   sim.submit('sweep', { cpus: 8, array: '1-3' });
   sim.advance(15_000);

@@ -70,6 +70,13 @@ export class MasterSimulation {
     this.advance(2_000);
   }
 
+  /** Sets the only quota, on the master and as the scheduler has read it. */
+  limit(name: string, value: number, role = ROLE): void {
+    const quotas = [{ role, limits: { [name]: { value } } }];
+    this.master.harness.operatorCall({ type: 'UPDATE_QUOTA', update_quota: { force: true, quota_configs: quotas } });
+    this.world.post({ kind: 'quotas', quotas });
+  }
+
   /** Creates or changes an app. */
   deploy(id: string, spec: Partial<AppSpec>): void {
     const basedOn = this.world.core.view.apps.get(id)?.version ?? null;

@@ -1,6 +1,7 @@
 /** Mixed waiting work in one role, with the real scheduler, master and allocator. */
 import { describe, expect, it } from 'vitest';
 import { planWork } from '../../../src/services/placement/backfill/planner.js';
+import { RoleLimits } from '../../../src/services/placement/backfill/role-limits.js';
 import { Timeline } from '../../../src/services/placement/backfill/timeline.js';
 import type { RunSpec } from '../../../src/services/spec/job-spec.js';
 import { cpusMem } from '../../unit/master/support/harness.js';
@@ -106,10 +107,7 @@ it("chooses the agent that is free soonest for another framework's claim", () =>
 
 it('starts a CPU run behind a run that waits for the GPU limit', () => {
   const sim = new MasterSimulation([GPU_AGENT, GPU_AGENT]);
-  sim.master.harness.operatorCall({
-    type: 'UPDATE_QUOTA',
-    update_quota: { force: true, quota_configs: [{ role: 'a', limits: { gpus: { value: 4 } } }] },
-  });
+  sim.limit('gpus', 4);
   sim.submit('one', { gpus: 1 });
   sim.submit('four', { gpus: 4 });
   sim.advance(8_000);
@@ -140,6 +138,73 @@ it("lets an app displace another role's gang that waits again after a service wa
   expect(sim.tasksOf('web')).toHaveLength(1);
 });
 
+describe('under a quota limit', () => {
+  const minutesOf = (sim: MasterSimulation, id: string) =>
+    Math.round(((queued(sim, id)?.estimatedStartAt ?? Infinity) - sim.world.unixMs) / 60_000);
+
+  it('estimates starts, and backfills only what ends in time', () => {
+    const sim = new MasterSimulation([8, 8, 8]);
+    sim.limit('cpus', 7);
+    sim.deploy('/web', { cpus: 1, instances: 1 });
+    sim.submit('busy', { cpus: 4, timeoutSeconds: 600 });
+    sim.submit('large', { cpus: 6, timeoutSeconds: 600, ...on('0') });
+    sim.advance(20_000);
+    sim.submit('long', { timeoutSeconds: 900, ...on('1') });
+    sim.submit('short', { timeoutSeconds: 300 });
+    expect(['long', 'short'].map((id) => sim.tasksOf(id).length)).toEqual([0, 1]);
+    expect(['large', 'long'].map((id) => [minutesOf(sim, id), queued(sim, id)?.reason.type])).toEqual([
+      [10, 'limit'],
+      [20, 'behind'],
+    ]);
+  });
+
+  it('keeps an estimate if the limit is the size of the cluster', () => {
+    const sim = new MasterSimulation([4]);
+    sim.limit('cpus', 4);
+    for (const id of ['busy', 'next']) sim.submit(id, { cpus: 4, timeoutSeconds: 600 });
+    sim.advance(20_000);
+    expect(minutesOf(sim, 'next')).toBe(10);
+  });
+
+  it("counts an ancestor's limit, and the tasks of the other roles below it", () => {
+    const sim = new MasterSimulation([8]);
+    sim.limit('cpus', 4);
+    sim.submit('busy', { cpus: 4, timeoutSeconds: 600 });
+    sim.submit('next', { role: 'a/sub', timeoutSeconds: 600 });
+    expect(minutesOf(sim, 'next')).toBe(10);
+  });
+
+  it('brings the quota to the planned agent, also from a claim that holds it', () => {
+    const sim = new MasterSimulation(Array(20).fill(4));
+    sim.limit('cpus', 8);
+    sim.submit('busy', { cpus: 4, timeoutSeconds: 600, ...on('0') });
+    sim.submit('gang', { cpus: 2, nodes: 2, timeoutSeconds: 600, ...on('01') });
+    sim.advance(8_000);
+    expect(sim.master.list()).toMatchObject([{ state: 'HOLDING' }]);
+    sim.submit('short', { cpus: 4, timeoutSeconds: 60, ...on('7') });
+    expect(['busy', 'short'].map((id) => agentsOf(sim, id))).toEqual([[0], [7]]);
+  });
+
+  it('holds back later runs, and gives no estimate, if less is left than the plan knows', () => {
+    const sim = new MasterSimulation([16]);
+    sim.limit('cpus', 12);
+    sim.master.quota('a', { limit: 6 });
+    for (const id of ['busy', 'next']) sim.submit(id, { cpus: 4, timeoutSeconds: 600 });
+    sim.advance(25_000);
+    sim.submit('small', { timeoutSeconds: 900 });
+    expect([minutesOf(sim, 'next'), sim.tasksOf('small')]).toEqual([Infinity, []]);
+  });
+
+  it('preempts for a run that waits for the limit', () => {
+    const sim = new MasterSimulation([8]);
+    sim.limit('cpus', 4);
+    sim.submit('low', { cpus: 4, timeoutSeconds: 600, priority: 10, preemptible: true });
+    sim.submit('high', { cpus: 4, timeoutSeconds: 600 });
+    sim.advance(15_000);
+    expect(['low', 'high'].map((id) => sim.tasksOf(id).length)).toEqual([0, 1]);
+  });
+});
+
 describe('estimates', () => {
   it('hold when a run ahead could move into the slot because a task ends early', () => {
     const sim = new MasterSimulation([4, 4]);
@@ -157,28 +222,6 @@ describe('estimates', () => {
   });
 
   it.each([
-    ['a', 'cpus', 3, false],
-    ['a', 'cpus', 16, true],
-    ['a', 'gpus', 0, true],
-    ['b', 'cpus', 3, true],
-  ])('are withdrawn only if a limit can delay the run (role %s, %s %d)', (role, name, value, hasEstimate) => {
-    const sim = new MasterSimulation([GPU_AGENT]);
-    for (const id of ['busy', 'next']) sim.submit(id, { cpus: 16, timeoutSeconds: 600 });
-    sim.world.post({ kind: 'quotas', quotas: [{ role, limits: { [name]: { value } } }] });
-    sim.advance(250);
-    expect(queued(sim, 'next')?.estimatedStartAt !== undefined).toBe(hasEstimate);
-  });
-
-  it('are not given behind a run that a limit can delay', () => {
-    const sim = new MasterSimulation([GPU_AGENT]);
-    sim.world.post({ kind: 'quotas', quotas: [{ role: 'a', limits: { gpus: { value: 2 } } }] });
-    for (const [id, gpus] of Object.entries({ busy: 0, early: 0, limited: 1, late: 0 }))
-      sim.submit(id, { cpus: 16, gpus, timeoutSeconds: 600 });
-    const estimates = ['early', 'limited', 'late'].map((id) => queued(sim, id)?.estimatedStartAt);
-    expect(estimates).toEqual([expect.any(Number), undefined, undefined]);
-  });
-
-  it.each([
     ['other', 'other'],
     ['array', undefined],
   ])('name only another run as the cause of a wait (%s)', (id, yieldsTo) => {
@@ -191,7 +234,15 @@ describe('estimates', () => {
       return { work: one, rank, agents, start, promise: start, isDue: false };
     });
     const timelineOf = () => new Timeline(amounts, [], 0);
-    const { slots } = planWork({ now: 0, work, previous, offered: new Map(), mayPromise: true, timelineOf });
+    const { slots } = planWork({
+      now: 0,
+      work,
+      previous,
+      offered: new Map(),
+      limits: new RoleLimits([], 0),
+      mayPromise: true,
+      timelineOf,
+    });
     expect(slots[0]).toMatchObject({ start: 70_000, yieldsTo });
   });
 

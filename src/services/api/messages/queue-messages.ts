@@ -115,7 +115,7 @@ export function describePlan(
     yieldsTo === undefined ? '' : ` An earlier start would make ${shortRunName(yieldsTo)} miss its estimate.`;
   const start =
     estimatedStartAt === undefined
-      ? 'Its start is unknown, because it depends on work with no known end or on a quota limit.'
+      ? 'Its start is unknown, because it depends on work with no known end.'
       : `It starts by ${formatStartBy(estimatedStartAt, now)}.`;
   return `${subject} is planned on ${named}${obstacle}.${yields} ${start}`;
 }

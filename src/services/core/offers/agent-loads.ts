@@ -1,21 +1,26 @@
-/** What the scheduler's own tasks use on each agent, and which agents each kind of work may be planned on. */
+/** What the scheduler's own tasks use on each agent and of each quota limit, and which agents each kind of work may be planned on. */
 import { toMilli } from '../../../offers/resources/resource-value.js';
+import { isStrictSubroleOf } from '../../../offers/resources/roles.js';
 import { hasGpus } from '../../placement/backfill/planner.js';
+import { RoleLimits } from '../../placement/backfill/role-limits.js';
 import { covers, GPU_RESERVE, Timeline, type Use } from '../../placement/backfill/timeline.js';
-import { buildTaskSize, type ClusterCapacity } from '../../placement/capacity.js';
+import { buildTaskSize, type ClusterCapacity, SCALAR_NAMES } from '../../placement/capacity.js';
 import { type ResourceProfile, resourceProfileOf, type ScalarMilliAmounts } from '../../placement/resource-profile.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { ServicesContext } from '../step/context.js';
 
 const MAX_CACHED_POOLS = 20_000;
+/** A task under a limit counts as this many, because every slot examines it. */
+const LIMIT_COST = 4;
 
 type Pool = readonly SchedulerAgent[];
 
 export class AgentLoads {
   readonly #changedApps = new Set<string>();
-  readonly #instances = new Map<string, readonly (readonly [agentId: string, amounts: ScalarMilliAmounts])[]>();
-  /** The sum of the apps' instances, by agent id. */
+  readonly #instances = new Map<string, readonly (readonly [agentId: string, profile: ResourceProfile])[]>();
+  /** The sum of the apps' instances, by agent id and by role. */
   readonly #ofApps = new Map<string, ScalarMilliAmounts>();
+  readonly #ofAppsByRole = new Map<string, ScalarMilliAmounts>();
   /** False until the first plan, so a cluster that needs none keeps nothing here. */
   #isTracking = false;
   #capacity: ClusterCapacity | undefined;
@@ -33,10 +38,10 @@ export class AgentLoads {
       const appEntry = state.appEntry(id);
       const placed = [...(appEntry?.instances.values() ?? [])].flatMap(({ configId, phase, place }) => {
         const spec = (appEntry?.appOf(configId) ?? appEntry?.app)?.spec;
-        return place && spec && phase !== 'waiting' ? [[place.agentId, resourceProfileOf(spec).amounts] as const] : [];
+        return place && spec && phase !== 'waiting' ? [[place.agentId, resourceProfileOf(spec)] as const] : [];
       });
-      for (const [agentId, amounts] of this.#instances.get(id) ?? []) this.#add(agentId, amounts, -1);
-      for (const [agentId, amounts] of placed) this.#add(agentId, amounts, 1);
+      for (const [agentId, profile] of this.#instances.get(id) ?? []) this.#add(agentId, profile, -1);
+      for (const [agentId, profile] of placed) this.#add(agentId, profile, 1);
       if (placed.length === 0) this.#instances.delete(id);
       else this.#instances.set(id, placed);
     }
@@ -44,12 +49,36 @@ export class AgentLoads {
     this.#isTracking = true;
   }
 
-  #add(agentId: string, amounts: ScalarMilliAmounts, count: number): void {
-    const before = this.#ofApps.get(agentId);
-    const sum = buildTaskSize((name) => (before?.[name] ?? 0) + count * amounts[name]);
-    if (sum.cpus === 0) this.#ofApps.delete(agentId);
-    else this.#ofApps.set(agentId, sum);
+  #add(agentId: string, { amounts, role }: ResourceProfile, count: number): void {
+    const addTo = (sums: Map<string, ScalarMilliAmounts>, key: string) => {
+      const before = sums.get(key);
+      const sum = buildTaskSize((name) => (before?.[name] ?? 0) + count * amounts[name]);
+      if (sum.cpus === 0) sums.delete(key);
+      else sums.set(key, sum);
+    };
+    addTo(this.#ofApps, agentId);
+    addTo(this.#ofAppsByRole, role);
     this.cost++;
+  }
+
+  /** Returns the limits of the role and its ancestors that can refuse work. They are planned only while runs wait. */
+  limitsOf({ capacity, now, options, quotas }: ServicesContext, role: string): RoleLimits {
+    const queue = options.jobs?.queue;
+    const limits = quotas.flatMap((quota) => {
+      const includes = (other: string) => other === quota.role || isStrictSubroleOf(other, quota.role);
+      if (!includes(role) || queue?.roles.includes(role) !== true) return [];
+      const total = buildTaskSize((name) => {
+        const value = quota.limits?.[name]?.value ?? Infinity;
+        // The master adds a claim to the role's tasks, and each can be as large as the cluster.
+        return value < 2 * capacity.total[name] ? toMilli(value) : Infinity;
+      });
+      if (SCALAR_NAMES.every((name) => total[name] === Infinity)) return [];
+      const uses = [...queue.usesIn(includes)];
+      for (const [other, amounts] of this.#ofAppsByRole) if (includes(other)) uses.push({ amounts, endsAt: Infinity });
+      this.cost += LIMIT_COST * uses.length;
+      return { total, uses };
+    });
+    return new RoleLimits(limits, now.unixMs);
   }
 
   timelineOf({ now, options }: ServicesContext, agent: SchedulerAgent, added: readonly Use[] = []): Timeline {

@@ -23,6 +23,7 @@ import {
   waitReasonOf,
 } from './claim-request.js';
 import { listAppClaimCandidates, listAppTaskPriorities } from './demand.js';
+import { type Claimant, LimitWait, listSteeringClaimants, withSteering } from './limit-claims.js';
 import type { PlanManager } from './plan-manager.js';
 import { countAllowedTasks, nextThrottle, type RunThrottle } from './run-throttle.js';
 
@@ -39,15 +40,6 @@ const SKIP_MS = { min: 30_000, max: 600_000 };
 const UNUSED_MS = 15_000;
 /** How long after a reconnection the runs behind a gang may be held back. It includes the time for agents to re-register. */
 const RECOVERY_MS = 15_000;
-
-/** Work that should have a claim, and the agents that it may claim. */
-interface Claimant {
-  readonly candidate: ClaimCandidate;
-  readonly agents: readonly SchedulerAgent[];
-  readonly preferred: readonly string[];
-  /** True if the slots ahead of it, or the reserve of the GPUs, have taken some of its agents. */
-  readonly isConfined: boolean;
-}
 
 interface Claim {
   readonly id: number;
@@ -67,6 +59,11 @@ interface Claim {
   /** False from the exclusion of an unusable agent until a launch, because more tasks would probably be killed in vain. */
   preempt: boolean;
   throttle?: RunThrottle | undefined;
+  /** See `Claimant`. It is empty once a launch has used up the claim. */
+  steersTo: string | undefined;
+  readonly limitWait: LimitWait;
+  /** True if a quota limit refuses the claim, and the plan knows until when. */
+  isWaitPlanned?: boolean;
   readySince?: number | undefined;
   status?: claims.ClaimStatus | undefined;
   error?: string | undefined;
@@ -164,7 +161,9 @@ export class ClaimManager implements ClaimHandler {
       const claim = this.#find(role, key);
       const lacksClaims = this.#unsupported !== undefined || (!this.isSupported && claim?.error !== undefined);
       if (isHeldBack(candidate) || (nodes !== undefined && lacksClaims)) return { refusal: 'always' };
-      return factsOf(this.#skipped.get(key)?.status ?? (claim && relevantStatusOf(claim)));
+      const status = this.#skipped.get(key)?.status ?? (claim && statusForPlanOf(claim));
+      const isAtLimit = claim !== undefined && status?.state === 'WAITING' && status.reason === 'QUOTA_LIMIT';
+      return { ...factsOf(status), isThrottling: isAtLimit || claim?.throttle !== undefined };
     };
   }
 
@@ -194,6 +193,7 @@ export class ClaimManager implements ClaimHandler {
     if (claim.throttle !== undefined) offerManager.reconsiderOffers([spec.role]);
     claim.throttle = undefined;
     claim.preempt = true;
+    claim.steersTo &&= '';
     // The release travels on another connection. It must not overtake the ACCEPTs, or a rescind could split the gang.
     if (traits.gangId !== undefined) this.#notBefore = now.monotonicMs + REVIEW_MS;
   }
@@ -253,8 +253,24 @@ export class ClaimManager implements ClaimHandler {
     for (const role of new Set([...this.#claims.keys(), ...apps.keys(), ...(options.jobs?.queue.roles ?? [])])) {
       this.#notBefore = now.monotonicMs + Math.max(REVIEW_MS, Math.min(CONFIRM_MS, context.state.agents.size));
       if (this.#inFlight.has(role) || this.#unsupported !== undefined) continue;
-      this.#claimFor(context, role, this.#selectClaimants(context, role, apps.get(role) ?? []));
+      const claimants = this.#selectClaimants(context, role, apps.get(role) ?? []);
+      this.#claimFor(context, role, this.#steer(context, role, claimants));
     }
+  }
+
+  /** The master offers what a limit leaves on any agent, so due slots that still wait claim theirs. */
+  #steer(context: ServicesContext, role: string, claimants: readonly Claimant[]): readonly Claimant[] {
+    const [plan, current = []] = [this.#plans.byRole.get(role), this.#claims.get(role)];
+    if (plan === undefined || this.#roleClaimOf(context, role)?.maxRunTasks !== undefined) return claimants;
+    const { at, byKey } = plan.listSteering(current.some(({ status }) => status?.state === 'HOLDING'));
+    if (at > context.now.monotonicMs) {
+      this.requestReview(at);
+      return claimants;
+    }
+    return withSteering(plan.limits, listSteeringClaimants(context, role, byKey), claimants, (key) => {
+      const claim = this.#find(role, key);
+      return { count: claim?.count, isPreempting: factsOf(claim?.status).isPreempting };
+    }).slice(0, this.#maxClaims);
   }
 
   /** Work that has only just arrived usually starts without a claim, so it does not displace one. */
@@ -263,7 +279,8 @@ export class ClaimManager implements ClaimHandler {
   }
 
   #selectClaimants(context: ServicesContext, role: string, apps: readonly ClaimCandidate[]): readonly Claimant[] {
-    const runs = [...(this.#plans.byRole.get(role)?.ranks.keys() ?? [])].flatMap(
+    const plan = this.#plans.byRole.get(role);
+    const runs = [...(plan?.ranks.keys() ?? [])].flatMap(
       (key) => context.options.jobs?.queue.candidateOf(role, key) ?? [],
     );
     const selected: Claimant[] = [];
@@ -285,6 +302,7 @@ export class ClaimManager implements ClaimHandler {
           covers(profile.amounts, one.candidate.profile.amounts),
       );
       if ((isCovered && !isPreempting) || !this.#isDue(context, candidate)) continue;
+      if (!isPreempting && selected.length > 0 && plan?.isBehindInQuota(candidate) === true) continue;
       const claimant = this.#toClaimant(context, candidate, pool, selected.length === 0 || isPreempting === true);
       if (claimant.agents.length >= nodes) selected.push(claimant);
       else if (known !== undefined && known.unusableAgents.size > 0) this.#skip(context, known, undefined);
@@ -365,11 +383,12 @@ export class ClaimManager implements ClaimHandler {
 
   #claimFor(context: ServicesContext, role: string, claimants: readonly Claimant[]): void {
     const before = this.#claims.get(role) ?? [];
-    // A gang uses up its claim, so the next one needs a new claim even if it has the same size.
-    const serves = ({ candidate: { id, key, nodes } }: Claim, { candidate }: Claimant) =>
-      key === candidate.key && (nodes === undefined || id === candidate.id);
+    // A gang or a due slot uses up its claim, so the next one needs a new claim even if it has the same size.
+    const serves = ({ candidate: { id, key, nodes }, steersTo }: Claim, one: Claimant) =>
+      key === one.candidate.key && steersTo === one.steersTo && (nodes === undefined || id === one.candidate.id);
+    const isSteering = [...before, ...claimants].some(({ steersTo }) => steersTo !== undefined);
     const busy = before.filter(
-      (claim) => claim.candidate.nodes !== undefined || claimants.some((one) => serves(claim, one)),
+      (claim) => isSteering || claim.candidate.nodes !== undefined || claimants.some((one) => serves(claim, one)),
     );
     const freeIds = Array.from({ length: this.#maxClaims }, (_, id) => id).filter(
       (id) => !busy.some((claim) => claim.id === id),
@@ -378,7 +397,7 @@ export class ClaimManager implements ClaimHandler {
       const known = before.find((claim) => serves(claim, claimant));
       const id = known?.id ?? freeIds.shift();
       if (id === undefined) return [];
-      const claim = known ?? createClaim(claimant.candidate, id, context.now.monotonicMs);
+      const claim = known ?? createClaim(claimant, id, context.now.monotonicMs);
       if (position !== claim.position) claim.repeatAt = 0;
       this.#repeat(context, Object.assign(claim, { position, candidate: claimant.candidate }), claimant);
       return claim;
@@ -460,7 +479,7 @@ export class ClaimManager implements ClaimHandler {
 
   /** Returns a text that changes with whatever a response contributes to the plan. */
   #digestOf(context: ServicesContext, claim: Claim): string {
-    const { claimed = [], ...facts } = factsOf(relevantStatusOf(claim));
+    const { claimed = [], ...facts } = factsOf(statusForPlanOf(claim));
     const general = [claim.error, this.#unsupported, this.#recovering?.size, this.#skipped.size];
     return JSON.stringify([[...claimed], facts, countAllowedTasks(context, claim), general]);
   }
@@ -472,15 +491,20 @@ export class ClaimManager implements ClaimHandler {
     const { role } = claim.candidate.spec;
     const before = countAllowedTasks(context, claim);
     this.#maxClaims = Math.min(CLAIM_LIMITS.claimsPerRole, status.max_claims ?? 1);
-    claim.status = status;
     claim.error = undefined;
+    if (!this.isSupported) offerManager.reconsiderOffers();
+    this.isSupported = true;
+    // It is confined to a few agents, so a refusal says nothing about the work.
+    if (claim.steersTo !== undefined) return;
+    claim.status = status;
+    const limits = this.#plans.byRole.get(role)?.limits;
+    const isPlanned = claim.limitWait.isPlanned(context, limits, claim.candidate, claim.count);
+    claim.isWaitPlanned = isPlanned && status.state === 'WAITING' && status.reason === 'QUOTA_LIMIT';
     const [appEntry, reason] = [context.state.appEntry(claim.candidate.id), waitReasonOf(status)];
     if (appEntry !== undefined && claimStateOf(status) !== 'pending')
       appEntry.quotaLimit = reason.type === 'limit' ? (reason.message ?? '') : undefined;
-    claim.throttle = nextThrottle(context, claim, status);
-    if (!this.isSupported) offerManager.reconsiderOffers();
-    else if (countAllowedTasks(context, claim) !== before) offerManager.reconsiderOffers([role]);
-    this.isSupported = true;
+    claim.throttle = claim.isWaitPlanned ? undefined : nextThrottle(context, claim, status);
+    if (countAllowedTasks(context, claim) !== before) offerManager.reconsiderOffers([role]);
     // A new leader's decision is provisional while agents are missing. The scheduler's list of them may be out of date.
     const lacksAgents = !context.capacity.isKnown || status.reason === 'TOO_LARGE';
     const state = lacksAgents && this.#recovering?.has(role) ? 'pending' : claimStateOf(status);
@@ -508,7 +532,7 @@ export class ClaimManager implements ClaimHandler {
       claim.maxCount = Math.floor(count / 2);
       return;
     }
-    if (relevantStatusOf(claim) === undefined) return;
+    if (statusForPlanOf(claim) === undefined) return;
     if (status.reason === 'AGENTS_CLAIMED' || claim.throttle?.state === 'draining') return;
     this.#skip(context, claim, status);
   }
@@ -531,15 +555,17 @@ function isWaiting({ jobs, options }: ServicesContext, candidate: ClaimCandidate
   return jobs.queue.findWithoutPosition(id)?.reason.type === 'account-limit';
 }
 
-function createClaim(candidate: ClaimCandidate, id: number, progressAt: number): Claim {
+function createClaim({ candidate, preferred, steersTo }: Claimant, id: number, progressAt: number): Claim {
   return {
     id,
     position: 0,
     isConfined: false,
     candidate,
     count: 0,
-    maxCount: CLAIM_LIMITS.pieces,
-    preempt: true,
+    maxCount: steersTo === undefined ? CLAIM_LIMITS.pieces : preferred.length,
+    preempt: steersTo === undefined,
+    steersTo,
+    limitWait: new LimitWait(),
     repeatAt: 0,
     progressAt,
     unusableAgents: new Set(),
@@ -548,6 +574,10 @@ function createClaim(candidate: ClaimCandidate, id: number, progressAt: number):
 
 function hasProgressToLose({ status, throttle }: Claim): boolean {
   return throttle !== undefined || status?.state === 'HOLDING' || status?.reason === 'ABOVE_FAIR_SHARE';
+}
+
+function statusForPlanOf(claim: Claim): claims.ClaimStatus | undefined {
+  return claim.isWaitPlanned === true ? undefined : relevantStatusOf(claim);
 }
 
 /** Omits a refusal that the claims or slots ahead in the same role may have caused. */

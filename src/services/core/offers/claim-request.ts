@@ -150,6 +150,8 @@ export interface ClaimFacts {
   /** The agents that the master holds for it, and when it expects them to be free. */
   readonly claimed?: ReadonlyMap<string, number | undefined> | undefined;
   readonly isPreempting?: boolean | undefined;
+  /** True if its claim restricts the runs behind it, or is about to. */
+  readonly isThrottling?: boolean | undefined;
   /** `always` if it may not start, and `services` if the master sees too many long-running tasks. */
   readonly refusal?: 'always' | 'services' | undefined;
 }

@@ -1,7 +1,8 @@
 /** The plan of one role: its input, its slots, and what the offers have shown about resources that others use. */
-import { isStrictSubroleOf } from '../../../offers/resources/roles.js';
+import { groupBy } from '../../../base/group-by.js';
 import type { PlannedStart } from '../../api/records/queues.js';
 import { estimateOf, hasGpus, overlaps, planWork, type Slot, type Work } from '../../placement/backfill/planner.js';
+import { competeFor, RoleLimits } from '../../placement/backfill/role-limits.js';
 import { SlotGuard, slotDurationOf } from '../../placement/backfill/slot-guard.js';
 import { covers, isKnownTime, type Timeline, UNLIMITED_MS, type Use } from '../../placement/backfill/timeline.js';
 import { buildTaskSize, SCALAR_NAMES } from '../../placement/capacity.js';
@@ -19,6 +20,8 @@ const DEPTH = { perPool: 100, slots: 300, groups: 1_000 };
 const FULL_DEPTH_AGENTS = 2_000;
 /** How long a due slot waits for its offers. */
 const OFFER_WAIT_MS = 3_000;
+/** How long a due slot under a limit waits before it steers, and how long none does after a failure. */
+const STEER_MS = { after: 500, pause: 60_000 };
 /** How long work is not planned on agents whose offers placement has rejected. */
 const REJECTED_MS = 30_000;
 const MIN_TIMER_MS = 1_000;
@@ -40,6 +43,8 @@ export class RolePlan {
   expiresAt = 0;
   /** True if the queue, the tasks or the claims have changed since the last plan. */
   isStale = true;
+  /** The limits with the tasks at the time of the last plan, and without slots. */
+  limits = new RoleLimits([], 0);
   #slots: readonly Slot[] = [];
   #candidates = new Map<string, ClaimCandidate>();
   /** Since when each run or app has had a due slot without launching, in monotonic ms. */
@@ -53,9 +58,11 @@ export class RolePlan {
   /** By claim key, the agents that placement has rejected for a reason that the plan does not model, such as ports. */
   readonly #rejected = new Map<string, { readonly agentIds: ReadonlySet<string>; readonly until: number }>();
   #hasRefused = false;
-  /** The resources that quota limits, and whether any waiting work needs one. Such work can also hold back the rest. */
-  #limited: readonly (keyof ScalarMilliAmounts)[] = [];
-  #hasLimitedWork = false;
+  /** The resources whose limits do not suffice for all slots at once. */
+  #scarce: readonly (keyof ScalarMilliAmounts)[] = [];
+  /** True if work under a limit throttles the runs behind it, which the plan cannot predict. */
+  #isThrottled = false;
+  #steersFrom = 0;
 
   constructor(
     private readonly context: ServicesContext,
@@ -67,8 +74,9 @@ export class RolePlan {
   update(sources: PlanSources): number {
     const { monotonicMs, unixMs: now } = this.context.now;
     for (const [key, { until }] of this.#rejected) if (until <= monotonicMs) this.#rejected.delete(key);
+    this.limits = this.loads.limitsOf(this.context, this.role);
     this.#inferWithheld();
-    [this.#limited, this.#hasLimitedWork] = [listLimitedResources(this.context, this.role), false];
+    this.#isThrottled = false;
     const work = this.#listWork(sources);
     const timelineOf = (agent: SchedulerAgent) => this.#timelineOf(agent);
     const { cost, slots } = planWork({
@@ -76,10 +84,12 @@ export class RolePlan {
       work,
       previous: this.#slots,
       offered: sources.offered,
-      mayPromise: !this.#hasLimitedWork,
+      limits: this.limits,
+      mayPromise: !this.#isThrottled,
       timelineOf,
     });
     this.#slots = slots;
+    this.#scarce = this.limits.listScarce(work);
     this.#dueSince = new Map(this.#dueSlots.map(({ work: { id } }) => [id, this.#dueSince.get(id) ?? monotonicMs]));
     const times = slots.flatMap(({ agents, isDue, patience, start }) =>
       isDue || agents.length === 0 ? [] : (patience?.until ?? start),
@@ -115,7 +125,6 @@ export class RolePlan {
     const add = (candidate: ClaimCandidate): boolean => {
       const { id, key, nodes, profile, spec } = candidate;
       const pool = loads.poolOf(context, profile, nodes);
-      this.#hasLimitedWork ||= this.#isLimited(profile.amounts);
       const room = Math.ceil(DEPTH.perPool * scale) - (depths.get(pool) ?? 0);
       if (room >= 0 && !byKey.has(key)) byKey.set(key, this.#workOf(candidate, pool, sources));
       const work = room >= 0 ? byKey.get(key) : undefined;
@@ -144,13 +153,11 @@ export class RolePlan {
     return list;
   }
 
-  #isLimited(amounts: ScalarMilliAmounts): boolean {
-    return this.#limited.some((name) => amounts[name] > 0);
-  }
-
   #workOf(candidate: ClaimCandidate, pool: Work['agents'], { factsOf }: PlanSources): Work | undefined {
     const { id, isApp, key, limitMs, nodes = 1, priority, profile } = candidate;
-    const { claimed, isPreempting, refusal } = factsOf(candidate);
+    const { claimed, isPreempting, isThrottling, refusal } = factsOf(candidate);
+    this.#isThrottled ||= isThrottling === true && this.limits.appliesTo(profile);
+    if (this.limits.isExceededBy({ amounts: profile.amounts, nodes })) return undefined;
     if (pool.length < nodes || refusal === 'always' || (refusal === 'services' && this.#withheld.size > 0))
       return undefined;
     for (const [agentId, at] of claimed ?? []) this.#expected.set(agentId, at);
@@ -203,6 +210,7 @@ export class RolePlan {
       const since = this.#dueSince.get(work.id) ?? Infinity;
       if (context.now.monotonicMs < since + OFFER_WAIT_MS) continue;
       this.#dueSince.delete(work.id);
+      if (this.#maySteer(work)) this.#steersFrom = context.now.monotonicMs + STEER_MS.pause;
       for (const agent of work.agents) {
         if (examined.has(agent) || !covers(loads.timelineOf(context, agent).freeNow, work.amounts)) continue;
         examined.add(agent);
@@ -213,13 +221,15 @@ export class RolePlan {
     if (this.#dueSince.size === 0 && this.#seen.size > 2 * context.state.agents.size) this.#seen.clear();
   }
 
-  /** Records what is neither used nor offered on the agent, up to `max`. */
+  /** Records what is neither used nor offered on the agent, up to `max`. An offer that a limit has cut shows no such use. */
   #withhold(agentId: string, offered: ScalarMilliAmounts | undefined, max?: ScalarMilliAmounts): void {
     const { now, state } = this.context;
     const agent = state.agents.get(agentId);
     const free = agent && this.loads.timelineOf(this.context, agent).freeNow;
     const amounts = buildTaskSize((name) =>
-      Math.max(0, Math.min(max?.[name] ?? Infinity, (free?.[name] ?? 0) - (offered?.[name] ?? 0))),
+      offered !== undefined && offered[name] >= this.limits.freeNow(name)
+        ? 0
+        : Math.max(0, Math.min(max?.[name] ?? Infinity, (free?.[name] ?? 0) - (offered?.[name] ?? 0))),
     );
     const endsAt = this.#withheld.get(agentId)?.endsAt ?? now.unixMs + UNLIMITED_MS;
     if (SCALAR_NAMES.some((name) => amounts[name] > 0)) this.#withheld.set(agentId, { amounts, endsAt });
@@ -255,6 +265,7 @@ export class RolePlan {
       now: context.now.unixMs,
       slots: this.#slots,
       ranks,
+      readLimits: () => loads.limitsOf(context, this.role),
       timelineOf: (agentId, added) => {
         const agent = context.state.agents.get(agentId);
         return agent?.total && this.#timelineOf(agent, added);
@@ -313,13 +324,43 @@ export class RolePlan {
     return { taken, preferred: idsOf(own.filter(({ isDue, start }) => !isDue && isKnownTime(start, now))) };
   }
 
+  /** Returns the due slots of runs under a limit by claim key, and from when they steer, in monotonic ms. */
+  listSteering(isHolding: boolean): { readonly at: number; readonly byKey: ReadonlyMap<string, readonly Slot[]> } {
+    // Beside other frameworks a slot may only seem due, which is not worth what a claim has collected.
+    const due = isHolding && this.#withheld.size > 0 ? [] : this.#dueSlots;
+    const slots = due.filter(({ work }) => this.#maySteer(work));
+    const since = Math.min(...slots.map(({ work }) => this.#dueSince.get(work.id) ?? Infinity));
+    return {
+      at: Math.max(this.#steersFrom, since + STEER_MS.after),
+      byKey: groupBy(slots, ({ work }) => this.#candidates.get(work.id)?.key ?? ''),
+    };
+  }
+
+  /** Apps do not follow their slots. */
+  #maySteer(work: Work): boolean {
+    return work.durationMs < Infinity && this.limits.appliesTo(work);
+  }
+
+  /** Whether a claim for the run could hold quota that a slot ahead of it needs. */
+  isBehindInQuota({ isApp, key }: ClaimCandidate): boolean {
+    if (isApp === true || this.#scarce.length === 0) return false;
+    const planned = this.#slots.flatMap(({ agents, work }) => (agents.length > 0 ? work : []));
+    const index = planned.findIndex(({ id }) => this.#candidates.get(id)?.key === key);
+    const own = planned[index];
+    if (own === undefined) return false;
+    const ahead = planned.slice(0, index).filter((work) => competeFor(this.#scarce, work, own));
+    return ahead.length > 0 && !this.limits.hasRoom(own, ahead);
+  }
+
   outlookOf({ id, key, nodes, profile }: ClaimCandidate): RunOutlook {
     const slot = this.#candidates.has(id) ? this.#slots.find(({ work }) => work.id === id) : undefined;
     const rank = slot?.rank ?? this.ranks.get(key) ?? Infinity;
     const pool = slot?.work.agents ?? this.loads.poolOf(this.context, profile, nodes);
     const first = this.#slots.find(
       ({ agents, patience, rank: other, work }) =>
-        other < rank && overlaps(pool, patience && agents.length === 0 ? work.agents : agents),
+        other < rank &&
+        (overlaps(pool, patience && agents.length === 0 ? work.agents : agents) ||
+          (agents.length > 0 && competeFor(this.#scarce, work, profile))),
     );
     const ahead = slot?.isDue === true ? undefined : this.#candidates.get(first?.work.id ?? '');
     if (slot === undefined || slot.agents.length === 0) return { ahead };
@@ -328,9 +369,7 @@ export class RolePlan {
       (agent) =>
         this.#withheld.has(agent.id) && this.#expected.has(agent.id) && this.#expected.get(agent.id) === undefined,
     );
-    // A limit may be newer than the promise.
-    const estimatedStartAt = isUnknown || this.#isLimited(profile.amounts) ? undefined : estimateOf(slot);
-    return { ahead, estimatedStartAt, plan: this.#describe(slot) };
+    return { ahead, estimatedStartAt: isUnknown ? undefined : estimateOf(slot), plan: this.#describe(slot) };
   }
 
   #describe({ agents, work, yieldsTo }: Slot): PlannedStart {
@@ -347,12 +386,4 @@ export class RolePlan {
       yieldsTo,
     };
   }
-}
-
-/** Returns the resources of which the role or an ancestor may use less than the cluster has. */
-function listLimitedResources({ capacity, quotas }: ServicesContext, role: string): (keyof ScalarMilliAmounts)[] {
-  const own = quotas.filter((quota) => quota.role === role || isStrictSubroleOf(role, quota.role));
-  return SCALAR_NAMES.filter((name) =>
-    own.some(({ limits }) => (limits?.[name]?.value ?? Infinity) < capacity.total[name]),
-  );
 }

@@ -1,6 +1,6 @@
 /**
  * Holds back the runs behind a claimant. The leader holds nothing for a role that is at its limit or above its fair share,
- * so the role's own small runs could otherwise keep it there forever.
+ * so the role's own small runs could otherwise keep it there forever. A wait for a limit that the plan accounts for needs no throttle.
  *
  * No later run starts until the claim is served. The number of tasks then stays at that level, because the leader would
  * drop the held resources if it rose again.

@@ -140,6 +140,8 @@ export interface JobQueueHooks {
   countGroups(role: string): { readonly all: number; readonly gangs: number };
   /** Returns the tasks of all roles' runs on an agent. */
   usesOn(agentId: string): readonly Use[];
+  /** Returns the tasks of some roles' runs on all agents. */
+  usesIn(includes: (role: string) => boolean): readonly Use[];
 }
 
 /** Waiting work that one claim can serve: a configuration of an app, or runs that differ only in age. */
@@ -168,7 +170,7 @@ export interface ClaimCandidate {
 
 /** What the plan says about a run. */
 export interface RunOutlook extends Pick<QueuedRun, 'estimatedStartAt' | 'plan'> {
-  /** The first work that is planned before it on agents that it could use. */
+  /** The first work that is planned before it on agents or quota that it could use. */
   readonly ahead?: ClaimCandidate | undefined;
 }
 

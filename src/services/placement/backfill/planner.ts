@@ -5,6 +5,7 @@ import { SCALAR_NAMES } from '../capacity.js';
 import { isAgentLeaving, usableUntil } from '../open-offer.js';
 import type { ScalarMilliAmounts } from '../resource-profile.js';
 import type { SchedulerAgent } from '../scheduler-agent.js';
+import { competeFor, type RoleLimits } from './role-limits.js';
 import { covers, isKnownTime, type Load, type Timeline, UNLIMITED_MS } from './timeline.js';
 
 /** The part of a slot that is for its launch. A slot that begins this much late still ends in time. */
@@ -62,6 +63,7 @@ interface PlanInput {
   readonly previous: readonly Slot[];
   /** What is on offer, by agent id. */
   readonly offered: ReadonlyMap<string, ScalarMilliAmounts>;
+  readonly limits: RoleLimits;
   /** False if something that is not planned may delay slots. Earlier promises still hold. */
   readonly mayPromise: boolean;
   /** Returns a new timeline with the agent's tasks. */
@@ -69,6 +71,9 @@ interface PlanInput {
 }
 
 type Place = Pick<Slot, 'agents' | 'start' | 'patience'>;
+
+/** Whether one work can delay the other through a quota limit, on whichever agents they run. */
+type SharesLimit = (a: Work, b: Work) => boolean;
 
 interface Lane {
   readonly agent: SchedulerAgent;
@@ -82,7 +87,9 @@ const NOWHERE: Place = { agents: [], start: Infinity };
 
 /** Returns a slot for each work, and the number of agents that it has examined. */
 export function planWork(input: PlanInput): { readonly slots: readonly Slot[]; readonly cost: number } {
-  const before = matchPrevious(input);
+  const scarce = input.limits.listScarce(input.work);
+  const sharesLimit: SharesLimit = (a, b) => competeFor(scarce, a, b);
+  const before = matchPrevious(input, sharesLimit);
   const kept = new Set<Slot | undefined>();
   let ideal: readonly Slot[] | undefined;
   for (let attempt = 1; ; attempt++) {
@@ -93,9 +100,10 @@ export function planWork(input: PlanInput): { readonly slots: readonly Slot[]; r
       const cost = attempt * input.work.reduce((sum, { agents }) => sum + agents.length, 0);
       return {
         slots: withPromises(
-          withYields(slots, ideal, (rank) => kept.has(before[rank])),
+          withYields(slots, ideal, (rank) => kept.has(before[rank]), sharesLimit),
           before,
           input,
+          sharesLimit,
         ),
         cost,
       };
@@ -123,15 +131,15 @@ function isLate(start: number, before: Slot | undefined, now: number): boolean {
   return start > Math.max(now, (before?.promise ?? Infinity) + DRIFT_MS);
 }
 
-/** Returns the previous slot of each work. Its promise has ended if new work ahead may use its agents, or one is lost. */
-function matchPrevious({ previous, work: all }: PlanInput): readonly (Slot | undefined)[] {
+/** Returns the previous slot of each work. Its promise has ended if new work ahead may use its agents or quota, or an agent is lost. */
+function matchPrevious({ previous, work: all }: PlanInput, sharesLimit: SharesLimit): readonly (Slot | undefined)[] {
   const byId = new Map(
     Array.from(
       groupBy(previous, ({ work }) => work.id),
       ([id, slots]) => [id, [...slots]],
     ),
   );
-  const contested = new Set<Work['agents']>();
+  const contested = new Rivals(sharesLimit);
   return all.map((work) => {
     const slot = byId.get(work.id)?.shift();
     const agents = slot?.agents.flatMap(({ id }) => indexOf(work.agents).get(id) ?? []) ?? [];
@@ -139,8 +147,8 @@ function matchPrevious({ previous, work: all }: PlanInput): readonly (Slot | und
       slot?.work.priority === work.priority &&
       slot.work.durationMs === work.durationMs &&
       agents.length === slot.agents.length;
-    const isValid = isSame && work.isBeyondDepth !== true && ![...contested].some((pool) => overlaps(pool, agents));
-    if (!isValid || work.isPreempting === true) contested.add(work.agents);
+    const isValid = isSame && work.isBeyondDepth !== true && !contested.mayDelay(work, agents);
+    if (!isValid || work.isPreempting === true) contested.add(work);
     return slot && { ...slot, agents, promise: isValid ? slot.promise : undefined };
   });
 }
@@ -149,12 +157,16 @@ function withYields(
   slots: readonly Slot[],
   ideal: readonly Slot[],
   isKept: (rank: number) => boolean,
+  sharesLimit: SharesLimit,
 ): readonly Slot[] {
   const kept = slots.filter(({ rank }) => isKept(rank));
   return slots.map((slot) => {
     if (slot.isDue || slot.start === ideal[slot.rank]?.start) return slot;
     const other = kept.find(
-      ({ agents, rank, work }) => rank > slot.rank && work.id !== slot.work.id && overlaps(slot.work.agents, agents),
+      ({ agents, rank, work }) =>
+        rank > slot.rank &&
+        work.id !== slot.work.id &&
+        (overlaps(slot.work.agents, agents) || sharesLimit(slot.work, work)),
     );
     return { ...slot, yieldsTo: other?.work.id };
   });
@@ -165,25 +177,46 @@ function withPromises(
   slots: readonly Slot[],
   before: readonly (Slot | undefined)[],
   { mayPromise, now }: PlanInput,
+  sharesLimit: SharesLimit,
 ): readonly Slot[] {
-  const uncertain = new Set<Work['agents']>();
+  const uncertain = new Rivals(sharesLimit);
   return slots.map((slot) => {
     const { agents, isDue, rank, start, work } = slot;
     const old = isLate(start, before[rank], now) ? undefined : before[rank]?.promise;
-    const isCertain =
-      old !== undefined || (mayPromise && (isDue || ![...uncertain].some((pool) => overlaps(pool, agents))));
+    const isCertain = old !== undefined || (mayPromise && (isDue || !uncertain.mayDelay(work, agents)));
     if (!isCertain || !isKnownTime(start, now)) {
-      if (agents.length > 0 || work.isBeyondDepth === true || slot.patience !== undefined) uncertain.add(work.agents);
+      if (agents.length > 0 || work.isBeyondDepth === true || slot.patience !== undefined) uncertain.add(work);
       return slot;
     }
     let promise = start;
     for (const ahead of slots.slice(0, rank)) {
       const end = ahead.start + ahead.work.durationMs;
       const mayGoFirst = old !== undefined || (ahead.start > start && !isDue);
-      if (mayGoFirst && end > promise && isKnownTime(end, now) && overlaps(ahead.work.agents, agents)) promise = end;
+      if (!mayGoFirst || end <= promise || !isKnownTime(end, now)) continue;
+      if (overlaps(ahead.work.agents, agents) || sharesLimit(ahead.work, work)) promise = end;
     }
     return { ...slot, promise: Math.max(now - DRIFT_MS, Math.min(promise, old ?? promise)) };
   });
+}
+
+/** Some of the work ahead. */
+class Rivals {
+  readonly #pools = new Set<Work['agents']>();
+  readonly #limited: Work[] = [];
+
+  constructor(private readonly sharesLimit: SharesLimit) {}
+
+  add(work: Work): void {
+    this.#pools.add(work.agents);
+    if (this.sharesLimit(work, work)) this.#limited.push(work);
+  }
+
+  mayDelay(work: Work, agents: Work['agents']): boolean {
+    return (
+      [...this.#pools].some((pool) => overlaps(pool, agents)) ||
+      this.#limited.some((one) => this.sharesLimit(one, work))
+    );
+  }
 }
 
 const indexes = new WeakMap<Work['agents'], ReadonlyMap<string, SchedulerAgent>>();
@@ -205,8 +238,11 @@ export function overlaps(pool: Work['agents'], agents: Work['agents']): boolean 
 class Attempt {
   readonly #lanes = new Map<SchedulerAgent, Lane>();
   readonly #pools = new Map<Work['agents'], readonly Lane[]>();
+  readonly #limits: RoleLimits;
 
-  constructor(private readonly input: PlanInput) {}
+  constructor(private readonly input: PlanInput) {
+    this.#limits = input.limits.copy();
+  }
 
   /** The `kept` slots of `before` stay reserved until their work has its turn. */
   run(before: readonly (Slot | undefined)[], kept: ReadonlySet<Slot | undefined>): readonly Slot[] {
@@ -227,11 +263,16 @@ class Attempt {
   #fitsFrom({ agents, start, work }: Slot, from: number): boolean {
     const fits = ({ agent, timeline }: Lane) =>
       !isAgentLeaving(agent, start) && timeline.fits(work, from, start + work.durationMs);
-    return from >= this.input.now && this.#lanesOf(agents).every(fits);
+    return (
+      from >= this.input.now &&
+      this.#lanesOf(agents).every(fits) &&
+      this.#limits.fits(work, from, start + work.durationMs)
+    );
   }
 
   #reserve(work: Work, { agents, start }: Place, count: number): void {
     for (const { timeline } of this.#lanesOf(agents)) timeline.reserve(work, start, start + work.durationMs, count);
+    if (agents.length > 0) this.#limits.reserve(work, start, start + work.durationMs, count);
   }
 
   #place(work: Work, patience: Patience | undefined): Place {
@@ -252,6 +293,7 @@ class Attempt {
   #chooseUnknown(work: Work, lanes: readonly Lane[], cutoff: number | undefined): readonly Lane[] {
     const { now } = this.input;
     const { amounts, claimed, durationMs, nodes } = work;
+    if (cutoff !== undefined && !this.#limits.fitsBesideOlder(work, cutoff)) return [];
     const rated: { lane: Lane; cost: number }[] = [];
     for (const lane of lanes) {
       const { agent, timeline } = lane;
@@ -270,14 +312,26 @@ class Attempt {
       .map(({ lane }) => lane);
   }
 
-  /** Finds the first time at which the work fits on enough of the lanes at once. */
+  /** Finds the first time that both the limits and the agents allow. */
   #search(work: Work, lanes: readonly Lane[], horizon: number): Place {
+    const allowedFrom = (at: number) => this.#limits.earliest(work, work.durationMs, at, horizon);
+    for (let from = allowedFrom(this.input.now); from < Infinity; ) {
+      const place = this.#searchAgents(work, lanes, from, horizon);
+      if (place === NOWHERE) break;
+      if (place.start > from) from = allowedFrom(place.start);
+      if (place.start === from) return place;
+    }
+    return NOWHERE;
+  }
+
+  /** Finds the first time at which the work fits on enough of the lanes at once. */
+  #searchAgents(work: Work, lanes: readonly Lane[], first: number, horizon: number): Place {
     const { now } = this.input;
     const { durationMs, nodes } = work;
-    for (let from = now, latest = horizon; from < Infinity; ) {
+    for (let from = first, latest = horizon; from < Infinity; ) {
       const found: Lane[] = [];
       for (const lane of lanes) {
-        if (from === now || lane.start < from) lane.start = lane.timeline.earliest(work, durationMs, from, latest);
+        if (from === first || lane.start < from) lane.start = lane.timeline.earliest(work, durationMs, from, latest);
         if (lane.start === Infinity || (horizon < Infinity && lane.start >= lane.usableUntil)) continue;
         found.push(lane);
         if (nodes === 1) latest = lane.start;

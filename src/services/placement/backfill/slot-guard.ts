@@ -2,6 +2,7 @@
 import type { PlacementDemand, PlanGuard } from '../placement.js';
 import { resourceProfileOf } from '../resource-profile.js';
 import { LAUNCH_MS, type Slot } from './planner.js';
+import type { RoleLimits } from './role-limits.js';
 import { type Load, type Timeline, UNLIMITED_MS, type Use } from './timeline.js';
 
 interface GuardInput {
@@ -9,6 +10,8 @@ interface GuardInput {
   readonly slots: readonly Slot[];
   /** By claim key, the rank of work that has no slot. */
   readonly ranks: ReadonlyMap<string, number>;
+  /** Returns the role's limits with the current tasks. */
+  readLimits(): RoleLimits;
   /** Returns a new timeline with the agent's tasks and `added`, or undefined if the agent's size is unknown. */
   timelineOf(agentId: string, added: readonly Use[]): Timeline | undefined;
   /** Whether the agent has GPUs, for a run that spares them. `too-small` if the run should wait for another agent. */
@@ -30,6 +33,9 @@ export class SlotGuard implements PlanGuard {
   readonly #added = new Map<string, Use[]>();
   /** The last timeline of each agent, with the slots that it includes. */
   readonly #timelines = new Map<string, { slots: readonly Slot[]; timeline: Timeline | undefined }>();
+  #limits: RoleLimits | undefined;
+  /** By claim key, whether tasks without a due slot leave the slots their quota. A refusal lasts for the pass. */
+  readonly #leavesQuota = new Map<string, { readonly id: string; readonly fits: boolean }>();
 
   constructor(private readonly input: GuardInput) {
     for (const slot of input.slots) {
@@ -46,7 +52,9 @@ export class SlotGuard implements PlanGuard {
     const profile = resourceProfileOf(demand.spec);
     const gpuRule = profile.sparesGpus ? this.input.gpuRuleOf(demand, agentId) : 'none';
     if (gpuRule === 'too-small') return false;
-    const slots = this.isPlannedOn(demand, agentId) ? [] : this.#slotsToRespect(demand, agentId);
+    const isPlanned = this.isPlannedOn(demand, agentId);
+    if (!isPlanned && !this.#isWithinLimits(demand)) return false;
+    const slots = isPlanned ? [] : this.#slotsToRespect(demand, this.#byAgent.get(agentId));
     if (slots.length === 0 && gpuRule === 'none') return true;
     const fits =
       this.#timelineWith(agentId, slots)?.fits(profile, this.input.now, this.#toUse(demand, profile).endsAt) ?? true;
@@ -59,6 +67,38 @@ export class SlotGuard implements PlanGuard {
     if (slot !== undefined) this.launched.add(slot);
     append(this.#added, agentId, this.#toUse(demand, resourceProfileOf(demand.spec)));
     this.#timelines.delete(agentId);
+    for (const [key, { fits }] of this.#leavesQuota) if (fits) this.#leavesQuota.delete(key);
+  }
+
+  #isWithinLimits(demand: PlacementDemand): boolean {
+    const { id, spec, traits } = demand;
+    if (traits === undefined || this.#nextSlotOf(id)?.isDue === true) return true;
+    this.#limits ??= this.input.readLimits();
+    if (!this.#limits.appliesTo(resourceProfileOf(spec))) return true;
+    const known = this.#leavesQuota.get(traits.claimKey);
+    if (known !== undefined && (known.id === id || !known.fits)) return known.fits;
+    const fits = this.#fitsBesideSlots(demand, this.#limits);
+    this.#leavesQuota.set(traits.claimKey, { id, fits });
+    this.hasRefused ||= !fits;
+    return fits;
+  }
+
+  #fitsBesideSlots(demand: PlacementDemand, current: RoleLimits): boolean {
+    const { now, slots: all } = this.input;
+    const { amounts, endsAt } = this.#toUse(demand, resourceProfileOf(demand.spec));
+    const need = { amounts, nodes: demand.traits?.gangId === undefined ? 1 : demand.waiting.length };
+    const slots = this.#slotsToRespect(demand, all).filter(
+      ({ agents, work }) => agents.length > 0 && current.appliesTo(work),
+    );
+    // The master enforces the limit itself, and may know a higher one.
+    if (slots.length === 0) return true;
+    const added = [...this.#added.values()].flat().map((use) => ({ ...use, nodes: 1 }));
+    if (!current.hasRoom(need, added)) return false;
+    if (current.hasRoom(need, [...added, ...slots.map(({ work }) => work)])) return true;
+    const limits = current.copy();
+    for (const use of added) limits.reserve(use, now, use.endsAt);
+    for (const { start, work } of slots) limits.reserve(work, start, start + work.durationMs);
+    return limits.fits(need, now, endsAt);
   }
 
   #toUse({ traits }: PlacementDemand, { amounts, sparesGpus }: Load): Use {
@@ -73,8 +113,7 @@ export class SlotGuard implements PlanGuard {
     return this.#byWork.get(id)?.find((slot) => !this.launched.has(slot));
   }
 
-  #slotsToRespect({ id, traits }: PlacementDemand, agentId: string): readonly Slot[] {
-    const slots = this.#byAgent.get(agentId);
+  #slotsToRespect({ id, traits }: PlacementDemand, slots: readonly Slot[] | undefined): readonly Slot[] {
     if (slots === undefined || traits === undefined) return [];
     const own = this.#nextSlotOf(id);
     const rank = own?.rank ?? this.input.ranks.get(traits.claimKey);

@@ -40,7 +40,7 @@ export const QUEUE_BUGS: readonly QueueBug[] = [
     },
   },
   {
-    ...bug('estimates ignore quota', 'offers/role-plan.ts', 'quota.role === role', 'false'),
+    ...bug('estimates ignore quota', 'offers/agent-loads.ts', 'other === quota.role', 'false'),
     invariant: 'estimate',
     scenario: {
       policy: { ...policy, roleLimit: { cpus: 1 } },

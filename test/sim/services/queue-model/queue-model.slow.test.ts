@@ -7,8 +7,8 @@ import { checkSeed, play } from './check-seed.js';
 import { plantProduct, QUEUE_BUGS } from './planted-bugs.js';
 import { isFortnight, scenarioOf } from './scenario.js';
 
-/** A seed takes about a second, so the search for new faults is left to the long form. */
-const SHORT_FORM_SEEDS = [1, 2, 3, 4, 160, 303];
+/** A seed takes about a second, so the search for new faults is left to the long form. 495 has estimates under a quota limit. */
+const SHORT_FORM_SEEDS = [1, 2, 3, 4, 160, 303, 495];
 const SOAK_MS = isLong ? soakDurationMs('1h') : 0;
 /** A fortnight that begins late in the soak is played to its end. */
 const DEADLINE_MS = isLong ? 3_600_000 : 600_000;
@@ -30,6 +30,7 @@ it('keeps the invariants of the queue for many seeds', { timeout: SOAK_MS + DEAD
   }
   await annotate(`The queue model passed: ${JSON.stringify(totals)}`);
   expect(totals.tasks).toBeGreaterThan(0);
+  if (!process.env.MESOCTL_SEED) expect(totals.keptEstimates).toBeGreaterThan(10);
 });
 
 it.for(QUEUE_BUGS)(

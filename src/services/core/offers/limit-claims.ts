@@ -1,0 +1,81 @@
+/** How the claims of a role follow its plan under a quota limit (src/services/placement/backfill/DESIGN.md#quota-limits). */
+
+import type { Slot } from '../../placement/backfill/planner.js';
+import type { Need, RoleLimits } from '../../placement/backfill/role-limits.js';
+import { isKnownTime } from '../../placement/backfill/timeline.js';
+import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
+import type { ClaimCandidate } from '../protocol/job-hooks.js';
+import type { ServicesContext } from '../step/context.js';
+
+/** A response describes the previous call, so a refusal can outlast its cause by two repetitions. */
+const STALE_REFUSAL_MS = 12_000;
+
+/** Work that should have a claim, and the agents that it may claim. */
+export interface Claimant {
+  readonly candidate: ClaimCandidate;
+  readonly agents: readonly SchedulerAgent[];
+  readonly preferred: readonly string[];
+  /** True if the slots ahead of it, or the reserve of the GPUs, have taken some of its agents. */
+  readonly isConfined: boolean;
+  /** Set if the claim only brings the role's quota to the agents of due slots. It identifies those agents. */
+  readonly steersTo?: string | undefined;
+}
+
+export function listSteeringClaimants(
+  { options }: ServicesContext,
+  role: string,
+  byKey: ReadonlyMap<string, readonly Slot[]>,
+): readonly Claimant[] {
+  return [...byKey].flatMap(([key, slots]) => {
+    const candidate = options.jobs?.queue.candidateOf(role, key);
+    if (candidate === undefined) return [];
+    const pieces = slots.flatMap(({ agents }) => agents).slice(0, candidate.nodes);
+    const preferred = pieces.map(({ id }) => id).sort();
+    return { candidate, preferred, agents: [...new Set(pieces)], isConfined: true, steersTo: preferred.join() };
+  });
+}
+
+/** Returns `steering`, followed by those of `others` that preempt or cannot hold its quota. */
+export function withSteering(
+  limits: RoleLimits,
+  steering: readonly Claimant[],
+  others: readonly Claimant[],
+  claimOf: (key: string) => { readonly count: number | undefined; readonly isPreempting: boolean | undefined },
+): readonly Claimant[] {
+  const first = steering.filter(({ candidate }) => claimOf(candidate.key).isPreempting !== true);
+  if (first.length === 0) return others;
+  const needs = first.map(({ candidate, preferred }) => needOf(candidate, preferred.length));
+  const kept = others.filter(({ candidate }) => {
+    const { count = candidate.countWaiting(), isPreempting = false } = claimOf(candidate.key);
+    const need = needOf(candidate, count);
+    const isReplaced = first.some((one) => one.candidate.key === candidate.key);
+    const stays = isPreempting || (!isReplaced && limits.hasRoom(need, needs));
+    if (stays) needs.push(need);
+    return stays;
+  });
+  return [...first, ...kept];
+}
+
+/** Decides whether the plan accounts for the refusals of one claim by a quota limit. */
+export class LimitWait {
+  /** When the scheduler's own tasks last explained a refusal, in monotonic ms. */
+  #explainedAt: number | undefined;
+
+  /** Call this for each response. It returns false if the limit is taken by tasks that the plan cannot see, or with no known end. */
+  isPlanned(
+    { now }: ServicesContext,
+    limits: RoleLimits | undefined,
+    candidate: ClaimCandidate,
+    count: number,
+  ): boolean {
+    if (limits?.appliesTo(candidate.profile) !== true) return false;
+    if (this.#explainedAt === undefined || !limits.hasRoom(needOf(candidate, count)))
+      this.#explainedAt = now.monotonicMs;
+    const start = limits.earliest(needOf(candidate, 1), 0, now.unixMs, Infinity);
+    return isKnownTime(start, now.unixMs) && now.monotonicMs - this.#explainedAt < STALE_REFUSAL_MS;
+  }
+}
+
+function needOf({ nodes, profile }: ClaimCandidate, count: number): Need {
+  return { amounts: profile.amounts, nodes: nodes ?? count };
+}
