@@ -29,6 +29,7 @@ const TOOL_NOUNS: ReadonlySet<string> = new Set([
   'maintenance',
   'volume',
   'services',
+  'quota',
   'store',
   'team',
   'user',
