@@ -54,8 +54,8 @@ function misdescribed(change: (client: FrameworkRoleClient) => void): Mutation {
     FrameworkRoleClient,
     'describe',
     (right) =>
-      function (this: FrameworkRoleClient, framework) {
-        right.call(this, framework);
+      function (this: FrameworkRoleClient, ...args) {
+        right.call(this, ...args);
         change(this);
       },
   );

@@ -224,7 +224,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
       'else if (false)',
     ),
     invariant: 'job timeout',
-    scenario: after({}, { do: 'run-job' }, { do: 'takeover-without', agent: 'n1' }),
+    scenario: after({}, { do: 'run-job' }, { do: 'takeover-without', agent: 'n4' }),
   },
   {
     ...bug(
