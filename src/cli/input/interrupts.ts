@@ -50,6 +50,11 @@ export class InterruptSignalListener {
   }
 
   #onSignal(number: number): void {
+    if (number === SIGNAL_NUMBERS.SIGHUP) {
+      // One closed terminal causes a SIGHUP from the kernel and another from the shell, and makes messages fail.
+      if (this.first?.signal === number) return;
+      process.stderr.on('error', () => undefined);
+    }
     this.#received += 1;
     if (this.#received > this.#stages.length) process.exit(128 + number);
     this.raise(number);
