@@ -32,8 +32,8 @@ class RoleState {
   readonly ordinary = new Headroom();
   /** The headroom that is not lent, because a framework that would not claim it back wants offers. */
   readonly kept = new Headroom();
-  hasKeeper = false;
-  keepersWithin = 0;
+  blocksLending = false;
+  blockingRoles = 0;
 }
 
 export class Lending implements AllocatorLending {
@@ -76,10 +76,10 @@ export class Lending implements AllocatorLending {
     if (active.some(({ borrows }) => borrows)) this.#asking.add(role);
     else this.#asking.delete(role);
     const state = this.#stateOf(role);
-    const hasKeeper = active.some(({ reclaims }) => !reclaims);
+    const blocksLending = active.some(({ reclaims }) => !reclaims);
     for (let at = role; at.parent !== undefined; at = at.parent)
-      this.#stateOf(at).keepersWithin += Number(hasKeeper) - Number(state.hasKeeper);
-    state.hasKeeper = hasKeeper;
+      this.#stateOf(at).blockingRoles += Number(blocksLending) - Number(state.blocksLending);
+    state.blocksLending = blocksLending;
     this.onConsumed(role);
   }
 
@@ -92,7 +92,7 @@ export class Lending implements AllocatorLending {
         const guarantee = guaranteed?.[index] ?? 0;
         const shortfall = guarantee - at.consumed(index);
         state.ordinary.update(index, Math.min(guarantee, shortfall + this.usedBy(at, index)), parent.ordinary);
-        state.kept.update(index, state.keepersWithin > 0 ? shortfall : 0, parent.kept);
+        state.kept.update(index, state.blockingRoles > 0 ? shortfall : 0, parent.kept);
       }
     }
   }

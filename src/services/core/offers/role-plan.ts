@@ -91,8 +91,8 @@ export class RolePlan {
     this.#slots = slots;
     this.#scarce = this.limits.listScarce(work);
     this.#dueSince = new Map(this.#dueSlots.map(({ work: { id } }) => [id, this.#dueSince.get(id) ?? monotonicMs]));
-    const times = slots.flatMap(({ agents, isDue, patience, start }) =>
-      isDue || agents.length === 0 ? [] : (patience?.until ?? start),
+    const times = slots.flatMap(({ agents, isDue, waitWindow, start }) =>
+      isDue || agents.length === 0 ? [] : (waitWindow?.until ?? start),
     );
     this.expiresAt = Math.min(
       monotonicMs + Math.max(MIN_TIMER_MS, Math.min(...times) - now),
@@ -317,7 +317,7 @@ export class RolePlan {
     const rank = own[0]?.rank ?? this.ranks.get(key) ?? 0;
     const end = now + slotDurationOf(isApp, limitMs);
     const ahead = this.#slots.filter(
-      (slot) => slot.rank < rank && !slot.isDue && (slot.start < end || slot.patience !== undefined),
+      (slot) => slot.rank < rank && !slot.isDue && (slot.start < end || slot.waitWindow !== undefined),
     );
     const taken = new Set(isApp === true || own[0]?.isDue === true ? [] : idsOf(ahead));
     // A due slot that needs a claim is probably on an agent that others use.
@@ -357,9 +357,9 @@ export class RolePlan {
     const rank = slot?.rank ?? this.ranks.get(key) ?? Infinity;
     const pool = slot?.work.agents ?? this.loads.poolOf(this.context, profile, nodes);
     const first = this.#slots.find(
-      ({ agents, patience, rank: other, work }) =>
+      ({ agents, waitWindow, rank: other, work }) =>
         other < rank &&
-        (overlaps(pool, patience && agents.length === 0 ? work.agents : agents) ||
+        (overlaps(pool, waitWindow && agents.length === 0 ? work.agents : agents) ||
           (agents.length > 0 && competeFor(this.#scarce, work, profile))),
     );
     const ahead = slot?.isDue === true ? undefined : this.#candidates.get(first?.work.id ?? '');

@@ -33,7 +33,7 @@ export interface Work extends Load {
 }
 
 /** An attempt to wait for tasks without a limit. */
-interface Patience {
+interface WaitWindow {
   readonly since: number;
   readonly until: number;
   /** Tasks that were launched before this time have outlasted an earlier attempt. */
@@ -52,7 +52,7 @@ export interface Slot {
   readonly promise?: number | undefined;
   /** The run behind it whose promise keeps it from starting earlier. */
   readonly yieldsTo?: string | undefined;
-  readonly patience?: Patience | undefined;
+  readonly waitWindow?: WaitWindow | undefined;
 }
 
 interface PlanInput {
@@ -70,7 +70,7 @@ interface PlanInput {
   timelineOf(agent: SchedulerAgent): Timeline;
 }
 
-type Place = Pick<Slot, 'agents' | 'start' | 'patience'>;
+type Place = Pick<Slot, 'agents' | 'start' | 'waitWindow'>;
 
 /** Whether one work can delay the other through a quota limit, on whichever agents they run. */
 type SharesLimit = (a: Work, b: Work) => boolean;
@@ -185,7 +185,7 @@ function withPromises(
     const old = isLate(start, before[rank], now) ? undefined : before[rank]?.promise;
     const isCertain = old !== undefined || (mayPromise && (isDue || !uncertain.mayDelay(work, agents)));
     if (!isCertain || !isKnownTime(start, now)) {
-      if (agents.length > 0 || work.isBeyondDepth === true || slot.patience !== undefined) uncertain.add(work);
+      if (agents.length > 0 || work.isBeyondDepth === true || slot.waitWindow !== undefined) uncertain.add(work);
       return slot;
     }
     let promise = start;
@@ -252,11 +252,11 @@ class Attempt {
       const old = before[rank];
       const isKept = old !== undefined && kept.has(old);
       if (isKept) this.#reserve(old.work, old, -1);
-      let place = work.isBeyondDepth === true ? NOWHERE : this.#place(work, old?.patience);
+      let place = work.isBeyondDepth === true ? NOWHERE : this.#place(work, old?.waitWindow);
       if (isKept && place.start > Math.max(now, old.start) && this.#fitsFrom(old, old.start + LAUNCH_MS)) place = old;
       const isDue = place.start <= now && (place !== old || this.#fitsFrom(old, now));
       this.#reserve(work, place, 1);
-      return { work, rank, agents: place.agents, start: place.start, patience: place.patience, isDue };
+      return { work, rank, agents: place.agents, start: place.start, waitWindow: place.waitWindow, isDue };
     });
   }
 
@@ -275,18 +275,18 @@ class Attempt {
     if (agents.length > 0) this.#limits.reserve(work, start, start + work.durationMs, count);
   }
 
-  #place(work: Work, patience: Patience | undefined): Place {
+  #place(work: Work, waitWindow: WaitWindow | undefined): Place {
     const { now } = this.input;
     const lanes = this.#lanesOf(work.agents);
     const known = this.#search(work, lanes, now + UNLIMITED_MS / 2);
     if (known !== NOWHERE) return known;
-    const isOver = patience !== undefined && now >= patience.until;
-    const cutoff = isOver ? patience.until : patience?.cutoff;
+    const isOver = waitWindow !== undefined && now >= waitWindow.until;
+    const cutoff = isOver ? waitWindow.until : waitWindow?.cutoff;
     const place = this.#search(work, this.#chooseUnknown(work, lanes, cutoff), Infinity);
-    if (place === NOWHERE || (patience !== undefined && !isOver)) return { ...place, patience };
-    const since = patience?.since ?? now;
+    if (place === NOWHERE || (waitWindow !== undefined && !isOver)) return { ...place, waitWindow };
+    const since = waitWindow?.since ?? now;
     const lastsMs = Math.min(HOLD_TIMEOUT.maxMs, Math.max(HOLD_TIMEOUT.firstMs, 2 * (now - since)));
-    return { ...place, patience: { since, until: now + lastsMs, cutoff } };
+    return { ...place, waitWindow: { since, until: now + lastsMs, cutoff } };
   }
 
   /** Chooses the agents for an unknown start: those with the fewest slots to wait for, the claimed ones, then those that lack least. */

@@ -118,13 +118,13 @@ export class SlotGuard implements PlanGuard {
     const own = this.#nextSlotOf(id);
     const rank = own?.rank ?? this.input.ranks.get(traits.claimKey);
     return slots.filter((slot) => {
-      const { isDue, patience, promise, work } = slot;
+      const { isDue, waitWindow, promise, work } = slot;
       if (work.id === id || this.launched.has(slot)) return false;
       const isAhead = work.priority >= traits.priority && slot.rank < (rank ?? Infinity);
       if (traits.isLongRunning !== true) return isAhead || (promise !== undefined && own?.promise !== undefined);
       // Apps are spread, so they do not follow their due slots.
       if (work.durationMs === Infinity) return isAhead && !isDue;
-      return work.priority > traits.priority && patience?.cutoff === undefined;
+      return work.priority > traits.priority && waitWindow?.cutoff === undefined;
     });
   }
 

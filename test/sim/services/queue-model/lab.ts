@@ -47,11 +47,11 @@ export interface Task {
 }
 
 /** `killed` is by the scheduler, `interrupted` by a crash or a drain, and `refused` by a broken agent. */
-export type TaskFate = 'succeeded' | 'failed' | 'killed' | 'preempted' | 'interrupted' | 'refused';
+export type TaskOutcome = 'succeeded' | 'failed' | 'killed' | 'preempted' | 'interrupted' | 'refused';
 
 interface LabObserver {
   launched(task: Task): void;
-  ended(task: Task, fate: TaskFate): void;
+  ended(task: Task, outcome: TaskOutcome): void;
   machineChanged(machine: Machine, before: Machine['outage']): void;
 }
 
@@ -286,17 +286,17 @@ export class Lab {
     } else for (const rank of ranks) this.#end(rank, 'succeeded', 'TASK_FINISHED');
   }
 
-  #kill(task: Task, fate: TaskFate, reason: mesos.TaskStatus_Reason | undefined): void {
+  #kill(task: Task, outcome: TaskOutcome, reason: mesos.TaskStatus_Reason | undefined): void {
     if (task.isDying) return;
     task.isDying = true;
     this.#after(task.job.quirk === 'stubborn' ? GRACE_SECONDS : 0.1, () =>
-      this.#end(task, fate, 'TASK_KILLED', { reason }),
+      this.#end(task, outcome, 'TASK_KILLED', { reason }),
     );
   }
 
-  #end(task: Task, fate: TaskFate, state: mesos.TaskState, more?: Partial<mesos.TaskStatus>): void {
+  #end(task: Task, outcome: TaskOutcome, state: mesos.TaskState, more?: Partial<mesos.TaskStatus>): void {
     if (!this.tasks.delete(task.id)) return;
-    this.observer.ended(task, fate);
+    this.observer.ended(task, outcome);
     if (task.machine.outage !== 'crash') task.machine.agent.update(task.id, state, more);
   }
 

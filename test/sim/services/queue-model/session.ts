@@ -7,7 +7,7 @@ import { assertPresent } from '../../../../src/base/assert.js';
 import { isRunFinished } from '../../../../src/services/api/records/jobs.js';
 import type { QueuedRun } from '../../../../src/services/api/records/queues.js';
 import { START_UNIX_MS } from '../services-simulation.js';
-import { Lab, type Machine, PRODUCT, type Task, type TaskFate } from './lab.js';
+import { Lab, type Machine, PRODUCT, type Task, type TaskOutcome } from './lab.js';
 import {
   findHarmlessMachines,
   holds,
@@ -40,7 +40,7 @@ const SECONDS = {
 interface Unit {
   live: number;
   /** The fates of the tasks of its current launch. */
-  fates: TaskFate[];
+  fates: TaskOutcome[];
   failures: number;
   ranFor: number;
   /** When the scheduler must have put it back into the queue. */
@@ -149,13 +149,13 @@ export class Session {
     this.#excuse((other) => other.job.role !== job.role);
   }
 
-  ended(task: Task, fate: TaskFate): void {
+  ended(task: Task, outcome: TaskOutcome): void {
     const { job, launchedAt, machine } = task;
     const { now } = this.lab;
-    this.#note(`${nameOf(task)} ${fate}`);
+    this.#note(`${nameOf(task)} ${outcome}`);
     const run = this.#runs.get(job.id) ?? this.#fail('exactly once', `${job.id} ended before its task`);
     const unit = unitOf(run, task);
-    unit.fates.push(fate);
+    unit.fates.push(outcome);
     if (machine.outage === 'crash') {
       unit.readyAt = now + SECONDS.lost + SECONDS.retry;
       this.#lost.set(task, now);
