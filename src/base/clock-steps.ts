@@ -11,12 +11,12 @@ export class ClockStepDetector {
   readonly #settleMs: number;
   /** The wall clock minus the monotonic clock at the last call. */
   #offsetMs: number;
-  /** When the last step counts as permanent, in monotonic ms. */
+  /** The time, in monotonic ms, after which the last wall-clock step is treated as permanent. */
   #settledAtMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * `trusted` is a reading that is known to be correct. Without it, the first reading counts as a step, because the
-   * machine may have booted with a wrong clock.
+   * `settleMs` is how long a forward step must last to be treated as permanent. `trusted` is a clock reading known to
+   * be correct. Without it, the first reading counts as a step, because the machine may have booted with a wrong clock.
    */
   constructor(settleMs: number, trusted?: Instant) {
     this.#settleMs = settleMs;

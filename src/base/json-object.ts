@@ -8,7 +8,7 @@ export function isJsonContainer(value: unknown): value is Readonly<Record<string
   return typeof value === 'object' && value !== null;
 }
 
-/** Returns the fields of a parsed value, or none if it is not an object. */
+/** Returns `value` if it is a JSON object, and an empty object otherwise. */
 export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   return isJsonObject(value) ? value : {};
 }

@@ -29,7 +29,7 @@ export async function start(): Promise<never> {
     return completeMain(process.argv.slice(3));
   }
   const [noun, verb, ...flags] = process.argv.slice(2);
-  // This command has a bundle of its own (tools/app-list-main.mjs), which lacks the help.
+  // `app list` runs from a separate bundle (tools/app-list-main.mjs), except with `--help`, which that bundle lacks.
   if (noun === 'app' && verb === 'list' && !normalizeDashes(flags).some((flag) => flag === '--help' || flag === '-h'))
     return (load('cli/app-list-main.cjs') as { runAppList(root: string): Promise<never> }).runAppList(ROOT);
   const { buildOclifLoadOptions, main } = load('cli/main.cjs') as typeof program;

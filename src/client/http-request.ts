@@ -65,7 +65,7 @@ export class ConnectionFailure extends Error {
   }
 }
 
-/** No connection was established in time. */
+/** The connection was not established within the timeout. */
 export class ConnectTimeout extends ConnectionFailure {}
 
 /** The server accepted the connection but did not finish the TLS handshake in time, because it is busy or hung. */

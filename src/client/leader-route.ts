@@ -53,7 +53,7 @@ const LEADER_POLL_MS = 250;
 /** Minimum connect timeout for a master after an attempt has timed out. It covers 600 ms of delay each way. */
 const SLOW_CONNECT_MS = 1_500;
 const MAX_HANDSHAKE_MS = 8_000;
-/** The time after which no further round with longer timeouts starts, if no master has responded. */
+/** How long to keep retrying with longer connect timeouts while no master has responded. */
 const MAX_SLOW_ROUNDS_MS = 4_000;
 /** A master that leaves a request unanswered for this long is tried last by other requests. */
 const OVERDUE_MS = 400;
@@ -77,8 +77,9 @@ export class LeaderRoute {
   readonly #leaderTimeoutMs: number;
   readonly #access: NodeAccess | undefined;
   /**
-   * Extended connect timeouts by master address. The link may be slow, or the masters busy with handshakes after an
-   * election, where each abandoned handshake adds another. Once a leader responds, only its own extension is kept.
+   * Increased connect timeouts, by master address, for slow links and for masters busy with TLS handshakes after an
+   * election, where timing out and reconnecting adds load. Once a leader responds, the other masters' entries are
+   * dropped.
    */
   readonly #longerConnectMs = new Map<string, number>();
   readonly #inFlight = new Set<{ readonly name: string; readonly sentMs: number }>();

@@ -113,7 +113,9 @@ class HeldLease implements Lease {
   #since: Instant;
   #timer: NodeJS.Timeout | undefined;
   readonly #graceMs: LeaseOptions['graceMs'];
-  /** Renewals since the last response. Unlike the elapsed time, this does not count a pause of this process. */
+  /**
+   * Number of renewals sent since the last response. Used instead of elapsed time, which would include process pauses.
+   */
   #unanswered = 0;
   /** Resolves at the next renewal, or when the lease is lost. */
   #changed = deferred<void>();
@@ -131,7 +133,7 @@ class HeldLease implements Lease {
     this.#safeTtlMs = lease.ttl_ms * SAFE_TTL_FRACTION;
     this.#since = since;
     this.#graceMs = graceMs;
-    // Every unanswered renewal listens to this signal.
+    // Removes the listener limit, because every pending renewal adds a listener to this signal.
     setMaxListeners(0, this.#lost.signal);
     this.#scheduleExpiry();
     void this.#renewLoop();

@@ -27,7 +27,10 @@ export interface PortSelectionOptions {
   readonly accepted?: AcceptedReservationKinds | undefined;
   /** Returns true for ports to avoid if others are available. */
   readonly isLastChoice?: ((port: number) => boolean) | undefined;
-  /** Ports that other tasks need by number. They are chosen only after those of `isLastChoice`. */
+  /**
+   * Ports that other tasks request by number. They are the last resort, even after the ports that `isLastChoice`
+   * matches.
+   */
   readonly fixedPorts?: ReadonlySet<number> | undefined;
 }
 

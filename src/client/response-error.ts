@@ -98,7 +98,10 @@ function authenticationErrorOf(
   );
 }
 
-/** Whether a subscription failed because its framework was torn down. The ERROR event of Mesos has no code. */
+/**
+ * Whether a subscription failed because its framework was torn down. Matches the message, because Mesos ERROR events
+ * have no code.
+ */
 export function isFrameworkRemoved(error: unknown): boolean {
   return error instanceof MesoError && error.code === 'REFUSED' && error.message.includes(FRAMEWORK_REMOVED_MESSAGE);
 }

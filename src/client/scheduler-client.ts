@@ -72,7 +72,7 @@ interface Stream {
   readonly failoverDetector: FailoverDetector | undefined;
 }
 
-/** An ACKNOWLEDGE call that is not sent yet. */
+/** Acknowledgements that are waiting to be sent in one ACKNOWLEDGE call. */
 interface AcknowledgementBatch {
   readonly first: scheduler.Call_Acknowledge;
   readonly more: scheduler.Call_Acknowledge[];

@@ -41,7 +41,9 @@ export type FlagGroup =
 
 /** Inputs for computing a flag's default. */
 export interface FlagContext {
-  /** The memory of the machine or cgroup. Undefined where a default must be the same everywhere, as in the help. */
+  /**
+   * The memory size of the machine or cgroup. Undefined when defaults must not depend on the machine, as in help text.
+   */
   readonly memoryBytes?: number | undefined;
   readonly isRoot: boolean;
   readonly env: Readonly<Record<string, string | undefined>>;

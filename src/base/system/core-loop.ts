@@ -29,8 +29,8 @@ export interface CoreLoopOptions<Event, Effect> {
    */
   readonly earlyStepBudgetMs?: (() => number) | undefined;
   /**
-   * Whether other work is waiting that makes a fixed amount of progress per tick, regardless of the tick's length.
-   * Called once per tick. While it returns true, the loop yields for some ticks after each step (`STEP_YIELD_POLICY`).
+   * Whether other work, such as accepting connections, needs short event-loop ticks because it advances by a fixed
+   * amount per tick. Called once per tick. While true, the loop yields after each step (`STEP_YIELD_POLICY`).
    */
   readonly isUnderLoad?: (() => boolean) | undefined;
   /**

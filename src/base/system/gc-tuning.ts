@@ -4,8 +4,8 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 /** The flags, ordered by the heap size from which each applies. */
 const FLAGS_BY_HEAP_SIZE = [
-  // Messages stay queued while thousands of agents register, so V8 would treat all later messages as long-lived and
-  // allocate them in the old generation. It decides that once the young generation has its full size of 64 MiB.
+  // Disables pretenuring before V8 can start it, which happens once the young generation reaches 64 MiB. Messages stay
+  // queued while thousands of agents register, so V8 would allocate all later messages in the old generation.
   { fromMib: 56, flag: '--no-allocation-site-pretenuring' },
   // With a high limit, V8 lets the heap grow to four times its live data between collections.
   { fromMib: 256, flag: '--heap-growing-percent=40' },

@@ -22,8 +22,8 @@ export function masterHeapFlags(nodeOptions = ''): string[] {
 }
 
 /**
- * Returns the flags of the services process. V8 grows the young generation only while many objects survive, and shrinks
- * it again when the process is idle.
+ * Returns the V8 flags of the services process. The semi-space size is only a maximum: V8 grows the young generation
+ * while many objects survive, and shrinks it when the process is idle.
  */
 export function servicesHeapFlags(limitBytes: number): string[] {
   const mib = Math.floor(limitBytes / 2 ** 20);

@@ -1,4 +1,4 @@
-/** The position with which a message about a file begins, as in `app.yaml line 3, column 5: unknown key`. Pure. */
+/** Formats and parses the position prefix of messages such as `app.yaml line 3, column 5: unknown key`. Pure. */
 
 const POSITION = /^\S+ line (\d+), column \d+: /;
 

@@ -1,4 +1,4 @@
-/** Applies the flags of `app set` to the printed definition of an app. */
+/** Applies the flags of `app set` to an app's definition document. */
 
 import { MesoError } from '../../base/error.js';
 import { definedImageOptionKeys } from '../../services/api/definition-rules.js';

@@ -30,7 +30,7 @@ export function appToJson(report: AppReport): Readonly<Record<string, unknown>> 
   };
 }
 
-/** An entry of the response of `plan` or `apply`. Only a plan has the files. */
+/** One change in a `plan` or `apply` response. Only a `plan` response includes `files`. */
 export type Change = Omit<PlannedChange, 'definition' | 'files'> & Partial<Pick<PlannedChange, 'files'>>;
 type PlannedChange = PlanResponse['changes'][number];
 

@@ -28,7 +28,7 @@ export interface AppDeployFlags extends ServicesSessionFlags {
 
 export type AppliedChange = ApplyResponse['changes'][number];
 
-/** Wraps a document that was built or edited with flags. Its messages name a key instead of a file and line. */
+/** Wraps a document built or edited with flags. It has no source file, so its errors and warnings cite only the key. */
 export function documentOfFlags(value: SourceDocument['value']): SourceDocument {
   return { value, locate: (at, why) => formatWarning({ at, why }) };
 }

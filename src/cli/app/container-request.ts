@@ -35,7 +35,7 @@ export interface ContainerInput extends ImageInput, NetworkInput, VolumeInput {
 /** A change to one entry of a map. An undefined value removes it. */
 export type Setting = readonly [name: string, value: string | undefined];
 
-/** Returns the keys that depend only on the flags. Throws BAD_INPUT naming the invalid flag. */
+/** Parses the flags that map directly to document keys, such as `--cpus`. Throws BAD_INPUT naming the invalid flag. */
 export function parsePlainFlags({ cpus, disk, gpus, grace, hostUser, mem, priority, user }: ContainerInput) {
   return withoutUndefined({
     cpus: cpus === undefined ? undefined : unwrapParsedFlag('--cpus', parseCpus(cpus)),
@@ -67,7 +67,8 @@ export function applyTaskFlags(document: Workload, input: TaskRequestInput & Con
   const { environment, uris } = request.command;
   if (role !== '*') document.role = role;
   if (input.where !== undefined) document.where = { ...document.where, ...parseWhereKey(input.where) };
-  // With a host user other than root, the scheduler would silently choose the agent's own containerizer over Docker.
+  // Sets the host user to root for `--runtime docker`. With any other host user, the scheduler would silently choose
+  // the agent's own containerizer instead of Docker.
   if (runtime === 'docker' && (imageSemantics ?? foreignSetting(document, 'imageSemantics')) !== 'mesos')
     document.host_user = 'root';
   if (uris !== undefined)

@@ -13,11 +13,11 @@ export interface LogFlags {
   readonly stdout: boolean;
   readonly stderr: boolean;
   readonly tail?: number | undefined;
-  /** Unix ms. */
+  /** Skips output written before this time, in Unix ms. */
   readonly since?: number | undefined;
 }
 
-/** Maximum number of tasks that are followed concurrently. Others are picked up as these terminate. */
+/** Maximum number of tasks whose logs are followed at once. Further tasks wait until a followed task terminates. */
 const MAX_FOLLOWED = 100;
 
 export class LogReader {
@@ -30,7 +30,10 @@ export class LogReader {
     private readonly out: TaskLogSink,
   ) {}
 
-  /** Copies one task's logs. Lines have no label if `labelWidth` is undefined. A task with a `match` is not followed. */
+  /**
+   * Prints one task's logs, without labels if `labelWidth` is undefined. `match` holds the task and its agent if the
+   * caller has already looked them up; `--follow` is then ignored.
+   */
   async read({ label, taskId }: LabelledTaskId, labelWidth: number | undefined, match?: Response_Match): Promise<void> {
     const { flags, out, session } = this;
     const { since, tail } = flags;

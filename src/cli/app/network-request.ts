@@ -6,7 +6,7 @@ import { foreignSetting, setForeignSetting, type Workload } from './foreign-sett
 
 export interface NetworkInput {
   readonly route?: readonly string[] | undefined;
-  /** An empty scope removes the scope. */
+  /** The value of `--scope`. An empty string removes the document's scope. */
   readonly scope?: string | undefined;
   readonly alias?: readonly string[] | undefined;
   /** Whether a trailing "-" removes a route or an alias. */
@@ -22,7 +22,7 @@ export function applyNetworkFlags(
     preservingNetwork(document, () => {
       document.scope = scope || undefined;
     });
-  // A scope needs a container network.
+  // Drops an explicit host network, because a scope requires a container network.
   if (scope && document.network === 'host') document.network = undefined;
   if (document.kind === 'job') return;
   const split = (text: string) =>

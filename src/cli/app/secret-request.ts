@@ -19,7 +19,7 @@ export function applySecretFlags(document: Workload, input: SecretInput): void {
       ...(typeof image === 'string' ? { name: image } : image),
       pull_secret: pullSecret === '' ? undefined : keyFor(document, pullSecret),
     };
-  // A secret volume is Marathon's form of a secret file.
+  // Removes Marathon secret volumes at the `--secret-file` paths, because they are another way to declare those files.
   const paths = input.files.filter(({ flag }) => flag === '--secret-file').map(({ path }) => path);
   const volumes = foreignSetting(document, 'volumes');
   setForeignSetting(
@@ -55,7 +55,8 @@ function editFiles(document: Workload, input: SecretInput): FileMap {
     }
   for (const { entries, flag, mode: given, path } of input.files)
     for (const [own, file] of entries) {
-      // The placeholder in a local directory must not replace a secret file.
+      // A file copied as part of a local directory, such as a placeholder, must not replace a secret file at the same
+      // path.
       if (own !== path && files.get(own)?.secret !== undefined) continue;
       const mode = given ?? replaced.get(`${flag} ${own}`)?.mode ?? file.mode;
       files.set(own, { ...file, mode, secret: file.secret && keyFor(document, file.secret) });

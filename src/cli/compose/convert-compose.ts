@@ -24,7 +24,7 @@ export interface ComposeFlags {
   readonly build?: boolean | undefined;
 }
 
-/** A harmless difference from Docker. It is worth printing only when its service is created or changed. */
+/** A note about a harmless difference from Docker's behavior, printed only when its service is created or changed. */
 export interface ComposeNote {
   /** The key in the document's `services`, or undefined if the note is about the whole project. */
   readonly service: string | undefined;
@@ -41,24 +41,25 @@ export interface ComposeConversion {
    */
   readonly composeName: string;
   /**
-   * The valid `kind: project` document with its files inlined, and the lookup of the Compose file and line for a path in it. It has `role` only with
-   * `--role`, and lacks the ports that only an image declares. It has no `secrets`: a reference to one is `{secret: PROJECT/KEY}`, without a version.
+   * The validated `kind: project` document, with files inlined. `locate` maps its paths to Compose files and lines. The
+   * document has `role` only with `--role`, and omits ports that only an image declares. It has no `secrets` section,
+   * and refers to secrets as `{secret: PROJECT/KEY}`, without a version.
    */
   readonly source: SourceDocument;
-  /** The values to store, by their key in the document's `secrets`. The secret's name is `PROJECT/KEY`. */
+  /** The secret values to store, by KEY. Each is stored under the name `PROJECT/KEY`. */
   readonly secrets: ReadonlyMap<string, Uint8Array>;
   /** The services of profiles that are not selected, named as in the document. They must be neither changed nor pruned. */
   readonly inactiveServices: readonly string[];
-  /** The container ports in each service's `ports`, and whether it has `expose`, by its name in the document. */
+  /** Maps each service's name in the document to its published container ports and whether it has an `expose` key. */
   readonly ports: ReadonlyMap<string, { readonly published: readonly number[]; readonly hasExpose: boolean }>;
   /** Warnings to print at every deployment, each prefixed with its file and line. */
   readonly warnings: readonly string[];
   /** Converts the project by the rules of 0.2.0 (`hasEarlierRules`), for deployment as separate apps and jobs. */
   readonly earlierDocument?: () => SourceDocument['value'];
   readonly notes: readonly ComposeNote[];
-  /** The directory of the relative paths in the services' `build`. */
+  /** The base directory for relative paths in the services' `build` settings. */
   readonly directory: string;
-  /** The exported variables and those of `.env`, from which the secrets of builds may come. */
+  /** The variables from the environment and `.env`. Build secrets can take their values from them. */
   readonly variables?: ReadonlyMap<string, string>;
 }
 
@@ -69,8 +70,8 @@ const OVERRIDE_FILES = ['compose', 'docker-compose'].flatMap((name) => [
 ]);
 
 /**
- * Returns the files that Compose reads if none is named: those of COMPOSE_FILE, or else the default file of the nearest directory that has one, and
- * its override file. Throws BAD_INPUT if there is none.
+ * Returns the Compose files to read when the user names none. Uses COMPOSE_FILE if set, and otherwise searches upward
+ * from `start` for a default file and its override file. Throws BAD_INPUT if no file is found.
  */
 export function findComposeFiles(flags: ComposeFlags, environment = process.env, start = '.'): readonly string[] {
   const variables = readVariables(toMap(environment), flags['env-file'], start, new Diagnostics());
@@ -119,7 +120,7 @@ export function convertCompose(
     );
   const [errors, warnings] = [ofLevel('error'), ofLevel('warning')];
   if (errors.length > 0) {
-    // An unset variable is often the cause of an error in the same value.
+    // Also prints the interpolation warnings for values that have errors, because an unset variable is often the cause.
     const causes = warnings.filter(
       ({ at, origin }) =>
         origin && at.length > 2 && errors.some((error) => at.every((step, i) => step === error.at[i])),

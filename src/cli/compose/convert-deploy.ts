@@ -71,7 +71,7 @@ export function instancesOf({ keys: { deploy, scale = 1, [EXTENSION_KEY]: overri
   return given === 'all' ? given : Number(isJsonObject(given) ? given.max : given) || 0;
 }
 
-/** Whether the service is global, or has several instances and a placement rule. It then cannot share a volume. */
+/** Whether the service is global, or has several instances and a placement rule. If so, it cannot share a volume. */
 export function isSpread(service: Service): boolean {
   const { deploy, [EXTENSION_KEY]: overrides = {} } = service.keys;
   const { max_replicas_per_node, preferences } = deploy?.placement ?? {};
@@ -85,7 +85,7 @@ export function convertUpdates({ report, service }: ServiceContext, hasVolume: b
   const { deploy = {} } = service.keys;
   const { delay, failure_action, max_failure_ratio, monitor, order, parallelism = 1 } = deploy.update_config ?? {};
   const own = report.at('deploy');
-  // As in Compose, restart_policy takes precedence.
+  // As in Compose, `deploy.restart_policy` takes precedence over `restart`.
   const policy = deploy.restart_policy ? (deploy.restart_policy.condition ?? 'any') : (service.keys.restart ?? '');
   if (deploy.restart_policy?.max_attempts || policy.includes(':'))
     (deploy.restart_policy ? own.at('restart_policy') : report.at('restart')).note(

@@ -28,8 +28,8 @@ type Mount = NonNullable<ComposeService['volumes']>[number] & {
 const DEFAULT_VOLUME_SIZE = '1G';
 const MAX_VOLUME_NAME_LENGTH = 63;
 /**
- * Matches a path with a file extension. A missing data directory is normal, but a missing file usually means that a
- * setup step was skipped.
+ * Matches a path with a file extension, to guess whether a missing mount source is a file. A missing data directory is
+ * normal, but a missing file usually means that a setup step was skipped.
  */
 const FILE_NAME = /[^/]\.[a-z]{2,5}$/;
 /** Omits the name, because `environment: $NAME` is a common mistake that puts the value in its place. */

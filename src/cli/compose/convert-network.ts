@@ -19,7 +19,7 @@ export function isInScope({ keys }: Service): boolean {
   return keys.network_mode !== 'host';
 }
 
-/** Returns the network keys of an app. The scheduler adds the ports of its image. */
+/** Returns an app's network settings. Ports that only the image declares are added later by the scheduler. */
 export function convertNetwork(context: ServiceContext): Json {
   const { origins, report, service } = context;
   const { expose = [], ports = [] } = service.keys;
@@ -60,7 +60,10 @@ export function convertNetwork(context: ServiceContext): Json {
   });
 }
 
-/** Opens the ports that the file publishes beyond loopback. The others are private, like all ports of a project. */
+/**
+ * Marks the ports that the Compose file publishes on a non-loopback address as public. Project ports default to
+ * private.
+ */
 export function withPublishedPorts(converted: Json, { project, service }: ServiceContext): Json {
   if (converted.ports === undefined || project.options.hasEarlierRules) return converted;
   const published = (service.keys.ports ?? []).filter(({ host_ip }) => !isLoopbackHost(host_ip));

@@ -8,7 +8,7 @@ import type { Origin } from './yaml-values.js';
 const MAX_TOTAL_MIB = 32;
 
 export interface Diagnostic extends FieldError {
-  /** A note describes a harmless difference from Docker. */
+  /** The severity. `note` marks a harmless difference from Docker's behavior. */
   readonly level: 'error' | 'warning' | 'note';
   /** The position in the source, for a diagnostic that was reported before the files were merged. */
   readonly origin?: Origin | undefined;
@@ -22,12 +22,12 @@ export class Diagnostics {
     private readonly origin?: Origin,
   ) {}
 
-  /** Returns a view that reports at a path below this one. */
+  /** Returns a collector that shares this one's diagnostics, with `path` appended to the current path. */
   at(...path: FieldPath): Diagnostics {
     return new Diagnostics([...this.path, ...path], this.all, this.budget, this.origin);
   }
 
-  /** Returns a view that reports at a known position. */
+  /** Returns a collector that shares this one's diagnostics, and reports them at the source position `origin`. */
   from(origin: Origin): Diagnostics {
     return new Diagnostics(this.path, this.all, this.budget, origin);
   }

@@ -17,9 +17,9 @@ type Source = Pick<DefinitionSource, 'documents' | 'file'>;
 const MAX_FILES = 1_000;
 const MAX_DEPTH = 100;
 
-/** The paths below a service, with their steps separated by spaces, whose values are replaced as a whole. */
+/** Matches the service settings that a later file replaces instead of merging. Path segments are joined with spaces. */
 const REPLACED = /^(command|entrypoint|healthcheck test|(build )?ulimits \S+)$/;
-/** The paths whose values may be lists, but are merged by name. */
+/** Matches the service settings that are merged as maps, by item name, even when written in a short or list form. */
 const NAMED_ITEMS =
   /^(environment|(deploy )?labels|sysctls|depends_on|networks|build( (args|labels|additional_contexts|ssh))?)$/;
 /** The paths whose values are merged as lists, even if they are written as a scalar or a map. */
@@ -35,7 +35,7 @@ export class FileMerger {
     this.#report = report;
   }
 
-  /** Merges all documents in their order. `including` has the paths of the files whose `include` led to them. */
+  /** Merges the documents of `sources` in order. `including` is the chain of including files, used to detect cycles. */
   merge(sources: readonly Source[], context: FileContext, including: readonly string[] = []): Located | undefined {
     const files = sources.flatMap((source) =>
       this.#read(source, context).map((own) =>
@@ -123,7 +123,7 @@ export class FileMerger {
   }
 }
 
-/** Interpolates the text at `at`. */
+/** Substitutes the variables in `text`, and reports errors and warnings at the field path `at`. */
 export function expand(text: string, at: FieldPath, origin: Origin, report: Diagnostics): string {
   const { fail, limit, warn } = report.at(...at).from(origin);
   if (at.at(-1) === '<<') fail('only maps can be merged: write <<: *ANCHOR');
@@ -149,7 +149,7 @@ function without<Own extends Located | undefined>(own: Own, key: string): Own {
 function mergeValues(base: Located | undefined, own: Located, at: readonly string[]): Located {
   const path = at[0] === 'services' ? at.slice(2).join(' ') : '';
   if (base === undefined || own.tag === '!reset' || own.tag === '!override' || REPLACED.test(path)) return own;
-  // A variable or label without a value replaces one that has a value.
+  // A null overrides the base value only for variables, build arguments and labels. Elsewhere the base value is kept.
   if (own.value === null) return /^(environment|(deploy )?labels|build (args|labels)) /.test(path) ? own : base;
   const [first, second] = [base, own].map((one) => {
     if (NAMED_ITEMS.test(path)) return toMap(one, path);

@@ -23,7 +23,10 @@ import type { ServiceContext } from './project.js';
  * format, as in 0.2.0.
  */
 const OLDER_FIRST = ['health', 'ports', 'rollout', 'volumes'];
-/** Groups of keys that are replaced together: an override in the older format drops its group's converted keys. */
+/**
+ * Groups of related keys. If an older-format override sets a key, the values converted from Compose are dropped for its
+ * whole group.
+ */
 const EXCLUSIVE_KEYS = [['where', 'spread', 'unique'], ['ports'], ['volumes']];
 /** The keys of the converted service onto which overrides in the older format are merged. */
 const BASE_KEYS = [
@@ -73,13 +76,14 @@ function toOlderBase(converted: Json, keys: Json, project: string): Json | undef
   const { kind = 'app', network, volumes = {} } = converted;
   const scope = network === undefined ? project : undefined;
   const all = {
-    // A route or a check may rely on a port of the image.
+    // Adds a placeholder port for validation, because a route or health check may use a port that only the image
+    // declares.
     ...(kind === 'app' && scope !== undefined && { ports: { 'tcp-80': 80 } }),
     ...converted,
     volumes: pick(volumes as Json, (path) => valueAt(volumes, [path, 'tmpfs']) === undefined),
   };
   const omitted = EXCLUSIVE_KEYS.filter((group) => group.some((key) => key in keys)).flat();
-  // The converted routes need the converted ports.
+  // Overriding `ports` also drops the routes converted from Compose, because they refer to the replaced ports.
   if ('ports' in keys) omitted.push('routes');
   const spec = readNativeDocument({
     ...pick(all, (key) => BASE_KEYS.includes(key) && !omitted.includes(key)),

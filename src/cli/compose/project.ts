@@ -60,7 +60,7 @@ export interface Project {
   /** The name under Compose, which may contain underscores. */
   readonly composeName: string;
   readonly options: ProjectOptions;
-  /** The project's own `x-mesoctl`. */
+  /** The top-level `x-mesoctl` section of the Compose file. */
   readonly overrides: Json;
   readonly originOf: (at: FieldPath) => Origin;
   /** The services of the selected profiles, each after its dependencies. */
@@ -109,7 +109,8 @@ export function readProject(
   const allServices = nameServices(section('services', SERVICE_KEYS), report);
   warnOfUnknownProfiles(allServices, profiles, report.at('services'));
   const services = orderServices(allServices, profiles, report.at('services'));
-  // The output of "docker compose config" keeps the key "profiles", although its profiles have already been selected.
+  // Warns about piped services that are skipped because of a profile. `docker compose config` keeps the `profiles` key
+  // in its output, so the user must select the profile again here.
   for (const { keys, name: own } of options.isPiped && profiles.length === 0 ? allServices : [])
     if (keys.profiles?.[0] !== undefined)
       report.at('services').warn(`${own} is not deployed, because it has a profile: add --profile ${keys.profiles[0]}`);

@@ -48,13 +48,13 @@ export function readEntries(target: string, path: string): readonly FileEntry[] 
 
 export interface EnvFile {
   readonly path: string;
-  /** The directory of a relative `path`. */
+  /** The directory against which a relative `path` is resolved. */
   readonly directory: string;
   readonly required: boolean;
   readonly format?: 'raw' | undefined;
 }
 
-/** Returns `given`, and the other variables of `envFiles`, or of `.env` if that list is undefined. */
+/** Reads the variables of `envFiles` (default: `.env`) and merges them with `given`, which takes precedence. */
 export function readVariables(
   given: ReadonlyMap<string, string>,
   envFiles: readonly string[] | undefined,

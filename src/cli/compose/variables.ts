@@ -8,7 +8,9 @@ export interface Interpolation {
 }
 
 export interface DotenvContext extends Interpolation {
-  /** Returns the value, or fails if all values together have become too large. */
+  /**
+   * Counts `value` toward the limit on the total size of all values and returns it. Reports an error beyond the limit.
+   */
   readonly limit: (value: string) => string;
 }
 

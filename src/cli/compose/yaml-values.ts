@@ -5,20 +5,20 @@ import type { FieldPath } from '../../services/api/definitions.js';
 import { pairsOf } from '../../views/operations/parse-definitions.js';
 import { EXTENSION_KEY } from './compose-schema.js';
 
-/** The directory of a file's relative paths, and its variables. Both differ for the files of `include` and `extends`. */
+/** The base directory and the variables used to read a Compose file. They can differ for included or extended files. */
 export interface FileContext {
   readonly directory: string;
   readonly variables: ReadonlyMap<string, string>;
 }
 
-/** The position of a value, or of its key. */
+/** The source position of a YAML value. For a map entry, it is the position of the key. */
 export interface Origin extends FileContext {
   readonly file: string;
   readonly lines: LineCounter;
   readonly offset: number;
 }
 
-/** A value that keeps its origin when files are merged. */
+/** A YAML value with its source position, which is preserved when files are merged. */
 export interface Located {
   readonly value: string | number | boolean | null | Located[] | Map<string, Located>;
   readonly origin: Origin;
@@ -27,7 +27,7 @@ export interface Located {
 
 type Expand = (text: string, at: FieldPath, origin: Origin) => string;
 
-/** Reads the node at `at`, with `expand` applied to every string except keys. */
+/** Converts the YAML node at the field path `at` to a `Located`, applying `expand` to every string except keys. */
 export function readNode(node: unknown, at: FieldPath, origin: Origin, expand: Expand): Located {
   const { tag } = (node ?? {}) as Node;
   const child = (own: unknown, step: string | number, position = own) =>
@@ -35,7 +35,7 @@ export function readNode(node: unknown, at: FieldPath, origin: Origin, expand: E
   if (tag === '!reset') return { value: null, origin, tag };
   if (isSeq(node)) return { value: node.items.map((item, i) => child(item, i)).filter(isKept), origin, tag };
   if (!isMap(node)) return { value: scalarOf(node, at, (text) => expand(text, at, origin)), origin, tag };
-  // Anchored fragments below x- keys are read where they are used.
+  // Skips top-level `x-` keys other than `x-mesoctl`. Their anchored fragments are read where an alias refers to them.
   const pairs = [...pairsOf(node)].filter(
     ([key = '', { value }]) =>
       (key !== '<<' || isScalar(value)) && (at.length > 0 || key === EXTENSION_KEY || !key.startsWith('x-')),
@@ -43,7 +43,7 @@ export function readNode(node: unknown, at: FieldPath, origin: Origin, expand: E
   return { value: new Map(pairs.map(([name = '', { key, value }]) => [name, child(value, name, key)])), origin, tag };
 }
 
-/** Compose drops a value with the tag `!reset`, even in a single file. */
+/** Returns false for a value tagged `!reset`, which Compose drops even if there is only one file. */
 function isKept({ tag }: Located): boolean {
   return tag !== '!reset';
 }

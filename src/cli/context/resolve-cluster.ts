@@ -23,11 +23,13 @@ import type { ClusterContext } from './contexts.js';
 export interface CredentialSources {
   /** The selected cluster, with its discovered masters. */
   readonly cluster: ChosenCluster;
-  /** The context that supplies the files which the environment does not name. */
+  /** The saved context that supplies the CA and token files, unless environment variables override them. */
   readonly login?: ClusterContext | undefined;
   readonly ca?: CredentialFile | undefined;
   readonly token?: CredentialFile | undefined;
-  /** The admin socket that supplies what the files do not, if its master belongs to the cluster. */
+  /**
+   * The local admin socket, a fallback for missing credential files. Used only if its master belongs to the cluster.
+   */
   readonly socket: AdminSocket | undefined;
 }
 

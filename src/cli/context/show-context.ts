@@ -54,7 +54,7 @@ export async function showContext(
 /** Returns the credential sources in effect. Queries the admin socket to see if its master is in the cluster. */
 async function findEffectiveSources(chosen: ChosenCluster, env: NodeJS.ProcessEnv): Promise<CredentialSources> {
   const sources = await findCredentialSources(chosen, env);
-  // A named socket that does not respond is still shown, because commands fail on it.
+  // Keeps the socket in the result if querying it fails, because other commands would use the same socket and fail too.
   const cluster = await tryAdminSocket(sources).catch(() => undefined);
   return cluster === undefined ? sources : { ...sources, cluster, socket: cluster.access && sources.socket };
 }

@@ -28,7 +28,8 @@ export async function runAgent(sources: ConfigSources, debug: boolean): Promise<
       runDaemon(async (signal) => {
         const agent = await startAgent(config, logger, signal);
         unregister = () => void agent.unregister();
-        // Until here SIGUSR2 terminates the process, so that a start that waits for a master cannot delay the shutdown.
+        // The handler is installed only after startup. Before that, SIGUSR2 terminates the process, so an agent that is
+        // still waiting for a master cannot delay the machine's shutdown.
         process.on('SIGUSR2', () => agent.stopTasks());
         return { ended: agent.ended.then(throwIfAbnormalExit), stop: () => agent.stop() };
       }),

@@ -1,4 +1,4 @@
-/** Translates a `build` key to the options of a builder. */
+/** Translates a document's `build` settings to command-line options for docker, podman or buildah. */
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { mapValues } from '../../base/map-values.js';
@@ -46,10 +46,11 @@ export function toBuilderOptions(keys: BuildKeys, kind: BuilderKind): string[] {
     ulimit: assign(
       mapValues(keys.ulimits ?? {}, (one) => (typeof one === 'object' ? `${one.soft}:${one.hard}` : `${one}`)),
     ),
-    // The other builders take a repository of their own cache format here, and fail for an image.
+    // Only docker accepts an image as `--cache-from`. podman and buildah expect a repository in their own cache format.
     'cache-from': kind === 'docker' ? keys.cache_from : undefined,
     'no-cache': keys.no_cache || undefined,
-    // By default, buildah asks the registry for a newer base image, which would change an unchanged build.
+    // Sets the pull policy explicitly, because buildah's default pulls newer base images, so identical builds could
+    // differ.
     pull: kind === 'docker' ? keys.pull || undefined : keys.pull ? 'always' : 'missing',
   };
   return Object.entries(options).flatMap(([name, values]) => [values ?? []].flat().map((one) => `--${name}=${one}`));

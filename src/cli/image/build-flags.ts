@@ -1,4 +1,4 @@
-/** Flags of the commands that run a builder. */
+/** Flags of the commands that run an image builder. */
 import { Flags } from '../oclif.js';
 
 export const builderFlag = {

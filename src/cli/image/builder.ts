@@ -72,7 +72,10 @@ export class Builder {
     rmSync(this.#directory, { recursive: true, force: true });
   };
 
-  /** Builds and tags an image. `use` gets a reference that a concurrent build of the same name cannot move. */
+  /**
+   * Builds and tags an image, then calls `use` with a reference that is unaffected by concurrent builds of the same
+   * name.
+   */
   async build(
     name: string,
     keys: BuildKeys & { readonly context: string },
@@ -99,7 +102,7 @@ export class Builder {
     const output = JSON.parse(await this.#run(`read ${image}`, ['inspect', '--type=image', image]));
     if (this.kind === 'buildah') return JSON.parse(output.Config);
     const [{ Architecture, Config, Healthcheck, History, Os, RootFS }] = output;
-    // `podman inspect` omits a custom SHELL, which is needed to run the health check.
+    // Gives up if the image sets a custom SHELL: the health check needs that setting, and `podman inspect` omits it.
     if (JSON.stringify(History ?? []).includes('SHELL [')) return undefined;
     return {
       architecture: Architecture,
@@ -117,7 +120,7 @@ export class Builder {
     const path = join(this.#directory, 'image');
     rmSync(path, { recursive: true, force: true });
     if (omitted !== undefined) mkdirSync(join(path, 'blobs/sha256'), { recursive: true });
-    // podman and buildah skip a blob whose file exists.
+    // Creates an empty file for each omitted layer, because podman and buildah do not export a blob whose file exists.
     for (const digest of omitted ?? []) writeFileSync(join(path, 'blobs', ...digest.split(':')), '');
     const args = {
       docker: ['save', `--output=${path}`, image],

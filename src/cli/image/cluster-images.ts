@@ -1,4 +1,6 @@
-/** Lists, prunes and removes the images that the masters store. The scheduler knows which definitions name them. */
+/**
+ * Lists, prunes and removes the images that the masters store. Asks the scheduler which apps and jobs use each image.
+ */
 import { MesoError } from '../../base/error.js';
 import { groupBy } from '../../base/group-by.js';
 import { isRejection } from '../../base/rejection.js';
@@ -68,14 +70,17 @@ export async function pruneClusterImages(
   await print(rowsOf(deleted), flags, session);
 }
 
-/** Returns the uses beyond the `count` newest earlier images of each app or job. A repository's rows are newest first. */
+/**
+ * Returns the uses of old images that `--keep-earlier` does not protect: all but the newest `count` non-current images
+ * of each app or job. `rows` must be newest first within each repository.
+ */
 function findExpiredUses(rows: readonly Row[], count: number | undefined): ReadonlySet<Use> {
   const earlier = rows.flatMap(({ uses }) => uses.filter(({ isCurrent }) => !isCurrent));
   const histories = groupBy(earlier, ({ id, repository }) => `${id} ${repository}`);
   return new Set([...histories.values()].flatMap((uses) => uses.slice(count ?? uses.length)));
 }
 
-/** Removes a tag, and its image unless that has another tag or is used. */
+/** Removes a tag. Also removes the image if it has no other tag and is not in use. */
 export async function deleteClusterImage(name: string, flags: Flags & { readonly force: boolean }, session: Session) {
   const { digest, tag = 'latest' } = parseImageArgument(name);
   const image = await findClusterImage(name, session);

@@ -41,7 +41,10 @@ export class ImageArchive {
     return new ImageArchive(this.path, this.files, { ...this.image, config });
   }
 
-  /** Returns the digest that a push gives the image. Unlike a push, it needs the file of every layer. */
+  /**
+   * Returns the manifest digest that the image would have after a push. Requires every layer's file to be in the
+   * archive.
+   */
   async digest(): Promise<string> {
     const layers = await Promise.all(this.image.layers.map(({ diffId }) => this.layer(diffId)));
     const config = { digest: computeSha256Digest(this.config), size: this.config.length };
@@ -99,7 +102,7 @@ async function openFiles(path: string): Promise<ArchiveFiles> {
   const staging = await mkdtemp(join(tmpdir(), 'mesoctl-push-'));
   try {
     if (stats?.isFile() === true) return await TarFiles.open(path, staging);
-    // The manifest may come last, so a pipe is copied to a file.
+    // Copies piped input to a file for random access, because the manifest may be at the end of the archive.
     const copy = join(staging, 'input');
     await pipeline(path === '-' ? process.stdin : createReadStream(path), createWriteStream(copy));
     return await TarFiles.open(copy, staging);

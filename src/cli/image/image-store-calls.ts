@@ -1,4 +1,4 @@
-/** Calls of the masters' image store. */
+/** Client helpers for the masters' image store API. */
 import { isUnknownCall, LOGIN_REQUIRED_CODES, MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
@@ -13,7 +13,10 @@ export function callImageStore(call: api.Call, { client, timeoutMs }: ClusterSes
   );
 }
 
-/** Reduces a rejection to the master's own message, which names the operation. */
+/**
+ * Rewrites an image store error for the user: uses only the master's reason, which already names the operation, or
+ * suggests an upgrade if the master has no image store.
+ */
 export function explainStoreError(error: MesoError): MesoError {
   const { code, details, suggestions } = error;
   if (isUnknownCall(error))

@@ -37,13 +37,17 @@ export interface PushedImage {
 const MAX_CONCURRENT_UPLOADS = 3;
 const MAX_UPLOAD_ROUNDS = 4;
 const CONNECT_TIMEOUT_MS = 10_000;
-/** Idle and response timeout of an upload. It lets the master hash a layer of the maximum size. */
+/** Idle and response timeout of an upload. It is long enough for the master to hash a layer of the maximum size. */
 const STALL_TIMEOUT_MS = 180_000;
 const COPY_TIMEOUT_MS = 30 * 60_000;
-/** The errors of a broken connection, a leader change and an expired reservation. */
+/**
+ * Error codes after which an upload is retried: a broken connection, a leader change, or an expired space reservation.
+ */
 const RETRYABLE_CODES: readonly string[] = ['CONNECTION_LOST', 'NOT_LEADER', 'NO_LEADER', 'NOT_FOUND'];
 
-/** Uploads the layers that the masters lack, with a progress line. Resolves when a majority of them has the image. */
+/**
+ * Uploads the layers that the masters lack, showing progress. Resolves when a majority of the masters has the image.
+ */
 export async function pushImage(
   archive: ImageArchive,
   target: PushTarget,
@@ -93,7 +97,8 @@ class ImagePush {
       if (image !== undefined)
         return { image, reference: formatClusterImageName(image), uploadedBytes: this.#uploadedBytes };
       const layers = await Promise.all(missing_layers.map((digest) => archive.layer(digest)));
-      // The leader accepts uploads only after it has reserved space for them.
+      // Uploads only if the request included the sizes of all missing layers, because the leader must reserve space
+      // first. Otherwise the next iteration sends those sizes.
       if (layers.every(({ digest }) => this.#measured.has(digest))) await this.#uploadAll(layers);
       for (const layer of layers) this.#measured.set(layer.digest, layer);
     }

@@ -134,7 +134,7 @@ async function send(
         services.native[method]({ documents, force, allow_missing_secrets: true }, signal).then(() => ({})),
       ),
     );
-  // Several batches are checked together first, so that a refusal imports none of them.
+  // With several batches, validates all of them in one plan first, so that a rejection cannot leave a partial import.
   if (batches.length > (isDryRun ? 0 : 1)) await submit('plan', batches.flat());
   if (!isDryRun) for (const batch of batches) await submit('apply', batch);
 }

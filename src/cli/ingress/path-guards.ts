@@ -14,17 +14,18 @@ interface Protection {
 /** A host whose middlewares depend on the path. */
 export interface PathGuard {
   readonly host: string;
-  /** The paths of its routes that have middlewares. */
+  /** The paths of this host's routes that have middlewares. */
   readonly paths: readonly string[];
 }
 
 /** Matches request paths that a backend may split into different segments than the ingress does. */
 export const AMBIGUOUS_PATH = [
-  // nginx and Python decode a slash. Others read a backslash as one, or drop or stop at a control character.
+  // Encoded slashes, backslashes and control characters. nginx and Python decode `%2F`. Other backends treat a
+  // backslash as a slash, and drop a control character or truncate the path there.
   String.raw`%2F|\\|%5C|[\x00-\x1f]|%[01][0-9A-F]`,
-  // A second proxy decodes the path again.
+  // Double percent-encoding, which a second proxy would decode again.
   '%25[0-9A-F][0-9A-F]',
-  // Tomcat removes a parameter from each segment, as in `/;x/admin` and `/open/..;/admin`.
+  // Path parameters, which Tomcat strips from each segment, as in `/;x/admin` and `/open/..;/admin`.
   '(;|%3B).*/',
   String.raw`//|/\.\.?($|[/; ]|%3B|%20)`,
 ].join('|');
@@ -54,7 +55,7 @@ export function findPathGuards(routes: readonly (HttpAddress & Protection)[]): r
   });
 }
 
-/** Returns whether an ingress rejects `request`, which `route` would get otherwise. */
+/** Whether a path guard rejects `request`. `route` is the route that would otherwise serve the request. */
 export function isPathRejected(
   routes: readonly (RouteAddress & Protection)[],
   request: HttpAddress,

@@ -45,7 +45,8 @@ export async function runIngress(flags: StartFlags, traefikArgs: readonly string
     if (traefik !== undefined) {
       await requireFreePorts(options);
       loops.push(async (signal) => {
-        // Without routes Traefik answers 404, and a load balancer would take the open port for a working ingress.
+        // Starts Traefik only once routes exist. Otherwise it would answer 404 while its open port looks healthy to a
+        // load balancer.
         await ingress.waitForRoutes(signal);
         await superviseTraefik(traefik, traefikArgsOf(options, ingress.configDir), logger, signal);
       });

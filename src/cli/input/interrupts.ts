@@ -51,7 +51,8 @@ export class InterruptSignalListener {
 
   #onSignal(number: number): void {
     if (number === SIGNAL_NUMBERS.SIGHUP) {
-      // Closing a terminal sends SIGHUP twice (from the kernel and the shell), and makes writes to stderr fail.
+      // Ignores a repeated SIGHUP and stderr errors. Closing a terminal sends SIGHUP twice (from the kernel and the
+      // shell), and makes writes to stderr fail.
       if (this.first?.signal === number) return;
       process.stderr.on('error', () => undefined);
     }

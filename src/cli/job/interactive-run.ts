@@ -7,7 +7,10 @@ import { findContainer } from '../task/task-container.js';
 
 const RENEWAL_MS = INTERACTIVE_LEASE_MS / 4;
 const STOP_TIMEOUT_MS = 10_000;
-/** How long a terminal may still deliver output after its task has ended. The connection to a lost agent would never close. */
+/**
+ * How long to keep reading terminal output after the task exits. Without a limit, a connection to a lost agent would
+ * stay open forever.
+ */
 const DRAIN_MS = 5_000;
 
 export class InteractiveRun {
@@ -29,7 +32,7 @@ export class InteractiveRun {
     const logs = this.console.showsOutput ? undefined : readLogs();
     const task = await findContainer({ reference: taskId, framework: undefined }, this.session.cluster).catch(
       (error) => {
-        // A task that has already ended has all its output in its logs.
+        // Ignores REFUSED, which means that the task has already exited. Its output is then read from its logs.
         if (!(error instanceof MesoError && error.code === 'REFUSED')) throw error;
       },
     );

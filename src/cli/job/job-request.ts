@@ -19,7 +19,7 @@ export interface JobInput extends TaskRequestInput {
   readonly error?: string | undefined;
 }
 
-/** Returns a job that has only the defaults of the flags. */
+/** Returns a new job document with the default CPU and memory. */
 export function newJobDocument(name: string): JobDocument {
   return { kind: 'job', name, cpus: Number(DEFAULT_CPUS), mem: `${DEFAULT_MEM}M` };
 }
@@ -60,7 +60,10 @@ export function withJobFlags(before: JobDocument, input: JobInput, env: NodeJS.P
   return job;
 }
 
-/** Makes a job start in the current directory, unless it has an image, or files in its sandbox that its command may name by relative paths. */
+/**
+ * Returns the job set to start in the current directory. A job with an image or with sandbox files still starts in its
+ * sandbox, because its command may refer to those files by relative paths.
+ */
 export function inCurrentDirectory(job: JobDocument): JobDocument {
   const { [SUBMIT_DIR_VARIABLE]: _, ...env } = job.env ?? {};
   const paths = Object.keys({ ...job.files, ...job.volumes });

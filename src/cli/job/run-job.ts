@@ -120,7 +120,7 @@ export function retryJob(target: string, flags: JobRunFlags): Promise<number> {
 }
 
 function attachmentOf({ detach, tty }: JobRunFlags) {
-  // A terminal gets the output directly, so the task must not wait for a reader of its logs.
+  // `attached` makes the task wait for a log reader. It is false on a terminal, which receives the output directly.
   return { attached: !detach && !(tty && process.stdout.isTTY), attached_ranks: MAX_RELAYED_RANKS };
 }
 

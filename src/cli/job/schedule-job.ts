@@ -77,7 +77,10 @@ function validateTrigger(flags: JobScheduleFlags): void {
   if (invalid !== undefined) throw new MesoError('BAD_INPUT', invalid.message);
 }
 
-/** Replaces the schedules and the parents. The first schedule keeps the settings that the flags omit. */
+/**
+ * Replaces the job's trigger with `--cron` or `--after`. Settings that the flags omit come from its first existing
+ * schedule.
+ */
 function setTrigger(job: JobDocument, flags: JobScheduleFlags, isSuspended: boolean): void {
   const { after, cron, overlap, timezone } = flags;
   const { schedules, suspended: _, ...metronome } = job.metronome ?? {};
@@ -92,8 +95,8 @@ function setTrigger(job: JobDocument, flags: JobScheduleFlags, isSuspended: bool
     job.schedule = { ...(typeof own === 'object' ? own : { enabled: !isSuspended }), ...keys, cron };
     return;
   }
-  // Every change must repeat --cron. If the day fields are unchanged, the stored cron dialect is kept, so that a
-  // Metronome schedule still runs on the same days.
+  // Keeps the stored cron dialect if the day fields are unchanged. Every edit must repeat `--cron`, and that must not
+  // change the days on which a Metronome schedule runs.
   const dialect = keepsAmbiguousDayFields(cron, foreign) ? foreign.dialect : undefined;
   const concurrencyPolicy = overlap?.toUpperCase() ?? foreign.concurrencyPolicy;
   job.metronome = { ...metronome, schedules: [{ ...foreign, ...keys, cron, dialect, concurrencyPolicy }] };

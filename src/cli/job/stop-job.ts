@@ -27,7 +27,7 @@ export interface JobStopFlags extends JobDeleteFlags {
   readonly index?: string | undefined;
 }
 
-/** An array has at most this many active indexes. */
+/** Maximum number of indexes of an array job that can be active at once. */
 const MAX_ACTIVE_INDEXES = 1_000;
 
 /** Stops `target`, which is JOB/RUN, JOB for all its active runs, or undefined for all jobs. Returns the exit status. */
@@ -81,14 +81,15 @@ async function findActiveRuns(
     if (!flags.mine)
       ifNone = run === undefined ? `${report.spec.id} has no active runs.` : `${target} has already finished.`;
   } else {
-    // The list has one run of each job, which is an active one if there is any.
+    // The job list includes only one run per job, preferring an active run, so jobs with an active run are fetched in
+    // full.
     const jobs = await send(session, (signal) => services.jobs(signal));
     for (const { spec } of jobs.filter((job) => job.runs.some(isRunActive)))
       runs.push(...((await send(session, (signal) => services.job(spec.id, signal)))?.runs ?? []));
   }
   const active = runs.filter((run) => isRunActive(run) && isSelected(run.account));
   if (active.length === 0) console.printMessage(ifNone);
-  // The newest go first, so that stopping a run does not start one that waits for it.
+  // Sorts newest first, so that queued runs are stopped before the runs they wait for, and thus never start.
   return active.sort((a, b) => b.dueAt - a.dueAt);
 }
 

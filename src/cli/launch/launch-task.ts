@@ -49,7 +49,7 @@ export async function launchTask(input: TaskRequestInput, options: LaunchOptions
     ),
     where,
   });
-  // Invalid flags are reported before anything is sent.
+  // Parses once without account defaults, only to report invalid flags before any request is sent.
   parse({});
   if (instances !== undefined && (interactive || tty))
     throw invalidFlagError('--instances', 'cannot be used with -i or -t, which attach to a single task');

@@ -74,7 +74,7 @@ export function openTaskConsole(
         printMessage('lost the connection to the agent; some input was not delivered');
         onInputLost();
       };
-      // A secured agent requires a ticket, and this may be the first request that needs one.
+      // Refreshes the credentials first: a secured agent requires a ticket, and none may have been fetched yet.
       await address.access?.refresh?.().catch(onFailure);
       if (finished.aborted) return true;
       const stop = forwardStdin(address, containerId, onFailure);

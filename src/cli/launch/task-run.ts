@@ -102,7 +102,9 @@ const FAILOVER_TIMEOUT_S = 60;
 /** One year, effectively unlimited, because no scheduler reconnects for a detached task. */
 const DETACHED_FAILOVER_TIMEOUT_S = 365 * 86_400;
 const MAX_LAUNCHES = 5;
-/** Intervals at which a launch that has had no offer checks whether all agents have GPUs. */
+/**
+ * Delays between checks for a cluster that has only GPU agents. The checks run while the launch has received no offer.
+ */
 const GPU_CHECK_MS = { first: 2_000, later: 60_000 };
 /** An agent retries a status update after 10 s, and also when the scheduler reconnects. */
 const AGENT_UPDATE_TIMEOUT_MS = 20_000;

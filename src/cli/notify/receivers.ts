@@ -12,7 +12,7 @@ interface ReceiverFlags {
   readonly role?: string | undefined;
 }
 
-/** The leader waits this long for a receiver. */
+/** How long the leader waits for a receiver to respond to a notification. */
 const DELIVERY_TIMEOUT_MS = 10_000;
 
 export async function addReceiver(

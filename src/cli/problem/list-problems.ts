@@ -44,7 +44,10 @@ async function fetchFromLeader({ client, timeoutMs }: Session): Promise<ProblemL
   }
 }
 
-/** Adds the scheduler's problems if the leader lacks them, for example because either runs an earlier release. */
+/**
+ * Fetches app and job problems directly from the scheduler if the leader's list lacks them, for example because the
+ * leader or the scheduler runs an older release.
+ */
 async function addUnreported(list: ProblemList, flags: ServicesSessionFlags, session: Session): Promise<ProblemList> {
   const { apps_unknown, problems = [], total } = list;
   if (apps_unknown !== true || problems.some(({ subject }) => subject.kind === 'scheduler')) return list;

@@ -26,7 +26,7 @@ export interface BuildFlags extends BuilderFlags {
 }
 
 interface LocalDocument extends SourceDocument {
-  /** The directory of relative paths. */
+  /** The base directory for the document's relative paths. */
   readonly directory: string;
   /** The variables of a Compose project, which include those of `.env`. */
   readonly variables?: ReadonlyMap<string, string> | undefined;
@@ -67,7 +67,8 @@ export async function buildImages(sources: readonly LocalDocument[], flags: Buil
     const platforms = await findPlatforms(flags, session);
     const builds = targets.map((target) => ({ target, ...prepareBuild(target, platforms) }));
     await withBuilder(flags, async (builder) => {
-      // An app and its migration often have the same build, and must then get the same image.
+      // Builds once per distinct `build` setting, so that an app and its migration job with equal settings get the same
+      // image.
       for (const same of groupBy(builds, ({ keys }) => JSON.stringify(keys)).values()) {
         const { keys, target: first, variables } = assertPresent(same[0], 'a group is not empty');
         console.printMessage(`image ${first.repository}: building for ${keys.platforms[0]} with ${builder.kind}.`);
@@ -89,7 +90,7 @@ async function findPlatforms({ platform }: BuildFlags, { cluster }: ServicesSess
   throw invalidFlagError('--platform', 'must be one platform, such as linux/amd64 or linux/arm64');
 }
 
-/** Resolves a build's paths, variables and platform. Throws BAD_INPUT, so that errors precede the first build. */
+/** Resolves a build's paths, variables and platform before any build starts. Throws BAD_INPUT if they are invalid. */
 function prepareBuild(target: Target, available: readonly string[]) {
   const { directory, variables: known } = target.source;
   const invalid = (why: string, ...at: string[]) => new MesoError('BAD_INPUT', locate(target, why, ...at));
@@ -118,7 +119,10 @@ function locate({ at, source }: Target, why: string, ...below: string[]): string
   return source.locate([...at, 'build', ...below], why);
 }
 
-/** Predicts the role that will run the image. Undefined means a default role, which repositories allow by default. */
+/**
+ * Predicts the role that will run the image. Returns undefined for a default role, which needs no explicit repository
+ * access.
+ */
 async function findRole(target: Target, session: ServicesSession): Promise<string | undefined> {
   const role =
     target.source.value.role ??

@@ -12,7 +12,7 @@ import { send } from '../services/services-session.js';
 import { fetchProject } from './show-project.js';
 import { awaitRelease } from './wait-for-release.js';
 
-/** Sends the action, waits for its release, and returns the exit status. */
+/** Sends a project action, waits for the resulting release, and returns the exit status. */
 export function actOnProject(
   request: Extract<ActionRequest, { kind: 'project' }>,
   flags: RolloutControlFlags,

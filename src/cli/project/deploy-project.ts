@@ -106,7 +106,8 @@ async function release(project: LocalProject, session: ServicesSession, flags: P
     return plan;
   };
   const asksToPrune = prune && cluster.context?.confirm === 'name';
-  // `apply` accepts all or nothing, so a separate plan is needed only before a secret is stored or a question is asked.
+  // `apply` is atomic, so a separate plan is needed only for a dry run, or before storing secrets or prompting the
+  // user.
   const planned =
     flags['dry-run'] || asksToPrune || secrets.changes.length > 0
       ? await printPlanOf(

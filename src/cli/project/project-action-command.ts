@@ -16,7 +16,7 @@ export abstract class ProjectActionCommand extends BaseCommand {
   protected abstract readonly action: 'promote' | 'abort' | 'restart' | 'stop' | 'start';
 
   async run(): Promise<void> {
-    // oclif ignores the arguments that a command inherits.
+    // Passes `args` explicitly, because oclif ignores argument definitions inherited from a base class.
     const { baseFlags, flags: own } = this.ctor as typeof ProjectActionCommand;
     const { args, flags } = await this.parse({ args: projectArgs, baseFlags, flags: own });
     const { actOnProject } = await import('./change-project.js');

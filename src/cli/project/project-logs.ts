@@ -1,4 +1,4 @@
-/** Implements `project logs`: prints the output of a project's tasks, each line after the name of its service. */
+/** Implements `project logs`: prints the output of a project's tasks, prefixing each line with its service's name. */
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { projectNameOf } from '../../services/api/definitions.js';
@@ -90,14 +90,20 @@ async function searchOf({ id, kind, name }: ProjectService, sinceMs: number, ses
   return search ? [{ ...search, labelOf: (taskId: string) => search.labelOf(taskId)?.replace(/^/, `${name} `) }] : [];
 }
 
-/** Returns the tasks of a run that have reached an agent, oldest first. An array or gang has none of its own. */
+/**
+ * Returns the run's tasks that have reached an agent, oldest first. Empty for an array or gang run, whose tasks belong
+ * to its members.
+ */
 export function tasksOfRun(run: Run | undefined, label: string): LabelledTaskId[] {
   if (run === undefined || run.members !== undefined) return [];
   const hasLogs = run.isSeen === true || (isRunFinished(run) && run.place !== undefined);
   return [...(run.earlierTasks ?? []).toReversed(), ...(hasLogs ? [run] : [])].map(({ taskId }) => ({ taskId, label }));
 }
 
-/** Returns the running tasks, or else the last one. `earlier` has each app's previous report, to find a task that has failed in between. */
+/**
+ * Returns a service's running tasks, or its last task if none is running. `earlier` holds each app's report from the
+ * previous poll, to also find a task that has failed since then.
+ */
 async function fetchTasksOf(
   { id, kind, name }: ProjectService,
   earlier: Map<string, Parameters<typeof findNewlyFailedTask>[0]>,
@@ -113,7 +119,7 @@ async function fetchTasksOf(
       ? lastEndedTasks(report, undefined)
       : findNewlyFailedTask(earlier.get(id) ?? report, report, undefined);
   earlier.set(id, report);
-  // The instance is named only if there are several.
+  // The label includes the instance id only if the app has several instances.
   return [...ended, ...running].map(({ label, taskId }) => ({
     taskId,
     label: name + (report.wanted > 1 ? ` ${label}` : label.slice(INSTANCE_LABEL_LENGTH)),

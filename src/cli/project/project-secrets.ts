@@ -1,4 +1,4 @@
-/** Stores the values of a project's secrets with the masters, because they never pass through the scheduler. */
+/** Sends a project's secret values directly to the masters. Secret values never pass through the scheduler. */
 import { MesoError } from '../../base/error.js';
 import { DEFAULT_RESIDENT_ROLE } from '../../services/api/definition-rules.js';
 import { describeSetResult, UNSEALED_WARNING } from '../../views/fields/details/secret.js';
@@ -10,7 +10,7 @@ import type { LocalProject } from './read-project.js';
 
 interface SecretChange {
   readonly request: SetSecret;
-  /** The result of a dry run. */
+  /** The result of a dry run of `request`. */
   readonly expected: SetSecretResult;
 }
 
@@ -42,7 +42,7 @@ export async function planSecrets(
     const [existing] = await callSecretsApi(cluster, (options) =>
       cluster.client.listSecrets({ names: [name] }, options),
     );
-    // An existing secret keeps its roles, because a new role could read its earlier versions.
+    // Sets the role only on a new secret. A role added to an existing secret could read its earlier versions.
     const request = { name, value, roles: existing === undefined ? [role] : [] };
     const expected = await callSecretsApi(cluster, (options) =>
       cluster.client.setSecret({ ...request, dry_run: true }, options),
@@ -53,7 +53,9 @@ export async function planSecrets(
   return { source: { ...source, value: { ...source.value, role, secrets } }, changes };
 }
 
-/** Returns the role that a top-level group enforces, or else that of the account. */
+/**
+ * Returns the role that the top-level `group` enforces, if any, and otherwise the default role of the caller's account.
+ */
 export async function fetchDefaultRole(group: string, session: ServicesSession): Promise<string | undefined> {
   const { services } = session;
   const [defaults, groups] = await send(session, (signal) =>

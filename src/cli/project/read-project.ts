@@ -74,8 +74,8 @@ export function readProject(sources: readonly DefinitionSource[], flags: Compose
 }
 
 /**
- * Returns the project as 0.2.0 converted it, for deployment as separate apps and jobs. The current conversion would
- * restart unchanged services there and repeat their migrations.
+ * Returns the project converted by the rules of version 0.2.0, for deployment as separate apps and jobs. The current
+ * rules yield different definitions, which would restart unchanged services and repeat their migrations.
  */
 export function withEarlierRules(project: LocalProject): LocalProject {
   const { earlierDocument, source } = project;
@@ -98,7 +98,10 @@ function readVariable(name: string) {
 /** Keys that change in routine deployments. A change to only these does not print a service's notes again. */
 const ROUTINE_KEYS = ['args', 'env', 'files', 'image', 'instances', 'labels'];
 
-/** Prints the warnings, and the harmless differences from Docker of the services that the plan creates or reconfigures. Without a plan, it prints all. */
+/**
+ * Prints all warnings, and the notes about services that `plan` creates or reconfigures. Without a plan, prints all
+ * notes.
+ */
 export function printNotes(
   { notes, warnings }: LocalProject,
   plan: Pick<ProjectChangeResponse, 'services'> | undefined,
@@ -133,8 +136,8 @@ export function requireSameProject(
 }
 
 /**
- * If `sent` rejects, adds the file and line to each line of the error that names a service. The text is searched
- * because conflict errors have no field path.
+ * If `sent` rejects, prefixes each error line that mentions a service with that service's source position. Services are
+ * found by searching the message, because conflict errors have no field path.
  */
 export function withServiceLines<Response>({ name, source }: LocalProject, sent: Promise<Response>): Promise<Response> {
   return sent.catch((error) => {

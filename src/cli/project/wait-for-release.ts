@@ -28,7 +28,9 @@ import { tasksOfRun } from './project-logs.js';
 
 interface WaitOptions {
   readonly detach: boolean;
-  /** False if the request has changed nothing, or has joined the active release. */
+  /**
+   * Whether the request created a release. False if it changed nothing, or returned the release already in progress.
+   */
   readonly isNew: boolean;
   /** True if this command aborted the release. A completed rollback then counts as success. */
   readonly isAborted?: boolean;
@@ -242,7 +244,7 @@ class ReleaseWait {
       ...(task !== undefined && { task, log }),
     };
     const timeout = `${this.name}: release ${this.number} did not end within ${formatElapsedMs(timeoutMs)}. It continues.`;
-    // A release that is rolling back has already failed.
+    // Uses TASK_FAILED even for a timeout during a rollback, because the release has already failed.
     const code =
       !isLate || release.state === 'rolling-back' ? 'TASK_FAILED' : verdict.code === 'unplaced' ? 'NO_FIT' : 'TIMEOUT';
     const message = [...(isLate ? [timeout] : []), verdict.message, ...lines].join('\n');

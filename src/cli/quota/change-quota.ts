@@ -1,7 +1,7 @@
 /**
- * Implements `quota set` and `quota remove`. The master replaces a role's whole quota, so it is read first and
- * unmentioned amounts are preserved. A command changes the amounts of all its roles atomically, and then their
- * preemptible marks and run limits.
+ * Implements `quota set` and `quota remove`. The master replaces a role's whole quota, so the current quota is read
+ * first to preserve unmentioned amounts. The amounts of all given roles change atomically. Their `preemptible` flags
+ * and run limits are updated afterwards.
  */
 
 import { MesoError } from '../../base/error.js';
@@ -77,7 +77,7 @@ export async function setQuota(options: SetQuotaOptions, session: ClusterSession
     if (preemptible !== undefined) await sendPreemptible(role, preemptible, isDryRun, session);
     if (runLimits !== undefined) await sendRunLimits(runLimits, isDryRun, session);
   };
-  // The settings are validated first, so that a rejection of any call changes nothing.
+  // Sends the settings as a dry run first, so that rejected settings cannot leave the quota partly changed.
   await sendSettings(true);
   if (hasAmounts) await send(quotas, new Map([[role, wanted]]), { force, dryRun }, session);
   if (!dryRun) await sendSettings(false);

@@ -10,7 +10,7 @@ import { type RunLimitsJson, runLimitsToJson } from './run-limits.js';
 
 export interface QuotaRow {
   readonly role: string;
-  /** Name of the resource. Empty in the only row of a role that has settings and no amounts. */
+  /** Name of the resource. A role with settings but no quota amounts gets a single row, in which this is empty. */
   readonly resource: string;
   readonly guarantee: number | undefined;
   readonly limit: number | undefined;

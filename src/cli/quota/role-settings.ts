@@ -1,4 +1,6 @@
-/** Reads and changes the preemptible marks and run limits of roles, which the master stores separately from quotas. */
+/**
+ * Reads and changes the `preemptible` flags and run limits of roles, which the master stores separately from quotas.
+ */
 import { MesoError } from '../../base/error.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { RunLimits } from '../../wire/gen/mesoctl-claims.js';

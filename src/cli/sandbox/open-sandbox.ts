@@ -115,7 +115,7 @@ export function translateSandboxReadError(
   session: Pick<ClusterSession, 'nowMs'>,
 ): unknown {
   if (!(error instanceof MesoError)) return error;
-  // This is the fixed body of Mesos, which names no cause. Any other 403 explains itself.
+  // Replaces the generic Mesos 403 message, which gives no cause. Other 403 responses already state their cause.
   if (error.details.reason === FORBIDDEN.message)
     return new MesoError(
       'NOT_ALLOWED',

@@ -12,8 +12,8 @@ import type { Console } from '../output/console.js';
 import type { ServicesSession } from '../services/services-session.js';
 
 /**
- * The state of an app's update to the new secret version. `unused` means that the app was deleted or no longer follows
- * the secret.
+ * The state of an app's update to the new secret version. `unused` means that the app was deleted, or no longer
+ * restarts when the secret changes.
  */
 type UpdateProgress = Exclude<SecretUpdate, { state: 'queued' }> | { readonly state: 'done' | 'unused' };
 
@@ -55,7 +55,7 @@ function hasBegun(name: string, progress: UpdateProgress | undefined, console: C
       progress.by === 'rollout' ? 'its current rollout is continued or aborted' : 'all its secrets are available';
     console.printMessage(`${name}: the restart waits until ${cause}. See: ${sh`mesoctl why app ${name}`}`);
   }
-  // A finished deployment is followed too, because its stability period may still be running.
+  // Returns true for `done` too, so that the caller waits for any remaining stability period.
   return progress && (progress.state === 'deploying' || progress.state === 'done');
 }
 
@@ -68,7 +68,8 @@ function progressOf(report: AppReport | undefined, { name, version }: SecretInfo
   if (status === undefined || report?.state === 'deleting') return { state: 'unused' };
   const { newest = 0, update } = status;
   if (newest < version) return undefined;
-  // The user may be setting several missing secrets in sequence, so this command must not wait for the next one.
+  // Reports `held` if another secret is missing, which ends the wait. The user may set that secret with the next
+  // command.
   if (report?.awaitedSecret !== undefined) return { state: 'held', by: 'secret' };
   return update?.state === 'queued' ? undefined : (update ?? { state: 'done' });
 }

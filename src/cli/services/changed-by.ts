@@ -4,7 +4,7 @@ import type { OperatorClient } from '../../client/operator-client.js';
 import type { ClusterSession, SessionFlags } from '../cluster/session.js';
 import { findServicesSession, send } from './services-session.js';
 
-/** Prints the projects, apps and jobs that `account` changed last. A failure is only reported. */
+/** Prints the projects, apps and jobs whose latest change was made by `account`. Errors are printed, not thrown. */
 export async function printChangedBy(
   account: string,
   flags: SessionFlags,

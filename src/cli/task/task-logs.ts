@@ -46,7 +46,7 @@ export function showLogs(options: LogOptions, session: LogSession): Promise<numb
   });
 }
 
-/** Lets `print` write to this process's output until an interrupt. Returns the exit status. */
+/** Calls `print` with a sink that writes to stdout and stderr and signals interrupts. Returns the exit status. */
 export async function withLogSink(print: (out: TaskLogSink) => Promise<void>): Promise<number> {
   const interrupts = new InterruptSignalListener(1);
   try {

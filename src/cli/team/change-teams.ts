@@ -90,7 +90,8 @@ async function storeTeams(
 ): Promise<void> {
   await checkWorkloads(teams, before, flags, session);
   const changes = [];
-  // A domain or a guarantee can move to a team only after another has given it up, so refused teams are tried again.
+  // Retries refused teams while others still succeed, because a team may need a domain or guarantee that another team
+  // in this batch must release first.
   for (let pending = teams; pending.length > 0; ) {
     const refusals = new Map<Team, string>();
     for (const team of pending)

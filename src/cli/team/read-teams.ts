@@ -76,7 +76,7 @@ export async function printTeam(
   await session.console.print(await formatJsonOrYaml(flags.json ? 'json' : 'yaml', toTeamDocument(team)));
 }
 
-/** Builds a team whose grants cover the role's current workloads. Warns about uses that a team cannot allow. */
+/** Builds a team that permits the role's current workloads. Warns about features they use that no team can permit. */
 async function adoptRole(name: string, flags: ServicesSessionFlags, session: TeamSession): Promise<Team> {
   const { console } = session;
   const isOwn = (role: string) => isBoundTo(rolesOfTeam({ name }), role);
@@ -106,7 +106,10 @@ async function adoptRole(name: string, flags: ServicesSessionFlags, session: Tea
   return team;
 }
 
-/** Predicts the teams after SET_TEAM. A placeholder stands for a host user that the leader has yet to allocate. */
+/**
+ * Returns the teams as they would be after SET_TEAM, with a placeholder for host users that the leader has yet to
+ * allocate.
+ */
 export function withTeams(before: Teams, changed: readonly Team[]): Teams {
   const after = new Map(before);
   for (const team of changed) {

@@ -96,7 +96,10 @@ const teamSchema = fields({
   }),
 );
 
-/** Reads files, and the YAML and JSON files directly in directories. Throws BAD_INPUT with the errors of all of them. */
+/**
+ * Reads team files. For a directory, reads its YAML and JSON files, without recursion. Throws BAD_INPUT listing the
+ * errors.
+ */
 export async function readTeamFiles(paths: readonly string[]): Promise<readonly Team[]> {
   const teams = new Map<string, Team>();
   const errors: string[] = [];
@@ -171,7 +174,7 @@ export function toTeamDocument({ ci, domains, listen, members, name, policy, quo
     driver_volumes: unlessEmpty(
       mapValues(volumes, (one) => ({ names: sorted(one.names), options: sorted(one.options) })),
     ),
-    // The first network can be the default, so their order is kept.
+    // Networks are not sorted, because the first one can serve as the default network.
     networks: networks?.join() === DEFAULT_NETWORK ? undefined : networks,
     without_image: policy.without_image || undefined,
     seccomp: policy.seccomp,

@@ -1,4 +1,6 @@
-/** Compares the workloads of a cluster with teams, and derives the team that allows a role's present use. */
+/**
+ * Checks the cluster's workloads against team policies, and derives the grants that a role's current workloads need.
+ */
 
 import { posix } from 'node:path';
 import { MesoError } from '../../base/error.js';
@@ -62,7 +64,10 @@ function needsOfTasks(
   });
 }
 
-/** Returns a line for each use that `before` allows and `after` does not. */
+/**
+ * Returns a message for each workload requirement or route that the teams in `before` allow and those in `after`
+ * forbid.
+ */
 export function listNewViolations(workloads: readonly WorkloadNeeds[], before: Teams, after: Teams): readonly string[] {
   const lines = workloads.flatMap(({ name, needs, role, routes }) =>
     [

@@ -12,7 +12,10 @@ import { overviewLines } from '../../views/plain/overview-lines.js';
 import type { TopSettings } from './settings.js';
 
 const SNAPSHOT_DEADLINE_MS = 30_000;
-/** Limit on healthy agents in the snapshot. They supply only display names, so beyond it addresses are shown. */
+/**
+ * Maximum number of healthy agents to fetch. They are needed only for display names; further agents are shown by
+ * address.
+ */
 const MAX_HEALTHY = 500;
 
 /**

@@ -52,7 +52,7 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
         return { cluster, machine, evaluation: evaluateUpgrade(cluster, { own, to, machine }) };
       };
       const first = await evaluate();
-      // The scheduler may be slow, so the state of the masters is read again afterwards.
+      // `evaluate` reads the masters' state again, because it may have changed while a slow scheduler was responding.
       return dependsOnDefinitions(first, own) ? evaluate(await fetchUsedFeatures(session, signal)) : first;
     };
     const report = await (flags.wait

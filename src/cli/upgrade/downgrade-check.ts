@@ -120,7 +120,8 @@ function* describeUnsupportedUses(
   level: number,
 ): Iterable<string> {
   const features = used.filter((name) => featureLevelOf([name]) > level);
-  // Examples are named only if `to` supports none of the used features. Otherwise they might not be affected.
+  // Lists the example apps and jobs only if `to` supports none of the used features. Otherwise an example might use
+  // only supported features.
   const ids = features.length === used.length ? examples.join(', ') : '';
   if (features.length > 0)
     yield `stored versions of apps or jobs${ids && ` (${ids})`} use ${features.join(' and ')}, which ${to} does not support`;

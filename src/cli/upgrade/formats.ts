@@ -41,7 +41,10 @@ export function storageFormatsForVersion(version: string, own: string): StorageF
   return earlier ?? (compareVersions(numbersOf(version), numbersOf(own)) <= 0 ? CURRENT_STORAGE_FORMATS : undefined);
 }
 
-/** Returns a master version's feature level: the registry format of an earlier release, and otherwise infinity. */
+/**
+ * Returns the feature level of a master version. For an earlier release it equals the registry format number. For the
+ * current or a newer release it is infinity.
+ */
 export function featureLevelOfVersion(version: string, own: string): number {
   const formats = storageFormatsForVersion(version, own) ?? CURRENT_STORAGE_FORMATS;
   return formats === CURRENT_STORAGE_FORMATS ? Number.POSITIVE_INFINITY : formats.registry;

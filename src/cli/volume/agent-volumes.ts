@@ -82,7 +82,10 @@ export class AgentVolumes {
     return (await this.#json<{ used_bytes: number }>(`the measurement of ${reference}`, { path })).used_bytes;
   }
 
-  /** Starts an export, of a clone if `maxPauseMs` is set. The stream fails if the export does, or if it stalls. */
+  /**
+   * Starts a volume export. With `maxPauseMs`, the agent exports a clone of the live volume. The returned stream fails
+   * if the export fails or stalls.
+   */
   async openExport(row: VolumeRow, signal: AbortSignal, maxPauseMs?: number): Promise<IncomingMessage> {
     const live = maxPauseMs === undefined ? '' : `&live=true&max_pause=${maxPauseMs}ms`;
     const path = `/volumes/export?${await this.#prepareTransfer(row, live !== '')}${live}`;

@@ -1,4 +1,4 @@
-/** Resolves the argument of the backup commands, and opens its repository. */
+/** Resolves the argument of the backup commands to volumes, and opens their restic repository. */
 import { readFile } from 'node:fs/promises';
 import { MesoError } from '../../base/error.js';
 import { describeSystemError } from '../../runtime/util/system-error.js';
@@ -25,7 +25,7 @@ export interface VolumeOwner {
   readonly hasOneVolume: boolean;
   /** How many instances a restore creates if there are none. */
   readonly instances: number;
-  /** The agent of the app's shared volumes. */
+  /** The id of the agent that holds the app's shared volumes. */
   readonly agentId?: string | undefined;
 }
 

@@ -80,7 +80,7 @@ export async function withNewReservation<T>(
   catalog: VolumeCatalog,
   fill: (rows: readonly VolumeRow[]) => Promise<T>,
 ): Promise<T> {
-  // An agent that is unreachable or too old fails here, before anything is reserved on it.
+  // Probes the agent first, so that nothing is reserved on an agent that is unreachable or too old.
   await agent.list();
   const request = { agentId: agent.agentId, insteadOf };
   const instanceId = await catalog.callServices((services, timeout) =>

@@ -11,7 +11,7 @@ export interface RestoreStep {
   readonly owner: VolumeOwner;
   /** A volume of the instance to fill. Undefined if the instance must be created. */
   readonly target: VolumeRow | undefined;
-  /** The snapshots of one backup, by the names of the volumes that get them. Empty if there is no backup. */
+  /** The snapshots of one backup, keyed by the name of the volume to restore into. Empty if there is no backup. */
   readonly snapshots: ReadonlyMap<string, Snapshot>;
   /** Ids of former instances' backups that are not restored. Set only in the step that creates the last instance. */
   readonly omitted: readonly string[];
@@ -43,7 +43,8 @@ export function planRestore(
     );
     return id !== undefined && own.length === 0 ? [] : assign(owner, backups, id !== undefined);
   });
-  // Repairing the loss of one agent must not roll back the volumes on the others.
+  // Rejects `--agent` if the volumes span several agents, so that replacing one lost agent cannot roll back the others'
+  // data.
   if (agent !== undefined && new Set(steps.flatMap(({ target }) => target?.agentId ?? [])).size > 1)
     throw new MesoError('AMBIGUOUS', `${scope.name} has volumes on several agents: name those to restore on ${agent}`, {
       suggestions: steps.map(({ owner, target }) =>
@@ -61,7 +62,8 @@ export function planRestore(
 }
 
 function sourceOf(app: string, name: string, from = name): string {
-  // A service's shared volumes are named after its project.
+  // Replaces the prefix `name` with `from`. For a service's shared volume (`PROJECT:VOLUME`), replaces only the
+  // project.
   return app.startsWith(name) ? from + app.slice(name.length) : app.replace(/^[^:]+/, from.split('/')[0] ?? '');
 }
 

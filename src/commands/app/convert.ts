@@ -3,7 +3,7 @@ import { composeFlags } from '../../cli/compose/compose-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
-/** Prints the definitions that `app deploy` derives from the file of another product. */
+/** Implements `app convert`, which prints a Compose, Marathon, Metronome or Chronos file as mesoctl definitions. */
 export default class AppConvert extends BaseCommand {
   static override summary = 'Print a Compose, Marathon, Metronome or Chronos file as definitions.';
   static override description = [

@@ -1,6 +1,6 @@
 import { ProjectActionCommand } from '../../cli/project/project-action-command.js';
 
-/** Stops a project. */
+/** Stops a project's services and suspends its schedules, keeping its definitions and data. */
 export default class ProjectStop extends ProjectActionCommand {
   static override summary = 'Stop all services and suspend the schedules, and keep definitions and data.';
   static override examples = ['mesoctl project stop shop'];

@@ -42,7 +42,9 @@ export class KnownMasters implements LearnedMasterStore {
     return [...new Set([...this.#configured, ...this.#learned])];
   }
 
-  /** Returns the followers in random order, which spreads the pulls of many agents, and then the leader. */
+  /**
+   * Returns the masters' addresses with the leader last. The followers are shuffled to spread the agents' image pulls.
+   */
   followersFirst(leader: MasterInfo | undefined): readonly string[] {
     const { hostname = '', ip = '', port = 0 } = leader?.address ?? {};
     const isLeader = (address: string) => [hostname, ip].some((host) => hostAndPort(host, port) === address);

@@ -134,7 +134,7 @@ function ineffectiveFlagWarnings(values: AgentValues): readonly string[] {
     // Other flags with a default, such as intervals, only tune an isolator and do not request anything.
     const isRequested = defaultText === undefined ? value !== undefined : defaultText === 'false' && value === true;
     const owners = ISOLATORS.filter((name) => ISOLATOR_DEFINITIONS[name].flags?.[key] !== undefined);
-    // Teams use seccomp profiles without the isolator.
+    // Never warns about --seccomp-config-dir, because teams use its profiles even without the seccomp isolator.
     if (!isRequested || key === 'seccompConfigDir' || owners.some(isEffective)) return [];
     return [`--${spec.name} has no effect: --isolation does not include ${owners.join(' or ')}`];
   });

@@ -80,11 +80,14 @@ export function waitForAgentsToJoin(
 /** Retry interval for status updates, equal to a real agent's initial interval. */
 const UPDATE_RETRY_MS = 10_000;
 const SWEEP_MS = 1_000;
-/** The time slice for sending registrations. Reporting millions of tasks takes a minute, and must not block pings. */
+/**
+ * Maximum time spent sending registrations before yielding. Reporting millions of tasks takes a minute, and must not
+ * block pings.
+ */
 const REGISTRATION_SLICE_MS = 20;
 /**
- * Limits the tasks in unanswered registrations on shared connections to what a master queues. Further reports would wait
- * in the sockets, and delay the pongs and updates of other agents.
+ * Maximum total number of tasks in unanswered registrations on shared connections, matching a master's queue limit.
+ * Further registrations would wait in the sockets, and delay the pongs and updates of other agents.
  */
 const MAX_REPORTED_TASKS = 250_000;
 /** Maximum concurrent connection attempts, since a server accepts only a limited number at once. */
@@ -101,7 +104,7 @@ export class EmulatedAgents {
   readonly #agents: EmulatedAgent[] = [];
   /** Pending registrations, delayed by the jitter that the leader requested. */
   readonly #registrations = new Timers<EmulatedAgent>();
-  /** The number of tasks in each unanswered registration on a shared connection, and their sum. */
+  /** The number of tasks in each unanswered registration on a shared connection. `#reportedTasks` is their sum. */
   readonly #reports = new Map<EmulatedAgent, number>();
   #reportedTasks = 0;
   readonly #timer: DeadlineTimer;
@@ -163,7 +166,7 @@ export class EmulatedAgents {
     return this.#context.unacknowledged.size;
   }
 
-  /** Silences an agent for good. The other agents on its connection continue. */
+  /** Makes an agent stop responding permanently. Other agents that share its connection are unaffected. */
   lose(agent: EmulatedAgent): void {
     this.#count(agent.masterId, -1);
     agent.lose();

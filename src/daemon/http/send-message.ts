@@ -15,7 +15,7 @@ export function sendMessage<T extends object>(
   message: T,
 ): void {
   const encoded = encodeMessage(format, type, message);
-  // The JSON is ASCII, so it is copied instead of being measured and converted as UTF-8.
+  // The JSON is pure ASCII, so `latin1` yields the same bytes as UTF-8, without the cost of measuring and converting.
   const body =
     typeof encoded === 'string'
       ? Buffer.from(encoded, 'latin1')

@@ -38,7 +38,10 @@ export interface OpenMasterConnection extends Omit<UpgradedSocket, 'head'> {
   readonly connection: LinkConnection;
 }
 
-/** The timeout for TCP, TLS and the upgrade, allowing 1.2 s each. Trying another master beats waiting longer. */
+/**
+ * Total timeout for the TCP, TLS and HTTP upgrade round trips, allowing 1.2 s each. After that, another master is
+ * tried.
+ */
 const CONNECT_TIMEOUT_MS = 4_000;
 /** Minimum delay and jitter between attempts, so that agents do not all hit a restarting master together. */
 const RETRY_MIN_MS = 500;

@@ -7,7 +7,10 @@ export class UsageReportSchedule {
   #dueMs = Number.POSITIVE_INFINITY;
   #wasEmpty = true;
 
-  /** Applies the leader's interval. The random phase spreads the reports of agents that registered together. */
+  /**
+   * Starts reporting at the leader's interval. A random first delay spreads the reports of agents that registered
+   * together.
+   */
   start(intervalMs: number, nowMs: number, random: Random): void {
     this.#intervalMs = intervalMs;
     this.#dueMs = nowMs + intervalMs * random.next();
@@ -18,7 +21,10 @@ export class UsageReportSchedule {
     this.#dueMs = Number.POSITIVE_INFINITY;
   }
 
-  /** Returns the report that is due. An idle agent sends only one, which clears its previous load. */
+  /**
+   * Returns a report if one is due. An idle agent sends a single empty report, to clear its previous load, and then no
+   * more.
+   */
   poll(nowMs: number, take: () => Report_Group[]): Report | undefined {
     if (nowMs < this.#dueMs) return undefined;
     this.#dueMs = nowMs + this.#intervalMs - ((nowMs - this.#dueMs) % this.#intervalMs);

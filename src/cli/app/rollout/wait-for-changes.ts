@@ -132,7 +132,10 @@ class ChangeWait {
     return first === undefined ? 0 : 128 + first.signal;
   }
 
-  /** Waits until one change succeeds or pauses, and throws if it fails. Undefined means nothing to report. */
+  /**
+   * Waits until one change succeeds or pauses, and throws if it fails. Returns undefined if there is no outcome to
+   * report.
+   */
   async follow(change: AwaitedChange): Promise<{ report: AppReport; isPaused: boolean } | undefined> {
     const { name } = change;
     let { version } = change;
@@ -187,7 +190,7 @@ class ChangeWait {
   /** Reports the outcome. `verdict` is undefined if the app is gone or the scheduler did not respond in time. */
   async #conclude(name: string, version: string | undefined, verdict: Verdict | undefined) {
     const { session, timeoutMs } = this.change;
-    // The wait may have ended, but this outcome still needs its report.
+    // If the read fails, retries with a separate timeout, because the wait's own signal may already have aborted.
     const report = await this.#report(name)
       .catch(() => this.#report(name, AbortSignal.timeout(LAST_READ_MS)))
       .catch((cause) => {

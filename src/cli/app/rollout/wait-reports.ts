@@ -29,14 +29,14 @@ export async function explainWait(
 /** Warns about the tasks that have stopped or started since the change that created `version`. */
 export function printTaskWarnings(report: AppReport, version: string | undefined, { session }: ChangeSession): void {
   const warn = (text: string) => session.console.printMessage(`${report.verdict.subject.name}: warning: ${text}`);
-  // A version is a timestamp that never decreases, so it is too late if the clock was set back. The `changed` event has
-  // the actual time.
+  // Uses the earlier of the version and the `changed` event as the time of the change. Versions are timestamps that
+  // never decrease, so a version can be later than the actual time if the clock was set back.
   const acceptedAt = report.events?.find(({ type }) => type === 'changed')?.at ?? Number.POSITIVE_INFINITY;
   const changedAt = Math.min(Date.parse(version ?? report.version), acceptedAt);
   for (const warning of collectTaskWarnings(report, changedAt)) warn(formatTaskWarning(warning));
 }
 
-/** Warns once if a firewall blocks the bridge of one of the apps. `name` is that of the app or their project. */
+/** Prints one warning if a firewall blocks the bridge network of any of `apps`. `name` is the app or project name. */
 export async function printBridgeWarning(
   name: string,
   apps: readonly AppReport[],
@@ -80,7 +80,9 @@ export async function describeLastOutput(task: string | undefined, cluster: Serv
   return { lines, log };
 }
 
-/** Merges the errors' messages into one error. Its code is that of a failure rather than that of a timeout. */
+/**
+ * Merges the errors' messages into one error. The code TASK_FAILED takes precedence over other codes, such as TIMEOUT.
+ */
 export function combineErrors(errors: readonly unknown[]): unknown {
   const first = errors.find((error) => !(error instanceof MesoError) || error.code === 'TASK_FAILED') ?? errors[0];
   if (!(first instanceof MesoError) || errors.length === 1) return first;
@@ -102,7 +104,7 @@ async function readLastLines(taskId: string, session: ClusterSession): Promise<r
       },
     );
   } catch {
-    // The task may never have reached an agent, or the user may not be allowed to read its sandbox.
+    // The logs are optional: the task may never have reached an agent, or the user may lack access to its sandbox.
   }
   return names
     .flatMap((name) => Buffer.concat(chunks[name]).toString('utf8').split(/\r?\n/))

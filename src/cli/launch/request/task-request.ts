@@ -58,7 +58,9 @@ export interface TaskRequestInput extends NetworkInput, ResourceInput, ProcessIn
   readonly imageSecret?: string | undefined;
   /** Secrets and files. `parseTaskRequest` ignores them, because tasks, apps and jobs each have their own form. */
   readonly secrets?: SecretInput | undefined;
-  /** Values of `--where`. `parseTaskRequest` ignores them, because tasks, apps and jobs each have their own form. */
+  /**
+   * Values of `--where`. `parseTaskRequest` ignores them, because tasks, apps and jobs each convert them differently.
+   */
   readonly where?: readonly string[] | undefined;
   /** Whether to check the registry even if the agent has the image. */
   readonly mustPull?: boolean | undefined;

@@ -33,7 +33,7 @@ export function parseAgentFilter(texts: readonly string[]): AgentFilter {
   return {
     texts,
     constraints,
-    // Attributes are compared as text, because an offer constraint accepts any non-text one, such as `rack:2`.
+    // Converts all attributes to text, because a non-text attribute such as `rack:2` would satisfy any text constraint.
     accepts: ({ attributes = [], domain, hostname }) =>
       predicate.matches({
         hostname,

@@ -43,7 +43,10 @@ interface ComposeDeployFlags extends AppDeployFlags, AppDeleteFlags {
   readonly 'no-start'?: boolean | undefined;
 }
 
-/** Label with a digest of the job definition that started a run. A run's report omits the contents of its files. */
+/**
+ * Label that holds a digest of a job's definition. Runs are compared by this digest, because their reports omit file
+ * contents.
+ */
 const DIGEST_LABEL = 'mesoctl.compose.digest';
 
 interface Workloads {
@@ -70,7 +73,10 @@ interface ProjectPlan {
   readonly removed: Workloads;
 }
 
-/** Deploys the project. Returns the exit status, and the plan in the format of a scheduler that supports releases. */
+/**
+ * Deploys the project. Returns the exit status and the plan, which has the same format as the plan of a project
+ * release.
+ */
 export async function deployInStages(project: LocalProject, session: ServicesSession, flags: ComposeDeployFlags) {
   const feature =
     project.composeName === undefined
@@ -173,7 +179,10 @@ async function planProject(
   return { services, secrets, stages, changes, existing: all, removed };
 }
 
-/** Labels each job with a digest of its definition. An unchanged job keeps its digest, because 0.2.0 computed it from another format. */
+/**
+ * Labels each job with a digest of its definition. An unchanged job keeps its stored digest: version 0.2.0 hashed a
+ * different format, so recomputing the digest would make the job look changed.
+ */
 export async function withDigests(
   steps: readonly Step[],
   secrets: SecretPlan,
@@ -205,8 +214,8 @@ function specOf({ value }: SourceDocument): AppSpec | undefined {
 }
 
 /**
- * Returns steps that stop pruned apps and free their routes and aliases, in the first stage where another app needs one
- * of those. The pruned apps themselves are deleted only after the last stage.
+ * Returns steps that stop the apps to be pruned and free their routes and aliases. Each step runs in the first stage in
+ * which another app needs such a route or alias. The apps are deleted only after the last stage.
  */
 async function releaseSteps(
   pruned: readonly AppReport[],
@@ -299,7 +308,7 @@ async function confirmPrune(
 }
 
 async function applyStages(plan: ProjectPlan, session: ServicesSession, flags: ComposeDeployFlags): Promise<number> {
-  // Nothing is pruned before its possible replacement is ready.
+  // Ignores `--detach` if apps will be pruned, because they may be deleted only after their replacements are ready.
   const mayDetach = flags.detach && !(flags.prune && plan.removed.apps.length > 0);
   const pending = new Set(
     plan.changes.filter(({ change, kind }) => kind === 'app' && change !== 'none').map(({ name }) => name),
@@ -326,7 +335,10 @@ async function applyStages(plan: ProjectPlan, session: ServicesSession, flags: C
   }
 }
 
-/** Whether `run` succeeded with the job's current definition. A dependency that is newer than the run, such as a recreated database, needs another run. */
+/**
+ * Whether `run` succeeded with the job's current definition. Returns false if a dependency, such as a database, was
+ * created after the run, because the job must then run again.
+ */
 function hasCompleted({ id, source }: Step, run: Run | undefined, { existing, services }: ProjectPlan): boolean {
   const needed = new Set([id]);
   // Services are sorted after their dependencies, so one backward pass also finds indirect dependencies.
@@ -365,7 +377,7 @@ async function runToCompletion(
   const options = { ...flags, detach: false, stream: 'stderr' } as const;
   printChanges((await applyDocuments([job.source], {}, session)).changes, session);
   const earlier = await fetchLastRun();
-  // An interrupted command leaves its run active, and two migrations must not overlap.
+  // Waits for any run that an interrupted command left active, because two migrations must not overlap.
   if (earlier !== undefined && !isRunFinished(earlier)) {
     console.printMessage(`${id}: waiting for an earlier run. To stop it: ${sh`mesoctl job stop ${id}`}`);
     const status = await followNewRun(session, { ...options, ignoresOutcome: true }, async () => ({

@@ -54,7 +54,8 @@ export class AgentAuthenticator implements Authenticator {
     const { plain, requests } = this.#options;
     if (plain === undefined || isEncrypted(credentials.request.socket))
       return requests.authenticate(credentials, realm);
-    // Toil's executor reads /state when it starts. The approver hides all frameworks and flags from an executor.
+    // Lets executors read /state over plain HTTP, which Toil's executor does at startup. This is safe because
+    // authorization hides all frameworks and flags from an executor.
     if (realm === 'readonly' && credentials.request.url === '/state' && this.#options.hasRecovered())
       return plain === 'refused'
         ? this.#identifyByContainer(credentials, TLS_REQUIRED)

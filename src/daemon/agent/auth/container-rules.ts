@@ -19,7 +19,10 @@ import type { AgentView } from '../core/model/view.js';
 import { findContainerAuthzObject, findContainerTeam } from './objects.js';
 
 type AuthorizationContext = Pick<Exchange, 'approves' | 'caller'>;
-/** The host users of the sessions and client containers from a container up to its root. Only the handler knows them. */
+/**
+ * The host users of a container and its ancestors, counting only sessions and containers launched by API clients. The
+ * HTTP handler supplies them.
+ */
 type ClientUsers = readonly string[];
 type ContainerAction = 'kill' | 'wait' | 'remove' | 'view';
 
@@ -150,8 +153,8 @@ function isInBackupTask({ frameworks }: AgentView, id: mesos.ContainerID): boole
 }
 
 /**
- * Whether the caller may use the container's driver volumes. An executor may use those that it or its tasks were
- * launched with, a role-bound account none, and other callers any.
+ * Whether the caller may use the container's Docker driver volumes. An executor may use only the volumes that it or its
+ * tasks were launched with. An account restricted to roles may use none. Other callers may use any.
  */
 function mayUseDriverVolumes(
   { caller: { claims, roles } }: AuthorizationContext,

@@ -31,7 +31,10 @@ export function taskToAuthzObject(info: mesos.FrameworkInfo, task: Pick<TaskView
   };
 }
 
-/** Builds a launch's authorization object. The tasks of a group share a sandbox, so each adds to its `users`. */
+/**
+ * Builds the authorization object for a launch. For a task in a group, the user goes into `users` instead of `value`,
+ * because the group's tasks share one sandbox.
+ */
 export function launchToAuthzObject({ executor, framework, task, within }: LaunchRequest): ActionObject {
   const { command, resources } = executor ?? task;
   const role = allocationRoleOf(resources) ?? allocationRoleOf(task.resources);

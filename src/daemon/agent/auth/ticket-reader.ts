@@ -4,7 +4,10 @@ import type { KeyRing } from '../../../net/key-ring.js';
 import { isTicket, verifyTicket } from '../../../security/tickets/tickets.js';
 import type { TokenVerifier } from '../../auth/requests/request-authenticator.js';
 
-/** The ticket may be valid, so the client must retry instead of logging in again. */
+/**
+ * The rejection for a ticket received before registration. It is `unavailable` because the ticket may be valid, so the
+ * client should retry instead of logging in again.
+ */
 const NOT_REGISTERED = reject('unavailable', 'Cannot verify the ticket: this agent is still starting. Retry later');
 
 /** `findAgentId` returns undefined until a master has admitted the agent. */

@@ -30,7 +30,7 @@ export interface ClientContainer {
   readonly id: mesos.ContainerID;
   /** The id used by the containerizer. */
   readonly containerId: string;
-  /** Undefined for the agent's user. */
+  /** The user that the container runs as. Undefined means the agent's own user. */
   readonly user?: string | undefined;
   readonly phase: 'launching' | 'running' | 'over';
   /** Resolves on exit, or to undefined if the container never ran. */

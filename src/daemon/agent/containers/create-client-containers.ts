@@ -16,7 +16,10 @@ import { ClientContainerManager, type ClientContainerManagerOptions } from './cl
 import { ClientSandboxes } from './client-sandboxes.js';
 import { buildClientContainerSpec, computeLaunchRequestsAndLimits, stripIgnoredLaunchFields } from './launch-spec.js';
 
-/** The resources of a team's fetch worker. They are fixed, because no quota covers those in a launch call. */
+/**
+ * The resources of the process that fetches files for a team's container. They are fixed, because the resources in a
+ * launch call are not subject to any quota.
+ */
 const TEAM_FETCH_SIZE = { requests: { cpus: 0.1, memMb: 32, diskMb: 0 }, limits: { cpus: 1, memMb: 128 } };
 
 export interface ClientContainerManagerDeps extends Pick<ClientContainerManagerOptions, 'findTaskContainer'> {

@@ -208,7 +208,8 @@ class AgentSteps implements AgentCore {
   #onFrame(frame: link.MasterFrame): void {
     if (!this.#registration.isLinkUp) return;
     this.#registration.onFrame();
-    // The shell samples containers, so it also sends the usage reports.
+    // Ignores the usage interval frame. The shell handles it, because the shell samples containers and sends usage
+    // reports.
     if (frame.usage_interval_ms !== undefined) return;
     if (frame.registered !== undefined) this.#registration.onRegistered(frame.registered);
     else if (frame.ping !== undefined) this.#registration.onPing(frame.ping);

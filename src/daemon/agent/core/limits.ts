@@ -31,7 +31,7 @@ export const MAX_PENDING_CHECK_UPDATES = 100;
 export const REGISTRATION_BACKOFF_MAX_MS = 60_000;
 /** How long a disconnected agent waits after SIGUSR1 for a master to unregister with, before it kills its tasks. */
 export const UNREGISTER_TIMEOUT_MS = 5_000;
-/** How long a shutdown of the machine waits for containers after the last grace period, and then for acknowledgements. */
+/** During a machine shutdown, how long to wait for containers to exit after the longest grace period. */
 export const DESTROY_TIMEOUT_MS = 30_000;
 export const FINAL_UPDATES_TIMEOUT_MS = 5_000;
 

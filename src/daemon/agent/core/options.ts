@@ -42,7 +42,7 @@ export interface AgentCoreOptions {
   readonly supportsTeams?: boolean | undefined;
   /** Whether the shell sends usage reports. */
   readonly reportsUsage?: boolean | undefined;
-  /** The checkpointed rules. Undefined if the agent cannot enforce any. */
+  /** The checkpointed firewall rules for private ports. Undefined if the agent cannot enforce such rules. */
   readonly privatePortRules?: PrivatePortRules | undefined;
   /** The host's boot id, which changes on every reboot. */
   readonly bootId: string;

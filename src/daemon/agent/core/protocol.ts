@@ -197,7 +197,9 @@ export type AgentEvent =
     }
   /** Requests that the agent unregister and shut down (SIGUSR1). */
   | { readonly kind: 'unregister' }
-  /** Requests that the agent stop its tasks and exit with its id, because the machine is shutting down (SIGUSR2). */
+  /**
+   * Requests that the agent stop its tasks and exit, keeping its id, because the machine is shutting down (SIGUSR2).
+   */
   | { readonly kind: 'stop-tasks' }
   /** Runs due timers. */
   | { readonly kind: 'tick' };

@@ -104,7 +104,7 @@ export const handlePendingLaunches = recoveredOnly((_context, { frameworks }) =>
 export async function listSandboxes(context: AgentHandlerContext, exchange: Exchange): Promise<Map<string, string>> {
   const view = context.findView();
   const allows = context.fileAuthorizerFor(exchange);
-  // Later runs of an executor come last, and replace its `latest` paths.
+  // Ordered oldest first, so that an executor's `latest` paths end up pointing to its newest run.
   const runs = [...(view === undefined ? [] : allFrameworks(view))].flatMap((framework) => [
     ...framework.completedTasks.filter(({ container }) => container.parentId === undefined),
     ...framework.completedExecutors,

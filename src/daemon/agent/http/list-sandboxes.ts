@@ -24,7 +24,8 @@ export async function listSandboxes(
     if (link === undefined || path === undefined || allows?.(path) === false) continue;
     const mayHaveOutput = (name: string) => mayHaveChangedSince(`${path}/${name}`, since * 1000);
     const is_live = context.findView()?.frameworks.get(frameworkId)?.executors.has(executorId) === true;
-    // The directory of an executor is touched when it exits. A task group has no logs of its own.
+    // Skips executors that exited before `since`, using the directory's mtime, which is updated on exit. The log check
+    // below cannot exclude a task group, whose executor has no logs of its own.
     if (!is_live && !(await mayHaveChangedSince(`${parent}/${executorId}`, since * 1000))) continue;
     if (!(await mayHaveOutput('stdout')) && !(await mayHaveOutput('stderr'))) continue;
     sandboxes.push({ executor_id: { value: executorId }, created_at: link.mtimeMs / 1000, is_live });

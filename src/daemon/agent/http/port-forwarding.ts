@@ -1,6 +1,6 @@
 /**
- * Connects clients to loopback ports of tasks. It needs the permission of `exec`, with which the caller could open the
- * same connection. See docs/extension-api.md#port-forwarding.
+ * Connects clients to loopback ports of tasks. It requires the same permission as `exec`, because a caller with `exec`
+ * could open the same connection. See docs/extension-api.md#port-forwarding.
  */
 import { once } from 'node:events';
 import { type Duplex, finished } from 'node:stream';
@@ -108,7 +108,8 @@ function findTaskPort(
   const session = { container_id: { value: 'forward', parent: toMesosContainerId(task.container) } };
   const port = authorizeContainerLaunch(auth, view, 'container_session', session) ?? resolvePort(executor, reference);
   if (isRejection(port)) return port;
-  // The agent itself connects on the host network, so the rules of private ports would not stop the connection.
+  // On the host network, rejects ports that the agent manages but has not allocated to this executor. The private port
+  // firewall would not block this connection, because it comes from the agent itself.
   const isOnHost = requestedNonHostNetworks((executor.info ?? task.info).container).length === 0;
   const own = Resources.of(listInfos(executor).flatMap(({ resources = [] }) => resources));
   const hasPort = (resources: Resources) => containsRanges(resources.ranges('ports'), [port, port]);

@@ -136,7 +136,8 @@ export class ContainerImages {
             name,
             dockerConfig,
             fetchedConfigs,
-            // Fall back to the default role, because the masters allow every image to a pull without roles.
+            // Uses the default role if there is none, because the masters let a pull without roles read every cluster
+            // image.
             roles: roles.length === 0 && isClusterImage(name) ? ['*'] : roles,
             cached,
             needsDeclarations,

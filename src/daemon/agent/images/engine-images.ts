@@ -45,7 +45,10 @@ export class DockerEngineImages {
   readonly #options: DockerEngineImagesOptions;
   /** Serializes the changes of the owners file. */
   readonly #changes = new Semaphore(1);
-  /** The running pulls with credentials. Docker has their images before the owners are recorded. */
+  /**
+   * Pulls with credentials that are in progress. They are tracked because Docker caches an image before its owners are
+   * recorded.
+   */
   readonly #privatePulls = new Set<{ readonly image: string }>();
 
   constructor(options: DockerEngineImagesOptions) {
@@ -90,8 +93,9 @@ export class DockerEngineImages {
   }
 
   /**
-   * Describes the cached image that the roles may use. One without a digest in its repository was built or loaded locally.
-   * The result has no digest, because with containerd's store Docker gives one to local images too.
+   * Describes the image in Docker's cache, if `roles` may use it. `isLocal` marks an image that was built or loaded
+   * locally, and so has no digest in its repository. The result omits the digest, because Docker with containerd's
+   * store assigns digests to local images too.
    */
   async findCached({ name, roles }: ImageLookupRequest, signal: AbortSignal): Promise<ImageSummary | undefined> {
     const { engine } = this.#options;

@@ -14,7 +14,10 @@ interface LookupSource extends Pick<ImageProvisioner, 'lookUp'> {
   ): ImageSummary | undefined | Promise<ImageSummary | undefined>;
 }
 
-/** Never rejects. */
+/**
+ * Looks up an image's digest and exposed ports. Never rejects: a failure is returned as REFUSED or UNAVAILABLE, with
+ * the details of the cached image if there is one.
+ */
 export async function resolveImage(
   source: LookupSource,
   request: ImageLookupRequest,
@@ -24,7 +27,7 @@ export async function resolveImage(
   let cached: ImageSummary | undefined;
   try {
     cached = await source.findCached?.(request, signal);
-    // The cached copy is final for a digest, which is immutable, and for a local image, which launches never pull.
+    // Skips the registry if the cached image is named by digest (immutable) or is local (launches never pull it).
     const final = cached?.isLocal === true || request.name.includes('@') ? cached : undefined;
     return { outcome: 'FOUND', ...toWire(final ?? (await source.lookUp(request, signal))) };
   } catch (error) {

@@ -56,7 +56,7 @@ export function createAgentNetworks(settings: Settings, logger: Logger): AgentNe
     logger,
   });
   const scopes = new ScopeStore(join(checkpointDirectory(absolute(workDir)), 'scopes'), logger);
-  // The state must survive a reboot and be hidden from tasks.
+  // Stores the bridge state in the checkpoint directory, because it must survive a reboot and be hidden from tasks.
   const stateDir = join(checkpointDirectory(absolute(workDir)), 'bridge');
   const sourceFilter = new PortSourceFilter({ sources, stateDir, logger });
   const privatePorts = new PrivatePortStore(join(checkpointDirectory(absolute(workDir)), 'private-ports.json'), logger);

@@ -294,7 +294,8 @@ export class AgentShell {
   async #prepare(request: LaunchRequest): Promise<ContainerSpec> {
     const spec = await this.#preparer.prepare(request);
     if (spec.environment[BACKUP_PLAN_VARIABLE] === undefined) return spec;
-    // The masters may have exempted the task from needing an image, so its own command must never run.
+    // A task with the backup variable must either run the backup worker or fail. Its own command must never run,
+    // because the masters may have exempted it from the requirement to use an image.
     if ((request.executor ?? request.within) !== undefined || !isBackupTask(request.task))
       throw new Error(`${BACKUP_PLAN_VARIABLE} is reserved for backup tasks, which have no image, volumes or checks`);
     const { isolation } = this.#options.containerizer.featuresFor(spec.containerInfo);
@@ -400,7 +401,8 @@ export class AgentShell {
   /** Sends SIGTERM. The grace period starts even if signaling fails. */
   #terminate(containerId: string): Promise<void> {
     const send = () => this.#options.containerizer.signal(containerId, SIGTERM);
-    // A paused task could not use its grace period.
+    // Cancels any volume clone that has frozen the container before signalling, so that the task can use its grace
+    // period.
     const sent = this.#options.clones.interrupt(containerId)?.then(send) ?? send();
     const notify = () => this.#driver.postDurably({ kind: 'container-signalled', containerId });
     const notified = sent.then(notify, notify);

@@ -1,4 +1,7 @@
-/** Gives a backup task the agent's own program, and a socket for its volumes. See src/runtime/volumes/backup/DESIGN.md. */
+/**
+ * Prepares backup tasks, which run the agent's backup worker and read their volumes through a socket. See
+ * src/runtime/volumes/backup/DESIGN.md.
+ */
 
 import { isSea } from 'node:sea';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -19,8 +22,8 @@ import type { LaunchRequest } from '../core/protocol.js';
 import { volumesIn } from './expected-volumes.js';
 
 /**
- * The sandbox's path for the backup process, whose user may lack access to the directories above the sandbox or above
- * mesoctl's files.
+ * The path by which the backup process reaches its sandbox. It bypasses the parent directories of the sandbox and of
+ * mesoctl's files, which the process's user may be unable to traverse.
  */
 const SANDBOX = '/proc/self/cwd';
 
@@ -59,7 +62,8 @@ export class BackupTasks {
     });
     this.#sockets.set(containerId, close);
     const dist = fileURLToPath(new URL('../../../../dist', import.meta.url));
-    // The single executable resolves links, but unpacks its files where every user can read them.
+    // The single executable resolves symlinks, so it uses the real `dist` path instead of the sandbox path. That works
+    // because it unpacks its files where every user can read them.
     const worker = pathToFileURL(`${isSea() ? dist : `${SANDBOX}/dist`}/runtime/volumes/backup/backup-worker.cjs`);
     const { args, environment } = buildNodeArgsAndEnv(worker, ['--preserve-symlinks-main'], {
       [BACKUP_PLAN_VARIABLE]: plan,

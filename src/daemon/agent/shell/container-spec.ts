@@ -121,8 +121,9 @@ function namesOf({ executor, task }: LaunchRequest): readonly string[] {
 }
 
 /**
- * Returns the command's user, or else the framework's, if either is set. A team's user replaces the framework's, because
- * a framework that the registry lacks can resubscribe with another user than the one in the agent's FrameworkInfo.
+ * Returns the first user that is set: the command's, the team's or the framework's. The team's precedes the framework's
+ * because the agent's FrameworkInfo can be stale: a framework missing from the registry can resubscribe as another
+ * user.
  */
 export function commandOrFrameworkUser({
   executor,

@@ -43,9 +43,9 @@ export interface LaunchPreparerOptions {
   readonly sandboxes: Sandboxes;
   readonly fetcher: Fetcher;
   readonly images: ContainerImages;
-  /** Signs executor tokens. Undefined if none are issued. */
+  /** The key that signs executor tokens. Undefined if the agent issues no such tokens. */
   readonly executorKey?: Uint8Array | undefined;
-  /** Undefined if v0 drivers are disabled. */
+  /** The server for executors that use a v0 driver. Undefined if v0 drivers are disabled. */
   readonly drivers?: ExecutorDriverServer | undefined;
   /** Returns the current advertised address. */
   locate(): AdvertisedAddress;
@@ -58,7 +58,10 @@ export class LaunchPreparer {
   readonly #users: Users;
   /** Resolves once the agent's sandbox directory exists. */
   #opened: Promise<void> = Promise.resolve();
-  /** The cached LIBPROCESS_IP. Choosing it lists all host interfaces, and each bridge task adds one. */
+  /**
+   * The LIBPROCESS_IP chosen for an advertised address. It is cached because choosing it lists all host interfaces,
+   * whose number grows with every task on the bridge.
+   */
   #libprocessIp: { readonly advertised: string; readonly chosen: string } | undefined;
 
   constructor(options: LaunchPreparerOptions, volumes: TaskVolumes, post: (event: AgentEvent) => void) {

@@ -86,7 +86,7 @@ export class Sandboxes {
     await collector.settled();
   }
 
-  /** Returns a poller that records how far the logs of live containers have grown, for `logs --since`. */
+  /** Returns a poller that records the log offsets of running containers over time, for `logs --since`. */
   createLogMarkPoller(view: AgentView, clock: Clock): Poller {
     const marker = new LogMarker(() => clock.now().unixMs);
     const listPaths = (agentId: string) =>

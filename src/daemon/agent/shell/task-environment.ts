@@ -128,8 +128,8 @@ function mesosVariables(options: TaskEnvironmentOptions): Record<string, string>
 }
 
 /**
- * Returns the value of MESOS_CHECKPOINT. Every executor waits for a restarted agent, which then decides whether it
- * may continue (`destroyIfUnrecoverable`).
+ * Returns the value of MESOS_CHECKPOINT. It is always true for an executor, so that the executor waits for a restarted
+ * agent. The agent then decides whether the executor may continue (`destroyIfUnrecoverable`).
  */
 function isCheckpointed({ executor, framework }: TaskEnvironmentOptions): boolean {
   return executor !== undefined || framework.checkpoint === true;

@@ -38,7 +38,7 @@ export class UsageTimeSeries {
   }
 
   add(reading: Reading): void {
-    // If the clock was set back, the history moves with it.
+    // If the clock was set back, shifts the stored readings back too, so that they stay in chronological order.
     const step = reading.at - (this.#readings.at(-1)?.at ?? reading.at);
     if (step < 0) this.#readings = this.#readings.map((one) => ({ ...one, at: one.at + step - this.#intervalSecs }));
     const [before, last] = this.#readings.slice(-2);

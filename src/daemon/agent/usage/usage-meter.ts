@@ -46,7 +46,9 @@ interface Sample {
 }
 
 const MAX_SAMPLE_AGE_SECS = 300;
-/** A task that runs for less than this has too few samples, so it is charged its peak memory throughout. */
+/**
+ * A task that runs for less time than this has too few samples, so its peak memory is charged for its whole run time.
+ */
 const SHORT_TASK_SECS = 5;
 
 export class UsageMeter {
@@ -64,7 +66,10 @@ export class UsageMeter {
     this.#reportedAt = this.#now();
   }
 
-  /** Charges all allocations up to now. The first call must precede this process's first launch. */
+  /**
+   * Charges all allocations up to now. Call it once before launching any container, because the first call treats
+   * running containers as recovered.
+   */
   update(): void {
     const live = new Set<string>();
     for (const [executor, container] of this.#live()) {
@@ -78,7 +83,7 @@ export class UsageMeter {
   record(containerId: string, { cpuSecs, memBytes = 0 }: UsageReading): void {
     const metered = this.#containers.get(containerId);
     if (metered === undefined || metered.hasEnded) return;
-    // Without a cgroup, the counter falls when an orphaned process exits.
+    // Keeps the CPU time from decreasing. Without a cgroup, the measured total drops when an orphaned process exits.
     const sample = {
       at: this.#now(),
       cpuSecs: Math.max(cpuSecs, metered.last?.cpuSecs ?? 0),
@@ -119,7 +124,7 @@ export class UsageMeter {
     return { ...termination, cpuTimeMs: cpuSecs * 1000, maxRssKb: peakMb * 1024 || undefined };
   }
 
-  /** Returns the sums since the previous call. */
+  /** Returns the usage accumulated since the previous call. */
   take(): Report_Group[] {
     this.update();
     const now = this.#now();

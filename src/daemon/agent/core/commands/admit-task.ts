@@ -79,7 +79,8 @@ export function admitTask(
   const isCommand = executorInfo === undefined;
   const task = createTaskRun({ info, container: taskContainer, group, isCommand, launchedAtMs: context.now.unixMs });
   if (isCommand) task.team = team;
-  // A running executor keeps the definition that it was launched with.
+  // Caches `effective` only if it was computed from the executor's actual definition. An executor that is already
+  // running keeps the definition that it was launched with.
   if (executor.info === executorInfo) task.effective = effective;
   addTask(framework, executor, task);
   const isNewContainer = !isExecutorLive || isBuiltInExecutor(executor);

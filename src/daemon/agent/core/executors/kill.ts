@@ -49,8 +49,9 @@ export function killContainer(context: TaskContext, container: ContainerRun, req
 }
 
 /**
- * Sets the deadline of a running custom executor that is killing its tasks. It receives no further tasks, and no
- * SHUTDOWN before the next `killContainer`, because executor libraries kill their own process group soon after one.
+ * Starts a custom executor's kill deadline without sending SHUTDOWN, so that it can kill its tasks first. It receives
+ * no further tasks. SHUTDOWN waits for the next `killContainer`, because executor libraries kill their own process
+ * group soon after that event.
  */
 export function deferShutdown(context: TaskContext, container: ContainerRun, { cause, graceMs }: KillRequest): void {
   const nowMs = context.now.unixMs;

@@ -41,9 +41,9 @@ export function stopTask(context: TaskContext, task: TaskRun, request: StopReque
 }
 
 /**
- * Kills a task for a claim, together with its task group. A custom executor is shut down after all its tasks, because it
- * holds resources itself and may ignore a KILL. A task that is already being killed keeps that cause, so that its
- * scheduler does not requeue it; only its grace period is limited.
+ * Kills a task and its task group to free resources for a claim. A custom executor is shut down after all its tasks,
+ * because it holds resources itself and may ignore a KILL. A task that is already being killed only has its grace
+ * period limited: it is not marked as preempted, so that its scheduler does not requeue it.
  */
 export function preemptTask(context: TaskContext, task: TaskRun, { max_grace_ms, message }: link.Preemption): void {
   if (isTerminal(task.state) || task.preemption !== undefined) return;

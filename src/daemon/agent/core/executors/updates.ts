@@ -48,7 +48,10 @@ export function acknowledgeExecutorUpdate(
   sendToExecutor(context, program, { type: 'ACKNOWLEDGED', acknowledged: { task_id, uuid } });
 }
 
-/** Forwards an update for an unknown task, which the scheduler may still know, unless the task has completed. */
+/**
+ * Forwards an update for a task that the agent does not know, because the scheduler may. Drops updates for completed
+ * tasks.
+ */
 function handleUnknownTaskUpdate(context: TaskContext, { executor }: CallingExecutor, status: mesos.TaskStatus): void {
   const framework = context.state.frameworks.get(executor.frameworkId);
   const taskId = status.task_id.value;

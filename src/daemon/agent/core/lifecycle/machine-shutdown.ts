@@ -1,6 +1,7 @@
 /**
- * Stops all tasks before the machine powers off, each with its own signal and grace period, and then ends the agent.
- * Unlike in a permanent shutdown, the agent keeps its id and reports the tasks. It delivers the remaining updates after the next boot.
+ * Stops all tasks before the machine powers off, each with its own signal and grace period, and then stops the agent.
+ * Unlike in a permanent shutdown, the agent keeps its id and sends status updates. Undelivered updates are sent after
+ * the next boot.
  */
 import { killContainer } from '../executors/kill.js';
 import { killGraceMs, shutdownGraceMs } from '../executors/stop.js';
@@ -14,7 +15,7 @@ export function beginMachineShutdown(context: TaskContext): void {
   if (state.ending !== undefined || state.machineShutdown !== undefined) return;
   state.machineShutdown = 'stopping';
   out.log('info', 'stopping all tasks for a shutdown of the machine', { containers: state.liveContainers.size });
-  // Masters of every release stop offering a full agent, so replacement tasks are not placed here.
+  // Reports the agent as full, so that masters of any release stop offering it and replacement tasks go elsewhere.
   setFull(context, 'the machine is shutting down');
   let longestMs = 0;
   for (const container of [...state.liveContainers.values()]) {
@@ -31,7 +32,10 @@ export function beginMachineShutdown(context: TaskContext): void {
   timers.arm(now.monotonicMs + longestMs + DESTROY_TIMEOUT_MS, { kind: 'machine-shutdown-timeout' });
 }
 
-/** Ends the agent once the tasks have exited and a connected master has had time to learn of it. Called at the end of every step. */
+/**
+ * Stops the agent once all tasks have exited and, if a master is connected, their final updates are acknowledged or
+ * time out. Called at the end of every step.
+ */
 export function advanceMachineShutdown(context: TaskContext): void {
   const { now, operations, state, streams, timers } = context;
   if (state.machineShutdown === 'stopping' && state.liveContainers.size === 0 && !operations.isBusy) {

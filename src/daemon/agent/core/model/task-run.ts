@@ -38,7 +38,9 @@ export interface TaskRun extends TaskView {
   earlierTaskUpdatesUntil: number | undefined;
   /** Image metadata of a task with Docker semantics, set once the image is available. */
   image: checkpoint.TaskImage | undefined;
-  /** The team of a command task, whose executor has no checkpoint row. */
+  /**
+   * The task's team, set only for a command task. It is stored here because a command executor has no checkpoint row.
+   */
   team: checkpoint.Task['team'];
   /** The check state, set once a task with checks is running. */
   checks: TaskCheckState | undefined;

@@ -25,7 +25,10 @@ export function findVolumeUsers({ frameworks }: Pick<AgentView, 'frameworks'>): 
   return users;
 }
 
-/** Returns the containers with processes of each executor that has one of the volumes, which its tasks can share. */
+/**
+ * Returns the containers that have processes and may access `volumes`. An executor and its tasks can share volumes, so
+ * all their containers count if any of them holds one of the volumes.
+ */
 export function findVolumeContainers(
   { frameworks }: Pick<AgentView, 'frameworks'>,
   volumes: readonly Volume[],

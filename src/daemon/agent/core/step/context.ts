@@ -41,7 +41,7 @@ export interface AgentState {
   recovered: boolean;
   /** Whether the agent is registered and may send updates. False while the link is down. */
   registered: boolean;
-  /** The last rules from a master. Undefined until this process has received some. */
+  /** The latest private port rules received from a master. Undefined until this process has received any. */
   privatePortRules?: PrivatePortRules | undefined;
   /** The current advertised address. See `AgentCoreOptions`. */
   ip: string;

@@ -98,7 +98,7 @@ function withAgentFields(
   });
 }
 
-/** Replaces the outcome of a task that is being preempted, drained or stopped with its machine. */
+/** Overrides the reported state and reason of a task that is stopped by preemption, a drain or a machine shutdown. */
 function withKillCause(
   { state: { drain, ending, frameworks } }: TaskContext,
   task: TaskRun,

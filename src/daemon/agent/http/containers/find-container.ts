@@ -43,7 +43,7 @@ export function listClientUsers(
 ): readonly string[] {
   if (id === undefined) return [];
   const container = context.containers.find(id);
-  // A nested container without a user has that of its parent.
+  // Only a top-level container defaults to the agent's user. A nested container inherits its parent's user.
   const fallback = container !== undefined && id.parent === undefined ? currentUserName() : undefined;
   const user = container?.user ?? context.sessions.userOf(id) ?? fallback;
   return [...(user === undefined ? [] : [user]), ...listClientUsers(context, id.parent)];

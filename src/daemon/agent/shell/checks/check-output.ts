@@ -1,6 +1,7 @@
 /**
- * Keeps the last line of a failed health check in the task's sandbox, where the permissions of logs apply. A status
- * message would be stored by masters and schedulers, and shown to every account that may view the task.
+ * Saves the last output line of a failed health check in the task's sandbox, where it is protected like the logs. It is
+ * not put in a status message, which masters and schedulers would store and show to every account that may view the
+ * task.
  */
 import { open, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -25,11 +26,11 @@ export async function saveCheckOutput(
   task: mesos.TaskInfo,
   logs: string | undefined,
 ): Promise<void> {
-  // An agent can lose the values of secrets in a restart, and cannot mask them then.
+  // Masking needs the values of the task's secrets, which may have been lost in an agent restart.
   const canMask = logs !== undefined && findUnresolvedReference(task) === undefined;
   const line = canMask ? await findLastLine(logs, task) : undefined;
   const path = join(sandboxDir, CHECK_OUTPUT_FILE);
-  // The task can put a symlink in this directory. Exclusive creation (`wx`) does not follow one.
+  // Deletes the file and recreates it exclusively (`wx`), so that a symlink planted by the task is never followed.
   await rm(path, { force: true });
   if (line !== undefined) await writeFile(path, `${line}\n`, { flag: 'wx', mode: 0o644 });
 }

@@ -81,7 +81,8 @@ export class CommandChecks {
       const result = this.#launch(request, command, run);
       const first = await Promise.race([result, passed(request.timeoutMs, timer.signal)]);
       const hasFailed = first?.kind === 'exited' && first.exitCode !== 0;
-      // The result stands even if the sandbox is full or gone.
+      // Errors from saving the output are ignored, so that a full or deleted sandbox does not affect the check's
+      // result.
       if (request.kind === 'health' && first?.kind !== 'unavailable')
         await saveCheckOutput(this.#options.sandboxPath(request), request.task, hasFailed ? run.logs : undefined).catch(
           () => undefined,
