@@ -65,8 +65,8 @@ export function createApi(
   let paths: Readonly<Record<string, Fields>> = {};
 
   /**
-   * Whether the server's OpenAPI document has the route, which tells a missing route from a missing object after a 404.
-   * The document is fetched again for an unknown route, because an upgrade may have added it.
+   * Whether the server's OpenAPI document lists the route. After a 404, this distinguishes a missing route from a
+   * missing object. The document is refetched if the route is not listed, because an upgrade may have added it.
    */
   async function hasRoute({ method, path }: Operation, options?: CallOptions): Promise<boolean> {
     const isKnown = () => paths[`${NATIVE_API_PATH}/${path}`]?.[method] !== undefined;

@@ -21,7 +21,7 @@ import { type Api, createApi, type RequestOf, unsupportedError } from './api.js'
 import { Change, LONG_POLL_MS, type LogOptions, Run, readLog } from './handles.js';
 import { Scheduler, type TaskReference } from './scheduler.js';
 
-/** Each option overrides the environment and the context. */
+/** Options of `connect`. Each overrides the corresponding environment variable and the saved CLI context. */
 export interface ConnectOptions {
   /** Master addresses as HOST:PORT. Cannot be combined with `context`. */
   readonly masters?: string | readonly string[] | undefined;
@@ -39,7 +39,7 @@ const CONNECT_MS = 4_000;
 
 type Document = native.AppDocument | native.PodDocument | native.JobDocument | native.ProjectDocument;
 
-/** Selects the cluster and the login that `mesoctl` would use. The first request connects to it. */
+/** Creates a client for the cluster and login that `mesoctl` would use. It connects on the first request. */
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
   validateOptions(options);
   const { caFile, context, masters, timeoutMs = 60_000, token, tokenFile } = options;
@@ -50,7 +50,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Client> {
   const ca = caFile ? { path: caFile, origin: 'caFile' } : found.ca;
   const file = tokenFile ? { path: tokenFile, origin: 'tokenFile' } : found.token;
   const cluster = await loadCredentials({ ...found, ca, token: token === undefined ? file : undefined });
-  // The schemas are slow to load, and the protocol clients do not need them.
+  // Import the API schemas lazily, because they are slow to load and the protocol clients do not need them.
   const { OPERATIONS } = await import('../services/api/operations.js');
   return new Client(token === undefined ? cluster : withToken(cluster, token), OPERATIONS, timeoutMs);
 }
@@ -103,7 +103,7 @@ export class Client {
     return this.#callMaster(() => this.#operator.call(call, options), options?.signal);
   }
 
-  /** Stores all documents or none. A project must be the only document. */
+  /** Applies the documents atomically. A project document cannot be combined with other documents. */
   async apply(...documents: Document[]): Promise<Change<ApplyResponse>> {
     return new Change(this.api, await this.api.apply({ documents }));
   }
@@ -112,7 +112,7 @@ export class Client {
     return new Change(this.api, await this.api.performAction({ kind: 'app', action: 'scale', name, instances }));
   }
 
-  /** Starts a run of a document, or of the stored job with this name. */
+  /** Starts a job run. `job` is either a job document or the name of a stored job. */
   async run(job: string | Partial<native.JobDocument>, overrides?: Omit<RunRequest, 'document' | 'job'>): Promise<Run> {
     const subject = typeof job === 'string' ? { job } : { document: { kind: 'job', ...job } };
     return this.getRun((await this.api.submitRun({ ...overrides, ...subject })).name);
@@ -168,9 +168,9 @@ export class Client {
   }
 
   /**
-   * Creates the scheduler driver of a framework. The role defaults to `*` and the user to the current one, or each to
-   * the first that the account allows. By default, tasks outlive the driver by an hour. After a restart, pass the
-   * framework's `id` and its non-terminal `tasks`.
+   * Creates the scheduler driver of a framework. The role defaults to `*` and the user to the current OS user. If the
+   * account does not allow a default, its first allowed role or user is used. By default, tasks outlive the driver by
+   * an hour. After a restart, pass the framework's `id` and its non-terminal `tasks`.
    */
   async scheduler(
     framework: Partial<mesos.FrameworkInfo> & { name: string },
@@ -231,7 +231,10 @@ export class Client {
   }
 }
 
-/** Returns `preferred` if the account allows it, and otherwise its first name that is not a pattern. */
+/**
+ * Returns `preferred` if it is in `allowed`. Otherwise returns the first allowed name that is not a pattern, falling
+ * back to `preferred`.
+ */
 function chooseAllowed(preferred: string, allowed: readonly string[] = []): string {
   return allowed.includes(preferred) ? preferred : (allowed.find((name) => !name.endsWith('%')) ?? preferred);
 }

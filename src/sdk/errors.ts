@@ -1,9 +1,9 @@
-/** What the errors of the native API add to `MesoError`. */
+/** Extensions of `MesoError` for errors of the native API. */
 import { MesoError } from '../base/error.js';
 import type { ErrorResponse } from '../services/api/changes.js';
 import type { Verdict } from '../services/api/verdict.js';
 
-/** A change or a run has failed. */
+/** Thrown when an awaited change or job run fails. `verdict` describes the failure. */
 export class VerdictError extends MesoError {
   constructor(readonly verdict: Verdict) {
     super('TASK_FAILED', verdict.message, { suggestions: verdict.try });

@@ -55,8 +55,8 @@ export class Change<Response extends ApplyResponse | ChangeResponse> {
   }
 
   /**
-   * Waits until the release or each app is ready or paused, and returns their verdicts. Throws a `VerdictError` if one
-   * fails.
+   * Waits until the project's release, or each changed app, is ready or paused, and returns their verdicts. Throws a
+   * `VerdictError` if the release or an app fails.
    */
   async wait(options: WaitOptions = {}): Promise<Verdict[]> {
     const [api, deadlineMs] = [this.#api, deadlineOf(options)];
@@ -67,7 +67,7 @@ export class Change<Response extends ApplyResponse | ChangeResponse> {
     }
     const verdicts: Verdict[] = [];
     for (const { kind, name, version } of 'changes' in response ? response.changes : [response]) {
-      // The verdict of a job describes its runs, not this change.
+      // Wait only for apps. The verdict of a job describes its runs, not this change.
       if (kind !== 'app') continue;
       verdicts.push((await waitForVerdict(deadlineMs, (wait) => api.getApp({ name, version, wait }, options))).verdict);
     }
@@ -106,7 +106,7 @@ export class Run {
     return waitForVerdict(deadlineOf(options), (wait) => this.#api.getRun({ id: this.id, wait }, options));
   }
 
-  /** Yields the lines of each attempt or index in sequence, until the run ends. */
+  /** Yields the log lines of the run's tasks (one per attempt or index), task by task, until the run finishes. */
   async *logs(options: Pick<LogOptions, 'signal' | 'stream'> = {}): AsyncGenerator<string, void> {
     const followed = new Set<string>();
     for (;;) {

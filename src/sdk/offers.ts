@@ -80,7 +80,10 @@ export class Offer extends OfferResources {
     this.#driver.due.add(this);
   }
 
-  /** Keeps an unused offer beyond the next event. It is invalid after its RESCIND or a DISCONNECTED event. */
+  /**
+   * Prevents an unused offer from being declined when the next event is requested. A held offer becomes invalid on its
+   * RESCIND event or on DISCONNECTED.
+   */
   hold(): void {
     if (this.#tasks.length === 0) this.#driver.due.delete(this);
   }
@@ -90,7 +93,7 @@ export class Offer extends OfferResources {
     this.#respond(operations, operations.length + this.#tasks.length > 0 ? 0 : undefined);
   }
 
-  /** Refuses the resources that no launched task uses for `seconds`, by default 5. */
+  /** Sends any queued launches and declines the remaining resources for `seconds` (default 5). */
   decline(seconds?: number): void {
     this.#respond([], seconds);
   }

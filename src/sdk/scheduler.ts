@@ -116,7 +116,9 @@ export class Scheduler {
     return call.update_framework ? this.#client.updateFramework(call.update_framework) : this.#client.call(call);
   }
 
-  /** Removes the framework, which kills its tasks, and ends the events. During a failover it waits for a leader. */
+  /**
+   * Removes the framework, which kills its tasks, and closes the event stream. During a failover, waits for a leader.
+   */
   async teardown(): Promise<void> {
     this.#finishEvent();
     let isRemoved = false;
@@ -139,8 +141,8 @@ export class Scheduler {
   }
 
   /**
-   * Sends the launches and ends the events, without acknowledging the current update. Tasks run on for
-   * `failover_timeout`.
+   * Sends the queued launches and closes the event stream, without acknowledging the current update. Tasks keep running
+   * for `failover_timeout`.
    */
   async close(): Promise<void> {
     this.#respondToOffers();
@@ -162,7 +164,10 @@ export class Scheduler {
       throw new MesoError('BAD_INPUT', `the framework has no role "${unknown}": use ${this.#client.roles.join(', ')}`);
   }
 
-  /** Sends a queued launch now. The master would report the task as lost if a call overtook it. */
+  /**
+   * Sends the task's queued launch immediately, if there is one. The master would report the task as lost if a kill or
+   * reconcile call arrived before the launch.
+   */
   #sendLaunchOf(taskId: string): void {
     for (const offer of this.#offers.due)
       if (offer.tasks.some(({ task_id }) => task_id.value === taskId)) offer.accept();
@@ -171,7 +176,7 @@ export class Scheduler {
   #finishEvent(): void {
     const event = this.#isClosed ? undefined : this.#current;
     this.#current = undefined;
-    // An agent repeats an update whose acknowledgement is lost.
+    // Acknowledgements are not retried, because the agent resends an unacknowledged update.
     if (event?.type === 'UPDATE') this.#watch(this.#client.acknowledge(event.status));
     if (event?.type === 'UPDATE_OPERATION_STATUS') this.#watch(this.#client.acknowledgeOperation(event.status));
     this.#respondToOffers();
@@ -271,12 +276,13 @@ export class Scheduler {
     this.#watch(send().then(() => this.#unconfirmed.get(key) === send && this.#unconfirmed.delete(key)));
   }
 
-  /** Handles the outcome of a call in the background, because a frozen leader would delay the next subscription. */
+  /** Handles a call's outcome in the background, because awaiting an unresponsive leader would delay resubscription. */
   #watch(call: Promise<unknown>, onLost?: () => void): void {
     const disconnections = this.#disconnections;
     const handled = call
       .catch((error) => {
-        // A master also refuses a valid call that has the stream id of an earlier subscription.
+        // BAD_INPUT is fatal only if there was no disconnection during the call, because the master also rejects valid
+        // calls that carry the stream id of an earlier subscription.
         if (!(error instanceof MesoError) || (error.code === 'BAD_INPUT' && disconnections === this.#disconnections)) {
           this.#failure ??= error;
           this.#wake();
@@ -294,7 +300,8 @@ export class Scheduler {
   }
 
   /**
-   * Repeats the unconfirmed calls and the reconciliation. A new leader ignores tasks whose agents have not returned.
+   * Resends the unconfirmed calls and the pending reconciliation requests. Reconciliation needs retries because a new
+   * leader does not respond for tasks whose agents have not reregistered.
    */
   #retry(): void {
     clearTimeout(this.#retryTimer);

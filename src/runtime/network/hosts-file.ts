@@ -34,7 +34,7 @@ export interface HostsEntry {
 }
 
 export class HostsFile {
-  /** When each disabled line was first seen, by its offset. */
+  /** Maps the file offset of each disabled line to the monotonic time at which it was first seen disabled. */
   #disabledSinceMs = new Map<number, number>();
   #queue: Promise<unknown> = Promise.resolve();
 
@@ -127,7 +127,10 @@ async function readBounded(file: FileHandle): Promise<string> {
   return buffer.toString('latin1', 0, bytesRead);
 }
 
-/** Packs the names that are not hidden into as few lines as possible, and pads each line to the size of its slot. */
+/**
+ * Formats an entry as hosts file lines, omitting the names in `hidden`. Uses as few lines as possible, and pads each
+ * line to the size of its slot.
+ */
 function linesOf({ address, id, names }: HostsEntry, hidden: ReadonlySet<string>): readonly string[] {
   const lines: string[] = [];
   const end = ` # ${id}`;

@@ -2,8 +2,9 @@
  * Maintains /etc/hosts for containers with their own network namespace. Containers of one role in the same set of
  * networks share one file that lists that role's reachable peers, including later ones.
  *
- * Containers share a file only if they also have the same scopes, whose names it lists. The file of a named scope lists
- * no tasks other than its users. A container that may write to its file, or whose names differ, has a private one.
+ * Containers that share a file must also have the same scopes, because the file lists the scopes' service names. In a
+ * named scope, a file lists only the containers that use it. A container gets a private file if it may write to the
+ * file or needs different entries.
  *
  * Invariant: a file exists as long as a container has exactly its set of networks.
  */
@@ -37,10 +38,13 @@ export interface NetworkMember {
 
 /** A hosts file to which a container may write. */
 interface WritableFile {
-  /** A path on the file system of the container's writable layer, so that the container cannot fill the agent's. */
+  /**
+   * Where to create the file. It is on the file system of the container's writable layer, so that the container cannot
+   * fill the agent's file system.
+   */
   readonly path: string;
   readonly owner: Owner | undefined;
-  /** Further initial lines. */
+  /** Initial content to write after the loopback entries. */
   readonly text: string;
 }
 
@@ -60,7 +64,7 @@ interface HostsSettings {
 }
 
 export class HostsFileManager {
-  /** The members, each with its file. */
+  /** Each container's network membership and hosts file, by container id. */
   readonly #members = new Map<string, readonly [NetworkMember, ManagedFile]>();
   readonly #files = new Map<string, ManagedFile>();
   /**
@@ -89,7 +93,7 @@ export class HostsFileManager {
   async join(member: NetworkMember, writable?: WritableFile): Promise<string> {
     const { containerId, scopes } = member;
     if (writable !== undefined) {
-      // The symlink lets the agent find the file after a restart.
+      // Create the file and link to it from this directory, so that the agent can find it after a restart.
       HostsFile.create(writable.path, `${LOOPBACK_HOSTS}${writable.text}`);
       if (writable.owner !== undefined) chownSync(writable.path, writable.owner.uid, writable.owner.gid);
       symlinkSync(writable.path, join(this.directory, containerId));
@@ -112,7 +116,7 @@ export class HostsFileManager {
     await this.#update((other) => other === own || this.#lists(other, member, own));
   }
 
-  /** Resolves when the updates that have begun have ended. */
+  /** Waits for all pending hosts file updates to finish. */
   async flush(): Promise<void> {
     await Promise.all([this.#background, ...Array.from(this.#files.values(), ({ file }) => file.flush())]);
   }
@@ -188,9 +192,9 @@ function isPrivate({ first, name }: ManagedFile): boolean {
 }
 
 /**
- * Returns the name of a member's file, unless that is private. It is a hash, because network names can be long or
- * contain slashes. Running containers have the file mounted, so the name must not change between releases. The key of a
- * scope covers its role.
+ * Returns the name of a member's hosts file, unless the file is named after its container. The name is a hash, because
+ * network names can be long or contain slashes. It must not change between releases, because running containers have
+ * the file mounted. With scopes, the role is not hashed, because scope keys already include it.
  */
 function nameOf(member: NetworkMember): string {
   const { addresses, containerId, predatesRoles, role, scopes } = member;
@@ -213,7 +217,7 @@ function digestOf(value: unknown, length: number): string {
 
 /** Returns a member's entries for the file of `reader`, with one address for each network that they share. */
 function entriesOfMember({ addresses, containerId: id, names: all }: NetworkMember, reader: NetworkMember) {
-  // The name of a VIP must resolve to its balanced address, not to one task.
+  // Omit VIP names, which must resolve to the load-balanced address and not to a single task.
   const names = all.filter((name) => !name.toLowerCase().endsWith(VIP_DOMAIN));
   return [...reader.addresses.keys()].flatMap((network) => {
     const address = addresses.get(network);

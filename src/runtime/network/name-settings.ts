@@ -23,7 +23,10 @@ function machineAddress(): string {
   );
 }
 
-/** Replaces the parts of a resolv.conf that the container sets. The search domain "." means none. */
+/**
+ * Returns the resolv.conf `text` with the container's own name servers, search domains and options substituted. The
+ * search domain "." clears the search list.
+ */
 export function withDnsSettings(text: string | undefined, docker: DockerSemanticsSpec | undefined): string | undefined {
   const { options, search, servers } = docker?.dns ?? {};
   if ((options ?? search ?? servers) === undefined) return text;

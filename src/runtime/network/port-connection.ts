@@ -65,7 +65,7 @@ export class PortConnection extends Duplex {
   #begin(recordDir: string): void {
     if (this.destroyed) return;
     const socket = dialUnixSocketIn(recordDir, this.target.isForwarded ? FORWARD_SOCKET_NAME : SOCKET_NAME);
-    // This stream's own `allowHalfOpen` decides when to stop writing.
+    // Keep the socket writable after the peer's EOF. The wrapping stream's `allowHalfOpen` decides when to end it.
     socket.allowHalfOpen = true;
     this.#socket = socket;
     socket.write(Buffer.of(this.target.host === '::1' ? 6 : 4, this.target.port & 0xff, this.target.port >> 8));

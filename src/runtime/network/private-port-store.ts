@@ -14,7 +14,7 @@ const RETRY_MS = 15_000;
 interface PrivatePortFilter {
   /** Rejects if the kernel cannot enforce the rules. */
   requireSupport(): Promise<void>;
-  /** Resolves once the kernel has the store's rules. */
+  /** Installs the store's current rules in the kernel. */
   apply(): Promise<void>;
   /** Returns the number of dropped packets for each private host port. */
   countDroppedPackets(): Promise<ReadonlyMap<number, number>>;

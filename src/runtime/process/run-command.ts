@@ -16,7 +16,8 @@ export interface CommandOptions {
   /** Aborting kills the process group and throws the abort reason. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * The whole environment. The default has only PATH and the C locale, because a daemon's own may hold its join token.
+   * The command's complete environment. Defaults to only PATH and the C locale, because the daemon's environment may
+   * contain its join token.
    */
   readonly environment?: NodeJS.ProcessEnv | undefined;
   readonly input?: string | undefined;

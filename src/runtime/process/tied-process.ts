@@ -1,6 +1,6 @@
 /**
- * Starts subprocesses that end with this process. They need the supervisor, so client commands must not import this
- * module.
+ * Starts subprocesses that are killed when this process exits. This requires the supervisor binary, so client commands
+ * must not import this module.
  */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { getPriority } from 'node:os';

@@ -11,7 +11,10 @@ export type ImageOwners = readonly string[] | undefined;
 export interface PullRequester {
   /** The role of the task, or the roles that the caller's account is bound to. Empty if there is no such role. */
   readonly roles: readonly string[];
-  /** Whether the request has registry credentials of its own. Those of the agent serve every role. */
+  /**
+   * Whether the request supplies its own registry credentials. The agent's credentials do not count, because all roles
+   * share them.
+   */
   readonly hasCredentials: boolean;
 }
 

@@ -13,7 +13,10 @@ export interface ImageSource {
 export interface ResolvedImage {
   /** The `sha256:...` digest of the manifest, or of the configuration if an archive has no manifest. */
   readonly digest: string;
-  /** The digest that the registry has for the reference: that of the index, or `digest` if there is none. */
+  /**
+   * The digest that the reference resolves to in the registry: the image index's digest, or `digest` if the image has
+   * no index.
+   */
   readonly indexDigest?: string | undefined;
   /** The raw image configuration, verified against its digest. */
   readonly config: Buffer;

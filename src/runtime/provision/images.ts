@@ -47,7 +47,10 @@ export interface ImageRequest {
   readonly dockerConfig?: string | undefined;
   /** Docker configurations among the task's fetched files. They rank between `dockerConfig` and the agent's own. */
   readonly fetchedConfigs?: readonly string[] | undefined;
-  /** See `PullRequester.roles`. Without a role, only stored images that have no owners are used. */
+  /**
+   * The roles that the image is pulled for (see `PullRequester.roles`). If there are none, a cached image is used only
+   * if it is available to every role.
+   */
   readonly roles?: readonly string[] | undefined;
   /** Whether a stored image may be used. If false, the name is resolved again. */
   readonly cached: boolean;

@@ -151,7 +151,7 @@ class LocalImages implements ImageProvisioner {
   }
 
   async lookUp(request: ImageLookupRequest, signal: AbortSignal): Promise<ImageSummary> {
-    // Reading an archive can take long, and yields no digest.
+    // If images come from local archives, skip the lookup unless ports are needed: it is slow and yields no digest.
     if (this.#options.registry.startsWith('/') && request.wantsPorts !== true) return {};
     try {
       await this.#makeDirectories();

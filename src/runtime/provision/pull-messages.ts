@@ -52,7 +52,7 @@ export type PullWorkerMessage =
 export interface PulledImage {
   /** The image's `sha256:...` digest. */
   readonly digest: string;
-  /** See `ResolvedImage`. Undefined for an archive. */
+  /** The digest that the reference resolves to in the registry (see `ResolvedImage`). Undefined for an archive. */
   readonly indexDigest?: string | undefined;
   /** Deduplicated layer diff ids, base layer first. */
   readonly layers: readonly string[];

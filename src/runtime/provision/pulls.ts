@@ -26,7 +26,7 @@ import type { Trash } from './store/trash.js';
 
 export type PullRequest = Omit<ImageRequest, 'containerId'>;
 
-/** An image that contains a layer. */
+/** The names and owners of an image that contains a given layer. They decide who may reuse the layer. */
 type LayerOrigin = Pick<ListedImage, 'names' | 'owners'>;
 
 /** Maximum number of concurrent pulls. It allows for a slow registry tying some of them up. */
@@ -83,7 +83,8 @@ export class ImagePuller {
     signal: AbortSignal,
   ): Promise<ListedImage> {
     const configs = taskConfigsOf(request);
-    // A pull with credentials is shared only within a role, because it records its requester as an owner.
+    // Concurrent pulls with the same key share one download. With credentials, the key includes the roles, because the
+    // pull records only its requester as an owner of the image.
     const secret = createHash('sha256')
       .update(JSON.stringify(configs.length === 0 && !isClusterImage(name) ? [] : [configs, request.roles]))
       .digest('hex');
@@ -154,8 +155,8 @@ export class ImagePuller {
   }
 
   /**
-   * Whether a pull may skip the download of a stored layer. Any image can claim any diff id, so a manifest proves
-   * access only to the layers that came from its own repository.
+   * Whether a pull may reuse a stored layer without downloading it. The layer must come from an image that the roles
+   * may use, or from the same repository. A matching diff id is not enough, because any image can list any diff id.
    */
   #mayReuse(diffId: string, name: string, { roles }: PullRequester): boolean {
     const listed = this.#options.list.all().filter(({ layers }) => layers.includes(diffId));

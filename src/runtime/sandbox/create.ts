@@ -53,7 +53,8 @@ export function createSandbox(options: CreateSandboxOptions): string {
     replaceLink(latestRunLink(workDir, ids), ids.containerId);
     return sandbox;
   } catch (error) {
-    // A task can cause ENAMETOOLONG with its id, or a chown error with its user. Other mkdir errors affect every task.
+    // Only mkdir errors count as a fault that affects every task. ENAMETOOLONG and chown errors do not, because a
+    // single task can cause them with its id or its user.
     const { code, syscall } = error as NodeJS.ErrnoException;
     throw sandboxError(sandbox, error, syscall === 'mkdir' && code !== 'ENAMETOOLONG');
   }

@@ -52,7 +52,7 @@ export interface OutputReadRequest {
   readonly length?: number | undefined;
   /** Whether to detach the client, so that the task no longer waits for it. */
   readonly detach?: boolean | undefined;
-  /** Whether to leave the cursor as it is, because the caller is not the attached client. */
+  /** Whether to read without moving the attached client's cursor. Set when the caller is not that client. */
   readonly peek?: boolean | undefined;
 }
 
@@ -157,7 +157,7 @@ export class SandboxFiles {
     });
   }
 
-  /** Returns the offset for `readOutput` from which no output since `sinceMs` is missed. */
+  /** Returns an offset for `readOutput` that is at or before the first output written since `sinceMs`. */
   findLogOffset(
     virtualPath: string,
     sinceMs: number,

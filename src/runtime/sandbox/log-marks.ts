@@ -13,7 +13,7 @@ type Mark = readonly [unixMs: number, offset: number];
 const MAX_MARKS = 4096;
 /** Maximum distance to search backwards from an offset for the start of its line. */
 const MAX_LINE_BYTES = 64 * 1024;
-/** Some file systems round modification times down to a second. */
+/** Tolerance for comparing modification times, which some file systems round down to a second. */
 const MTIME_RESOLUTION_MS = 1_000;
 
 /** Returns the file of a log's marks. It is in the executor's directory, where tasks cannot write. */
@@ -53,8 +53,8 @@ export async function mayHaveChangedSince(path: string, sinceMs: number): Promis
 }
 
 /**
- * Returns the start of a line at or before the first output since `sinceMs`. Undefined if an earlier release rotates
- * the log without offsets.
+ * Returns the offset of a line that starts at or before the first output since `sinceMs`. Returns undefined if the log
+ * was rotated by an older release, which does not record offsets.
  */
 export async function findLogOffset(sandbox: FileHandle, name: string, sinceMs: number): Promise<number | undefined> {
   const directory = procFdPath(sandbox);
@@ -63,7 +63,8 @@ export async function findLogOffset(sandbox: FileHandle, name: string, sinceMs: 
   const size = await sizeOfLog(sandbox, name);
   if (!(await mayHaveChangedSince(`${directory}/${name}`, sinceMs))) return size;
   const marks = await readMarks(marksPath(await readlink(directory), name));
-  // If the clock was set back, earlier times follow later ones. The first mark within the period ends the search.
+  // Search no further than the first mark between `sinceMs` and now. If the clock was set back, the marks after it can
+  // have earlier times.
   const end = marks.find(([at]) => at >= sinceMs && at <= Date.now())?.[1] ?? Number.POSITIVE_INFINITY;
   const [, marked = 0] = marks.findLast(([at, offset]) => at < sinceMs && offset <= end) ?? [];
   if (marked > size) return 0;
@@ -84,7 +85,7 @@ export class LogMarker {
 
   constructor(private readonly nowMs: () => number) {}
 
-  /** Marks each log of these sandboxes that has grown. Never rejects. */
+  /** Records the current time and offset of each log in `sandboxDirs` that has grown. Never rejects. */
   async mark(sandboxDirs: Iterable<string>): Promise<void> {
     const logs = new Map<string, MarkedLog | undefined>();
     for (const directory of sandboxDirs)

@@ -62,13 +62,14 @@ export const TEAM_PROFILE: SeccompProfile = {
   rules: [
     ...Object.values(ALLOWED_CALLS).map((names) => rule(names, ALLOW)),
     rule('clone unshare', ALLOW, { index: 0, operator: 'MASKED_EQ', value: NEW_NAMESPACES, other: 0n }),
-    // A filter cannot read the flags of clone3, which are in memory. On ENOSYS, programs fall back to clone.
+    // Fail clone3 with ENOSYS, so that programs fall back to clone. A filter cannot check the flags of clone3, because
+    // they are passed in memory.
     rule('clone3', ERRNO | ENOSYS),
     ...Object.values(SOCKET_FAMILIES).map((family) => rule('socket socketpair', ALLOW, argumentIs(0, family))),
     ...Object.values(NETLINK_PROTOCOLS).map((one) =>
       rule('socket', ALLOW, argumentIs(0, AF_NETLINK), argumentIs(2, one)),
     ),
-    // Programs treat this error as a kernel without the feature.
+    // Fail all other sockets with EAFNOSUPPORT, which programs treat as missing kernel support.
     rule('socket socketpair', ERRNO | EAFNOSUPPORT),
     ...Object.values(PERSONALITIES).map((persona) => rule('personality', ALLOW, argumentIs(0, persona))),
   ],

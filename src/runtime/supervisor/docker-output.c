@@ -1,6 +1,7 @@
 /*
- * Copies the output of a Docker container to its sandbox, and outlives the agent. Stdin has the bytes that the agent
- * has already read from the attach connection. See docker/output/output-copier.ts for the record.
+ * Copies the output of a Docker container to its sandbox, and outlives the agent. Stdin supplies the bytes that the
+ * agent has already read from the attach connection. docker/output/output-copier.ts describes the position record
+ * (RECORD_FD).
  */
 #define _GNU_SOURCE
 #include "docker-output.h"
@@ -55,7 +56,7 @@ static bool receive_header(bool *is_stderr, size_t *length) {
   return true;
 }
 
-/* Whether the process that docker/init-process.ts has recorded is running. */
+/* Whether the container's init process is running. `record` is the pid file written by docker/init-process.ts. */
 static bool is_running(const char *record) {
   char text[256];
   int pid;

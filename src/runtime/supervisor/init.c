@@ -179,7 +179,8 @@ static void build_namespaces(const struct plan *plan, struct init_pipes *pipes) 
 }
 
 /*
- * Replaces the launcher's /dev/null in the standard streams, because `chown /dev/stdin` would change the host's node.
+ * Redirects the standard streams from the host's /dev/null to the container's own. Otherwise `chown /dev/stdin` in the
+ * container would change the host's device node.
  */
 static void use_own_null(const struct plan *plan, int setup) {
   int null = root_open_null(plan);

@@ -294,7 +294,7 @@ void reexec_read_only(char *const argv[]) {
   struct statvfs info;
   int own = open("/proc/self/exe", O_PATH | O_CLOEXEC);
   bool is_writable = own >= 0 && fstatvfs(own, &info) == 0 && !(info.f_flag & ST_RDONLY);
-  /* ST_RDONLY has the value of MS_RDONLY. */
+  /* `bind_clone` takes MS_* flags. ST_RDONLY works here, because it equals MS_RDONLY. */
   int read_only = is_writable ? bind_clone(own, ST_RDONLY) : -1;
   if (read_only >= 0) syscall(SYS_execveat, read_only, "", argv, environ, AT_EMPTY_PATH);
   close_quietly(read_only);

@@ -4,7 +4,10 @@
 
 /* Serves the agent on descriptor 3 until it disconnects. Returns the process's exit status. */
 int serve(char *const *arguments);
-/* Executes this program again from a read-only mount. Returns if it already runs from one, or may not mount. */
+/*
+ * Re-executes this program from a read-only mount. Returns if it already runs from such a mount, or lacks permission to
+ * create the mount.
+ */
 void reexec_read_only(char *const argv[]);
 
 #endif

@@ -169,7 +169,7 @@ int probe_search(char *const args[]) {
       fputs("cannot assume the uid of the user\n", stderr);
       return 1;
     }
-    /* A network file system may deny root what it allows the user. */
+    /* Retry as the user, because a network file system may deny root access that it grants to the user. */
     if (dir < 0) dir = open(args[2 + index], O_PATH | O_DIRECTORY | O_CLOEXEC);
     int self = dir < 0 ? -1 : openat(dir, ".", O_PATH | O_CLOEXEC);
     if (self < 0) return printf("%d %d\n", errno, index) < 0 || fflush(stdout) != 0;

@@ -1,7 +1,7 @@
 /**
- * Removes the empty files on which a container's secret files were mounted in its persistent volumes. A task without
- * that secret file would otherwise read one as its data. Removing a mount point detaches the mounts on it in all
- * containers, so only its last user does.
+ * Removes the empty files that served as mount points for secret files inside persistent volumes. A later task without
+ * the secret would otherwise mistake such a file for its data. A file is removed only when no container uses it,
+ * because removing a mount point detaches the mounts on it in all containers.
  */
 import { lstatSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -12,7 +12,7 @@ import { enclosingVolumeOf, type ResolvedVolume } from './volume-mounts.js';
 
 interface MountPoint {
   readonly volume: string;
-  /** Relative to `volume`. Tasks control its components. */
+  /** Path of the mount point, relative to `volume`. It is untrusted, because tasks control its components. */
   readonly path: string;
 }
 

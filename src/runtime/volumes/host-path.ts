@@ -33,7 +33,7 @@ export interface HostPathRules {
   readonly createsMissing?: boolean | undefined;
   /** Whether a volume driver chose the path, so that the user needs no access to its ancestors. */
   readonly isDriverVolume?: boolean | undefined;
-  /** The policy that must grant the real path. */
+  /** The policy of the task's team. If set, it must allow the host path after symlinks are resolved. */
   readonly teamPolicy?: TeamPolicy | undefined;
   readonly readOnly?: boolean | undefined;
 }

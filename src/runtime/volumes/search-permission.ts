@@ -1,6 +1,7 @@
 /**
- * Checks that a user can reach a host path. The supervisor mounts as root, so a mount alone would skip the permissions
- * of the path's ancestors. The kernel decides, because ACLs and network file systems have rules beyond the mode.
+ * Checks that a user can reach a host path. The supervisor mounts as root, which bypasses the permissions of the path's
+ * ancestors. The check attempts real access as the user, because mode bits do not reflect ACLs or the rules of network
+ * file systems.
  */
 import { stat } from 'node:fs/promises';
 import { constants } from 'node:os';
@@ -19,7 +20,7 @@ const PROBE_TIMEOUT_MS = 10_000;
  * names the path in the error.
  */
 export async function requireSearchPermission(path: string, user: UserIds, what: string, top = '/'): Promise<void> {
-  // Only root can mount for another user.
+  // An agent without root needs no check, because it cannot mount on behalf of another user.
   if (process.getuid?.() !== 0) return;
   const names = path.split('/');
   const directories: string[] = [];

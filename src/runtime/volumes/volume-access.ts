@@ -29,7 +29,10 @@ export async function allowVolumeAccess(directories: readonly string[]): Promise
   for (const path of rolesDirsOf(directories)) if ((await modeOf(path)) === CLOSED) await chmod(path, OPEN);
 }
 
-/** Returns the directory of the volume that contains `path`, if access to its `volumes/roles` is restricted. */
+/**
+ * Returns the directory of the persistent volume that contains `path`. Returns undefined if there is none, or if access
+ * to the `volumes/roles` directory above the volume is not restricted.
+ */
 export async function findRestrictedVolume(path: string): Promise<string | undefined> {
   const [volume, roles] = BELOW_ROLES.exec(path) ?? [];
   return roles !== undefined && (await modeOf(roles).catch(() => undefined)) === CLOSED ? volume : undefined;

@@ -236,7 +236,7 @@ async function makeDirectory(path: string): Promise<void> {
 /** Renames a directory durably. A missing source means that an earlier attempt moved it, and is not an error. */
 async function moveAway(from: string, to: string): Promise<void> {
   if (!(await exists(from))) return;
-  // A recursive mkdir would report a full disk as ENOENT.
+  // Avoid `recursive`, with which mkdir would report a full disk as ENOENT.
   await mkdir(dirname(to), { mode: 0o700 }).catch((error: unknown) => {
     if (codeOf(error) !== 'EEXIST') throw error;
   });

@@ -19,7 +19,7 @@ export interface ResolvedVolume extends ContainerVolume {
   readonly isDriverVolume?: boolean | undefined;
   /** Whether the source is a secret file, which tasks cannot reach otherwise. */
   readonly isSecret?: boolean | undefined;
-  /** Set for a tmpfs, which has no source. Its ids are those that the supervisor sees. */
+  /** Options of a tmpfs volume, which has no source. Its uid and gid are host ids, as seen by the supervisor. */
   readonly tmpfs?: Tmpfs | undefined;
   /** Set for an image volume. `mount` is its overlay, or undefined if the image was copied. */
   readonly image?: { readonly mount?: MountStep | undefined } | undefined;
@@ -93,7 +93,8 @@ export function planVolumeMounts(
 }
 
 /**
- * Returns the volume that contains the mount point of `inner`, if any. Of two at one path, the later covers the other.
+ * Returns the innermost volume that contains the mount point of `inner`, if any. If two volumes have the same path,
+ * returns the later one, which is mounted on top.
  */
 export function enclosingVolumeOf(inner: ResolvedVolume, all: readonly ResolvedVolume[]): ResolvedVolume | undefined {
   return all

@@ -21,7 +21,8 @@ export interface ActionObject {
    */
   readonly roles?: readonly string[] | undefined;
   /**
-   * All Unix users of the object, if `value` does not cover them. An account that is bound to users needs every one.
+   * All Unix users that the object runs as, if `value` alone does not name them. An account that is restricted to
+   * certain users must be allowed all of them.
    */
   readonly users?: readonly string[] | undefined;
   /** For a container, the id of its top-level ancestor. */

@@ -127,7 +127,7 @@ function isWithinRoles(account: AccountCaller, action: Action, object: ActionObj
   if (roles === undefined || !isMesosAction(action)) return true;
   if (!belongsToRoles(action)) return onlyReads(action, object.value);
   if (DIVIDES_CLUSTER.has(action)) return false;
-  // An owner also needs the object's roles, except at the level `framework`, whose rights rest on ownership.
+  // Ownership alone suffices for a `framework` account, or if the object has no roles. Otherwise check the roles.
   const isOwn = OWNER_ACTIONS.has(action) && object.owner !== undefined && object.owner === account.principal;
   if (isOwn && (account.level === 'framework' || !object.roles?.length)) return true;
   const ofRule = MESOS_ACTIONS[action].object === 'roles' && object.value !== undefined ? [object.value] : undefined;

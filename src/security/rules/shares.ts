@@ -1,9 +1,8 @@
 /**
- * The one rule by which roles share a cluster-wide limit: an owner grows to at most three times what remains free. It
- * therefore leaves a quarter of what the others do not use. Pure.
+ * Divides a cluster-wide limit among owners. An owner may use at most 75% of what the other owners leave unused. Pure.
  *
- * The owner of a request is the set of roles that its account is bound to. They count together, because an account that
- * is bound to `eng/%` can invent any number of roles. An unbound caller may use every role, so it has no share.
+ * An owner is the set of roles that an account is bound to. Their usage is summed, because an account that is bound to
+ * `eng/%` can create any number of roles. An unbound caller may use every role, so this rule does not limit it.
  *
  * A team is also limited to its `share` of each limit, for every caller.
  */
@@ -30,7 +29,7 @@ export interface LimitUsage {
 
 const SHARE = 3 / 4;
 
-/** Returns the most that an owner may have while all other owners have `others`. */
+/** Returns how much of the limit `max` one owner may use, given that all other owners together use `others`. */
 export function shareOf(max: number, others: number): number {
   return Math.floor(Math.max(0, max - others) * SHARE);
 }
@@ -44,7 +43,10 @@ export function countLimit(max: number, pluralNoun: string): SharedLimit {
   return { max, format: (amount) => `${formatCount(amount)} ${pluralNoun}` };
 }
 
-/** Returns why a change is refused, as a clause of an error message. Only growth is refused. */
+/**
+ * Returns an error clause if a change raises usage above the cluster's limit or the caller's share. A change that does
+ * not increase usage is always allowed.
+ */
 export function findExceededLimit(limit: SharedLimit, before: LimitUsage, after: LimitUsage): string | undefined {
   const { format, max } = limit;
   if (after.total > Math.max(max, before.total)) return `the cluster is limited to ${format(max)}`;
@@ -59,7 +61,7 @@ export function teamShareOf(max: number, { share = DEFAULT_TEAM_SHARE_PERCENT }:
   return Math.floor((max * share) / 100);
 }
 
-/** Like `findExceededLimit`, for what a team has before and after a change. */
+/** Returns an error clause if a change raises a team's usage above its share of `limit`. */
 export function findExceededTeamShare(
   limit: SharedLimit,
   team: Team,
@@ -74,7 +76,10 @@ export function findExceededTeamShare(
 /** Limits on a team's roles, because each role adds work for the allocator. Roles outside teams are not limited. */
 const TEAM_ROLES = { subroles: countLimit(500, 'subroles'), maxNameLength: 255 };
 
-/** Like `findExceededTeamShare`, for adding the `wanted` roles to those in use. The ancestors of a role count too. */
+/**
+ * Returns an error clause if adding the `wanted` roles to those in use would exceed a team's role limits. The ancestors
+ * of a role count as roles too.
+ */
 export function findExceededRoleShare(
   teams: Teams,
   inUse: Iterable<string>,

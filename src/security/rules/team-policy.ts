@@ -1,10 +1,10 @@
 /**
- * Judges containers by a team's policy, for masters, agents and the scheduler of apps. A container is first reduced to
- * what it needs, and each need is then compared with the team's grants. Pure. See
+ * Checks containers against a team's policy, for masters, agents and the services scheduler. It lists the permissions
+ * that a container requires (its "needs"), and compares each with the team's grants. Pure. See
  * docs/security.md#what-a-team-can-reach.
  *
- * Invariant: the tables below decide every field. A new field does not compile without a rule, and is refused at run
- * time.
+ * Invariant: the tables below have a rule for every field. A field without a rule is a compile error, and is refused at
+ * run time.
  */
 
 import { isBackupTask } from '../../wire/backup-task.js';
@@ -29,8 +29,8 @@ export const UNCONFINED_PROFILE = 'unconfined';
 export const MIN_TEAM_MEM_MB = 32;
 
 /**
- * Something that a container uses, by the team key that grants it. No key grants a `forbidden` setting or
- * `uncounted_mem`.
+ * A permission that a container requires. `key` names the team policy setting that grants it, except for `forbidden`
+ * and `uncounted_mem`, which can never be granted.
  */
 export type ContainerNeed =
   | { readonly key: 'host_user' | 'networks' | 'seccomp' | 'forbidden'; readonly name: string }
@@ -57,7 +57,7 @@ function applyRules<T extends object>(rules: FieldRules<T>, message: T | undefin
 const COMMAND_RULES: FieldRules<mesos.CommandInfo> = {
   uris: (uris) => uris.flatMap(({ value }) => needsOfUri(value.trimStart())),
   user: (name) => (name === '' ? [] : [{ key: 'host_user', name }]),
-  // The masters resolve a secret only for tasks in the secret's roles.
+  // Secret references in the environment are safe: the masters resolve them only for tasks in the secret's roles.
   environment: harmless,
   value: harmless,
   shell: harmless,
@@ -87,7 +87,7 @@ const LINUX_RULES: FieldRules<mesos.LinuxInfo> = {
     const name = unconfined === true ? UNCONFINED_PROFILE : profile_name;
     return name === undefined ? [] : [{ key: 'seccomp', name }];
   },
-  // The memory limit covers /dev/shm, and only the cgroup of the team's own executor can be shared.
+  // Both are safe: /dev/shm counts against the memory limit, and a task can share only its own executor's cgroup.
   shm_size: harmless,
   share_cgroups: harmless,
 };
@@ -95,18 +95,18 @@ const LINUX_RULES: FieldRules<mesos.LinuxInfo> = {
 const NETWORK_RULES: FieldRules<mesos.NetworkInfo> = {
   name: (name) => (name === '' ? [] : [{ key: 'networks', name }]),
   ip_addresses: (all) => all.flatMap(({ ip_address }) => forbid('a fixed address (ip_addresses)', Boolean(ip_address))),
-  // CNI plugins choose a container's network policy by its groups and labels.
+  // Groups and labels are restricted, because CNI plugins use them to choose a container's network policy.
   groups: (groups) => forbid('network groups (groups)', groups.length > 0),
   labels: ({ labels = [] }, { name }) =>
     labels.flatMap(({ key }) =>
       forbid('CNI network labels (labels)', name !== 'bridge' && !key.startsWith('mesoctl.')),
     ),
-  // Agents map only the ports among the task's resources.
+  // Port mappings are safe, because agents map only host ports that are among the task's resources.
   port_mappings: harmless,
 };
 
 const VOLUME_RULES: FieldRules<mesos.Volume> = {
-  // A relative path is in the sandbox.
+  // A relative path needs no grant, because it is inside the sandbox.
   host_path: (path, { mode }) => (path.startsWith('/') ? [{ key: 'host_paths', path, writable: mode !== 'RO' }] : []),
   source: (source, { mode }) =>
     applyRules<mesos.Volume_Source>(
@@ -142,18 +142,18 @@ const CONTAINER_RULES: FieldRules<mesos.ContainerInfo> = {
   rlimit_info: ({ rlimits = [] }) => rlimits.flatMap(({ type = '' }) => priorityLimit(type)),
   // Agents ignore this field in a container of type MESOS.
   docker: harmless,
-  // The image store decides which roles may use a private image.
+  // The image is not checked here, because the image store decides which roles may use a private image.
   mesos: harmless,
   hostname: harmless,
   tty_info: harmless,
 };
 
-/** Returns the needs of a process that joins a running container, and so has its image and its network. */
+/** Returns the permissions that a process needs to join a running container, whose image and network it inherits. */
 export function needsOfSession({ command, container }: Program): Needs {
   return [...applyRules(CONTAINER_RULES, container), ...applyRules(COMMAND_RULES, command)];
 }
 
-/** Returns the needs of a container that has its parent's network unless it names another. */
+/** Returns the permissions that a nested container needs. Using its parent's network, the default, requires none. */
 export function needsOfNestedContainer(program: Program): Needs {
   const { container } = program;
   const hasImage = container?.mesos?.image !== undefined || container?.type === 'DOCKER';
@@ -161,9 +161,9 @@ export function needsOfNestedContainer(program: Program): Needs {
 }
 
 /**
- * Returns the needs of a task, its executor and its checks. A task of a group must have `executor` set. Checks run or
- * connect inside the container, so only their user matters. Of our labels, only the Docker parameters configure the
- * container.
+ * Returns the permissions that a task, its executor and its checks need. A task in a task group must have `executor`
+ * set. Checks run or connect inside the container, so only their user is examined. Labels are examined only for Docker
+ * parameters, because no other mesoctl label configures the container.
  */
 export function needsOfTask(
   task: Pick<mesos.TaskInfo, 'check' | 'command' | 'container' | 'executor' | 'health_check' | 'labels' | 'resources'>,
@@ -177,7 +177,7 @@ export function needsOfTask(
   const resources = [...new Set([task, launched])].flatMap((one) => one.resources ?? []);
   const memMb = resources.reduce((sum, one) => sum + (one.name === 'mem' ? (one.scalar?.value ?? 0) : 0), 0);
   return [
-    // A backup task has no image, but runs only the agent's own program.
+    // A backup task needs no `without_image` grant, because it runs only the agent's own program.
     ...(isBackupTask(task) ? needsOfSession : needsOfNestedContainer)(launched),
     ...needsOfSession(other),
     ...(parseDockerSemantics(task)?.parameters ?? []).flatMap(needsOfDockerParameter),
@@ -284,8 +284,9 @@ function volumeGrantsOf(
 }
 
 /**
- * Like `findTeamViolation`, for any role. A role outside all teams may not use a team's driver volumes or any allocated
- * user, so the definitions that a deleted team leaves behind do not run unconfined.
+ * Returns an error message for the first need that `role` is not granted. A team's role follows the team's policy.
+ * Other roles may not use a team's driver volumes or a uid reserved for teams, so that the workloads of a deleted team
+ * do not run unconfined.
  */
 export function findRoleViolation(all: Teams, role: string, needs: Needs): string | undefined {
   const team = teamOf(all, role);
@@ -299,7 +300,10 @@ export function findRoleViolation(all: Teams, role: string, needs: Needs): strin
   return undefined;
 }
 
-/** Whether a role may own a driver volume: a team only those that it is granted, and other roles only the rest. */
+/**
+ * Whether `role` may own the driver volume `name`. A team's role may own only volumes granted to that team. Other roles
+ * may own only volumes granted to no team.
+ */
 export function mayOwnVolume(all: Teams, role: string, name: string): boolean {
   const team = teamOf(all, role);
   const claims = (one: ConfinedTeam) => volumePatternsOf(one).some((pattern) => isVolumeClaimedBy(name, pattern));
@@ -318,8 +322,8 @@ export function isVolumeClaimedBy(name: string, pattern: string): boolean {
 }
 
 /**
- * Returns the network of a container that names none: the `usual` one if the team may use it, and otherwise the team's
- * first.
+ * Returns the network for a container that specifies none: the default network `usual` if the team may use it, and
+ * otherwise the first network in the team's policy.
  */
 export function defaultTeamNetwork(policy: Pick<teams.TeamPolicy, 'networks'> | undefined, usual: string): string {
   const { networks = [] } = policy ?? {};

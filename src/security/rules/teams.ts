@@ -26,7 +26,7 @@ export function teamOf(teams: Teams, role: string): Team | undefined {
   return teams.size === 0 ? undefined : teams.get(topLevelRole(role));
 }
 
-/** Returns the team that has all these roles. */
+/** Returns the team to which all of `roles` belong, or undefined if there is no such team. */
 export function soleTeamOf(teams: Teams, roles: readonly string[] = []): Team | undefined {
   const team = teamOf(teams, roles[0] ?? '');
   return roles.every((role) => teamOf(teams, role) === team) ? team : undefined;
@@ -38,8 +38,8 @@ export function teamsOf(teams: Teams, roles: readonly string[]): readonly Team[]
 }
 
 /**
- * A team owns its name as the first part of the names of apps, groups, jobs, projects and secrets. Returns why an
- * account with these roles may not create one that starts with `firstPart`, as a clause of an error message.
+ * Returns an error clause if `firstPart` is the name of a team that an account with `boundRoles` does not operate. A
+ * team's name is reserved as the first segment of app, group, job, project and secret names.
  */
 export function whyNameIsReserved(
   teams: Teams,
@@ -73,7 +73,7 @@ export function rightsOfMember(
 ): AccountRights | undefined {
   const entries = new Set([account, ...groups.map((group) => GROUP_PREFIX + group)]);
   const isListed = (members: readonly string[] = []) => members.some((entry) => entries.has(entry));
-  // Rights are compared between masters, whose records may be in different orders.
+  // Sort by name, so that all masters compute identical rights regardless of the order of their team records.
   const select = (has: (team: Team) => boolean) => teams.filter(has).sort((a, b) => (a.name < b.name ? -1 : 1));
   const operated = select(({ members }) => isListed(members?.operate));
   const viewed = select(({ members }) => isListed(members?.view) && !isListed(members?.operate));

@@ -295,5 +295,5 @@ export type ProjectChangeResponse = z.infer<typeof projectChangeSchema>;
 export type ActionRequest = z.input<typeof actionRequestSchema>;
 export type RolloutControlAction = 'promote' | 'pause' | 'resume' | 'abort';
 export type RunRequest = z.input<typeof runRequestSchema>;
-/** The object that an action, a deletion or a submission changed. For a retry it is the new run. */
+/** Identifies the object changed by an action, a deletion or a run submission. For a retry, that is the new run. */
 export type ChangeResponse = z.infer<typeof changeResponseSchema>;

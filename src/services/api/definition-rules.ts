@@ -1,6 +1,6 @@
 /**
- * Checks, builds and serializes parts of definitions. This file does not load zod, but only the commands that need it
- * should pay for loading it.
+ * Re-exports helpers that validate, build and serialize parts of definitions, without loading zod. They have their own
+ * module so that only the commands that use them pay the load time.
  */
 
 export { type ArrayIndexes, memberIndexesOf, parseArrayIndexes } from '../spec/array-indexes.js';

@@ -6,7 +6,10 @@ import { isUtf8 } from 'node:buffer';
 export const IDEMPOTENCY_KEY_HEADER = 'Idempotency-Key';
 export const MAX_IDEMPOTENCY_KEY_CHARS = 255;
 
-/** Response header for a request with a key: `replayed` on a stored response, otherwise `supported`. Older releases ignore the key and do not send it. */
+/**
+ * Response header for a request with an idempotency key: `replayed` if the response is a stored one, otherwise
+ * `supported`. Older releases ignore the key and omit this header.
+ */
 export const IDEMPOTENCY_STATUS_HEADER = 'Mesoctl-Idempotency';
 
 export const CHANGE_MESSAGE_HEADER = 'mesoctl-message';
@@ -25,7 +28,7 @@ export function decodeChangeMessage(header: string | undefined): string | undefi
   return [...(isUtf8(bytes) ? bytes.toString('utf8') : header)].slice(0, MAX_MESSAGE_CHARS).join('');
 }
 
-/** Returns the warnings about the change in the value of a `Warning` header. */
+/** Extracts the warnings about a change (code 199) from the value of a `Warning` header. */
 export function parseChangeWarnings(header: string | undefined): readonly string[] {
   return [...(header ?? '').matchAll(/(\d{3}) - "([^"]*)"/g)].flatMap(([, code, text = '']) =>
     code === '199' ? text : [],

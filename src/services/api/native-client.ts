@@ -71,9 +71,9 @@ export interface NativeClient {
 }
 
 /**
- * Returns a client that uses `loadFallback` for each call that reaches a process without `/mesoctl/v2`. It remembers nothing, because during an
- * upgrade an older or newer scheduler can take over between two calls. A change with an unknown outcome never falls back, because it ends in
- * OUTCOME_UNKNOWN instead of the 404.
+ * Returns a client that repeats a call on the `loadFallback` client if the scheduler lacks `/mesoctl/v2`. Every call
+ * tries `client` first, because a different scheduler version can take over during an upgrade. A change with an unknown
+ * outcome never falls back, because it fails with OUTCOME_UNKNOWN rather than a 404.
  */
 export function withFallback(client: NativeClient, loadFallback: () => Promise<NativeClient>): NativeClient {
   const call = <Result>(send: (client: NativeClient) => Promise<Result>) =>

@@ -190,6 +190,6 @@ export const OPERATIONS = {
 
 export type OperationId = keyof typeof OPERATIONS;
 
-/** The type of one part of an operation after validation, or `unknown` if it has no such part. */
+/** The validated type of an operation's query, body or response, or `unknown` if the operation has none. */
 export type Parsed<Id extends OperationId, Part extends 'query' | 'body' | 'response'> =
   (typeof OPERATIONS)[Id] extends Record<Part, infer Schema> ? z.output<Schema> : unknown;

@@ -15,7 +15,7 @@ import type { SecretStatus, UnavailableSecret } from './records/secrets.js';
 import type { Verdict } from './verdict.js';
 
 interface VersionReport extends Pick<App, 'by' | 'failure' | 'isUnproven' | 'number' | 'version'> {
-  /** True if the version keeps the definition of its predecessor's tasks, as scaling and a secret update do. */
+  /** True if the task definition is the same as in the previous version, as after scaling or a secret update. */
   readonly isContinuation?: true | undefined;
 }
 
@@ -35,7 +35,7 @@ export interface InstanceReport extends Omit<Instance, 'configId'> {
  */
 export interface AppReport {
   readonly id: string;
-  /** The name of the project whose service it is. */
+  /** The name of the project that the app belongs to, if any. */
   readonly project?: string | undefined;
   readonly state: AppState;
   /** The app's current verdict. `ServicesClient` adds it if the scheduler predates 0.3.0. */
@@ -63,9 +63,15 @@ export interface AppReport {
   readonly rollout?: Rollout | undefined;
   /** Why the update of an `instances: all` app cannot continue. */
   readonly updateBlocker?: string | undefined;
-  /** The target of each configuration, the current one first. Present together with `instances`, since 0.3.0. */
+  /**
+   * The target instance count of each configuration, current configuration first. Reported since 0.3.0, and only
+   * together with `instances`.
+   */
   readonly targets?: readonly VersionTarget[] | undefined;
-  /** An instance that is not replaced, because its task could not start again. Present only together with `instances`. */
+  /**
+   * An instance whose replacement is postponed because the new task could not start. Present only together with
+   * `instances`.
+   */
   readonly heldInstance?: RestartBlocker | undefined;
   /** The unsuccessful rollout that a secret update has replaced. */
   readonly precedingRollout?: Rollout | undefined;
@@ -221,7 +227,7 @@ export interface VolumesReport {
 
 export interface VolumeReport
   extends Pick<ReservationStatus, 'appId' | 'instanceId' | 'role' | 'obstacle' | 'reason' | 'insteadOf' | 'isKept'> {
-  /** Shared volumes only: whom the services run as, which decides how transfers translate the owners of files. */
+  /** Shared volumes only: the user settings of the services. Exports and imports use them to map file owners. */
   readonly owner?: Pick<AppSpec, 'hostUser' | 'imageSemantics' | 'user'> | undefined;
   /**
    * True if the volume dates from before a restored snapshot, and another copy may be newer. An import clears the flag.
@@ -263,8 +269,8 @@ export type StayReason =
   | 'no-other-agent';
 
 /**
- * The steps before the drain of a deactivated agent. `move` replaces its instances elsewhere. `withdraw` stops those that
- * remain, if their requests can go to other instances.
+ * The steps that precede draining a deactivated agent. `move` replaces the agent's instances on other agents.
+ * `withdraw` stops the remaining instances if other instances can take their traffic.
  */
 export type EvacuationAction = 'move' | 'withdraw';
 
@@ -272,6 +278,6 @@ export type EvacuationAction = 'move' | 'withdraw';
 export interface ClusterImageUse {
   readonly image: string;
   readonly id: string;
-  /** False if only an earlier version, a release or a finished run names it. */
+  /** False if the image is referenced only by an earlier version, a release or a finished run. */
   readonly isCurrent: boolean;
 }

@@ -43,7 +43,8 @@ export async function readServicesError(response: HttpResponse, what: string): P
   const details = { status, address: formatAddress(address), ...refused };
   if (refused.error?.code !== undefined && status !== 401) {
     const { error } = refused;
-    // The connection retries by the status, and decides whether the outcome of a change is unknown.
+    // For a 5xx response, keep the code derived from the HTTP status. The connection uses that code to decide whether
+    // to retry and whether the outcome of a change is unknown.
     return new NativeApiError(status >= 500 ? code : error.code, error.message, {
       details: { status, address: details.address, ...error.details },
       suggestions: status === 403 ? [...error.try, 'mesoctl whoami'] : error.try,
@@ -106,7 +107,7 @@ export function lacksNativeApi(error: unknown): boolean {
   return error instanceof MesoError && error.details.status === 404 && !(error instanceof NativeApiError);
 }
 
-/** Whether `details.reason` is the code of a conflict. In the errors of masters, that field is a message. */
+/** Whether an error's `details.reason` is a conflict code. Errors from masters have free text in that field. */
 export function isConflictReason(reason: unknown): reason is ConflictReason {
   return reason === 'locked' || reason === 'exists' || reason === 'version-mismatch';
 }

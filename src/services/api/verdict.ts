@@ -56,7 +56,7 @@ export interface Verdict {
   readonly try: readonly string[];
 }
 
-/** A first step, and the commands for it. */
+/** The suggested first step towards fixing a problem, and the commands that carry it out. */
 export interface Advice {
   readonly text: string;
   readonly commands?: readonly string[];

@@ -41,9 +41,9 @@ export function authorizeAppChanges(
 }
 
 /**
- * Returns why the caller may not change the project and its existing services, or undefined. A release acts long after
- * its request, so all that it may do is checked now. Its new definitions are authorized separately
- * (`toDefinitionChange`).
+ * Returns why the caller may not change the project and its existing services, or undefined if allowed. A release
+ * continues long after the request, so every action that it might take is authorized up front. The release's new
+ * definitions are authorized separately (`toDefinitionChange`).
  */
 export function authorizeProjectChange(
   permissions: Permissions,
@@ -133,13 +133,14 @@ class AppChecks {
       const workload = workloadOf(service);
       yield permissions.maySee(workload) ? permissions.whyNotStop(workload) : forbiddenIdMessage(service.spec.id);
     }
-    // Even without `force`, a release cancels the deployments that are in its way.
+    // Authorize cancelling conflicting deployments, which a release does even without `force`.
     yield* this.#cancelLocks(ids);
     if (change.action === 'delete') {
       yield change.deletesVolumes ? project && permissions.whyNotDestroyVolumes(project[0].plan.spec.role) : undefined;
       return;
     }
-    // A failure restores what exists now, or what the latest release would have restored.
+    // The caller must be allowed to run everything that a rollback could restore: the current services and, if the
+    // latest release has not succeeded, the services that it would have restored.
     const open = project?.[0].state === 'succeeded' ? undefined : project?.[0].plan;
     const inherited = Object.values((open?.action === 'rollback' ? open.spec.services : open?.before) ?? {});
     for (const service of [...members, ...existing, ...inherited])

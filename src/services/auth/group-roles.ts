@@ -1,6 +1,7 @@
 /**
- * Computes a group's roles: those of its descendant apps, those of the role-bound accounts that created it or a
- * subgroup, that of the project with its name, and its own name if it enforces that role. Pure.
+ * Computes the roles of a group. They are the union of: the roles of its descendant apps; the roles of any role-bound
+ * account that created the group or a subgroup; the role of the project with the same name; and the group's name, if it
+ * enforces that role. Pure.
  */
 
 import type { Group } from '../core/model/records.js';

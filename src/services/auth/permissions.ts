@@ -191,7 +191,8 @@ export class Permissions {
   }
 
   /**
-   * Returns how the workload violates its team's policy, if it does. The masters would otherwise refuse every launch.
+   * Returns why the workload violates its team's policy, or undefined if it complies. This rejects definitions whose
+   * launches the masters would always refuse.
    */
   whyNotUnderTeamPolicy(workload: AppSpec | RunSpec): string | undefined {
     if (this.teams.size === 0 || !this.mayUseRole(workload.role)) return undefined;

@@ -1,4 +1,7 @@
-/** Finds what a definition needs from a team's policy by building its tasks, so that the scheduler and the masters agree. Pure. */
+/**
+ * Computes the team policy grants that a definition requires. It builds sample tasks and inspects them as the masters
+ * would, so that both reach the same result. Pure.
+ */
 import { seededRandom } from '../../base/random.js';
 import { type ContainerNeed, needsOfTask } from '../../security/rules/team-policy.js';
 import type * as mesos from '../../wire/gen/mesos.js';

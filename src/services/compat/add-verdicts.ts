@@ -1,6 +1,7 @@
 /**
- * Adds verdicts to the reports of a scheduler before 0.3.0. It has no stability period and counts no failures, so those
- * facts are derived from its instances and its ended tasks. A list has neither, and its verdicts are less precise.
+ * Adds verdicts to reports from schedulers older than 0.3.0. They track neither stability periods nor failure counts,
+ * so both are derived from a report's instances and ended tasks. List responses omit those fields, so their verdicts
+ * are less precise.
  */
 
 import type { Rollout } from '../api/records/apps.js';
@@ -70,7 +71,8 @@ function streakOf(
   let previous: { readonly at: number; readonly incarnation: number } | undefined;
   for (const { at, message, reason, state, taskId } of endedTasks.toReversed()) {
     const task = parseTaskId(taskId);
-    // The containers of a pod end together. An instance with volumes keeps its id across versions.
+    // Ignore exits from before the current version, because an instance with volumes keeps its id across versions.
+    // Count each incarnation once, because the containers of a pod exit together.
     const isOwn = task?.instanceId === instance.id && at >= Date.parse(instance.version);
     if (!isOwn || !EXITS.has(state) || task.incarnation === previous?.incarnation) continue;
     const hasRun = reason !== 'REASON_CONTAINER_LAUNCH_FAILED' && state !== 'TASK_ERROR' && state !== 'TASK_DROPPED';
@@ -79,7 +81,7 @@ function streakOf(
     previous = { at, incarnation: task.incarnation };
   }
   if (streak !== undefined || instance.hasBeenReady === true) return streak;
-  // A task that the scheduler kills is replaced by another instance, so only the events count such kills.
+  // Count scheduler kills from the app's events, because a killed task's replacement has a different instance id.
   const kills = events.find(({ taskId, type }) => type === 'killed' && taskId === lastFailure?.taskId);
   if (kills === undefined || lastFailure?.state !== 'TASK_KILLED' || lastFailure.version !== instance.version)
     return undefined;
@@ -87,14 +89,17 @@ function streakOf(
   return { code: 'unhealthy', count: kills.repeats?.count ?? 1, taskId, message, recoveryMs: 0 };
 }
 
-/** Marks the version that is being rolled back, and those that keep the current configuration. */
+/**
+ * Returns the version history with `failure` set on the version that failed, and `isContinuation` on the versions that
+ * keep the current configuration.
+ */
 function versionsOf(
   { lastFailure, precedingRollout, versions }: EarlierAppReport,
   rollout: Rollout | undefined,
   configuration: string | undefined,
 ): AppReport['versions'] {
   const isRolledBack = rollout?.failure?.isRolledBack === true;
-  // A queued secret update starts in the step in which a deployment ends, and replaces its rollout.
+  // Check `precedingRollout` too, because a queued secret update replaces a rollout as soon as its deployment ends.
   const preceding = precedingRollout && rolloutFailureOf(precedingRollout, lastFailure);
   const failedAt = preceding?.isRolledBack === true ? 2 : 1;
   return versions.map((one, at) => ({

@@ -43,7 +43,7 @@ import type { JobSpec } from '../spec/job-spec.js';
 import { newFeaturesOfApp, newFeaturesOfJob } from '../spec/rules/definition-features.js';
 import { buildInstanceCountRequest } from '../spec/rules/instance-count.js';
 
-/** The reads of `ServicesClient`, which add the verdicts. */
+/** The read methods of `ServicesClient` that this client uses. Their app and job reports include verdicts. */
 interface Reports {
   app(id: string, signal: AbortSignal): Promise<AppReport | undefined>;
   job(id: string, signal: AbortSignal): Promise<JobReport | undefined>;
@@ -158,7 +158,7 @@ export class EarlierScheduler implements NativeClient {
     const { reports } = this;
     const definitions = documents.flatMap((document) => readDocument(document, []).definitions);
     const apps = new Map<string, AppReport | undefined>();
-    // The list has the parents of the jobs, but not the contents of their files.
+    // List all jobs to find parent jobs. The list omits file contents, so the submitted jobs are fetched below.
     const listed = definitions.some(({ kind }) => kind === 'job') ? await reports.jobs(signal) : [];
     const jobs = new Map<string, Job | undefined>(listed.map((job) => [job.spec.id, job]));
     for (const { id, kind } of definitions)
@@ -269,7 +269,10 @@ export class EarlierScheduler implements NativeClient {
   }
 }
 
-/** Names a setting that the scheduler would drop. `features` is the scheduler's own list, which 0.2.0+3091195 does not have. */
+/**
+ * Returns the name of the first setting in `spec` that the scheduler would silently drop. `features` is the scheduler's
+ * feature list, or undefined for 0.2.0+3091195, which reports none.
+ */
 function findUnsupportedSetting(spec: AppSpec | JobSpec, features: readonly string[] | undefined): string | undefined {
   const isJob = 'run' in spec;
   const options = isJob ? definedImageOptionKeys(jobImageOptionsOf(spec)) : [];
@@ -304,7 +307,8 @@ function requestOf({ before, spec }: PlannedApp): object {
 }
 
 /**
- * Adds the app's name to a "locked" error, because Marathon's names only the deployment. Other errors are unchanged.
+ * Adds the app's name to a "locked" error, because the Marathon API reports only the deployment id. Returns other
+ * errors unchanged.
  */
 function withLockedApp(error: unknown, apps: readonly Pick<PlannedApp, 'before'>[]): unknown {
   if (!(error instanceof MesoError) || error.details.reason !== 'locked') return error;

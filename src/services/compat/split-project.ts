@@ -17,11 +17,17 @@ export interface SplitService {
   readonly dependencies: readonly SplitService[];
   /** The service as an app or job document, without the ports that only its image declares. */
   readonly document: NativeDocument;
-  /** Adds entries such as `80/tcp` to `document`. Undefined if the service takes no ports from its image. */
+  /**
+   * Returns `document` with the image's exposed ports, such as `80/tcp`, added. Undefined if the service takes no ports
+   * from its image.
+   */
   readonly withPorts: ((exposed: readonly string[]) => NativeDocument) | undefined;
 }
 
-/** Returns each service after its dependencies. Throws BAD_INPUT with the paths of a request whose only document is `value`. */
+/**
+ * Splits a project document into its services, dependencies first. Throws BAD_INPUT, with error paths as if `value`
+ * were the only document of a request.
+ */
 export function splitProject(value: Json): readonly SplitService[] {
   const { document: written, errors: invalid } = readProjectDocument(value);
   const planned = written && planVolumes(forEarlierScheduler(written), { current: undefined, volumes: [] }, true);

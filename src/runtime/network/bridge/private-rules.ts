@@ -13,7 +13,7 @@ import { NAME_PREFIX } from './firewall-chains.js';
 import { runNetworkTool } from './network-tool.js';
 import { hostAddresses } from './scope-rules.js';
 
-/** The family and the declaration of each set. */
+/** The nft table family and the element type of each set. */
 const SETS = {
   /** This agent's private host ports. */
   served: ['ip', 'inet_service'],
@@ -23,13 +23,13 @@ const SETS = {
   admitted: ['ip', 'ipv4_addr . ipv4_addr . inet_service'],
   /** The ports of `served` that admit connections from this machine. */
   admitted_here: ['ip', 'inet_service'],
-  /** The private ports of other machines, and the containers that may reach each. */
+  /** `guarded` lists the private ports of other machines. `members` lists the containers that may reach each port. */
   guarded: ['ip', 'ipv4_addr . inet_service'],
   members: ['ip', 'ipv4_addr . ipv4_addr . inet_service'],
   /** Like `guarded` and `members`, for this machine's ports, which are published on all its addresses. */
   guarded_here: ['ip', 'inet_service'],
   members_here: ['ip', 'ipv4_addr . inet_service'],
-  /** The containers that have a private port. */
+  /** The addresses and bridge interfaces of the containers that have a private port. */
   servers: ['ip', 'ipv4_addr'],
   server_addresses: ['bridge', 'ipv4_addr'],
   server_links: ['bridge', 'ifname'],
@@ -37,7 +37,10 @@ const SETS = {
   links: ['bridge', 'ifname'],
   link_addresses: ['bridge', 'ifname . ipv4_addr'],
   link_macs: ['bridge', 'ifname . ether_addr'],
-  /** Pairs of a container's interface and the address or interface of a private port's container in its scope. */
+  /**
+   * The allowed traffic between containers. Each element pairs a client's interface with the address or interface of a
+   * container that has a private port in the same scope.
+   */
   peer_addresses: ['bridge', 'ifname . ipv4_addr'],
   peer_links: ['bridge', 'ifname . ifname'],
 } as const;
@@ -150,11 +153,12 @@ function declareSets(family: 'bridge' | 'ip'): string {
 }
 
 /**
- * Returns the sets and chains of the `ip` table. `private_in` runs between the chains of scopes and of published ports.
- * Being of type nat, it sees only new connections.
+ * Returns the sets and chains of the `ip` table. The `private_in` chain runs after the chain for scopes and before the
+ * chain for published ports. It is a nat chain, so it sees only new connections.
  */
 function buildHostTable(bridge: string, taskCgroup: string | undefined): string {
-  // nft resolves the path below /sys/fs/cgroup, wherever cgroup v2 is mounted.
+  // Make the path relative to /sys/fs/cgroup, because nft prepends that directory even if cgroup v2 is mounted
+  // elsewhere.
   const path = taskCgroup && relative('/sys/fs/cgroup', taskCgroup);
   const taskMatches = path
     ? Array.from({ length: MAX_CGROUP_LEVEL }, (_, i) => `socket cgroupv2 level ${i + 1} "${path}"`)

@@ -133,7 +133,7 @@ function serviceRules({ names = [], ports = [] }: Service, host: Host): readonly
  */
 function portRules({ backends = [], number, protocol }: Port, host: Host): readonly string[] {
   const match = `${protocol} dport ${number}`;
-  // A backend with the address of a container would bypass the rules of private ports.
+  // Exclude backends that have a container's address, because traffic to them would bypass the private port rules.
   const isAllowed = (ip: string) => ip === host.gateway || !subnetContains(host.subnet, ipv4ToNumber(ip));
   const all = backends
     .filter(({ ip }) => isAllowed(ip))

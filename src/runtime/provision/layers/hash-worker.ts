@@ -1,4 +1,7 @@
-/** Posts the digest of the file that `workerData` names, or of the blocks that it receives and acknowledges. */
+/**
+ * Worker thread that computes a digest and posts it to its parent. If `workerData` is a path, it hashes that file.
+ * Otherwise it hashes and acknowledges each block that it receives, until the message 'end'.
+ */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
 import { DigestHasher } from '../digest.js';

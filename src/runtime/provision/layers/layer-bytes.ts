@@ -8,8 +8,8 @@ import { ThreadedHasher } from './threaded-hasher.js';
 /** Minimum layer size for hashing on another thread. Below it, starting the thread takes as long as hashing. */
 const MIN_BYTES_FOR_THREAD = 8 << 20;
 /**
- * Size of the batches passed to the decompressor. Each costs a round trip to its thread, and network chunks have at
- * most 64 KiB.
+ * Size of the batches passed to the decompressor. Network chunks (at most 64 KiB) are batched because each write costs
+ * a round trip to the decompressor's thread.
  */
 const BATCH_BYTES = 256 << 10;
 

@@ -212,7 +212,10 @@ export class LayerTreeWriter {
     futimesSync(descriptor, mtimeSecs, mtimeSecs);
   }
 
-  /** Creates an entry with `make`, which must fail if one exists. That is rare, so it is not checked beforehand. */
+  /**
+   * Creates a file system entry by calling `make`, which must throw EEXIST if the path exists. In that case, removes
+   * the old entry and retries. Conflicts are rare, so the path is not checked first.
+   */
   #make<T>(path: string, make: (entryPath: Buffer) => T): T {
     this.#reserve.spend(0, 1);
     try {

@@ -1,6 +1,6 @@
 /**
- * Computes a digest on another thread. Without SHA instructions, hashing a layer takes half as long as writing its
- * files.
+ * Computes a digest on a worker thread. This speeds up unpacking, because on CPUs without SHA instructions, hashing a
+ * layer takes half as long as writing its files.
  */
 import { subtle } from 'node:crypto';
 import { on, once } from 'node:events';
@@ -27,7 +27,7 @@ export class ThreadedHasher {
   #block = createSharedBlock();
   #length = 0;
 
-  /** Copies `bytes`, and waits while the thread is behind. Calls must not overlap. */
+  /** Queues a copy of `bytes` for hashing, and waits if the worker's queue is full. Calls must not overlap. */
   async add(bytes: Buffer): Promise<void> {
     for (let offset = 0; offset < bytes.length; ) {
       const count = bytes.copy(this.#block, this.#length, offset);

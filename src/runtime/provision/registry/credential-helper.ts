@@ -60,8 +60,8 @@ export async function queryCredentialHelper(
 
 async function runHelper(program: string, server: string, signal: AbortSignal): Promise<Credentials | undefined> {
   if (program.includes('/')) throw new Error(`${program} is not the name of a program on the PATH`);
-  // Helpers read variables of their own, such as AWS_PROFILE. The agent's settings, which include secrets, are left
-  // out.
+  // Pass on the environment, because helpers read variables such as AWS_PROFILE. Omit the agent's own settings, which
+  // include secrets.
   const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^MESO(S|CTL)_/.test(name)));
   const result = await runCommand(program, ['get'], { environment, input: server, signal, timeoutMs: TIMEOUT_MS });
   if (result.exitStatus !== 0) {

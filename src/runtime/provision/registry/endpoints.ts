@@ -15,7 +15,7 @@ export interface RegistryEndpoint {
 export interface RegistryAndMirrorSettings {
   /** The registry URL for references that name no registry. */
   readonly defaultRegistry: string;
-  /** Set for an image of `cluster.internal`, which comes only from the masters. */
+  /** How to reach the masters. Set only for `cluster.internal` images, which only the masters serve. */
   readonly masters?: MasterAccess | undefined;
   /** Mirror URLs by registry name (`docker.io`, `registry.lan:5000`). They are tried in order before the registry. */
   readonly mirrors?: Readonly<Record<string, readonly string[]>> | undefined;

@@ -114,7 +114,7 @@ export class Failover {
     const main = this.#sources.find(({ client }) => client === this.registry)?.failure ?? failures[0];
     if (main === undefined) return new ImageFailure('not found in any registry');
     const others = failures.map(({ message }) => message).filter((message) => message !== main.message);
-    // A mirror that has failed for another reason may have the image.
+    // The failure is permanent only if every endpoint refused. An endpoint that failed otherwise may have the image.
     const Failure = failures.every((failure) => failure instanceof ImageRefusal) ? ImageRefusal : ImageFailure;
     return others.length === 0
       ? main

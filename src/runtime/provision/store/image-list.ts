@@ -6,7 +6,7 @@ import { type ImageOwners, mayUseCachedImage, ownersAfterPull, type PullRequeste
 import type { PulledImage } from '../pull-messages.js';
 import { canonicalName, parseImageReference, repositoryOf } from '../reference.js';
 
-/** Records that a tag stood for an index digest. The tag may have moved since. */
+/** Records the index digest that a tag resolved to. The tag may since have moved to another image. */
 interface TagDigest {
   readonly tag: string;
   readonly digest: string;
@@ -71,8 +71,8 @@ export class ImageList {
   }
 
   /**
-   * Finds an image by name. `REPOSITORY@DIGEST` also finds an image that was pulled by its tag, with the digest of its
-   * index or its manifest.
+   * Finds an image by name. A `REPOSITORY@DIGEST` name also matches an image that was pulled by tag, if DIGEST is that
+   * image's index digest or manifest digest.
    */
   find(name: string): ListedImage | undefined {
     const [repository, wanted] = name.split('@');

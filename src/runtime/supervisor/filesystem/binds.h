@@ -19,7 +19,7 @@ int bind_open_secrets(const struct plan *plan, const char **detail);
  * still allows reading and writing the device.
  */
 void bind_copy_devices(const struct plan *plan, int nodes);
-/* Closes what the two functions above have opened, and each `mount_fd`. */
+/* Closes the descriptors opened by `bind_open_secrets` and `bind_copy_devices`, and each step's `mount_fd`. */
 void bind_close_sources(const struct plan *plan);
 /* Creates a detached bind mount. `flags` may contain MS_REC, MOUNT_IDMAPPED, MOUNT_SECRET and PER_MOUNT_FLAGS. */
 int bind_clone(int source, uint64_t flags);

@@ -275,8 +275,8 @@ static int make_target(int root, const char *path, bool is_directory) {
 }
 
 /*
- * Opens an entry of a directory that tasks control. A missing one is created with the directory's owner, so that they
- * can replace it.
+ * Opens the entry `name` in a task-controlled directory. If the entry is missing, creates it with the same owner as the
+ * directory, so that tasks can replace it.
  */
 static int make_owned_entry(int dir, const char *name, bool is_directory) {
   struct stat parent;
@@ -512,7 +512,10 @@ static void make_cwd_in_volume(const struct root_plan *own, int root) {
   if (may_make) close_quietly(make_path(root, own->cwd, true, KEEP_LINKS));
 }
 
-/* Applies MS_RDONLY to the mounts that had to stay writable for the mount points in them. */
+/*
+ * Makes the root and the non-bind mounts read-only where the plan requests it. They had to stay writable until the
+ * mount points inside them were created.
+ */
 static int finish_read_only(const struct root_plan *own, int root) {
   for (size_t i = 0; i < own->mount_count; i++) {
     const struct mount_step *step = &own->mounts[i];

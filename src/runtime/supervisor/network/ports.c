@@ -37,7 +37,7 @@ struct listener {
 
 static struct listener listeners[PORT_LISTENERS] = {{PORTS_SOCKET, 0, CHECK_LINKS, -1}, {FORWARD_SOCKET, CHECK_LINKS, PORT_LINKS, -1}};
 static struct link links[PORT_LINKS];
-/* The buffers are separate, so that those of unused links occupy no memory. */
+/* Request and reply buffers of each link. They are outside `links`, so that unused buffers are never paged in. */
 static uint8_t buffers[PORT_LINKS][2][CHUNK_BYTES];
 
 int ports_listen(int record) {
@@ -76,7 +76,10 @@ void ports_prepare_poll(struct pollfd polls[PORT_SOURCES]) {
     int from_agent = wants_more(&link->request) ? POLLIN : 0, to_agent = has_bytes(&link->reply) ? POLLOUT : 0;
     int from_port = link->is_connected && wants_more(&link->reply) ? POLLIN : 0;
     int to_port = !link->is_connected || has_bytes(&link->request) ? POLLOUT : 0;
-    /* poll always reports a hangup. An idle side is left out, or its hangup would spin while the other side is slow. */
+    /*
+     * Do not poll an idle socket. poll reports a hangup even if no events are requested, which would cause a busy loop
+     * while the other socket is slow.
+     */
     bool is_agent_idle = link->reply.shut_down && !from_agent;
     polls[2 * i] = (struct pollfd){.fd = is_agent_idle ? -1 : link->agent, .events = (short)(from_agent | to_agent)};
     polls[2 * i + 1] = (struct pollfd){.fd = from_port | to_port ? link->port : -1, .events = (short)(from_port | to_port)};
@@ -154,7 +157,10 @@ static void finish_connecting(struct link *link) {
 }
 
 static void serve_link(struct link *link, short agent, short port) {
-  /* After the end of the reply, a hangup only marks the end of the request, whose last bytes may be unread. */
+  /*
+   * Close the link on an error or an early hangup. Once the reply is complete, a hangup only marks the end of the
+   * request, whose last bytes may still be unread.
+   */
   if ((agent & POLLERR) || ((agent & POLLHUP) && !link->reply.shut_down)) {
     end_link(link);
     return;

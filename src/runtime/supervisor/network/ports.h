@@ -10,11 +10,14 @@
 
 #include <poll.h>
 
-/* Names of the sockets in the container's record. */
+/* Names of the Unix sockets in the container's record directory. */
 #define PORTS_SOCKET "ports"
 #define FORWARD_SOCKET "forward"
 #define PORT_REQUEST_BYTES 3
-/* Maximum concurrent connections of checks and of users. Each kind has a socket, in whose backlog further ones wait. */
+/*
+ * Maximum concurrent connections for checks and for users' port forwarding. Each kind has its own listening socket, and
+ * excess connections wait in that socket's backlog.
+ */
 #define CHECK_LINKS 8
 #define FORWARD_LINKS 64
 #define PORT_LINKS (CHECK_LINKS + FORWARD_LINKS)

@@ -22,7 +22,7 @@ async function main(signal: AbortSignal): Promise<void> {
     ...JSON.parse(plan),
     role,
     createsRepository: Boolean(process.env[BACKUP_INIT_VARIABLE]),
-    // restic must die with this process, or it would save a truncated archive.
+    // Tie restic to this process. If it outlived this process, it would save a truncated archive.
     restic: new Restic(settings, { signal, start: startProcessTiedToParent }),
     clone: () => requestClone('.', signal),
     sleep: (ms) => delay(ms, undefined, { signal }),

@@ -1,6 +1,7 @@
 /**
- * Both ends of the Unix socket through which a backup task gets its volumes. `/clone` creates the clone, which lasts as
- * long as that response. `/N` exports its Nth volume. No request can name another volume or operation.
+ * Server and client of the Unix socket through which a backup task reads its volumes. A request for `/clone` clones the
+ * volumes, and the clone exists while that response stays open. `/N` exports the clone's Nth volume. No request can
+ * name another volume or operation.
  */
 import { once } from 'node:events';
 import { constants, lchown, open } from 'node:fs/promises';
@@ -56,13 +57,14 @@ export async function serveClone(
     );
   });
   server.maxConnections = MAX_CONNECTIONS;
-  // A sandbox's path is too long for a socket address. Closing the server deletes the socket by the same path.
+  // Bind through /proc/self/fd, because a sandbox path is too long for a socket address. The directory stays open until
+  // the server has closed, because closing unlinks the socket through the same path.
   const directory = await open(sandboxDir, constants.O_DIRECTORY | constants.O_NOFOLLOW);
   const path = `/proc/self/fd/${directory.fd}/${SOCKET_NAME}`;
   const close = () => server.close(() => void directory.close()).closeAllConnections();
   try {
     await once(server.listen(path), 'listening');
-    // A failed accept only fails that request.
+    // Ignore accept errors, which affect only a single connection.
     server.on('error', () => undefined);
     if (owner !== undefined) await lchown(path, owner.uid, owner.gid);
     return close;

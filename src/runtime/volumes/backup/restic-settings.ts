@@ -1,4 +1,4 @@
-/** Reads restic's environment from a backup's secret. No error contains a value. Pure. */
+/** Parses restic's environment variables from a backup's secret. Error messages never include their values. Pure. */
 import { MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import { parseEnvFile } from '../../../base/text/env-file.js';
@@ -6,8 +6,8 @@ import { parseEnvFile } from '../../../base/text/env-file.js';
 export type ResticSettings = Readonly<Record<string, string>>;
 
 /**
- * The backends that use only the network, each with the keys without which restic would search the host for
- * credentials.
+ * Maps each network-only backend to its required credential variables: one from each inner list must be set. Without
+ * them, restic would search the host for credentials.
  */
 const REMOTE_BACKENDS = new Map([
   ['s3', [['AWS_ACCESS_KEY_ID'], ['AWS_SECRET_ACCESS_KEY']]],
@@ -15,7 +15,7 @@ const REMOTE_BACKENDS = new Map([
   ['azure', [['AZURE_ACCOUNT_NAME'], ['AZURE_ACCOUNT_KEY', 'AZURE_ACCOUNT_SAS']]],
   ['rest', []],
 ]);
-/** The variables that name neither a file nor a command. */
+/** The variables allowed in restricted settings. None of them names a file or a command on the host. */
 const PLAIN_VARIABLES = new Set([
   ...[...REMOTE_BACKENDS.values()].flat(2),
   ...['RESTIC_REPOSITORY', 'RESTIC_PASSWORD', 'RESTIC_COMPRESSION', 'RESTIC_PACK_SIZE', 'RESTIC_REST_USERNAME'],
@@ -23,8 +23,8 @@ const PLAIN_VARIABLES = new Set([
 ]);
 
 /**
- * Parses and validates the settings. If `restriction` is set, those that could use this host's files or programs are
- * refused, with that text in the error message. Throws BAD_INPUT.
+ * Parses and validates the settings. If `restriction` is set, rejects settings that could use this host's files or
+ * programs, and appends `restriction` to the error message. Throws BAD_INPUT.
  */
 export function readResticSettings(text: string, restriction?: string): ResticSettings {
   const invalid = (why: string) => new MesoError('BAD_INPUT', `cannot use the backup settings: ${why}`);
@@ -45,7 +45,7 @@ function findHostAccess(settings: ResticSettings): string | undefined {
   const other = Object.keys(settings).find((name) => !PLAIN_VARIABLES.has(name));
   if (other !== undefined) return `${/^[A-Z\d_]+$/.test(other) ? other : 'a variable'} is not allowed`;
   const keys = REMOTE_BACKENDS.get(/^(\w+):/.exec(settings.RESTIC_REPOSITORY ?? '')?.[1] ?? '');
-  // The REST backend also connects to Unix sockets, with the scheme http+unix.
+  // Require http(s) for the REST backend, which could otherwise reach the host's Unix sockets through http+unix.
   if (keys === undefined || /^rest:(?!https?:\/\/)/.test(settings.RESTIC_REPOSITORY ?? ''))
     return 'RESTIC_REPOSITORY must begin with s3:, b2:, azure:, rest:http:// or rest:https://';
   const missing = keys.find((names) => !names.some((name) => settings[name]));

@@ -9,10 +9,10 @@ import type { BackupVolume } from '../../../wire/backup-task.js';
 import { captureStderrTail, startProcess } from '../../process/start-process.js';
 import { type ResticSettings, redact } from './restic-settings.js';
 
-/** The archive of one volume. */
+/** A restic snapshot, which holds the archive of one volume. */
 export interface Snapshot extends Pick<BackupVolume, 'app' | 'instance' | 'name'> {
   readonly snapshotId: string;
-  /** The id that the snapshots of one clone share. */
+  /** The backup id, shared by the snapshots of all volumes that were cloned together. */
   readonly backup: string;
   readonly role: string;
   readonly timeMs: number;
@@ -29,8 +29,8 @@ interface ResticSnapshot {
 }
 
 /**
- * Exit statuses of restic. Before 0.17, restic exits with `failed` after every error. `notInstalled` is the status of
- * `env`.
+ * Exit statuses of restic. Versions before 0.17 exit with `failed` for every error. `notInstalled` comes from
+ * /usr/bin/env, when it cannot find restic.
  */
 export const RESTIC_STATUS = { failed: 1, noRepository: 10, locked: 11, notInstalled: 127 };
 /**
@@ -99,7 +99,10 @@ export class Restic {
     }
   }
 
-  /** Returns mesoctl's snapshots, newest first. restic skips the snapshots that it cannot read, and still succeeds. */
+  /**
+   * Returns mesoctl's snapshots, newest first. restic skips unreadable snapshots without failing, so their ids are
+   * reported through `onUnreadable`.
+   */
   async snapshots(onUnreadable?: (ids: readonly string[]) => void): Promise<readonly Snapshot[]> {
     const { finished, stderr, stdin, stdout } = this.#start(['snapshots', '--no-lock', '--json'], QUERY_TIMEOUT_MS);
     stdin.end();
@@ -128,14 +131,14 @@ export class Restic {
     const { signal, start = startProcess } = this.options;
     signal?.throwIfAborted();
     const { HOME = '/', PATH = '/usr/bin:/bin', SSH_AUTH_SOCK = '', TMPDIR = '/tmp' } = process.env;
-    // restic reads both spellings of a proxy variable, so a setting replaces both.
+    // Inherit a network variable only if the settings have it in neither upper nor lower case. restic reads both.
     const network = Object.entries(process.env).flatMap(([name, value = '']) =>
       NETWORK_VARIABLE.test(name) && !(name.toLowerCase() in this.settings || name.toUpperCase() in this.settings)
         ? [[name, value] as const]
         : [],
     );
     const inherited = { ...Object.fromEntries(network), HOME, PATH, SSH_AUTH_SOCK, TMPDIR };
-    // restic's memory grows with its threads, and it reads `--time` as local time.
+    // GOMAXPROCS limits restic's threads and thus its memory. TZ is UTC because restic reads `--time` as local time.
     const environment = { ...inherited, GOMAXPROCS: '2', ...this.settings, TZ: 'UTC' };
     const child = start('/usr/bin/env', ['restic', '--no-cache', ...args], { cwd: '.', environment, stdio: 'pipe' });
     const stderr = captureStderrTail(child, 64 * 1024);
@@ -166,7 +169,7 @@ export class Restic {
         clearTimeout(timer);
         signal?.removeEventListener('abort', interrupt);
       });
-    // A write fails only if restic has exited, and `finished` then has the cause.
+    // Ignore write errors. They occur only after restic has exited, and `finished` reports the cause.
     const stdin = (child.stdin as Writable).on('error', () => undefined);
     return { finished, stderr, stdin, stdout: child.stdout as Readable, stop };
   }

@@ -45,7 +45,7 @@ export async function runBackup(run: BackupRun): Promise<void> {
   } finally {
     clone.close();
   }
-  // A complete backup with an unreadable snapshot would be removed as incomplete.
+  // Skip retention if a snapshot is unreadable, because its backup would look incomplete and be removed.
   if (unreadable.length > 0)
     throw new Error(
       `cannot read the earlier snapshots ${unreadable.join(', ')}, so none was removed: run "restic check"`,
@@ -58,8 +58,8 @@ export async function runBackup(run: BackupRun): Promise<void> {
 }
 
 /**
- * Creates the repository. Fails if it exists, which keeps `--init` out of scripts, where it could create an empty
- * repository while the real one is unavailable.
+ * Creates the repository, and fails if it already exists. Failing discourages leaving `--init` in scripts, where it
+ * could create an empty repository while the real repository is unavailable.
  */
 async function createRepository({ log, restic }: BackupRun): Promise<void> {
   const existing = await restic.snapshots().catch((error: unknown) => {
@@ -75,7 +75,7 @@ async function saveClone(run: BackupRun, clone: RemoteClone, previousMs: number)
   const backup = randomBytes(4).toString('hex');
   if (previousMs > Date.now())
     log("Warning: the previous backup is dated in the future, and so is this one. Check the agent's clock.");
-  // Retention and restores go by this time, so it is the same for all volumes, and never runs backwards.
+  // Give all volumes one timestamp, later than the previous backup's, because retention and restores sort by it.
   const time = new Date(Math.max(Date.now(), previousMs + 1)).toISOString().replace('T', ' ').slice(0, -1);
   for (const [index, { app, instance, name }] of volumes.entries()) {
     const bytes = clone.sizes[index]?.bytes ?? 0;
@@ -104,7 +104,7 @@ async function applyRetention(run: BackupRun, earlier: readonly Snapshot[]): Pro
   if (policy.length === 0 || earlier.length === 0) return;
   // Keep everything from the last day, or a backup taken after data loss would replace that day's good one.
   if (KEEP_PERIODS.some((period) => period !== 'last' && keep?.[period])) policy.push('--keep-within=1d');
-  // The remains of a failed run must not take the place of a complete backup.
+  // Remove incomplete backups first, so that the retention policy does not keep them instead of complete ones.
   const partial = earlier.flatMap(({ isComplete, snapshotId }) => (isComplete ? [] : snapshotId));
   if (partial.length > 0) await retryWhileLocked(run, () => restic.run(['forget', '--', ...partial]));
   const own = volumes.map(({ app, instance }) => `--tag=${formatTags({ role, app, instance })}`);
@@ -124,12 +124,12 @@ async function retryWhileLocked({ log, restic, sleep }: BackupRun, work: () => P
     } catch (error) {
       if (!mayBe(error, RESTIC_STATUS.locked)) throw error;
       const isLocked = resticStatusOf(error) === RESTIC_STATUS.locked || (await restic.list('locks')).length > 0;
-      // The lock may have been released since the failure.
+      // Retry twice even if no lock is found, because it may have been released since the failure.
       if (!isLocked && ++unexplained > 2) throw error;
       if (waitedMs >= LOCK_TIMEOUT_MS)
         throw new LockedError(`the repository stays locked: ${(error as Error).message}`);
       if (waitedMs === 0) log(isLocked ? 'Waiting for a lock on the repository.' : 'restic failed. Trying again.');
-      // This removes only stale locks.
+      // `restic unlock` removes only stale locks.
       if (isLocked) await restic.run(['unlock'], QUERY_TIMEOUT_MS);
     }
     const delayMs = 1 + randomInt(Math.min(RETRY_MS + waitedMs, 6 * RETRY_MS));

@@ -1,6 +1,7 @@
 /**
- * Writes and reads a clone, in a worker process. A clone is the list of a volume's archive entries, and a numbered copy
- * of each regular file. It has no directories or links to create, which keeps the pause short.
+ * Writes and reads volume clones, in a worker process. A clone consists of the list of a volume's archive entries and a
+ * numbered copy of each regular file. Directories and links are only listed, not created, to shorten the time for which
+ * containers are paused.
  */
 import {
   closeSync,

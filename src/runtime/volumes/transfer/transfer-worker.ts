@@ -10,7 +10,7 @@ import { unpackVolume } from './unpack-volume.js';
 
 async function run(job: TransferJob): Promise<TransferOutcome> {
   if (job.kind === 'clone') {
-    // A reflink first writes the file's dirty pages, which should not happen during the pause.
+    // Flush dirty pages before the containers are paused. Otherwise the reflinks would flush them during the pause.
     for (const { directory, hasReflinks } of job.parts) if (hasReflinks) await syncFileSystem(directory);
     process.stdout.write('\n');
     await once(process.stdin, 'data');

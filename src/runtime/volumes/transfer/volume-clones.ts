@@ -29,7 +29,7 @@ interface VolumeClonesOptions {
 }
 
 interface CloneRequest extends Pick<TransferRequest, 'runAs' | 'signal'> {
-  /** Volumes of one role. */
+  /** The volumes to clone. All belong to the same role. */
   readonly sources: readonly Pick<TransferRequest, 'user' | 'volume'>[];
   readonly maxPauseMs: number;
 }
@@ -41,7 +41,7 @@ export interface Clone {
 }
 
 interface Staging {
-  /** The top-level role, so that all roles of a team count together. */
+  /** The top-level role of the volumes. Clone limits apply to it, so that all roles of a team share them. */
   readonly owner: string;
   readonly parts: { readonly directory: string; device?: number; bytes: number }[];
   isCopied: boolean;
@@ -51,7 +51,7 @@ const MAX_CLONES = 8;
 const POLL_MS = 200;
 const SLOT_TIMEOUT_MS = 60 * 60_000;
 const STEADY_TIMEOUT_MS = 2 * 60_000;
-/** How much a volume may grow between its measurement and the pause. */
+/** Allowance for a volume's growth between measuring its size and pausing its containers for the copy. */
 const GROWTH = { factor: 1.1, bytes: 32 << 20 };
 
 export class VolumeClones {
@@ -66,7 +66,7 @@ export class VolumeClones {
     this.#options = options;
   }
 
-  /** Clones the volumes at one moment, and deletes the clone when `use` settles. */
+  /** Takes a point-in-time clone of the volumes, passes it to `use`, and deletes it when `use` settles. */
   async with(request: CloneRequest, use: (clone: Clone) => Promise<void>): Promise<void> {
     const { maxPauseMs, runAs, signal, sources } = request;
     if (!(maxPauseMs >= 1 && maxPauseMs <= MAX_PAUSE_MS))
@@ -124,7 +124,10 @@ export class VolumeClones {
     return (this.#thawedAt.get(containerId) ?? -1) >= sinceMs;
   }
 
-  /** Cancels a clone that may pause the container. Resolves once it is thawed. Returns undefined if there is none. */
+  /**
+   * Cancels a running clone of the container's volumes, and resolves once the container is thawed. Returns undefined if
+   * no such clone is running.
+   */
   interrupt(containerId: string): Promise<void> | undefined {
     const volumes = this.#copying.get(containerId);
     return volumes && this.#options.locks.cancel(volumes, new Error('a task was stopped during the pause'));
@@ -145,8 +148,8 @@ export class VolumeClones {
   }
 
   /**
-   * Returns the directory for clones of a disk's volumes. Those of a MOUNT disk go to the root disk, because a task can
-   * access the whole MOUNT disk.
+   * Returns the directory for clones of a disk's volumes. Clones of a MOUNT disk are stored on the root disk, because a
+   * task can access the whole MOUNT disk.
    */
   #rootOf(disk: VolumeDisk): string {
     return `${volumesDirectory(this.#options.workDir, disk.kind === 'mount' ? { kind: 'root' } : disk)}/clones`;

@@ -1,6 +1,6 @@
 /**
- * Records the Unix users of a restricted account that imported files into a new volume. Such a volume has no owner yet,
- * so the import is allowed, and the first task must run as one of these users.
+ * When an account that is restricted to certain Unix users imports files into a new volume, records those users. The
+ * import is allowed because the volume has no owner yet, but its first task must then run as one of the recorded users.
  */
 import { createHash } from 'node:crypto';
 import { mkdir, readFile, rm } from 'node:fs/promises';
@@ -24,7 +24,10 @@ export class VolumeImporters {
     return rm(this.#file, { force: true });
   }
 
-  /** Throws unless `user` may run with the imported files. The volume then belongs to that user. */
+  /**
+   * Throws if importers are recorded and `user` is not among them. Otherwise clears the record, because the volume now
+   * belongs to `user`.
+   */
   async admit(user: string): Promise<void> {
     const text = await readFile(this.#file, 'utf8').catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;

@@ -40,7 +40,7 @@ interface VolumeTransfersOptions {
 interface Transfer {
   readonly staging: ImportStaging;
   readonly user: VolumeUser | undefined;
-  /** The ids of `TransferRequest.runAs`. Undefined if the transfer is not restricted. */
+  /** The uids and gids of the users in `TransferRequest.runAs`. Undefined if the transfer is not restricted. */
   readonly readers: readonly UserIds[] | undefined;
   /** Whether a restricted caller was admitted only because the volume is still empty and belongs to root. */
   readonly isUnclaimed: boolean;
@@ -168,7 +168,7 @@ export class VolumeTransfers {
     }
   }
 
-  /** Throws unless the caller's users include the named one and the owner of the volume's directory. */
+  /** For a caller restricted to the users in `runAs`, throws unless they include `user` and the volume's owner. */
   async #authorize(
     staging: ImportStaging,
     { runAs, user }: Pick<TransferRequest, 'runAs' | 'user'>,

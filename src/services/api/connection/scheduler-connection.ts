@@ -241,7 +241,7 @@ export class SchedulerConnection {
 
   #recordResponse({ headers, status }: HttpResponse): void {
     if (status >= 500) this.#markLost();
-    // A 404 for an unknown API never has the header, so it does not show whether idempotency keys are supported.
+    // Detect support for idempotency keys from the header. Skip a 404 without it, because unknown APIs never send it.
     else if (status !== 404 || STATUS_HEADER in headers) this.#honoursKeys = STATUS_HEADER in headers;
   }
 

@@ -92,7 +92,7 @@ function comparedFieldsOf(spec: AppSpec): Readonly<Record<string, unknown>> {
   const sizes = persistentVolumesOf({ container }).map(
     ({ containerPath, persistent }) => [`volume ${containerPath}`, persistent.size] as const,
   );
-  // These lists are compared as maps, so that the added and removed entries are shown.
+  // Convert routes and aliases to maps, so that the diff shows individual added and removed entries.
   const toMap = (names: readonly string[] = []) => Object.fromEntries(names.map((one) => [one, true]));
   const { routes: _, ...foreign } = marathon ?? {};
   return {
@@ -103,13 +103,13 @@ function comparedFieldsOf(spec: AppSpec): Readonly<Record<string, unknown>> {
     ...(pod === undefined && { cpus, mem, disk, gpus }),
     ...keys,
     ...(spec.autoscale && { instances: `${formatAutoscale(spec.autoscale)}${spec.instances ? '' : ', stopped'}` }),
-    // The document omits the default network, which depends on other keys.
+    // Always include the network. The document omits the default, which can change when other keys change.
     network: printNetwork(spec.networks),
     ...(pod === undefined && { mem, disk }),
     role,
     routes: toMap(spec.routes?.map(formatRoute)),
     aliases: toMap(spec.aliases),
-    // The order of a pod's containers is significant.
+    // Include each container's position, so that reordering a pod's containers shows as a change.
     containers: Object.fromEntries(
       Object.entries((keys as Partial<Pick<PodDocument, 'containers'>>).containers ?? {}).map(([own, values], at) => [
         own,

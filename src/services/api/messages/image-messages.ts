@@ -8,7 +8,7 @@ interface PinnedImages {
   readonly imageDigests?: ImageDigests | undefined;
 }
 
-/** Returns the first twelve digits, by which Docker abbreviates a digest too. */
+/** Abbreviates a digest to its first 12 hex digits, as Docker does. */
 export function shortDigest(digest: string): string {
   return digest.replace(/^\w+:/, '').slice(0, 12);
 }

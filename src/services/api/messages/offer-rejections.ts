@@ -57,8 +57,8 @@ export function describeOfferRejections(
 }
 
 /**
- * Describes a rejection reason. Marathon has no reason for a missing capability, so such an agent counts as an
- * unfulfilled constraint.
+ * Describes a rejection reason. Marathon has no reason code for an agent that lacks a capability, so
+ * `UnfulfilledConstraint` covers that case too.
  */
 function reasonText(reason: OfferRejectionReason, spec: AppSpec | RunSpec): string {
   const text = REASON_TEXTS[reason];

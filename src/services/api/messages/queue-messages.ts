@@ -49,7 +49,7 @@ const QUOTA_STEPS = {
   'exceeds-headroom': 'Add agents, request less, or ask for lower guarantees of the other roles.',
 } as const;
 
-/** Advises on work that waits for its role's limit, or for the headroom that the guarantees of other roles leave. */
+/** Returns advice for a workload that is blocked by its role's quota limit or by other roles' quota guarantees. */
 export function adviseOnQuota(role: string, cause: keyof typeof QUOTA_STEPS): Advice {
   const isLimit = cause === 'limit-used' || cause === 'exceeds-limit';
   return { text: QUOTA_STEPS[cause], commands: [isLimit ? sh`mesoctl role show ${role}` : 'mesoctl role list'] };

@@ -23,7 +23,10 @@ export function describeRestartBlocker({ full, host, obstacle }: RestartBlocker)
   return `its task could not start again on ${host}, which ${describeAgentObstacle(obstacle, full)}`;
 }
 
-/** Returns a clause that says why a snapshot restore keeps tasks off the reservation, if it does. */
+/**
+ * Returns a clause that explains why no task may use the reservation after a snapshot restore. Undefined if no restore
+ * blocks it.
+ */
 export function describeRestoreWait({ isMissing, place, restoreHold }: ReservationStatus): string | undefined {
   const copies = restoreHold?.otherCopies.map(({ host, instanceId }) => `${uuidOf(instanceId).slice(0, 8)} on ${host}`);
   const own = `its volumes on ${place.host} ${isMissing === true ? 'were deleted after' : 'date from before'} the restored snapshot`;

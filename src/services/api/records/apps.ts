@@ -27,21 +27,24 @@ export interface App {
   readonly keepsVolumes?: true | undefined;
   /** True until this configuration has passed its stability period. Undefined in versions that an earlier release stored. */
   readonly isUnproven?: boolean | undefined;
-  /** Set in a previous version whose change had not succeeded when the next one replaced it. */
+  /** Why this version's deployment did not succeed. Set only after a newer version has replaced it. */
   readonly failure?: ChangeFailure | undefined;
   /** Author and reason of the change, shown in the app's history. */
   readonly by?: ChangeAuthorAndMessage | undefined;
   /**
-   * The pinned secret versions, which are part of the configuration. Undefined if the app has no secrets, and until all
-   * have been available. With `onSecretChange: 'none'` they only show whether a later switch to restarts needs new
-   * tasks.
+   * The pinned secret versions, which are part of the configuration. Undefined if the app has no secrets, or until all
+   * of them have been available. With `onSecretChange: 'none'`, they are used only to decide whether tasks must be
+   * replaced when that setting is later changed to restart them.
    */
   readonly secretVersions?: SecretVersions | undefined;
   /** The digests that the tasks run, which are part of the configuration. Releases before 0.3.0 ignore them and run the tags. */
   readonly imageDigests?: ImageDigests | undefined;
   /** The last update of this configuration's secrets that was rolled back. It is not retried. */
   readonly failedSecretUpdate?: { readonly versions: SecretVersions; readonly reason: string } | undefined;
-  /** The unsuccessful rollout that this version's secret update replaced. A client may still be waiting for its outcome. */
+  /**
+   * The unsuccessful rollout that was superseded when a secret update created this version. It is retained because a
+   * client may still be waiting for its outcome.
+   */
   readonly precedingRollout?: Rollout | undefined;
 }
 
@@ -78,11 +81,11 @@ export interface Rollout {
   /** When the rollout began or a new instance last became ready, in Unix ms. */
   readonly progressAt: number;
   readonly reason?: string | undefined;
-  /** Classifies `reason`, and is meaningless without it. Releases before 0.3.0 neither set nor clear it. */
+  /** Structured form of `reason`. Ignore it if `reason` is unset: releases before 0.3.0 neither set nor clear it. */
   readonly failure?: ChangeFailure | undefined;
 }
 
-/** Whether the rollout can still continue. A blocked one has a `reason` if its deployment has failed, and then never starts. */
+/** Whether the rollout can still make progress. A blocked rollout with a `reason` cannot: its deployment has failed. */
 export function isRolloutActive(rollout: Rollout | undefined): boolean {
   if (rollout?.state === 'blocked') return rollout.reason === undefined;
   return rollout !== undefined && ['rolling', 'awaiting', 'paused', 'returning'].includes(rollout.state);
@@ -100,14 +103,14 @@ export type AppEventType =
   /** The scheduler stopped an instance as planned or requested. */
   | 'stopped'
   | 'check-failed'
-  /** A task was killed for a fault, or without a request to the scheduler. */
+  /** A task was killed because of a failure, such as a failed health check, or by a party other than the scheduler. */
   | 'killed'
   | 'exited'
   | 'unreachable';
 
 export interface AppEvent {
   readonly type: AppEventType;
-  /** Text for people. Programs select on `type`. */
+  /** Human-readable description. Programs should match on `type` instead. */
   readonly message: string;
   /** Time of the latest occurrence, in Unix ms. `taskId` and `host` belong to that occurrence. */
   readonly at: number;
@@ -130,10 +133,10 @@ export interface VersionTarget {
   readonly reason: 'current' | 'canary' | 'minimum' | 'held';
 }
 
-/** The codes of a verdict that the failure of a single task can cause. `run-failed` is final. */
+/** The verdict codes that a single task's failure can cause. `run-failed` means that the task is not restarted. */
 export type TaskFailureCode = 'image-unavailable' | 'launch-failed' | 'crash-loop' | 'unhealthy' | 'run-failed';
 
-/** Why a change of an app did not succeed. It is stored, because a rollback removes the tasks that show it. */
+/** Why an app change did not succeed. It is persisted because a rollback removes the failed tasks. */
 export interface ChangeFailure {
   readonly code: TaskFailureCode | 'deadline-exceeded' | 'refused' | 'cancelled' | 'superseded';
   /** Why the scheduler ended the rollout. */

@@ -14,7 +14,7 @@ export function formatInstanceId(appId: string, uuid: string): string {
 
 export function appIdFromInstanceId(instanceId: string): string {
   const prefix = instanceId.slice(0, instanceId.lastIndexOf(INSTANCE_SEPARATOR));
-  // The name of a shared volume may contain underscores.
+  // Underscores encode slashes, except in the id of a shared volume (which contains ':'), where they are literal.
   return `/${prefix.includes(':') ? prefix : prefix.replaceAll('_', '/')}`;
 }
 

@@ -30,8 +30,8 @@ export interface Instance {
   readonly phase: InstancePhase;
   readonly phaseSince: number;
   /**
-   * The exit after which the app's `restart` policy starts no further task. Persisted. The phase is `waiting`, so the instance holds no agent, and
-   * releases before 0.3.0 can read it.
+   * Set if the task has exited and the app's `restart` policy forbids a restart. Persisted. The phase is then
+   * `waiting`, so that the instance occupies no agent and releases before 0.3.0 can still read the record.
    */
   readonly finished?: FinalExit | undefined;
   /** Earliest relaunch time after an unexpected exit, in Unix ms. */
@@ -68,7 +68,10 @@ export interface Instance {
    */
   readonly lastAddresses?: { readonly agent: string | undefined; readonly task: string | undefined } | undefined;
   readonly readiness?: ReadinessResult | undefined;
-  /** The failures of the preceding tasks. Persisted. `currentStreakOf` tells whether they still matter. */
+  /**
+   * Consecutive failures of the instance's earlier tasks. Persisted. Use `currentStreakOf` to check whether the
+   * instance has since recovered.
+   */
   readonly failures?: FailureStreak | undefined;
   /** Start of the imminent maintenance of the instance's agent, in Unix ms. */
   readonly leavingAt?: number | undefined;
@@ -112,7 +115,7 @@ export interface InstancePlacement {
   readonly unbackedVolumes?: readonly string[] | undefined;
   /** Pods only: the container names. */
   readonly containers?: readonly string[] | undefined;
-  /** Persistent volumes: containerPath and id. */
+  /** The container path and persistence id of each persistent volume. */
   readonly volumes?: readonly { readonly containerPath: string; readonly id: string }[] | undefined;
 }
 
@@ -247,7 +250,7 @@ export interface FailureStreak {
   readonly recoveryMs: number;
 }
 
-/** An agent that has had a task of an app, and when the last of them ended, in Unix ms. */
+/** An agent that recently ran tasks of an app. `at` is when the app's last task there ended, in Unix ms. */
 export type RecentAgent = Pick<EndedTask, 'agentId' | 'at'>;
 
 export const MAX_RECENT_AGENTS = 200;

@@ -27,7 +27,7 @@ export interface Job {
   readonly serial?: number | undefined;
   /** Next due time in Unix ms. Undefined if no schedule will be due again. */
   readonly nextDueAt?: number | undefined;
-  /** The due times that have had their run, in ascending order. Releases before 0.3.0 do not update it. */
+  /** Ranges of due times for which a run was already created, ascending. Releases before 0.3.0 do not update it. */
   readonly served?: readonly ServedRange[] | undefined;
   /** Ids of the parent jobs that have succeeded since the parents last triggered a run of this job. */
   readonly succeededParents?: readonly string[] | undefined;
@@ -72,8 +72,8 @@ export interface Run {
   /** The account that the run is charged to. Undefined for anonymous callers and for runs of earlier releases. */
   readonly account?: string | undefined;
   /**
-   * The conditions that are not met yet. Never empty. A blocked run keeps the state `waiting`, because released clients
-   * take any unknown state for a finished one.
+   * The unmet conditions that block the run. Undefined if there are none, never empty. A blocked run keeps the state
+   * `waiting`, because older clients treat any unknown state as finished.
    */
   readonly blockedBy?: readonly RunCondition[] | undefined;
   /** True if the success of the job's parents created the run. */
@@ -113,7 +113,10 @@ export interface Run {
   readonly totals?: RunTotals | undefined;
   /** When the first attempt started, in Unix ms. */
   readonly startedAt?: number | undefined;
-  /** The time that earlier attempts have used of the time limit, and when the current attempt started after them. */
+  /**
+   * `spentMs` is how much of the time limit earlier attempts have used. If it is set, `resumedAt` is when the current
+   * attempt started.
+   */
   readonly spentMs?: number | undefined;
   readonly resumedAt?: number | undefined;
   /** The agent on which the last attempt failed. */
@@ -121,7 +124,7 @@ export interface Run {
   readonly endedAt?: number | undefined;
   readonly exitStatus?: number | undefined;
   readonly cause?: FailureCause | undefined;
-  /** True if the run reached its start deadline while it could not have started on an idle cluster either. */
+  /** True if the run missed its start deadline and could not have started even on an idle cluster. */
   readonly isUnschedulable?: true | undefined;
   /** True if the launch failed because of the image. */
   readonly isImageUnavailable?: true | undefined;
@@ -143,7 +146,7 @@ export interface Run {
   readonly failedIndex?: number | undefined;
   /** Set for a member: its array index or rank. */
   readonly index?: number | undefined;
-  /** Set for an ended gang member. The gang's next state depends on how all its tasks ended. */
+  /** How a gang member's task terminated. The gang's next state is derived from this field of all its members. */
   readonly taskEnd?: TaskEnd | undefined;
   /** Set for the retry of an array: the size of the original, because tasks divide their work by MESOCTL_ARRAY_COUNT. */
   readonly arrayCount?: number | undefined;
@@ -209,7 +212,10 @@ export function hasWaitingTask(run: Run): boolean {
   return state === 'waiting' || ((members?.waiting ?? 0) > 0 && ending === undefined && !isRunFinished(run));
 }
 
-/** Returns the run whose verdict is that of the job. `runs` has the active ones and then the finished ones, newest first. */
+/**
+ * Returns the run that determines the job's verdict: the first that was not skipped, or else the first. `runs` must
+ * list active runs before finished runs, newest first.
+ */
 export function findDecidingRun<One extends Run>(runs: readonly One[]): One | undefined {
   return runs.find(({ state }) => state !== 'skipped') ?? runs[0];
 }

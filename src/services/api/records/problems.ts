@@ -28,9 +28,12 @@ export const SEVERITIES = {
   'deployment-failed': 'bad',
   /** The last run of a job failed, timed out or was missed. */
   'run-failed': 'bad',
-  /** The last run of a backup job failed or was missed, or is still active when the next is due. For an app, its backup job was refused. */
+  /**
+   * A backup job's last run failed, was missed, or is still active when the next is due. Also reported for an app whose
+   * backup job was refused.
+   */
   'backup-stale': 'bad',
-  /** An agent cannot create sandboxes, or keeps failing to launch what starts on other agents. */
+  /** An agent cannot create sandboxes, or repeatedly fails to launch tasks that start on other agents. */
   'launches-failing': 'bad',
   /** New tasks cannot launch, because a secret is missing, forbidden or lost. */
   'secret-unavailable': 'waiting',
@@ -63,6 +66,6 @@ export interface ServiceProblem {
   /** The cause, such as `its volumes are on node-3, which is drained or deactivated`. Undefined if unknown. */
   readonly cause?: string | undefined;
   readonly since: number;
-  /** The failing agent, or that of an orphaned volume. */
+  /** The id of the failing agent, or of the agent that holds the orphaned volume. */
   readonly agentId?: string | undefined;
 }

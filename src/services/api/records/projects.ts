@@ -24,11 +24,11 @@ export interface Release {
   /** The images that have last run on each volume, in this release or an earlier one. */
   readonly writers?: readonly VolumeWriter[] | undefined;
   readonly restore?: ProjectRestore | undefined;
-  /** What a release that is preparing waits for. */
+  /** Why the release cannot leave the `preparing` state yet. */
   readonly obstacle?: ReleaseFailure | undefined;
-  /** Why the release did not succeed. An active release that has one is rolling back. */
+  /** Why the release did not succeed. If it is set on an active release, that release is rolling back. */
   readonly failure?: ReleaseFailure | undefined;
-  /** Why its rollback did not succeed either. */
+  /** Why the rollback of the failed release also failed. */
   readonly rollbackFailure?: ReleaseFailure | undefined;
   readonly endedAt?: number | undefined;
 }
@@ -58,9 +58,15 @@ export interface ReleasePlan {
   readonly createdAt: number;
   readonly by: ChangeAuthorAndMessage;
   readonly spec: ProjectSpec;
-  /** True if no instance may run and no schedule is due. `spec` has the counts for a later start. */
+  /**
+   * True if the release stops the project: no instances run and schedules are disabled. `spec` keeps the instance
+   * counts for a later start.
+   */
   readonly isStopped?: true | undefined;
-  /** What a failure restores, by id. Null stands for a service that did not exist. Undefined in a first release. */
+  /**
+   * The services to restore if the release fails, by id. Null means that the service did not exist. Undefined in a
+   * project's first release.
+   */
   readonly before?: Readonly<Record<string, DeployedService | null>> | undefined;
 }
 
@@ -72,14 +78,17 @@ export interface ReleaseStep {
   /** The step's progress. `kept` means that a rollback leaves the service unchanged; `keptBecause` has the reason. */
   readonly state: (typeof STEP_STATES)[number];
   readonly keptBecause?: string | undefined;
-  /** The configuration that the release has given an app. While the step of a rollback waits, the one to restore. */
+  /**
+   * The app configuration that this step deployed. For a rollback step that is still `waiting`, the configuration to
+   * restore.
+   */
   readonly configId?: ConfigId | undefined;
   /** True once a task of the new definition has run. */
   readonly hasStarted?: true | undefined;
   /** Whether the job's run is still due or has succeeded. Set only for a job that another service needs. */
   readonly migration?: 'due' | 'succeeded' | undefined;
   readonly runId?: string | undefined;
-  /** The consecutive failures that the service had while one of its dependencies was not ready. */
+  /** Number of consecutive failures that do not count as a crash loop, because a dependency was not ready. */
   readonly excusedFailures?: number | undefined;
 }
 

@@ -18,7 +18,10 @@ export interface LaunchQueueStatus {
     readonly unused: number;
     readonly lastUnusedAt?: number | undefined;
     readonly lastUsedAt?: number | undefined;
-    /** Rejection counts of the last placement pass that had an offer for the app's role, with Marathon's order, names and counting. */
+    /**
+     * Offer rejection counts from the last placement pass that had an offer for the app's role. Reasons are named,
+     * ordered and counted as in Marathon.
+     */
     readonly rejects: readonly OfferRejectionCount[];
   };
 }
@@ -84,7 +87,7 @@ export interface PlannedStart {
   readonly hosts: readonly string[];
   /** The resources of which too little is free now. */
   readonly lacking: readonly (keyof TaskSize)[];
-  /** True if the free CPUs or memory are kept for GPUs. */
+  /** True if enough CPUs and memory are free, but they are set aside for tasks that use GPUs. */
   readonly sparesGpus?: true | undefined;
   /** The id of a lower-ranked run that would miss its estimated start if this run started earlier. */
   readonly yieldsTo?: string | undefined;
@@ -95,11 +98,11 @@ export type TaskSize = Readonly<Record<'cpus' | 'mem' | 'disk' | 'gpus', number>
 /** Why a run may not start, whatever resources are free. */
 export type RunHold =
   | { readonly type: 'parent'; readonly runIds: readonly string[] }
-  /** As many indexes are live as the array's `%N`, or the general maximum, allows. */
+  /** The array has reached its limit of concurrent indexes: its own `%N` setting, or the global maximum. */
   | { readonly type: 'array-limit'; readonly limit: number }
   /** The account's arrays and gangs have used up their share of the cluster's member records (member-limit.ts). */
   | { readonly type: 'task-limit' }
-  /** The account's running tasks and earlier runs leave too little of its limit in `role`. */
+  /** The run would exceed the account's limit in `role`, counting its running tasks and the runs queued earlier. */
   | { readonly type: 'account-limit'; readonly role: string; readonly resource: keyof TaskSize; readonly limit: number }
   | { readonly type: 'backoff'; readonly until: number }
   | { readonly type: 'secret' | 'volume'; readonly message: string }
@@ -110,21 +113,24 @@ export type RunHold =
 export type WaitReason =
   | RunHold
   /**
-   * Only `agents` agents could hold a task even if they were empty, and the run needs more. `suitable` agents meet its
-   * constraints; `largest` has their maximum of each resource.
+   * Too few agents are large enough for the run, even when empty. `agents` counts those that are. `suitable` counts the
+   * agents that meet the run's constraints, and `largest` is their maximum of each resource.
    */
   | { readonly type: 'too-large'; readonly agents: number; readonly suitable: number; readonly largest: TaskSize }
   /**
-   * The run is queued behind `ahead`, the first app or run planned on agents that it could use. `usage` means that the
-   * account of `ahead` has used less.
+   * The run is queued behind `ahead`, the first app or run planned on agents that this run could use. `because:
+   * 'usage'` means that the account of `ahead` has lower recent usage.
    */
   | { readonly type: 'behind'; readonly ahead: string; readonly because: 'priority' | 'app' | 'usage' | 'age' }
   /** The run would exceed a quota limit. `isPermanent` means that it alone is larger than the limit. */
   | { readonly type: 'limit'; readonly isPermanent?: boolean | undefined; readonly message?: string | undefined }
   | ({ readonly type: 'claim' } & ClaimProgress)
-  /** The leader is of an earlier release or runs with --no-claims. `message` is its response. */
+  /** The leader does not accept claims: it runs an older release or has --no-claims. `message` is its response. */
   | { readonly type: 'no-claims'; readonly message: string }
-  /** The run is first and has no claim yet. `message` says why recent offers did not match, or with `isOutage`, which needed agents are out of service. */
+  /**
+   * The run is first in the queue and has no claim yet. `message` says why recent offers did not match. If `isOutage`
+   * is set, it instead says which required agents are out of service.
+   */
   | { readonly type: 'offers'; readonly isOutage?: true | undefined; readonly message?: string | undefined };
 
 export interface ClaimProgress {
@@ -141,7 +147,10 @@ export interface ClaimProgress {
   readonly isReclaiming?: boolean | undefined;
   /** Number of chosen agents on which the resources are free and held. */
   readonly held: number;
-  /** The other chosen agents, with the tasks that the claim waits for. Those may belong to any role or framework. */
+  /**
+   * The chosen agents whose resources are not yet free, with the tasks that must finish first. The tasks may belong to
+   * any role or framework.
+   */
   readonly awaited: readonly {
     readonly host: string;
     readonly taskIds: readonly string[];

@@ -26,12 +26,14 @@ export interface Reservation {
   readonly state: ReservationState;
   /** True if the reservation is unused after a scale-down and retained for a later scale-up. */
   readonly isSpare?: boolean | undefined;
-  /** When the reservation last became spare or received an import, in Unix ms. Spares are used in descending order. */
+  /**
+   * When the reservation last became spare or received an import, in Unix ms. The most recent spare is reused first.
+   */
   readonly usedUntil?: number | undefined;
   readonly createdAt: number;
   /** Shared volumes only: the reserved size in MB. */
   readonly size?: number | undefined;
-  /** True if the app was deleted or has no volumes of its own, and only the data is retained for it. */
+  /** True if only the data is retained, because the app was deleted or has no volumes of its own. */
   readonly isKept?: true | undefined;
   /**
    * Pods only: total reserved CPUs. Shows whether an offer holds the whole reservation, because the tasks and the
@@ -48,11 +50,14 @@ export interface Reservation {
   readonly isOutdated?: true | undefined;
   /** The cluster's number of snapshot restores when the data was last known to be current. Undefined means 0. */
   readonly restoreCount?: number | undefined;
-  /** True for a deleted orphan. Its deletion applies only to the agent that the operator named. */
+  /**
+   * True for an orphaned reservation that an operator has deleted. Only the copy on the agent that the operator named
+   * is destroyed.
+   */
   readonly wasOrphan?: true | undefined;
   /**
-   * True if the reserved resources may have been grown or partly freed. One finished UNRESERVE then does not prove that
-   * none are left; only the inventory does.
+   * True if the reservation may have been grown or partly freed. A successful UNRESERVE may then cover only part of it,
+   * so only the agent's inventory of reservations can confirm that nothing is left.
    */
   readonly mayBeSplit?: true | undefined;
   /** The container paths of orphaned volumes that an operator has deleted, until they are destroyed. */
@@ -66,7 +71,7 @@ export interface Reservation {
   readonly until?: number | undefined;
 }
 
-/** Why an agent starts no task. `draining` includes an agent that is deactivated or full. */
+/** Why an agent cannot start tasks. `draining` also covers an agent that is deactivated or full. */
 export type AgentObstacle = 'absent' | 'away' | 'draining' | 'maintenance';
 
 export interface ReservationStatus extends Reservation {
@@ -74,7 +79,10 @@ export interface ReservationStatus extends Reservation {
   readonly obstacle?: AgentObstacle | undefined;
   /** The exhausted host resource, if that is why the agent is deactivated. */
   readonly full?: string | undefined;
-  /** The volumes that exist. After a rollback they can exceed the definition. Undefined if the master does not report them. */
+  /**
+   * The volumes that exist on the agent. After a rollback they can be larger or more numerous than the app defines.
+   * Undefined if the master does not report them.
+   */
   readonly volumes?: readonly ReservedVolume[] | undefined;
   /** Set while no task may start on the reservation, because its record comes from a snapshot. */
   readonly restoreHold?: RestoreHold | undefined;
@@ -106,7 +114,7 @@ export function outlivesApp(reservation: Partial<Pick<Reservation, 'appId' | 'is
 }
 
 export interface RestoreHold {
-  /** The volumes of the same app that may have newer data. If there are none, agents are still returning. */
+  /** Other copies of the app's volumes that may have newer data. If empty, the hold waits for agents to reregister. */
   readonly otherCopies: readonly { readonly instanceId: string; readonly host: string }[];
 }
 
@@ -143,7 +151,7 @@ export interface ResizeObstacle {
   readonly volume?: string | undefined;
 }
 
-/** Why the only agent that an instance can use would not start its next task. */
+/** Why an instance could not restart if stopped: the only agent that it can use would not start the new task. */
 export interface RestartBlocker {
   readonly instanceId: string;
   readonly host: string;

@@ -36,7 +36,7 @@ export function handleAgentReturns(
 function reconcileSoon(context: ServicesContext): void {
   context.timers.cancel(context.lateReconciliation);
   context.lateReconciliation = context.after(RECONCILE_DELAY_MS, () => {
-    // The listing ends with an implicit reconciliation of its own.
+    // Skip the request in the 'listing' phase, which ends with its own implicit reconciliation.
     if (context.state.framework.isConnected && context.reconciliationPhase !== 'listing')
       context.outbox.push({ type: 'now', kind: 'reconcile', tasks: [] });
   });

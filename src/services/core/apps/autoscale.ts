@@ -44,7 +44,8 @@ function autoscaleApp(context: ServicesContext, appEntry: AppEntry, range: Autos
   const needed = recommendCount(load, range.cpu, count, placed);
   const wanted = Math.min(range.max, Math.max(range.min, needed));
   const atMs = context.now.monotonicMs;
-  // After a hold, a change or a takeover, the window starts with the current count.
+  // Without recommendations for this version (after a hold, a change or a takeover), seed the scale-down window with
+  // the current count.
   const known = appEntry.autoscaling?.version === app.version ? appEntry.autoscaling.recommendations : undefined;
   const higher = (known ?? [{ count, atMs }]).filter((one) => one.count > wanted && atMs - one.atMs < SHRINK_WINDOW_MS);
   const isWarmingUp = wanted > count && countWarmingUp(appEntry, context.now.unixMs) > TOLERANCE * count;
@@ -73,11 +74,12 @@ function autoscaleApp(context: ServicesContext, appEntry: AppEntry, range: Autos
 function findHold({ state }: ServicesContext, { app, instanceIndex, rollout }: AppEntry, waiting: number) {
   if (app.spec.instances === 0) return 'the app is stopped';
   if (!state.framework.isConnected) return 'the scheduler is not connected to a master';
-  // The app can only shrink now, and a deployment may need the resources that this frees.
+  // Allow autoscaling during a rollout if instances await placement. The app can then only shrink, which may free
+  // resources that the rollout needs.
   if (waiting > 0 && rollout?.state === 'rolling' && rollout.isPromoted !== false) return undefined;
   if (isRolloutActive(rollout) || state.lockOf(app.spec.id) !== undefined || isBeingReleased(state, app))
     return 'a deployment is in progress';
-  // Added instances would run the version that has failed.
+  // Suspend autoscaling after an unfinished deployment, because added instances would run the failed version.
   const isOutdated = (id: string) => id !== app.lastConfigChangeAt && instanceIndex.of(id).ready.size > 0;
   return rollout?.state === 'blocked' || [...instanceIndex.configIds()].some(isOutdated)
     ? 'its last deployment did not finish'
@@ -85,8 +87,8 @@ function findHold({ state }: ServicesContext, { app, instanceIndex, rollout }: A
 }
 
 /**
- * Counts the instances whose startup CPU usage still inflates the steady load, which is up to three reports old.
- * Scaling up for that load would add more such instances.
+ * Counts the instances whose startup CPU usage may still inflate the measured load, which lags by up to three reports.
+ * Scaling up in response would only add more startup load.
  */
 function countWarmingUp({ instances }: AppEntry, nowMs: number): number {
   return [...instances.values()].filter(({ hasBeenReady, health, task }) => {
@@ -97,12 +99,13 @@ function countWarmingUp({ instances }: AppEntry, nowMs: number): number {
 }
 
 /**
- * Returns the count at which the usage would meet the target. Young and unmeasured instances count as idle for growing, and as fully
- * busy for shrinking. Those that wait for an agent are always idle, or an app that has outgrown its quota would never shrink.
+ * Returns the instance count at which CPU usage would meet the target. Recently started and unmeasured instances count
+ * as idle when scaling up, and as fully busy when scaling down. Unplaced instances always count as idle, because
+ * otherwise an app that has outgrown its quota would never shrink.
  */
 function recommendCount(load: Load, target: number, count: number, placed: number): number {
   const utilization = load.steady_cpus / load.steady_requested_cpus;
-  // Instances that are being replaced or stopped are measured too, and must not cause growth.
+  // Cap the measured instances at `count`, so that those being replaced or stopped do not cause a scale-up.
   const atLeast = (utilization * Math.min(load.steady_instances, count)) / target;
   if (atLeast - EPSILON > count * (1 + TOLERANCE)) return Math.ceil(atLeast - EPSILON);
   const unmeasured = Math.max(0, Math.min(count, placed) - load.steady_instances);

@@ -34,9 +34,9 @@ export function setCurrentAppVersion(context: ServicesContext, app: App, failure
   return appEntry;
 }
 
-/** Returns why the change of the current version has not succeeded, at the moment when another one replaces it. */
+/** Returns the failure to record for the current version when a new version replaces it, or undefined if none. */
 function failureOfReplacedVersion({ app, instances, rollout }: AppEntry, now: number): ChangeFailure | undefined {
-  // The failure of a rollout that is rolling back belongs to the version before this one.
+  // Use the rollout's failure unless it caused a rollback, in which case it belongs to the previous version.
   const failure = rollout?.reason === undefined ? undefined : rollout.failure;
   if (failure !== undefined && failure.isRolledBack !== true) return failure;
   for (const instance of app.isUnproven === true ? instances.values() : []) {

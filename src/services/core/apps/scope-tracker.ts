@@ -12,8 +12,9 @@ import type { ServicesContext } from '../step/context.js';
 import { storeApp } from './history.js';
 
 /**
- * Makes the names of `specs` resolve before these definitions are stored. An app keeps the address that its name had. The call replaces the earlier
- * reservations in the group `/project`, so an empty list drops them. Reservations are not stored: repeat the call in the step that completes a takeover.
+ * Reserves the scope names of `specs`, so that they resolve before the apps are stored. Each app later keeps its
+ * reserved address. Replaces the project's earlier reservations, so an empty list clears them. Reservations are not
+ * persisted: call this again in the step that completes a takeover.
  */
 export function reserveScopeNames({ state }: ServicesContext, project: string, specs: readonly AppSpec[]): void {
   const earlier = [...state.reservedNames.keys()].filter((id) => id.startsWith(`/${project}/`));

@@ -49,7 +49,8 @@ export function changeApps(
   by: ChangeAuthorAndMessage,
   cancels?: string,
 ): AppChangeResult {
-  // Autoscaling adds no version, so `basedOn` does not reveal a stale count.
+  // Keep the current instance count of autoscaled apps. The request's count may be stale even if `basedOn` matches,
+  // because autoscaling creates no new version.
   const apps = request.apps.map((app) => {
     const current = context.state.apps.get(app.id);
     const isRestored = app.isRollback === true || app.restores !== undefined;
@@ -184,7 +185,7 @@ function predictOutcomes(context: ServicesContext, { apps }: AppsChange): readon
 
 /**
  * Returns an error if the id is within another role's project, or if the change would turn an app into a pod or vice
- * versa. They share one id space, and clients of one kind could not read the other's history.
+ * versa. Apps and pods share one id space, and an app client could not read a pod's version history, nor the reverse.
  */
 function clashOf({ state }: ServicesContext, { id, spec }: AppChange): string | undefined {
   const before = state.apps.get(id);
@@ -323,7 +324,10 @@ function depthsOf(
   return depths;
 }
 
-/** Returns each app's spec with service ports assigned. A dry run allocates no port. Neither does a failure, which returns an error message. */
+/**
+ * Returns each app's spec with service ports assigned, or an error message. No ports stay allocated after an error or a
+ * dry run.
+ */
 function allocateServicePorts(
   { state, options }: ServicesContext,
   { apps, isDryRun }: AppsChange,

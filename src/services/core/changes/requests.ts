@@ -77,7 +77,8 @@ function changeAppsAndJobs(
   const result = apps.length === 0 ? ({ type: 'done' } as const) : changeApps(context, request, by);
   if (result.type !== 'deployed' && result.type !== 'done') return result;
   const results = scheduler.applyAll(changes, context.jobsHost);
-  // An operation on an existing job or run is alone in its request, and has changed nothing if it fails.
+  // A failure here does not break atomicity: an operation on an existing job or run is the only change in its request,
+  // and has no effect if it fails.
   return results.find((one) => one.type === 'refused' || one.type === 'unknown') ?? { ...result, jobs: results };
 }
 

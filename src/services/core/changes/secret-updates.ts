@@ -89,7 +89,8 @@ function deployDueVersions(context: ServicesContext, appEntry: AppEntry): boolea
   const by = dueUpdateOf(context, app);
   if (by === undefined || isSecretUpdateHeld(state.versionsOf(id), rollout)) return false;
   if (rollout !== undefined && !hasRolloutEnded(rollout)) return updateStuckRollout(context, appEntry, rollout);
-  // Wait until the definition has proved stable, or the rollback of a failed secret update would undo it too.
+  // Wait until the current definition is stable. Otherwise, rolling back a failed secret update would also undo that
+  // definition.
   if (appEntry.stability?.configId === app.lastConfigChangeAt) return false;
   const deployment = state.deployments.get(state.lockOf(id) ?? '');
   if (deployment !== undefined)

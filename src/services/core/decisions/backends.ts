@@ -33,9 +33,10 @@ export function toBackend(view: ServicesView, instance: Instance): Backend | und
 }
 
 /**
- * Returns the backends of an app. Those on disconnected agents are left out unless they are the majority, as with Envoy's
- * panic threshold: the agents may have lost only the master, and the other backends could not carry the whole load.
- * With `allowsUnready`, an app without a ready instance has those that a status update has shown to be running.
+ * Returns the backends of an app. Backends on disconnected agents are omitted unless they are the majority (like
+ * Envoy's panic threshold): the agents may have lost only the master, and the remaining backends could not carry the
+ * whole load. If `allowsUnready` is set and no instance is ready, uses the instances that a status update has reported
+ * as running.
  */
 export function backendsOf(view: ServicesView, appId: string, allowsUnready = false): readonly Backend[] {
   const running = [...view.instancesOf(appId).values()].flatMap((instance) => toBackend(view, instance) ?? []);

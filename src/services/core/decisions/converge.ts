@@ -5,7 +5,10 @@ import { countLive, type InstanceIndex, type InstancesByStatus, instanceStatusOf
 import { type ByConfiguration, sum } from './targets.js';
 import { createAgeComparator, firstInstancesBy } from './victims.js';
 
-/** The target of one configuration. The two counts differ only while instances are unconfirmed. */
+/**
+ * The target instance count of one configuration. `launchUpTo` and `stopDownTo` differ only while some instances have
+ * no confirmed status after a takeover.
+ */
 export interface Target {
   readonly launchUpTo: number;
   readonly stopDownTo: number;
@@ -15,7 +18,7 @@ export interface Target {
 export interface ConvergeLimits {
   /** A ready instance stops only while more than this many are ready. */
   readonly minReady: number;
-  /** No launch takes the number of tasks, including stopping ones, above this. */
+  /** Launches may not raise the number of tasks, including stopping tasks, above this limit. */
   readonly maxRunning: number;
   /** The maximum number of stops in one decision. */
   readonly maxStops: number;
@@ -37,7 +40,7 @@ export function converge(
       if (end.length < limits.maxStops && (instanceStatusOf(instance) !== 'ready' || spareReady-- > 0))
         end.push({ instance, why: target.why });
 
-  // An instance without a reachable task is removed at once, which frees its place.
+  // Stopping a waiting or unreachable instance removes it immediately, so it does not count against `maxRunning`.
   const removed = end.filter(({ instance }) => instance.phase === 'waiting' || instance.phase === 'unreachable').length;
   const tasks = sum(all.map((instances) => countLive(instances) + instances.stopping.size)) - removed;
   let headroom = limits.maxRunning - tasks;
@@ -54,7 +57,7 @@ export function converge(
 
 /**
  * Returns the instances to stop because they exceed the target. Unconfirmed instances are not counted, since they may
- * be lost. Restarting ones count only against queued launches.
+ * be lost. Restarting instances can cause queued launches to be cancelled, but never cause a task to be stopped.
  */
 function surplusOf(instances: InstancesByStatus, target: Target, limits: ConvergeLimits): readonly Instance[] {
   const surplus = countLive(instances) - instances.unconfirmed.size - target.stopDownTo;

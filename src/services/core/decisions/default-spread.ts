@@ -6,7 +6,10 @@ import type { ServicesView } from '../model/view.js';
 /** Results by original spec. They are reused because placement caches its work by object identity. */
 const cache = new WeakMap<AppSpec, AppSpec>();
 
-/** Returns the definition by which instances are placed and chosen for a scale-down. It is never stored or shown. */
+/**
+ * Adds a `hostname` GROUP_BY constraint to a project's service where applicable. The result is used only for placement
+ * and for choosing instances to stop, and is never stored or shown.
+ */
 export function withDefaultSpread({ projects }: Pick<ServicesView, 'projects'>, spec: AppSpec): AppSpec {
   const { allAgents, constraints, id, sharedVolumes } = spec;
   if (projects.size === 0 || !projects.has(id.split('/').slice(0, -1)[1] ?? '')) return spec;

@@ -1,4 +1,7 @@
-/** Reduces an app's definition, rollout and secrets to what the reconciler needs. No other part of it reads a rollout's state. Pure. */
+/**
+ * Reduces an app's definition, rollout and secrets to a `Phase`, the reconciler's input. This is the only part of the
+ * reconciler that reads rollout states. Pure.
+ */
 
 import type { App, Rollout } from '../../api/records/apps.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -20,9 +23,9 @@ export type Phase = {
   readonly lacksSecret: boolean;
 } & (
   | { readonly name: 'moving' | 'ended' }
-  /** Existing canaries stay up to `canaries`. Missing ones are launched only if `startsCanaries` is set. */
+  /** Keeps up to `canaries` instances of the new configuration, and launches missing ones only if `startsCanaries`. */
   | { readonly name: 'canary'; readonly canaries: number; readonly startsCanaries: boolean }
-  /** Lost instances are replaced until the app has `total` instances. */
+  /** The rollout is not advancing. Lost instances are still replaced, up to `total` instances. */
   | { readonly name: 'held'; readonly total: number }
 );
 
@@ -43,7 +46,7 @@ export function phaseOf(input: PhaseInput, secrets: Pick<SecretCatalogView, 'fin
     current,
     previous,
     wanted: spec.instances,
-    // Without its secret no replacement can start, so no instance can be spared.
+    // While a secret is unavailable, keep all ready instances, because no replacement could start.
     minReady: missing === undefined ? minReadyInstances(spec) : spec.instances,
     maxRunning: maxRunningInstances(spec),
     maxRestored: previous === undefined ? 0 : instancesBefore,
@@ -58,8 +61,9 @@ export function phaseOf(input: PhaseInput, secrets: Pick<SecretCatalogView, 'fin
   if (state === 'blocked') return { ...common, name: 'held', total: instancesBefore };
   if (state === 'paused') return { ...common, name: 'held', total: spec.instances };
   const previousSpec = previous === undefined ? undefined : input.appOf(previous)?.spec;
-  // A vacant volume goes to the new configuration, unless only the previous one can launch. The list of secrets arrives
-  // shortly after a takeover, which is no reason to go back.
+  // Decide whether the previous configuration may launch instances. An app with persistent volumes gives free volumes
+  // to the new configuration, unless only the previous one has its secrets. An 'unknown' secret does not count, because
+  // the secret list arrives shortly after a takeover.
   const restores =
     missing === undefined
       ? !isResidentApp(spec)

@@ -49,8 +49,8 @@ export function reconcileApp(input: ReconcileInput, limit = Number.POSITIVE_INFI
 }
 
 /**
- * Returns the target of each configuration. An instance that is unconfirmed after a takeover may be ready, unready or
- * lost. A configuration launches only what it needs in every case, and stops only what it can spare in every case.
+ * Returns the target instance count of each configuration. After a takeover, an unconfirmed instance may turn out to be
+ * ready, unready or lost, so the targets allow only launches and stops that are correct in all three cases.
  */
 export function targetsOf(phase: Phase, index: InstanceIndex): ByConfiguration<Target> {
   const ids = [...index.configIds()];
@@ -116,8 +116,9 @@ function stopAll(all: readonly InstancesByStatus[], why: KillReason, limit: numb
 }
 
 /**
- * Scales down an app with persistent volumes before its update continues. The choice decides which data stays in use, so
- * it goes by the age of the volumes, and not by how far the update has come. Returns undefined if there is no surplus.
+ * Scales down an app with persistent volumes before its update continues. Instances are chosen by the age of their
+ * volumes, regardless of configuration, because the choice decides which data stays in use. Returns undefined if there
+ * is no surplus.
  */
 function scaleDownResidents(
   { app: { spec }, instanceIndex, phase, reservations }: ReconcileInput,
@@ -134,8 +135,8 @@ function scaleDownResidents(
 }
 
 /**
- * Selects instances to stop on agents entering maintenance. A ready one stops only once the desired count is ready without
- * it, and an unready one only if its replacement can launch.
+ * Selects instances to stop on agents entering maintenance. A ready instance stops only when enough other instances are
+ * ready to meet the desired count. An unready instance stops only if its replacement can launch.
  */
 function stopLeaving({ lacksSecret, wanted }: Phase, all: readonly InstancesByStatus[]): ReconcileDecision['end'] {
   const leaving = all.flatMap((instances) => [...instances.leaving.values()]);
@@ -159,7 +160,8 @@ function limitToOneTask(
 ): ReconcileDecision {
   // Keep unreachable instances: removing one only deletes its record, and its task may still be running.
   const end = decision.end.filter(({ instance }) => instance.phase !== 'unreachable');
-  // Other apps stop a draining task when its replacement is ready. Here the update would wait until the maintenance begins.
+  // Stop an outdated task on a draining agent immediately. Normally it would stop once its replacement is ready, but a
+  // single-instance app cannot launch the replacement first, so the update would stall until the maintenance.
   if (!lacksSecret && decision.launch.some(({ configId }) => configId === current))
     for (const instance of all.flatMap(({ leaving }) => [...leaving.values()]))
       if (instance.configId !== current) end.push({ instance, why: 'maintenance' });

@@ -71,7 +71,7 @@ function instancesToEnd(slot: Slot, { fallback, isHeld, target }: SlotPlan): rea
     instances.length === 1 &&
     launchConfigId !== undefined &&
     (configId === launchConfigId || (configId === target && isEligible));
-  // No status update removes a finished instance when its agent has left the cluster.
+  // Also remove a finished instance whose agent has left the cluster, because no status update will remove it.
   const withdrawn = instances.filter((instance) =>
     instance.finished === undefined ? isQueued(instance) && !mayLaunch(instance) : availability === 'unlisted',
   );

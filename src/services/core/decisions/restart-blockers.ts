@@ -31,13 +31,16 @@ export function findRestartBlocker(
     const isUnsupported = agent !== undefined && lacksCapabilityFor(resourceProfileOf(spec), agent);
     return isUnsupported ? { ...location, obstacle: 'unsupported' } : undefined;
   }
-  // Without volumes, `unreachableStrategy` decides about a task whose agent is not connected.
+  // Without volumes, a disconnected agent does not block a restart: `unreachableStrategy` handles that case.
   if (obstacle !== 'draining' && obstacle !== 'maintenance') return undefined;
   const mayMove = spec.allAgents !== true && hasOtherAgent(view, app, place.agentId, now);
   return mayMove ? undefined : { ...location, obstacle };
 }
 
-/** Returns the blocker of the first instance that an update or a failed health check would otherwise replace. */
+/**
+ * Finds the first instance that is due for replacement (unhealthy or outdated) but could not restart, and returns the
+ * reason.
+ */
 export function findHeldInstance(
   view: ServicesView,
   app: App,

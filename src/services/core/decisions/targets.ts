@@ -21,11 +21,14 @@ export type ByConfiguration<Value> = ReadonlyMap<string, Value>;
 
 const NO_INSTANCES: InstanceCounts = { ready: 0, proven: 0, unproven: 0 };
 
-/** Returns a count for each configuration of `counts`, for the previous one and, last, for the current one. */
+/**
+ * Returns the target instance count of each configuration in `counts`, and of the previous and current configurations.
+ * The current configuration is the last entry.
+ */
 export function targets(phase: Phase, counts: ByConfiguration<InstanceCounts>): ByConfiguration<number> {
   const current = counts.get(phase.current) ?? NO_INSTANCES;
   const old = new Map([...counts].filter(([id]) => id !== phase.current));
-  // Ready new instances count towards the earlier total, so a scale-up during an update launches no old instance.
+  // Subtract ready new instances from the restore limit, so that scaling up during an update launches no old ones.
   const restoreUpTo = phase.maxRestored - (phase.name === 'moving' ? current.ready : 0);
   const result = divideOldShare(phase, old, oldShareOf(phase, current, old), restoreUpTo);
   return result.set(phase.current, Math.max(0, currentTargetOf(phase, current, sum([...result.values()]))));
@@ -46,7 +49,7 @@ function oldShareOf(phase: Phase, current: InstanceCounts, old: ByConfiguration<
       return Math.min(maxRestored, Math.max(existing, phase.total - keptWhileHeld(phase, current), forMinimum));
     }
     case 'ended':
-      // An old instance that is not ready does not displace a ready one.
+      // Keep the ready old instances. Keep unready old instances only if they displace no ready new instance.
       return Math.min(wanted, Math.max(sum(Array.from(old.values(), ({ ready }) => ready)), wanted - current.ready));
   }
 }
@@ -87,7 +90,7 @@ function divideOldShare(
   share: number,
   restoreUpTo: number,
 ): Map<string, number> {
-  // Ids are times, so the newest of the other configurations comes first.
+  // Sort the other configurations newest first. Their ids are timestamps.
   const others = [...old.keys()].filter((id) => id !== previous).sort((a, b) => (a < b ? 1 : -1));
   const ids = previous === undefined ? others : [previous, ...others];
   const result = new Map(ids.map((id) => [id, 0]));

@@ -59,8 +59,8 @@ export function chooseReplaced(
 }
 
 /**
- * Returns the stop order within one status. Completed instances stop before serving ones. Those that were never ready
- * stop before those that were, which may just be awaiting their next check. Age breaks ties.
+ * Returns the stop order within one status. Completed instances stop before serving instances. Instances that were
+ * never ready stop before previously ready instances, which may only be awaiting their next check. Age breaks ties.
  */
 function orderWithin(status: InstanceStatus, byAge: Comparator): Comparator {
   if (status === 'ready') return (a, b) => Number(a.isReady) - Number(b.isReady) || byAge(a, b);

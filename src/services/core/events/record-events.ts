@@ -68,7 +68,7 @@ export function recordNewVersion(
 ): void {
   const { principal, message } = appEntry.app.by ?? {};
   const { isScaling = false, text } = describeChange(before, appEntry.app);
-  // The message of a rollback may quote the output of a task or check.
+  // For a rollback, record only the failure code, because the message may quote the output of a task or check.
   const note = failure === undefined ? message : `rolled back: ${failure.code}`;
   recordInHistory(context, appEntry, { author: principal, isScaling, text: note ? `${text} (${note})` : text });
   const change = `${text}${principal ? ` by ${principal}` : ''}`;

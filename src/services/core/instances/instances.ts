@@ -68,7 +68,10 @@ export function put(context: ServicesContext, appEntry: AppEntry, given: Instanc
   return instance;
 }
 
-/** Whether a launch progresses in an app that has no old instances to stop, and enough queued ones for the next pass. */
+/**
+ * Whether this change is ordinary launch progress, whose reconciliation can be batched. That requires an app with no
+ * old or draining instances, and with enough queued instances for the next placement pass.
+ */
 function isRoutineLaunch(
   context: ServicesContext,
   { backlog, instanceIndex }: AppEntry,
@@ -153,7 +156,7 @@ export function markInstancePlaced(
     failures,
     health: NO_RESULTS,
     isReady: false,
-    // Declare these fields now: a later copy that had to add them would be many times slower, and larger.
+    // Initialize these fields here, because adding them in a later copy would be much slower and use more memory.
     task: undefined,
     readiness: undefined,
     hasBeenReady: undefined,

@@ -1,10 +1,10 @@
 /**
- * Keeps task ids unique after a snapshot is restored. The counters in the snapshot do not know which numbers were used
- * after it, so numbering continues from the Unix time of the restore, which no counter can have reached.
+ * Keeps task ids unique after a snapshot restore. The restored counters may repeat numbers that were used after the
+ * snapshot was taken, so numbering jumps to the Unix time of the restore, which no counter can have reached.
  */
 import type { ServicesContext } from '../step/context.js';
 
-/** Returns `number`, or the lowest incarnation or task number that is certainly unused if that is higher. */
+/** Raises an incarnation or task number to at least the restore time in Unix seconds, so that it is unused. */
 export function unusedTaskNumber(number: number, restoredAt = 0): number {
   return Math.max(number, Math.floor(restoredAt / 1000));
 }

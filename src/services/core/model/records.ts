@@ -25,8 +25,8 @@ export interface Group {
 }
 
 /**
- * An archived deleted app or previous group settings. An entry with neither is a gap marker: data of group `id` that
- * existed up to `until` was evicted.
+ * An archive record of a deleted app (`versions`) or of a group's previous settings (`group`). An entry with neither
+ * marks a gap: the history of group `id` up to `until` was evicted.
  */
 export interface ArchiveEntry {
   readonly id: string;
@@ -45,14 +45,18 @@ export interface AgentUpdate {
    * another configuration.
    */
   readonly version: ConfigId;
-  /** Whether the update has stopped a task there. Only then is the update to blame if the new instance does not fit. */
+  /**
+   * Whether the update has stopped a task on the agent. If not, a failure to place the new instance is not attributed
+   * to the update.
+   */
   readonly replacesTask: boolean;
 }
 
 export type DeploymentAction = 'StartApplication' | 'StopApplication' | 'ScaleApplication' | 'RestartApplication';
 
 /**
- * The changes of one request, in Marathon's steps. A finished deployment is deleted; only events report its outcome.
+ * The app changes of one request, divided into sequential steps as in Marathon. A finished deployment is deleted, and
+ * only events report its outcome.
  */
 export interface Deployment {
   readonly id: string;
@@ -76,7 +80,7 @@ export interface GroupBeforeDeployment {
 export type KillReason = 'deleted' | 'surplus' | 'rollout' | 'maintenance';
 
 export interface ReconcileDecision {
-  /** `agentId` is set if the instances may run only there. */
+  /** The instances to launch. `agentId` is set if they must run on a specific agent. */
   readonly launch: readonly {
     readonly configId: string;
     readonly count: number;

@@ -25,8 +25,8 @@ import type { ServicesView } from './view.js';
 type Projects = Pick<ServicesView, 'projects'>;
 
 /**
- * Returns the project's latest release if the app has the configuration that it deployed. Such an app rolls back only
- * with its release.
+ * Returns the project's latest release if it deployed the app's current configuration. The app then rolls back only as
+ * part of that release.
  */
 export function findReleaseOf({ projects }: Projects, { lastConfigChangeAt, spec }: App): Release | undefined {
   const [latest] = projects.get(projectNameOf(spec.id) ?? '') ?? [];
@@ -34,8 +34,9 @@ export function findReleaseOf({ projects }: Projects, { lastConfigChangeAt, spec
 }
 
 /**
- * Returns the commands that undo the latest release's change of the app, or undefined if the app does not run that release.
- * Unlike those of a single app, they keep the services consistent, and start no old image on upgraded data.
+ * Returns the CLI commands that undo the latest release's change to the app, or undefined if the app does not run that
+ * release. Unlike an app-level rollback, they keep the project's services consistent and never start an old image on
+ * upgraded data.
  */
 export function projectUndoOf(view: Projects, app: App): readonly string[] | undefined {
   const release = findReleaseOf(view, app);
@@ -52,7 +53,7 @@ export function projectUndoOf(view: Projects, app: App): readonly string[] | und
   return hasTarget && plan.action === 'deploy' ? [sh`mesoctl project rollback ${project}`] : [];
 }
 
-/** Whether an active release decides when the app has failed, and when it has proved itself. */
+/** Whether the app is part of an active release. If so, the release decides when the app has failed or is stable. */
 export function isBeingReleased(view: Projects, app: App): boolean {
   const release = findReleaseOf(view, app);
   return release !== undefined && isReleaseActive(release);
@@ -77,7 +78,7 @@ export function hasImages(service: ServiceSpec, those: VolumeWriter['images']): 
   );
 }
 
-/** Whether the release is the operator's explicit choice of images: a deploy, or one that accepts the data risk. */
+/** Whether the operator explicitly chose the release's images, by deploying them or by accepting the data risk. */
 export function choosesImages({ acceptsDataRisk, action }: Pick<ReleasePlan, 'acceptsDataRisk' | 'action'>): boolean {
   return action === 'deploy' || acceptsDataRisk === true;
 }
@@ -142,7 +143,10 @@ export function isDeployedAs(deployed: ServiceSpec | undefined, wanted: ServiceS
   );
 }
 
-/** Returns the releases that have left their changes in place, newest first. A rollback also undoes the unsuccessful ones before it, except for what they kept. */
+/**
+ * Returns the releases whose changes are still in effect, newest first. Rolling back a release also undoes the
+ * unsuccessful releases directly before it, back to a release that succeeded or has a `kept` step.
+ */
 export function releasesInEffect(project: Project): readonly Release[] {
   let isUndone = false;
   return project.filter((release) => {

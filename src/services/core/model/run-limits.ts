@@ -1,4 +1,7 @@
-/** The masters' limits on runs (docs/batch.md#run-limits). Those of a role and of all its ancestors apply. Pure. */
+/**
+ * Applies the run limits configured on the masters (docs/batch.md#run-limits). A run is subject to the limits of its
+ * role and of all ancestor roles. Pure.
+ */
 import { formatDuration } from '../../../base/text/duration.js';
 import { formatAmount } from '../../../offers/resources/amount-text.js';
 import { toMilli } from '../../../offers/resources/resource-value.js';
@@ -9,7 +12,10 @@ import { SCALAR_NAMES } from '../../placement/capacity.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import { priorityOf } from '../../spec/priority.js';
 
-/** The longest grace period under a maximum time limit, which a task that ignores SIGTERM could otherwise extend. */
+/**
+ * Cap on the kill grace period if a maximum time limit applies. Without it, a task could evade the limit by ignoring
+ * SIGTERM.
+ */
 const MAX_GRACE_SECONDS = 300;
 
 type LimitedSpec = Pick<RunSpec, 'role'> & Partial<RunSpec>;

@@ -20,7 +20,9 @@ export type ScopeIndexView = Pick<ScopeIndex, 'appsIn' | 'claimsOf' | 'ids' | 'p
 interface IndexedScope {
   readonly id: ScopeID;
   readonly apps: Set<string>;
-  /** The claims of the scope, by service and by address. Several claims share both if they name the same VIP. */
+  /**
+   * The scope's claims, indexed by service and by address. Claims for the same VIP have the same service and address.
+   */
   readonly byService: Map<string, Set<AddressedClaim>>;
   readonly byAddress: Map<string, Set<AddressedClaim>>;
 }
@@ -88,9 +90,9 @@ function emptyScope(id: ScopeID): IndexedScope {
 }
 
 /**
- * Returns the service's address, or a free one if it has none. Undefined if none is left. The search starts at a hash
- * of the service, so a client that has cached a deleted address is unlikely to reach another service. Its stride
- * depends on the name too, because similar names have adjacent hashes and would form long runs.
+ * Returns the service's existing address or a free address, or undefined if none is left. Probing starts at a hash of
+ * the service name, so a client that has cached a deleted address is unlikely to reach another service. The stride is a
+ * second hash, because similar names have adjacent hashes and would otherwise cluster.
  */
 function allocate(
   { byAddress, byService, id }: IndexedScope,

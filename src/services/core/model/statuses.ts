@@ -48,7 +48,10 @@ export function isCausedByTask({ state, reason }: mesos.TaskStatus): boolean {
   return !EXTERNAL_STATES.has(state) && !AGENT_REASONS.has(reason);
 }
 
-/** Returns the outcome of an exit that the `restart` policy makes final. A task that was killed, lost or never launched has not exited. */
+/**
+ * Returns the instance's final outcome if its task has exited and the `restart` policy forbids a restart. Returns
+ * undefined otherwise, including for a task that was killed, lost or never launched.
+ */
 export function finalOutcomeOf({ restart }: AppSpec, status: mesos.TaskStatus): FinalExit['outcome'] | undefined {
   if (restart === undefined || !isCausedByTask(status)) return undefined;
   if (status.state === 'TASK_FINISHED') return 'completed';

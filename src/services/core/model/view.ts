@@ -114,7 +114,7 @@ export function desiredInstancesOf(view: Pick<ServicesView, 'agentCountOf'>, spe
 export interface FailingAgent {
   readonly agentId: string;
   readonly host: string;
-  /** The role whose launches fail. Undefined if all do. */
+  /** The role whose launches fail on the agent. Undefined if launches fail for all roles. */
   readonly role: string | undefined;
   readonly message: string;
   readonly since: number;

@@ -48,7 +48,7 @@ function keepUpgradedServices(context: ServicesContext, active: Release): Releas
   return release;
 }
 
-/** Returns the ids of the services that the release removes, each before those that it needs. */
+/** Returns the ids of the services that the release removes, with dependents before their dependencies. */
 export function removedBy({ steps }: Release): readonly string[] {
   return Object.keys(steps)
     .filter((id) => steps[id]?.change === 'remove')
@@ -65,7 +65,7 @@ function begin(context: ServicesContext, release: Release, step: ReleaseStep, ta
     target.kind === 'app' &&
     target.spec.instances > 0 &&
     canUpdateWithoutRestart(app.spec, target.spec);
-  // New tasks give a repeated definition a fresh count of failures.
+  // Restart a failed app even if its definition is unchanged, so that its failure count starts from zero.
   const restarts = isSame && (action === 'restart' || appStatusOf(context, id)?.verdict.state === 'failed');
   const options = { isRollback: action !== 'deploy', restarts, restores: step.configId };
   const refusal = step.change === 'none' ? undefined : deployService(context, release, id, target, options);
@@ -122,7 +122,7 @@ function follow(context: ServicesContext, release: Release, step: ReleaseStep, t
     if (step.change === 'none') return {};
     const app = context.state.apps.get(id);
     if (app === undefined || app.isDeleting) return overridden;
-    // A new version of a secret gives the same definition another configuration.
+    // Compare definitions rather than configuration ids, because a secret update changes only the id.
     const released = context.state.appEntry(id)?.appOf(step.configId ?? '');
     if (
       released === undefined ||

@@ -13,7 +13,7 @@ interface Rollback {
   readonly spec: ProjectSpec;
   /** What the rollback would restore, by id. Null removes the service. */
   readonly restored: Readonly<Record<string, ServiceSpec | null>>;
-  /** The number of the release to which it returns. The default is the last one that succeeded. */
+  /** The number of the release to roll back to. Defaults to the last successful release. */
   readonly target?: number | undefined;
 }
 
@@ -53,7 +53,7 @@ export function findKeptServices(
   const deployedOf = (id: string) => deployedServiceOf(context.state, context.jobs, id);
   const writers = observeWriters(context, latest, 'mayHaveRun') ?? [];
   const added = Object.keys(restored).filter((id) => restored[id] === null);
-  // A service that is gone may have been renamed.
+  // Detect renames: an added service succeeds a service that is not deployed if they share a volume.
   const successorsOf = (old: ServiceSpec) =>
     deployedOf(old.spec.id) ? [] : added.filter((id) => shareVolume(old, deployedOf(id)));
   const isLeaving = ({ id }: VolumeWriter) => (id in restored ? !restored[id] : !deployedOf(id));
@@ -76,7 +76,7 @@ export function findKeptServices(
   }
   for (const [id, job] of findIrreversibleNeeds(context, { restored, spec, target }))
     kept.set(id, `it needs the irreversible job ${serviceNameOf(job)}, which has started`);
-  // The loop also visits the entries that it adds.
+  // Keep the dependencies of kept services too. This is transitive, because the loop visits the entries that it adds.
   for (const id of kept.keys())
     for (const [needed] of needsOf(spec, id)) if (!kept.has(needed)) kept.set(needed, `${serviceNameOf(id)} needs it`);
   for (const old of returning) {
@@ -87,8 +87,8 @@ export function findKeptServices(
 }
 
 /**
- * Yields each service with an irreversible job that it needs, if either would return to a version from before that job
- * started. A version that the operator has chosen since then is safe.
+ * Yields [service id, job id] for each service that depends on an irreversible job, if the rollback would return either
+ * of them to a version from before the job started. Versions that the operator has deployed since then are exempt.
  */
 function* findIrreversibleNeeds({ jobs, state }: ServicesContext, { restored, spec: { name }, target }: Rollback) {
   const chosen: ProjectSpec[] = [];

@@ -12,9 +12,9 @@ import { withStep } from './steps.js';
 import { storeRelease } from './store-release.js';
 
 /**
- * Returns the migration state of a job in a new release. A migration is due until it has succeeded with its definition.
- * It is due again if its results were lost, or if the project file returns to that definition after another one has
- * run. `resetAt` is when its data last started empty, in Unix ms.
+ * Returns the state of a migration job in a new release. The migration is due until it has succeeded with the same job
+ * definition. It is due again if its results were lost, or if the project returns to this definition after a different
+ * definition has run. `resetAt` is when the job's data was last created empty, in Unix ms.
  */
 export function migrationOf(
   project: Project | undefined,
@@ -52,8 +52,8 @@ export function recordMigrations(context: ServicesContext, name: string): void {
 }
 
 /**
- * Returns an obstacle while a migration of any release runs. A run without a task is stopped instead. A release that is
- * about to run a migration also waits for the runs of that job which a user has started.
+ * Returns a reason to wait if a migration run of any release is still active, and stops the migration runs that have no
+ * task yet. A release that is about to run a migration also waits for user-started runs of the same job.
  */
 export function awaitMigrations(context: ServicesContext, release: Release): ReleaseFailure | undefined {
   const { plan, project, state, steps } = release;

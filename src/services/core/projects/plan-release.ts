@@ -16,7 +16,7 @@ import { appStatusOf } from './services.js';
 export interface ReleaseRequest extends Omit<ReleasePlan, 'before' | 'createdAt'> {
   /** The ids of the services to remove. */
   readonly removed: readonly string[];
-  /** For a rollback: the release to restore, and why services stay as they are. */
+  /** Rollbacks only: `target` is the release to restore, and `kept` maps each service left unchanged to the reason. */
   readonly target?: Release;
   readonly kept?: ReadonlyMap<string, string>;
 }
@@ -76,7 +76,7 @@ export function planRelease(
   return { project: spec.name, number, plan, state: 'preparing', steps, writers, restore };
 }
 
-/** Returns the services that must be defined first: those that it needs, and the parents of a job. */
+/** Returns the ids of the services that must be defined before `id`: its dependencies and, for a job, its parents. */
 export function prerequisitesOf(spec: ProjectSpec, id: string): readonly string[] {
   const service = findService(spec, id);
   const parents = service?.kind === 'job' ? (service.spec.dependencies ?? []) : [];
@@ -107,8 +107,8 @@ function inheritBaseline(context: ServicesContext, previous: Release): NonNullab
 }
 
 /**
- * Returns when the data of a job, or of a service that it needs, last started empty. Infinity means that this release
- * creates such an app or shared volume.
+ * Returns the last time that a shared volume of the job or its dependencies was created empty, in Unix ms. Returns
+ * Infinity if this release creates such a volume, or an app that the job depends on.
  */
 function lastResetOf({ state }: ServicesContext, spec: ProjectSpec, steps: Release['steps'], id: string): number {
   const needed = parentsFirst([id], (one) => prerequisitesOf(spec, one)).order;
@@ -119,7 +119,7 @@ function lastResetOf({ state }: ServicesContext, spec: ProjectSpec, steps: Relea
   });
   const times = volumes.flatMap((volume) => {
     const { current, otherCopy } = state.sharedVolumeOf(volume);
-    // An import sets `usedUntil`.
+    // Skip volumes that did not start empty: another copy exists, or data was imported (which sets `usedUntil`).
     if (otherCopy !== undefined || current?.usedUntil !== undefined) return [];
     return current?.createdAt ?? Number.POSITIVE_INFINITY;
   });
@@ -133,13 +133,13 @@ function changeOfService(
   deployed: DeployedService | undefined,
 ): ReleaseStep['change'] {
   const wanted = targetOf(request, id);
-  // An unsuccessful release may have removed the service already.
+  // A service that is neither wanted nor deployed counts as removed: an unsuccessful release may have deleted it.
   if (wanted === undefined) return deployed === undefined ? 'remove' : 'none';
   if (deployed === undefined) return 'create';
   if (wanted.deferred !== undefined) return 'none';
   if (!isDeployedAs(deployed, wanted)) return 'update';
   if (wanted.kind === 'job' || wanted.spec.instances === 0) return 'none';
-  // An app that has not shown that it works is tried again, and the release depends on it.
+  // Treat an unchanged app as updated if it is not known to work, so that the release retries it and waits for it.
   const isUnproven =
     context.state.apps.get(id)?.isUnproven === true || context.state.lockOf(id) !== undefined || isAppHeld(context, id);
   return request.action === 'restart' || isUnproven || appStatusOf(context, id)?.verdict.state === 'failed'
