@@ -69,14 +69,14 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     context.portCooldown.expireUntil(now.monotonicMs);
     const hasWork = context.incrementalWork.run();
     let hasApps = reconcileChangedApps(context, this.#stepBudget);
-    // The services that a release starts are placed in the same step.
+    // Reconcile again if a release advanced, so that the services that it starts are placed in this step.
     if (this.#releases.run()) hasApps = reconcileChangedApps(context, this.#stepBudget);
     context.volumes.run(context);
     this.#scopes.run();
-    // The masters must know a new role before it is revived.
+    // Send the roles first: the masters must know a new role before the offer manager sends REVIVE for it.
     this.#sendRoles();
     const hasOffers = context.offerManager.run(context);
-    // A request may have removed the cause of a refusal.
+    // Retry refused backup jobs after any request, which may have removed the cause of the refusal.
     context.state.haveBackupInputsChanged ||=
       context.state.backupRefusals.size > 0 && events.some(({ kind }) => kind === 'request' || kind === 'job-request');
     if (context.state.haveBackupInputsChanged || events.some(({ kind }) => kind === 'teams' || kind === 'connected'))

@@ -7,12 +7,12 @@ import type { Job } from '../api/records/jobs.js';
 import { appOrJobDnsLabel } from '../spec/dns-label.js';
 
 /**
- * Returns the ids of the apps and jobs whose DNS name belongs to another. Apps come before jobs, and then the one that
- * was created first. Those without a recorded creation are the oldest, and share their name.
+ * Returns the ids of the apps and jobs that lose a DNS name collision. Apps win over jobs, and then the oldest wins.
+ * Workloads without a recorded creation order tie as oldest, and share the name.
  */
 export function findIdsWithoutDnsName(apps: Iterable<App>, jobs: Iterable<Job>): ReadonlySet<string> {
   const claims = [
-    // Apps of one deployment have the same `createdAt`.
+    // The id breaks ties, because apps of one deployment have the same `createdAt`.
     ...Array.from(apps, ({ createdAt, isDeleting, spec }) =>
       isDeleting ? undefined : { spec, rank: createdAt === undefined ? 'app' : `app ${createdAt} ${spec.id}` },
     ),

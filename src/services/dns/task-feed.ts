@@ -42,7 +42,8 @@ const OWNER_EVENTS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Caches the apps and jobs whose DNS name belongs to another, and marks their tasks for an update when that changes.
+ * Caches the ids of the apps and jobs that lose a DNS name collision. Marks their tasks for an update when a name
+ * changes owner.
  */
 class NameOwners {
   isStale = true;
@@ -53,7 +54,7 @@ class NameOwners {
     private readonly touched: Map<string, TaskReader>,
   ) {}
 
-  /** Returns the ids of the apps and jobs whose DNS name belongs to another, recomputing them if stale. */
+  /** Returns the ids of the apps and jobs that lose a DNS name collision, recomputing them if stale. */
   refresh(): ReadonlySet<string> {
     const before = this.#unnamed;
     if (before !== undefined && !this.isStale) return before;
@@ -91,7 +92,7 @@ export async function* streamDnsTaskChanges(
         yield* inBatches(allTasks(services, owners), isWanted);
       }
       if (isProberCutOff) touchSiblings(services, touched);
-      // A deleted job releases its name without an event.
+      // Recompute the owners periodically while names collide, because deleting a job frees its name without an event.
       if (owners.refresh().size > 0 && polls % POLLS_PER_HEARTBEAT === 0) owners.isStale = true;
       if (touched.size > 0) yield* inBatches(takeTouched(services, touched, owners), isWanted);
       else if (polls % POLLS_PER_HEARTBEAT === 0) yield { changes: [] };

@@ -189,7 +189,10 @@ export class ApiRequest {
     return this.#charge(measureJson(value).work) ?? { value };
   }
 
-  /** Counts a stored definition that must be validated again. One of ordinary size is free, so that a whole cluster can be scaled. */
+  /**
+   * Charges the revalidation of a stored definition to the request's work limit. A definition of ordinary size costs
+   * nothing, so that one request can scale all apps.
+   */
   chargeInherited(spec: AppSpec): ErrorReply | undefined {
     return this.#charge(Math.max(0, measureDefinition(spec).work - ORDINARY_DEFINITION_WORK));
   }

@@ -53,7 +53,10 @@ export function jobChangeWarnings(changes: readonly JobChange[], view: JobsView,
   return [...rootWarnings(changed), ...(isTemporary ? [] : dnsWarnings(changed, stored, permissions))];
 }
 
-/** Warns when an image begins to run as the host's root by default. The image's USER is known only to the agent. */
+/**
+ * Warns about workloads that this change makes run as the host's root by default. The warning is conditional, because
+ * only the agent knows the image's USER.
+ */
 function rootWarnings(changed: readonly Changed[]): string[] {
   const ids = changed
     .filter(({ before, workload }) => defaultsToRoot(workload) && (before === undefined || !defaultsToRoot(before)))
@@ -72,7 +75,10 @@ function defaultsToRoot(workload: ImageWorkload): boolean {
   return hasDockerSemantics(workload) && hostUser === ROOT_USER && !hasUser;
 }
 
-/** Warns of each new app or job whose DNS name is taken. The order is that of `findIdsWithoutDnsName`. */
+/**
+ * Warns about each new app or job whose DNS name is taken. Name ownership follows the same precedence as in
+ * `findIdsWithoutDnsName`.
+ */
 function dnsWarnings(
   changed: readonly Changed[],
   stored: (isWanted: SpecFilter) => readonly Changed[],

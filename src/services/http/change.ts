@@ -27,7 +27,7 @@ export async function change(
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     request.warnings = [];
     const planning = plan(request.services.view);
-    // A synchronous plan is authorized against the same state that it has read.
+    // Do not await a synchronous plan, so that it is authorized against the same state that it read.
     const planned = planning instanceof Promise ? await planning : planning;
     if (isErrorReply(planned)) return planned;
     const { permissions, services } = request;

@@ -19,7 +19,7 @@ export class ErrorReply implements Reply {
     readonly message: string,
     readonly more: Readonly<Record<string, unknown>> = {},
     readonly headers: Readonly<Record<string, string>> = {},
-    /** Supplies the code, details and remedies of the native API's format. */
+    /** The original error, from which the native API takes the response's code, details and suggestions. */
     readonly cause?: MesoError,
   ) {
     this.body = JSON.stringify({ message, ...more });

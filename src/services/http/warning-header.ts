@@ -1,7 +1,7 @@
 /**
- * Returns warnings in the `Warning` header (RFC 7234), as Kubernetes does. Bodies keep the shape that clients expect.
- * Code 299 marks a warning about the definition alone, which the command line finds itself and prints with its line.
- * Code 199 marks one about the change, which only the scheduler can find.
+ * Returns warnings in the `Warning` header (RFC 7234), as Kubernetes does, so that bodies keep the shape that clients
+ * expect. Code 299 marks a warning about the definition alone, which the CLI also detects and prints with a line
+ * number. Code 199 marks a warning about the change, which only the scheduler can detect.
  */
 import { formatWarning, type SpecWarning } from '../spec/warnings.js';
 import type { Reply } from './reply.js';

@@ -1,9 +1,9 @@
 /**
- * Enforces account limits between the run tracker and the queue. An account's runs take its limits in the order of
- * priority and age, and the queue sees only the admitted tasks. So no pass, plan or claim can exceed a limit, and a run
- * that waits for one delays no other account.
+ * Enforces account limits between the run tracker and the queue. An account's limits are allocated to its runs by
+ * priority and age, and the queue sees only the admitted tasks. No placement pass, plan or claim can therefore exceed a
+ * limit, and a run that is waiting at its limit delays no other account.
  *
- * A run that would not start even with the whole limit is *blocked*. It goes last, and gets only what the others leave.
+ * A run that could not start even with the whole limit is *blocked*. It is admitted last, from the remaining budget.
  */
 import { toMilli } from '../../offers/resources/resource-value.js';
 import type { Run } from '../api/records/jobs.js';
@@ -26,7 +26,10 @@ interface Entry {
   counts: RunCounts;
   /** The amount that each task takes from each budget. */
   needs: readonly { readonly budget: Budget; readonly milli: number }[];
-  /** Why the run could not start even with the whole limit, if that is known without a claim. */
+  /**
+   * Why the run could not start even if it had the account's whole limit. Refused claims are tracked in `refusal`
+   * instead.
+   */
   obstacle?: WaitReason | undefined;
   /** Sequence number of the claim refusal that blocks the run. The latest sorts last, so refused runs take turns. */
   refusal?: number | undefined;
@@ -95,7 +98,10 @@ export class AccountLimiter {
     if (account?.entries.size === 0) this.#accounts.delete(run.account);
   }
 
-  /** Blocks or unblocks the run, and the account's runs with the same needs. */
+  /**
+   * Blocks the run if its resource claim was refused, and unblocks it otherwise. Does the same for the account's runs
+   * with identical requirements.
+   */
   claimDecided(run: Run, isRefused: boolean): void {
     const account = this.#accounts.get(run.account);
     if (account === undefined || (!isRefused && account.entries.get(run.id)?.refusal === undefined)) return;
@@ -105,7 +111,7 @@ export class AccountLimiter {
     this.#changed.add(account);
   }
 
-  /** Divides the limits of the accounts whose runs have changed. Called once in each step, before placement. */
+  /** Redistributes each changed account's limits among its runs. Called once per step, before placement. */
   run(host: JobSchedulerContext): void {
     const capacity = this.#accounts.size === 0 ? undefined : host.capacity;
     for (const account of capacity === this.#capacity ? [] : this.#accounts.values()) {
@@ -121,7 +127,7 @@ export class AccountLimiter {
   #divide(account: Account, host: JobSchedulerContext): void {
     const { budgets, entries, line } = account;
     if (line.length > entries.size) account.line = line.filter((entry) => entries.get(entry.run.id) === entry);
-    // The line is nearly in order, so this takes linear time.
+    // The entries are almost sorted already, so sorting takes about linear time.
     if (account.isSorted !== true) account.line.sort(compareEntries);
     account.isSorted = true;
     for (const budget of budgets.values()) budget.leftMilli = toMilli(budget.hold.limit);
@@ -167,7 +173,7 @@ function findObstacle({ needs, run: { id, spec } }: Entry, host: JobSchedulerCon
   return (
     needs.find(({ budget, milli }) => milli * (nodes ?? 1) > toMilli(budget.hold.limit))?.budget.hold ??
     host.capacity.whyTooFewAgents(resourceProfileOf(appSpecOf(spec)), nodes) ??
-    // Without a key, the only reason is that the leader accepts no claims.
+    // The empty key matches no claim, so this returns a reason only if the leading master does not support claims.
     host.claims.reasonOf({ id, key: '', nodes, role })
   );
 }
@@ -185,7 +191,7 @@ function compareEntries(a: Entry, b: Entry): number {
   );
 }
 
-/** Gives the entry as many tasks as its budgets have left. */
+/** Admits as many of the run's ready tasks as fit in the remaining budgets, and deducts them from those budgets. */
 function admit(entry: Entry): void {
   const { counts, needs, obstacle, run } = entry;
   const { nodes = 1 } = run.spec.run;
@@ -197,7 +203,7 @@ function admit(entry: Entry): void {
   const keepsRest = entry.admitted < counts.ready && blockedRankOf(entry) === 0;
   for (const { budget, milli } of needs) {
     budget.leftMilli -= entry.admitted * milli;
-    // The rest is kept for this run, or the account's smaller runs could overtake it forever.
+    // Reserve the remaining budget for this run. Otherwise the account's smaller runs could starve it.
     if (keepsRest && milli * nodes > budget.leftMilli) budget.leftMilli = 0;
   }
 }

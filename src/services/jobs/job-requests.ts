@@ -162,7 +162,8 @@ function putJob(
   if (isSpecErrors(schedules)) return refuseInvalid(schedules.errors);
   const errors = [...validateJobDependencies(spec)];
   if (errors.length > 0) return refuseInvalid(errors);
-  // A job from before a limit can still be suspended and rescheduled.
+  // Enforce run limits only if the run spec changes, so that a job that predates a limit can still be suspended or
+  // rescheduled.
   const overLimit = host.runLimits.findExceeded(spec.run, account);
   if (overLimit !== undefined && !isBackupJob(spec) && !isDeepEqual(before?.spec.run, spec.run))
     return refuse(422, `cannot store job "${spec.id}": ${overLimit}`);
@@ -254,7 +255,8 @@ function setPriority(job: Job, { account, priority }: SetPriority, context: JobR
   // Runs that shared a definition keep sharing it, because placement caches its results by identity.
   const specs = new Map<JobSpec, JobSpec>();
   for (const run of [...context.table.liveOf(job.spec.id).values()]) {
-    // The priority was checked against the limits of the job's current role, and an older run may have another.
+    // Skip runs from an earlier role of the job, because the priority was validated only against the current role's
+    // limits.
     if (run.spec.run.role !== job.spec.run.role || run.spec.run.priority === priority) continue;
     const spec = specs.get(run.spec) ?? withPriority(run.spec);
     specs.set(run.spec, spec);
@@ -291,7 +293,7 @@ function deleteJob(
 function runJob({ imageDigests, spec }: Job, request: RunRequest, context: JobRequestContext): JobChangeResult {
   if (request.env?.[BACKUP_INIT_VARIABLE] && isCreatingRepository(context.table, spec.run))
     return refuse(409, `cannot start "${spec.id}": another backup is creating the repository. Wait, and omit --init`);
-  // A user who asks for a backup should see its failure at once.
+  // Disable retries for a manually started backup, so that the user sees a failure at once.
   const result = prepareRun(isBackupJob(spec) ? { ...spec, run: { ...spec.run, retries: 0 } } : spec, request, context);
   if (result.type !== 'run') return result;
   const run = {
@@ -394,7 +396,10 @@ function stopRun(
   return { type: 'done' };
 }
 
-/** Repeats a run with its own definition if it had one. Otherwise it gets the job's current one, because users often fix the job before retrying. */
+/**
+ * Retries a finished run. Reuses the run's overriding definition if it had one. Otherwise uses the job's current
+ * definition, because users often fix the job before retrying.
+ */
 function retryRun(
   job: Job,
   { account, boundRoles, isAttached, runId }: RetryRun,

@@ -36,7 +36,10 @@ import { hasFutureTimes, isServed, resumeSchedule, withNextDueTime, withServedTi
 export interface JobsOptions {
   readonly random: Random;
   readonly nextDue: NextDueTimeFn;
-  /** Shared by all terms of a process, because a forward step of the clock ends the term. */
+  /**
+   * Detects jumps of the wall clock. It is shared by all scheduler terms of a process, because a forward jump ends the
+   * term.
+   */
   readonly clockSteps?: ClockStepDetector | undefined;
 }
 
@@ -65,7 +68,7 @@ export class JobScheduler implements JobSchedulerHooks {
   #reconcileAt: number | undefined;
   #round = 0;
   #hasExhaustedSchedule = false;
-  /** The time from `#now` until a forward step of the clock counts as permanent. */
+  /** Time left, as of `#now`, until a forward jump of the wall clock is accepted as permanent. */
   #unsettledMs = 0;
   #now: Instant = { monotonicMs: 0, unixMs: 0 };
 
@@ -115,7 +118,8 @@ export class JobScheduler implements JobSchedulerHooks {
   }
 
   #requestContext(host: JobSchedulerContext): JobRequestContext {
-    // A run that ended earlier in this step takes effect before a request can change its job or start a newer run.
+    // Process the runs that ended earlier in this step first, before a request can change their job or start a newer
+    // run.
     this.#dependencies.flush(host);
     const { nextDue, random } = this.#options;
     return { table: this.#table, tracker: this.#tracker, dependencies: this.#dependencies, host, nextDue, random };
@@ -240,7 +244,7 @@ export class JobScheduler implements JobSchedulerHooks {
     const { monotonicMs, unixMs } = this.#now;
     if (this.#tracker.limiter.hasWork) return monotonicMs;
     const dueAt = this.#due.nextDeadlineMs();
-    // A clock that is far ahead can exhaust a schedule, so the clock is also checked while no job is due.
+    // Keep checking the clock if a schedule has no due times left, because the cause may be a clock that is far ahead.
     const dueInMs = Math.min(CLOCK_CHECK_MS, Math.max(0, (dueAt ?? Number.POSITIVE_INFINITY) - unixMs));
     const due = dueAt === undefined && !this.#hasExhaustedSchedule ? undefined : monotonicMs + dueInMs;
     const deadlines = [
@@ -272,7 +276,8 @@ export class JobScheduler implements JobSchedulerHooks {
         startBy: at + maxLatenessMs(schedule),
       };
       if (isServed(job, at) || this.#table.hasRun(run)) continue;
-      // The time of a restore is ignored while it is in the future, because then it came from a wrong clock.
+      // A run that was due before a snapshot restore may already have run. Ignore a restore time in the future, which
+      // came from a wrong clock.
       const mayHaveRun = at <= restoredAt && restoredAt <= now;
       const why = mayHaveRun
         ? 'it was due before the masters were restored from a snapshot, so it may have run'

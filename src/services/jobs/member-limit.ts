@@ -1,7 +1,7 @@
 /**
- * Limits the member records of arrays and gangs, because the store limits its keys. An owner is an account within a
- * role. Each owner gets its share (`shareOf`), so it leaves some records for the next, and busy owners converge to equal
- * shares as their tasks end.
+ * Limits the number of member records of arrays and gangs, because the store has a key limit. Each owner (an account
+ * within a role) may use only its share (`shareOf`). This leaves capacity for other owners, and busy owners converge to
+ * equal shares as their tasks end.
  */
 import { shareOf } from '../../security/rules/shares.js';
 import type { Run } from '../api/records/jobs.js';

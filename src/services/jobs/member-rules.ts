@@ -123,7 +123,8 @@ function mayHaveStarted(member: Run): boolean {
 /** Ends the attempt of a gang as if the run had had one task: that of the member that caused the end. */
 function concludeGang(run: Run, set: MemberSet, at: number): Run {
   const members = [...set.ended.values()];
-  // A member that loses a preempted, drained or timed-out peer may fail before that peer's end is reported.
+  // Prefer a timeout, preemption or drain as the gang's outcome. Other members may fail as a consequence, and be
+  // reported first.
   const decisive =
     members.find(({ state }) => state === 'timed-out') ??
     members.find(({ taskEnd }) => taskEnd?.reason === 'REASON_CONTAINER_PREEMPTED') ??

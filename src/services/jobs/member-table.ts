@@ -90,7 +90,10 @@ export class MemberTable {
     this.#retainedChars += chars;
   }
 
-  /** Makes the delayed writes that are due, and deletes expired outcomes. No outcome expires for `postponedMs`. */
+  /**
+   * Performs the delayed writes that are due, and deletes expired outcomes. Expiry by age is suspended while
+   * `postponedMs` is positive.
+   */
   runTimers(host: JobSchedulerContext, postponedMs: number): void {
     for (const { dueMs, member } of this.#unstored.values()) {
       if (dueMs > host.now.monotonicMs) break;

@@ -3,15 +3,15 @@ import type { Run } from '../api/records/jobs.js';
 import { effectiveKillGraceSeconds } from '../spec/app-traits.js';
 import { attemptStartOf, finishRun, MAX_RUN_BACKOFF_MS } from './run.js';
 
-/** The grace period that agents give a task without one of its own. */
+/** The kill grace period that agents apply if a task specifies none. */
 const DEFAULT_GRACE_SECONDS = 3;
 
 /** How long timeouts and start deadlines are postponed after a forward step of the clock, which may be corrected. */
 export const RUN_DEADLINE_SETTLE_MS = 10 * 60_000;
 
 /**
- * Returns the run with any expired deadline applied. No deadline expires for `postponedMs`. `describeMiss` explains a
- * missed start deadline.
+ * Returns the run with any expired deadline applied. Deadlines are suspended while `postponedMs` is positive.
+ * `describeMiss` explains a missed start deadline.
  */
 export function applyRunDeadlines(
   run: Run,
@@ -71,7 +71,9 @@ function limitOf(run: Run): number {
     : startedAt + timeoutSeconds * 1000 - spentMs;
 }
 
-/** Returns the time from a task's start until it has terminated at the latest, if it has a time limit. */
+/**
+ * Returns the maximum lifetime of a task: its time limit plus its kill grace period. Undefined if it has no time limit.
+ */
 export function limitMsOf({ spec: { run } }: Run): number | undefined {
   return run.timeoutSeconds === undefined
     ? undefined

@@ -8,7 +8,8 @@ import { finishRun } from './run.js';
 
 /** Returns the run that was created last. A due time that was skipped because of an active run does not count. */
 export function findNewestRun(runs: readonly Run[], now: number): Run | undefined {
-  // After the clock was set back, the runs that were created before must not hide later ones.
+  // Treat runs that ended in the future as the oldest. They predate a clock correction, and would otherwise hide newer
+  // runs.
   const createdAt = ({ dueAt, endedAt = now }: Run) => (endedAt > now ? 0 : Math.min(dueAt, endedAt));
   let newest: Run | undefined;
   for (const run of runs) {

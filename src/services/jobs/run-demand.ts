@@ -56,7 +56,8 @@ export function appSpecOf(job: JobSpec): AppSpec {
   const spec: AppSpec = {
     id: `/${job.id.replaceAll('.', '/')}`,
     isRun: true,
-    // The master never preempts a task with a persistent volume.
+    // Only tasks that can be preempted may borrow resources, and the master never preempts a task with a persistent
+    // volume.
     borrows: (job.run.preemptible === true && !job.run.sharedVolumes?.length) || undefined,
     ...commandOfRun(job.run),
     ...(job.run.interactive === 'terminal' && { tty: true }),

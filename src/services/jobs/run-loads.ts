@@ -47,7 +47,8 @@ function toUses(units: readonly Run[], now: number): readonly Use[] {
   return units.map((unit, index) => {
     const { amounts, sparesGpus } = resourceProfileOf(appSpecOf(unit.spec));
     const limitMs = limitMsOf(unit) ?? UNLIMITED_MS;
-    // Tasks without limits get distinct ends, so that a slot counts on no more of them than it needs.
+    // Add `index` to give tasks without a time limit distinct end times, so that a planned start waits for only as many
+    // of them as it needs.
     const startedAt =
       limitMs >= UNLIMITED_MS
         ? (unit.place?.launchedAt ?? now) + index

@@ -144,7 +144,8 @@ export function selectForOffers(
     slots.set(needsKey, left - 1);
     count.maxFitting = Math.max(count.maxFitting, left);
     if (left <= 0 || (known !== undefined && count.tasks >= 2 * limit)) {
-      // Placement holds back runs only for a claimant that it sees waiting.
+      // Select the claim's run even if it does not fit. Placement holds back other runs for a claim only if the claim's
+      // run is in the pass.
       if (key === claim?.key || (left === 0 && nodes === undefined && count.unfit++ < MAX_UNFIT_TASKS)) select(current);
       return 'skip-group';
     }
@@ -152,7 +153,7 @@ export function selectForOffers(
     count.tasks += nodes ?? 1;
     return nodes === undefined && launches + 1 < current.ready ? 'launch' : 'launch-last';
   });
-  // A promised start time can make a run due before an equal run that is ahead of it in the queue.
+  // Also select runs whose planned start time has come, even if equivalent runs are ahead of them in the queue.
   for (const [run, tasks] of due) while ((selected.get(run)?.length ?? 0) < Math.min(tasks, run.ready)) select(run);
   return selected;
 }

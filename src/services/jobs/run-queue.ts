@@ -51,7 +51,7 @@ interface Group extends RunGroup {
 interface Entry extends OrderedRun, RunCounts {
   /** Set while `ready` is positive. */
   group?: Group | undefined;
-  /** The ids of the agents that only this run avoids. */
+  /** Comma-separated ids of the agents that this run avoids because of its own failed launches. */
   avoided?: string | undefined;
 }
 

@@ -43,7 +43,7 @@ const UNREACHABLE_MS = 10 * 60_000;
 /** Grace period after reconnecting, in which the master can report that an unreachable agent has returned. */
 const RECONCILIATION_MS = 60_000;
 
-/** Applies the default and maximum settings to a run that has no task. */
+/** Applies the defaults and maximums of the run limits to a waiting run. Returns members and other runs unchanged. */
 export function withRunLimits(run: Run, { runLimits }: JobSchedulerContext): Run {
   const spec = run.state === 'waiting' && run.index === undefined ? runLimits.apply(run.spec, run.account) : run.spec;
   return spec === run.spec ? run : { ...run, spec };
@@ -174,14 +174,18 @@ export class RunTracker {
     if (run !== undefined) this.#updateQueue(run, host);
   }
 
-  /** Reports the result of a launch, if the status has one. Returns true if it failed and must not use an attempt. */
+  /**
+   * Records a successful or failed launch if the status shows one. Returns true if the launch failed because of the
+   * agent, so that it does not count as an attempt.
+   */
   recordLaunch(unit: Run, place: InstancePlacement, status: mesos.TaskStatus, host: JobSchedulerContext): boolean {
     if (unit.state !== 'starting') return false;
     const run = this.#runOf(unit);
     if (status.state === 'TASK_RUNNING') host.launches.started(run.id, place.agentId);
     if (!isFailedLaunch(status)) return false;
     const { nodes } = run.spec.run;
-    // The other ranks of a gang are no evidence, because each try restarts them.
+    // For a gang, members that started elsewhere do not show that this agent is at fault, because each attempt restarts
+    // all members.
     const hasStarted = nodes === undefined && run.startedAt !== undefined;
     const units = nodes === undefined ? unitsOf(run, this.#table) : [];
     const isExcused = host.launches.failed(
@@ -189,7 +193,8 @@ export class RunTracker {
       place,
       status,
     );
-    // Docker Engine may have started the command just before it stopped responding.
+    // A Docker Engine failure still counts as an attempt, because the command may have started just before Docker
+    // stopped responding.
     return isExcused && !(unit.isSeen === true && parseFailureCause(status) === 'docker-engine');
   }
 
@@ -285,7 +290,10 @@ export class RunTracker {
     return this.#table.putMember(this.#runOf(member), member, host);
   }
 
-  /** Gives records to the indexes below `end`, and to the stopped ones that come next. Returns the run with the new counts. */
+  /**
+   * Creates member records for the indexes below `end`, and for any stopped indexes directly after them. Returns the
+   * run with updated counts.
+   */
   #createMembers(before: Run, end: number, host: JobSchedulerContext): Run {
     const set = this.#table.members.of(before);
     const stopped = stoppedIndexesOf(before, set);
@@ -412,7 +420,10 @@ export class RunTracker {
     return Math.max(since + UNREACHABLE_MS - now.monotonicMs, RECONCILIATION_MS - connectedForMs);
   }
 
-  /** Time until an interactive run is stopped. Its client may be unable to renew the lease while there is no master. */
+  /**
+   * Time until an interactive run's lease expires. It counts from the last renewal or from the connection to the
+   * master, whichever is later, because the client may be unable to renew without a master.
+   */
   #leaseLeftMs({ id }: Run, { connectedForMs, now }: JobSchedulerContext): number {
     const renewedAt = this.#renewed.get(id) ?? Number.POSITIVE_INFINITY;
     return INTERACTIVE_LEASE_MS - Math.min(now.monotonicMs - renewedAt, connectedForMs);

@@ -76,8 +76,8 @@ export function unitsOf(run: Run, view: Pick<JobsView, 'activeMembersOf'>): read
 }
 
 /**
- * Renumbers the next task of a run or member that may come from a snapshot, and so may have had later tasks. New indexes of
- * an active array take their number from the run.
+ * After a snapshot restore, gives the next task of a run or member a fresh number, because its stored id may have been
+ * used since the snapshot. This includes an active array run, whose new members inherit its task number.
  */
 export function withUnusedTaskId(run: Run, restoredAt: number | undefined): Run {
   const hasNextTask = run.state === 'waiting' || (hasWaitingTask(run) && !isGang(run));
@@ -98,7 +98,7 @@ export function placeRun(run: Run, place: InstancePlacement | undefined): Run {
   });
 }
 
-/** Returns the start times of a run whose attempt begins to run. */
+/** Returns the timestamp fields to set on a run when an attempt starts running at `at`. */
 export function startTimesOf(
   { spentMs, startedAt }: Run,
   at: number,
@@ -106,12 +106,15 @@ export function startTimesOf(
   return { startedAt: startedAt ?? at, resumedAt: spentMs === undefined ? undefined : at, startBy: undefined };
 }
 
-/** Returns when the current attempt began to run. Before 0.3.0, a retry has only the start of the first attempt. */
+/**
+ * Returns when the current attempt began to run. For a retry stored before 0.3.0, returns the start of the first
+ * attempt.
+ */
 export function attemptStartOf({ resumedAt, spentMs, startedAt }: Run): number | undefined {
   return spentMs === undefined ? startedAt : resumedAt;
 }
 
-/** Applies a status update of the run's current task. For `isExcused`, see `TaskEnd`. */
+/** Applies a status update of the run's current task. `isExcused` means that the launch failed because of the agent. */
 export function applyRunStatus(before: Run, status: mesos.TaskStatus, at: number, isExcused = false): Run {
   const statusClass = classifyTaskStatus(status);
   const run = withAgentLost(before, statusClass === 'unreachable');
@@ -138,7 +141,10 @@ export function applyRunStatus(before: Run, status: mesos.TaskStatus, at: number
   }
 }
 
-/** Returns the same run unless `usage` raises one of its maximums. */
+/**
+ * Returns the run with its recorded CPU time and peak memory raised to those in `usage`, or the same object if neither
+ * increases.
+ */
 export function withHighestUsage(run: Run, usage: RunUsage | undefined): Run {
   if (usage === undefined) return run;
   const cpuSeconds = Math.max(usage.cpuSeconds, run.usage?.cpuSeconds ?? 0);
@@ -193,7 +199,7 @@ export function endTask(run: Run, { isExcused, reason, state }: TaskEnd, at: num
   if (isPreempted) return preempt(ended, at, taskEnd);
   if (hasNeverRun(run, taskEnd)) return requeue(run, at + pauseAfter(run), at);
   if (isExcused) {
-    // The start deadline stays, or a run would wait forever for an agent that never recovers.
+    // Keep the original start deadline. Otherwise the run could wait forever for an agent that never recovers.
     const next = requeue(withEndedTask(ended, at, taskEnd), at, at);
     return { ...next, startBy: run.startBy ?? next.startBy };
   }

@@ -1,7 +1,7 @@
 /**
- * Remembers which due times of a job have had their run, and resumes a schedule after the clock was set back. The history
- * cannot tell, because it is trimmed. A single high-water mark cannot either: one run under a clock that is a week ahead
- * would cancel that week. Pure.
+ * Tracks the due times for which a job has already run ("served" times), and resumes its schedule after the clock was
+ * set back. The run history is not enough, because it is trimmed. Neither is a single high-water mark: one run while
+ * the clock is a week ahead would suppress that week's runs. Pure.
  */
 
 import type { Job, Run, ServedRange } from '../api/records/jobs.js';
@@ -18,7 +18,10 @@ export function isServed(job: Job, at: number): boolean {
   return findRange(job, at) !== undefined;
 }
 
-/** Records a due time. A skipped one only extends a range, so that a job that often overruns keeps a single range. */
+/**
+ * Marks the due time `at` as served. A skipped time may extend an existing range but never starts one, so a job that
+ * often overruns keeps a single range.
+ */
 export function withServedTime(job: Job, at: number, isSkipped: boolean, nextDue: NextDueTimeFn): Job {
   const { served = [], spec } = job;
   if (isServed(job, at)) return job;
@@ -38,7 +41,7 @@ export function withNextDueTime(job: Job, at: number | undefined, nextDue: NextD
     : withNextDueTime(job, nextJobDueTime(job.spec, range.last, nextDue), nextDue);
 }
 
-/** Whether a clock that was ahead of `now` has changed the job or its runs. */
+/** Whether a scheduled job or its runs have timestamps after `now`, which means that the clock was set back. */
 export function hasFutureTimes({ served = [], spec, version }: Job, runs: readonly Run[], now: number): boolean {
   return (
     spec.schedules.length > 0 &&
@@ -66,7 +69,7 @@ export function resumeSchedule(
     const { dueAt, endedAt = 0, startBy = dueAt } = run;
     return hasHadNoTask(run) && Math.min(endedAt, startBy) > now && !isServed(job, dueAt);
   });
-  // A due time that passed while the clock was wrong may start late.
+  // Look back by the allowed lateness, so that a run that became due while the clock was wrong can still start.
   const lateSince = now - Math.max(...job.spec.schedules.map(maxLatenessMs));
   const after = Math.min(now, Math.max(lateSince, Date.parse(job.version), ...started.filter((at) => at <= now)));
   const times = [job.nextDueAt, nextJobDueTime(job.spec, after, nextDue)].filter((at) => at !== undefined);

@@ -1,6 +1,6 @@
 /**
- * Stops single indexes of an array. Members get their records in ascending order (member-set.ts), so an index without a record is only noted in
- * its run, and is skipped when its turn comes. Pure.
+ * Stops individual indexes of an array run. Member records are created in ascending order (member-set.ts), so an index
+ * without a record is added to the run's `stoppedIndexes` and skipped when it is reached. Pure.
  */
 import type { Run } from '../api/records/jobs.js';
 import { ArrayIndexes, formatArrayIndexes, parseArrayIndexes } from '../spec/array-indexes.js';

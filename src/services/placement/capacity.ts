@@ -74,7 +74,7 @@ interface ProfileCapacity {
   /** The number of those agents that are large enough, and the tasks that they hold together. */
   readonly agents: number;
   readonly tasks: number;
-  /** The hosts among those agents that are draining or unreachable. */
+  /** Host names of the agents counted in `agents` that are draining or unreachable. */
   readonly outOfService: readonly string[];
 }
 
@@ -131,7 +131,10 @@ export class ClusterCapacity {
     );
   }
 
-  /** Yields the ids of the usable agents that are not away. Only the first call for a profile reads all agents. */
+  /**
+   * Yields the ids of the usable, connected agents. The list is cached, so only the first call for a profile scans all
+   * agents.
+   */
   *presentAgentIds(profile: ResourceProfile, at: number): Iterable<string> {
     const usable = this.#usable.get(profile.key) ?? this.usableAgents(profile, -Infinity);
     if (this.#usable.size >= MAX_CACHED_AGENT_LISTS) this.#usable.clear();

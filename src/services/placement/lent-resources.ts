@@ -1,4 +1,7 @@
-/** Reads the lent resources of an offer, which the master lists as attributes (docs/extension-api.md#lending). */
+/**
+ * Reads an offer's lent resources: unused quota guarantees that preemptible tasks may borrow. The master lists them as
+ * attributes (docs/extension-api.md#lending).
+ */
 
 import { scalarToMilli } from '../../client/remaining-offer.js';
 import { fromMilli, toMilli } from '../../offers/resources/resource-value.js';

@@ -33,7 +33,7 @@ export interface OpenOffer {
    */
   readonly isLastChoice: boolean;
   readonly hasGpus: boolean;
-  /** True if the offer contains resources that are held for a claim and are free for it. */
+  /** True if the offer contains free resources that the master is holding for a claim. */
   readonly isClaimed: boolean;
   /** True if the agent has Docker Engine in addition to the built-in containerizer. */
   readonly hasEngine: boolean;

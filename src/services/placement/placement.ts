@@ -34,7 +34,7 @@ export interface PlacementDemand {
   readonly avoidedAgents?: ReadonlySet<string> | undefined;
   /** Placements of this configuration's instances, excluding `departing`. They may be omitted if no constraint counts them. */
   readonly placed: readonly InstancePlacement[];
-  /** The number of those instances. Defaults to the length of `placed`. */
+  /** The number of placed instances, including any that `placed` omits. Defaults to the length of `placed`. */
   readonly placedCount?: number | undefined;
   /** Placements of this configuration's instances that are stopping or whose agent is entering maintenance. */
   readonly departing?: readonly InstancePlacement[] | undefined;
@@ -61,21 +61,24 @@ export interface SchedulingTraits {
   readonly borrows?: boolean | undefined;
   /** Set if the waiting tasks are a gang, in the order of their ranks. It is unique for each attempt. */
   readonly gangId?: string | undefined;
-  /** The time from a task's start until it has terminated at the latest: its time limit and its grace period. */
+  /** The maximum lifetime of a task: its time limit plus its grace period. */
   readonly limitMs?: number | undefined;
   /** How long a task may hold its resources, and whether its agent kills it then. */
   readonly maxRuntime?: { readonly seconds: number; readonly isEnforced: boolean } | undefined;
 }
 
-/** The plan of one role, as a pass sees it. */
+/** Lets a placement pass check its launches against the planned task starts of one role. */
 export interface PlanGuard {
-  /** Whether the demand's next task delays no planned work if it starts on the agent now. */
+  /** Whether the demand's next task can start on the agent now without delaying planned work. */
   allows(demand: PlacementDemand, agentId: string): boolean;
   isPlannedOn(demand: PlacementDemand, agentId: string): boolean;
   placed(demand: PlacementDemand, agentId: string): void;
 }
 
-/** The claim of a role that holds back runs, or else its first claim. */
+/**
+ * The resource claim that a placement pass considers for a role: the claim that limits other runs' launches if there is
+ * one, otherwise the role's first claim.
+ */
 export interface RoleClaim {
   /** The `claimKey` of the demands that it serves. */
   readonly key: string;
@@ -123,13 +126,17 @@ export interface PlacementInput {
   readonly launching?: number | undefined;
   /** Maximum number of launches in flight. One app may use only half while other apps wait. */
   readonly maxLaunching: number;
-  /** By role, how many tasks an offer may take. It is set if the offers are only a sample of the agents with room. */
+  /**
+   * Maximum number of tasks per offer, by role. Set if the offers cover only a sample of the agents with free capacity.
+   */
   readonly tasksPerOffer?: ReadonlyMap<string, number | undefined> | undefined;
   /** The identity for new reservations. Required if any demand needs new persistent volumes. */
   readonly reserver?: ReservingFramework | undefined;
   /** The shared volumes that tasks may mount, by the persistence id of their current copy. */
   readonly mountableVolumes?: ReadonlyMap<string, string> | undefined;
-  /** Whether a project's volume, such as "shop:pgdata", must not get the files of an image. */
+  /**
+   * Whether a project's volume, such as "shop:pgdata", must not be populated with the image's files at its mount point.
+   */
   readonly isUnfilled?: ((volume: string) => boolean) | undefined;
   /** The claims by role. */
   readonly claims?: ReadonlyMap<string, RoleClaim> | undefined;
@@ -145,13 +152,16 @@ export interface PlacedTask {
   readonly offerId: string;
   readonly place: InstancePlacement;
   readonly task: mesos.TaskInfo;
-  /** The definition, if the task adds only its id, agent and ports to it. */
+  /**
+   * The task's definition, set only if its tasks differ just in id, agent and ports. Their launch size is then
+   * estimated once per definition.
+   */
   readonly spec?: AppSpec | undefined;
   /** RESERVE and CREATE operations that must precede the launch. */
   readonly operations?: readonly mesos.Offer_Operation[] | undefined;
   /**
-   * The demand's configuration, set for a task that reuses volumes. An instance of another configuration may have taken its
-   * id during the pass.
+   * The demand's configuration, set for a task that reuses volumes. It is needed because an instance of another
+   * configuration may have taken the same instance id during the pass.
    */
   readonly configId?: string | undefined;
   /** Pods only: the task group, whose first task is `task`. */

@@ -115,7 +115,8 @@ export function buildReserveOperations(
   return {
     resources,
     operations: [
-      // The outcome of the last operation confirms the reservation.
+      // The last operation gets the 'create' id, whose status confirms the reservation. Without volumes, that is the
+      // RESERVE.
       {
         type: 'RESERVE',
         id: idOf(volumes.length === 0 ? 'create' : 'reserve'),

@@ -36,11 +36,11 @@ export interface SchedulerAgent {
   readonly hasPendingOperations?: boolean | undefined;
   /** True for an agent of an earlier release, which cannot give a task its secrets and files. */
   readonly lacksSecretSupport?: boolean | undefined;
-  /** True for an agent of an earlier release, or without the built-in bridge. */
+  /** True if the agent cannot run tasks in a scope, because it is too old or lacks the built-in bridge. */
   readonly lacksScopeSupport?: boolean | undefined;
   /** True for an agent before 0.3.0, which needs a Docker Engine for the parameters of `wire/container-settings.ts`. */
   readonly lacksContainerSettings?: boolean | undefined;
-  /** True for an agent before 0.3.0, or without the built-in bridge. */
+  /** True if the agent does not support private ports, because it is older than 0.3.0 or lacks the built-in bridge. */
   readonly lacksPrivatePorts?: boolean | undefined;
   /**
    * The scopes that the agent cannot run because it lacks private ports, by `scopeKey`. The core keeps this map

@@ -1,4 +1,4 @@
-/** Relates the services of a Compose file to those that 0.2.0 made from the same file. Pure. */
+/** Compares the services of a Compose file with those that mesoctl 0.2.0 deployed from the same file. Pure. */
 import { mapValues } from '../../base/map-values.js';
 import { canUpdateWithoutRestart } from '../api/messages/describe-change.js';
 import type { Release } from '../api/records/projects.js';
@@ -40,7 +40,10 @@ export function isDeferred(name: string, planned: PlannedObject, releases: reado
   return isDeepEqual(essenceOf(name, before.spec), essenceOf(name, spec));
 }
 
-/** Removes what the Compose rules of 0.3.0 have added to a converted file. */
+/**
+ * Adapts a converted Compose file for an older scheduler, by removing the settings that only the conversion rules of
+ * 0.3.0 add.
+ */
 export function forEarlierScheduler(project: ProjectDocument): ProjectDocument {
   const services = mapValues(project.services, (service, name) =>
     service.labels?.[COMPOSE_PROJECT_LABEL] === undefined ? service : withoutNewRules(name, service),

@@ -117,7 +117,7 @@ export function adviseOnLostAgent(spec: AppSpec, host: string): Advice {
   };
 }
 
-/** Returns the step that lets an agent start tasks again. It never deletes data. */
+/** Returns advice on making an agent accept tasks again. The advice never involves deleting data. */
 export function adviseOnBlocker({ full, host, obstacle }: Omit<RestartBlocker, 'instanceId'>): Required<Advice> {
   if (obstacle === 'draining' && full !== undefined)
     return {
@@ -164,7 +164,8 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
         }
       : { text: 'Check that the agent still has the reservation.', commands: [sh`mesoctl agent show ${place.host}`] };
   const { commands, text } = adviseOnBlocker({ full, host: place.host, obstacle });
-  // The data on a connected agent, or on one in maintenance, is intact: replacing it is never the remedy.
+  // Suggest replacing the data only if the agent is gone or disconnected. On a connected agent, or one in maintenance,
+  // it is intact.
   if (obstacle !== 'absent' && obstacle !== 'away') return { text, commands };
   return {
     text: `${text} The instance is not replaced automatically. If its disks are lost, scale the app to 0, import a backup on another agent, and scale it up. ${WIPE}`,

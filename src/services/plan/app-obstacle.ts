@@ -56,7 +56,10 @@ export interface AppFacts
   readonly isHeldByRestore?: boolean | undefined;
   /** For a service of a project, the commands that replace `app rollback` and `app abort`. Empty if none applies. */
   readonly projectUndo?: readonly string[] | undefined;
-  /** The instances for which `isLiveInstance` is true. Of those that are simply ready, a sample of each configuration is enough. */
+  /**
+   * The instances for which `isLiveInstance` is true. Ready instances without problems may be reduced to a sample per
+   * configuration.
+   */
   readonly instances: readonly InstanceFacts[];
 }
 
@@ -73,7 +76,10 @@ const UNPLACED_AFTER_MS = 3_000;
 /** How long a task failure is reported. */
 export const RECENT_FAILURE_MS = 60_000;
 
-/** Whether the instance is not being stopped. An `instances: all` app also needs none on an unreachable agent. */
+/**
+ * Whether the instance counts towards the app's status. Excludes stopping instances, and unreachable instances of an
+ * `instances: all` app.
+ */
 export function isLiveInstance({ allAgents }: AppFacts['spec'], { phase }: Pick<Instance, 'phase'>): boolean {
   return phase !== 'stopping' && !(phase === 'unreachable' && allAgents === true);
 }
@@ -198,7 +204,7 @@ function findAgentObstacle({ heldInstance, instances, spec }: AppFacts): Obstacl
       cause: `its agent ${away.place.host} is not connected to the master`,
       advice: adviseOnLostAgent(spec, away.place.host),
     };
-  // An instance that is held although it fails its checks is explained by those checks.
+  // If an instance is unhealthy, let its failing checks be reported instead of the blocked replacement.
   if (heldInstance === undefined || instances.some(({ isHealthy }) => isHealthy === false)) return undefined;
   return {
     code: isResidentApp(spec) ? 'volume-unavailable' : 'unplaced',
@@ -225,12 +231,12 @@ function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
     (fullAgents && `it does not fit on ${formatFullAgents(fullAgents)}`) ??
     describeOfferRejections(offers.rejects, spec) ??
     'no agent has offered resources for it';
-  // The launch backoff is not a wait for an agent.
+  // Measure the wait for an agent from the end of the launch backoff (`notBefore`).
   const waiting = instances.filter(isQueued);
   const starts = waiting.map(({ notBefore = wait.since }) => Math.max(wait.since, notBefore));
   const isOverdue = (starts.length === 0 ? [wait.since] : starts).some((at) => now - at >= UNPLACED_AFTER_MS);
   if (!isOverdue) return findRecentFailure(app, now) ?? { code: 'starting', cause };
-  // An instance with volumes can use no other agent.
+  // If a waiting instance has volumes, report their agent as the cause, because the instance can run nowhere else.
   const own = reservations.find(
     ({ instanceId, state }) => state === 'created' && waiting.some(({ id }) => id === instanceId),
   );
@@ -250,7 +256,7 @@ function findCheckObstacle({ heldInstance, instances, isUnproven, rollout, spec 
   const isChanging = isUnproven || rollout?.state === 'rolling' || rollout?.state === 'returning';
   for (const instance of instances) {
     const { id, isReady, phase, place, task } = instance;
-    // The checks of a task that is being killed fail as a consequence.
+    // Report a kill before looking at failed checks, because the kill itself makes the checks fail.
     if (task?.state === 'TASK_KILLING' && !isReady && place !== undefined)
       return {
         code: 'starting',

@@ -110,7 +110,10 @@ function describeFailure(failure: ChangeFailure, outcome: string, commands: read
   };
 }
 
-/** Returns why the rollout has failed, if it has. A release before 0.3.0 stored only the text, so its last task failure supplies the code. */
+/**
+ * Returns why the rollout has failed, if it has. Versions before 0.3.0 stored only the reason text, so the code is then
+ * derived from `lastFailure`.
+ */
 export function rolloutFailureOf(rollout: Rollout, lastFailure: TaskFailure | undefined): ChangeFailure | undefined {
   const { failure, from, reason, state, to } = rollout;
   if (reason === undefined) return undefined;
@@ -171,9 +174,11 @@ function judgeLoop(app: AppFacts, now: number): Finding | undefined {
     const restart = `app restart${app.deployments.length > 0 ? ' --force' : ''}`;
     return { code, text, task: taskId, commands: [WHY, restart], advice: adviseOnFailure(app) };
   }
-  // The master refuses launches without their secret, which says nothing about the app.
+  // Do not report a failure loop while a secret is missing: the master refuses those launches, so the app is not at
+  // fault.
   if (count < LOOP_FAILURES || app.awaitedSecret !== undefined) return undefined;
-  // The scheduler is going to pause or roll back this update, and that will be its outcome.
+  // Do not report the loop during an update that the scheduler will pause or roll back. That outcome is reported
+  // instead.
   if (rollout?.state === 'rolling' && isUpdate(rollout) && effectiveRolloutPolicy(spec).onFailure !== 'none')
     return undefined;
   const text = ` ${LOOP_TEXTS[code](count)}${because(message)} The scheduler will keep restarting the app.`;
@@ -202,9 +207,9 @@ function judgeCanaries({ rollout, spec }: AppFacts): Finding | undefined {
 function judgeProgress(app: AppFacts, now: number): Finding {
   const { instances, isUnproven, outdated = 0, ready, rollout, spec, wait, wanted } = app;
   const count = `${ready} of ${formatCountWithNoun(wanted, 'instance')} ready`;
-  // An `instances: all` app is complete without the agents on which it does not fit.
+  // For an `instances: all` app, do not require instances on agents that lack the capacity for one.
   const placeable = wanted - (wait?.fullAgents?.count ?? 0);
-  // An old instance that has returned from an unreachable agent can stand in for a current one.
+  // Check `outdated` too, because `ready` can include an old instance that has returned from an unreachable agent.
   if (ready < placeable || outdated > 0 || isRolloutActive(rollout)) {
     const obstacle = findObstacle(app, now);
     const advice = obstacle?.advice;
@@ -228,7 +233,8 @@ function judgeProgress(app: AppFacts, now: number): Finding {
   if (spec.instances === 0) return { code: 'stopped', text: ' is scaled to 0 instances.', commands: ['app scale 1'] };
   if (instances.length > 0 && instances.every(isCompleted))
     return { code: 'completed', text: ' has completed.', task: instances[0]?.finished?.taskId, commands: ['app logs'] };
-  // A single crash does not restart the stability period of a version that has already passed it.
+  // A version that has passed its stability period is reported as stabilizing again only after more than one
+  // consecutive failure.
   const streak = findLongestStreak(app, now);
   if ((isUnproven && ready > 0) || (streak?.count ?? 0) > 1) {
     const last = streak === undefined ? '' : ` Last failure${because(streak.message)}`;
@@ -241,7 +247,8 @@ function judgeProgress(app: AppFacts, now: number): Finding {
       advice: streak && adviseOnFailure(app),
     };
   }
-  // Instances that have to leave their agent are ready while their replacements wait.
+  // Replacements can be waiting even though all instances are ready, because an instance that must leave its agent
+  // keeps running until it is replaced.
   const waiting = wait !== undefined && spec.allAgents !== true ? findObstacle(app, now) : undefined;
   if (waiting?.code === 'unplaced' || waiting?.code === 'over-quota')
     return {
@@ -249,7 +256,8 @@ function judgeProgress(app: AppFacts, now: number): Finding {
       text: ` has ${count}, and a replacement is waiting for an agent${because(waiting.cause)}`,
       advice: waiting.advice,
     };
-  // A successful launch resolves the other causes, but a limit that was too low will be reached again.
+  // Keep advising on the last failure if it was caused by a resource limit, which will be hit again. Other causes are
+  // resolved by a successful launch.
   const { cause, version } = app.lastFailure ?? {};
   const isLimited =
     cause !== undefined &&

@@ -9,18 +9,21 @@ import type { SpecWarning } from '../spec/warnings.js';
 import type { PlannedObject } from './plan-state.js';
 import { nameOf } from './planner.js';
 
-/** Limit on file size times edits searched for, to which the time of a diff is proportional. */
+/** Bounds the time of a diff, which is proportional to the file size times the maximum number of edits. */
 const MAX_DIFF_WORK = 50_000_000;
 const MAX_DIFF_EDITS = 2_000;
 
-/** Returns the entry of `apply` without the version and deployment, which only the change determines. */
+/**
+ * Returns the object's entry in the `apply` response, without the version and deployment, which are known only after
+ * the change is applied.
+ */
 export function describeObject(planned: PlannedObject): Omit<ApplyResponse['changes'][number], 'version'> {
   const { change, kind, restarts, spec, summary, warnings } = planned;
   const keys = change === 'none' ? [] : changedKeysOf(planned);
   return { kind, name: nameOf(spec.id), change, keys, restarts, summary, warnings };
 }
 
-/** Returns the entry of `plan`. */
+/** Returns the object's entry in the `plan` response. */
 export function describePlannedObject(planned: PlannedObject): PlanResponse['changes'][number] {
   const [before, after] =
     planned.kind === 'app' ? [planned.before?.spec, planned.spec] : [planned.before?.spec.run, planned.spec.run];

@@ -28,7 +28,7 @@ export function extendStreak(
 ): FailureStreak {
   const isLongLived = uptimeMs >= STREAK_RESET_MS;
   const count = before === undefined || isLongLived ? 1 : before.count + 1;
-  // A task that crashes every 20 s has not recovered after 10 s.
+  // Scale the recovery time with the last uptime: a task that crashes every 20 s has not recovered after 10 s.
   const recoveryMs = Math.max(stabilityPeriodMs, isLongLived ? 0 : Math.min(STREAK_RESET_MS, 2 * uptimeMs));
   return { code, count, recoveryMs, taskId, message: message.slice(0, MAX_MESSAGE_CHARS) };
 }
@@ -40,7 +40,10 @@ interface InstanceWithStreak {
   readonly phaseSince: number;
 }
 
-/** Returns the instance's streak, unless its current task has outlasted it. `now` is in Unix ms. */
+/**
+ * Returns the instance's failure streak. Undefined if the instance is stopping or lost, or if its task became ready and
+ * has run for `recoveryMs`. `now` is in Unix ms.
+ */
 export function currentStreakOf(
   { failures, hasBeenReady, phase, phaseSince }: InstanceWithStreak,
   now: number,

@@ -49,7 +49,8 @@ function readOlderFormat(written: Json, options: Omit<ReadAppOptions, 'isPartial
   const { existing } = options;
   const read = (json: Json) => readAppOrPod(json, { ...options, isPartial: false });
   if (existing === undefined) return read(written);
-  // The API keeps these keys if a request omits them, but a document is the whole definition.
+  // Set these keys to null if the document omits them. The API would keep their stored values, but a document is the
+  // whole definition.
   const retained = (['priority', 'restart', 'rollout', 'routes', 'scope', 'aliases', 'backup'] as const).filter(
     (key) => existing[key] !== undefined,
   );

@@ -29,7 +29,7 @@ export function planJob(definition: Definition, state: PlanState): PlannedJob | 
   const change = before === undefined ? 'create' : isDeepEqual(before.spec, spec) ? 'none' : 'update';
   const dueAt = change === 'none' ? before?.nextDueAt : nextJobDueTime(spec, nowMs, nextDue);
   const summary = `${WORDS[change]}${describeTrigger(spec, dueAt)}.`;
-  // The warnings of a native document were reported when it was read.
+  // Skip key warnings for a native document, because they were reported when it was read.
   const ofKeys = json === undefined ? [] : jobWarnings(json, spec).map(formatWarning);
   const warnings = [...ofKeys, ...fileEncodingWarnings(before?.spec.run, spec.run)];
   return { kind: 'job', definition, spec, before, change, restarts: false, summary, warnings };

@@ -30,21 +30,27 @@ export interface ProjectRequest {
   /** The path of the document in the request. */
   readonly at: FieldPath;
   readonly prune?: boolean | undefined;
-  /** The services that `prune` leaves. */
+  /** The services that `prune` must not remove. */
   readonly keep?: readonly string[] | undefined;
 }
 
 export interface ProjectState extends PlanState {
-  /** The services that exist, with the instance counts and schedules that a stopped project starts with. Undefined for a new project. */
+  /**
+   * The project's existing services. For a stopped project, it has the instance counts and schedules that a start would
+   * restore. Undefined for a new project.
+   */
   readonly current: ProjectSpec | undefined;
-  /** Newest first. */
+  /** The project's releases, newest first. */
   readonly releases: readonly Release[];
-  /** The project's shared volumes, and those that its deleted apps have left. Those of `current` need no entry. */
+  /**
+   * The project's shared volumes, and the volumes retained from its deleted apps. Per-instance volumes of the services
+   * in `current` may be omitted.
+   */
   readonly volumes: readonly ExistingVolume[];
 }
 
 export interface ResolvedImages {
-  /** The pins of each entry of `ProjectPlan.images`. */
+  /** The pinned image digests for each entry of `ProjectPlan.images`. */
   readonly digests: readonly ImageDigests[];
   /** The ports that each image exposes, by reference. An image is absent if it could not be read. */
   readonly exposedPorts: ReadonlyMap<string, readonly { readonly port: number; readonly protocol: string }[]>;
@@ -56,7 +62,7 @@ export interface ServiceImages {
   /** The service's existing image digests. A service that changes also gets those of the project's other services. */
   readonly pinned: ImageDigests;
   readonly isUnchanged: boolean;
-  /** True if the app takes the ports of its image, and none are recorded for it. */
+  /** True if the app uses the ports that its image exposes, and those ports are not known yet. */
   readonly lacksPorts: boolean;
 }
 
@@ -108,7 +114,7 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
     step.entry.warnings.push(...warnOfRenamedVolumes(existing.get(spec.id), step.service, changes));
     if (unpinned.kind === 'app')
       step.entry.warnings.push(...warnOfOpenPorts(unpinned.spec, step.service, document.services[step.entry.name]));
-    // The pin of another service must not restart one that has none.
+    // An unchanged service keeps only its own digests, because inheriting another service's digest would restart it.
     const pinned = isUnchanged ? own : { ...pins, ...own };
     const service = withoutAssignedValues(step.service, existing.get(spec.id), state.app(spec.id)?.spec);
     return { ...step, service, images: { spec, at: definition.at, pinned, isUnchanged, lacksPorts } };

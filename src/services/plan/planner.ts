@@ -89,7 +89,7 @@ export class Planner {
     for (const { before, definition, spec } of this.#jobs.values()) {
       const key = ['dependencies', 'parents'].find((one) => one in (definition.written as object)) ?? 'after';
       const at = [...definition.at, key];
-      // An existing parent may be hidden from this account.
+      // Check only newly added parents, because an existing parent may be hidden from this account.
       const unknown = spec.dependencies?.filter((id) => !specOf(id) && !before?.spec.dependencies?.includes(id)) ?? [];
       const messages = unknown.map(unknownParentMessage);
       if (cycle !== undefined && inCycle === spec.id) messages.push(cycleMessage(cycle));

@@ -1,4 +1,7 @@
-/** Matches the volumes of a project document with the data that exists. No release hides data behind a new, empty volume. Pure. */
+/**
+ * Matches the volumes of a project document with existing data, and rejects mounts that would hide that data behind a
+ * new, empty volume. Pure.
+ */
 import { mapValues } from '../../base/map-values.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ProjectChangeResponse } from '../api/changes.js';
@@ -16,15 +19,15 @@ export interface ExistingVolume {
   readonly name: string;
   /** The size in MB. */
   readonly size: number;
-  /** The service whose instances have it. Undefined for a shared volume. */
+  /** The service that owns this per-instance volume. Undefined for a shared volume. */
   readonly service?: string | undefined;
-  /** The host name of an agent that has it. */
+  /** The host name of an agent that stores the volume. */
   readonly host?: string | undefined;
   readonly type?: PersistentVolume['type'] | undefined;
 }
 
 interface OwnVolume extends ExistingVolume {
-  /** Where its service mounts it now. */
+  /** The container paths at which the service currently mounts the volume. */
   readonly paths?: readonly string[];
 }
 
@@ -53,7 +56,8 @@ export function planVolumes(
       errors.push({ at: ['volumes', name, 'per_instance'], why });
     }
     for (const { at, kind, path, service } of users) {
-      // With `per_instance`, a further app is meant to start empty, unless it takes the place of one that has data.
+      // With `per_instance`, an additional app is meant to start with an empty volume. That is an error only if an app
+      // that has data no longer mounts the volume.
       const others = owned.filter(
         (one) => keys.per_instance !== true || !users.some((user) => user.service === one.service),
       );

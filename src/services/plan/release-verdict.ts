@@ -42,12 +42,14 @@ export function judgeProject(facts: ReleaseFacts): Verdict {
     release.state !== 'rolled-back' && steps.some(([id, { change }]) => change === 'create' && !services.has(id));
   if (isReleaseActive(release) || (isIncomplete && release.plan.before === undefined && release.state !== 'succeeded'))
     return judgeRelease(facts);
-  // The app's own verdict would advise a rollback, without the reason why the release has refused that.
+  // If the app that failed the release was not rolled back, report the release's verdict. The app's own verdict would
+  // advise a rollback without saying why the release refused one.
   const culprit = release.failure?.serviceId ?? '';
   const own = services.get(culprit);
   if (release.steps[culprit]?.state === 'kept' && own?.subject.kind === 'app' && own.state !== 'ok')
     return judgeRelease(facts);
-  // A job counts only when it has failed. A migration's failed run may belong to a definition that is gone, so it must also be due.
+  // Apps always affect the project's verdict, and jobs only if they have failed. A failed migration must also still be
+  // due, because its run may belong to an obsolete definition.
   const counts = (id: string, { state, subject }: Verdict) => {
     const { migration, state: progress } = release.steps[id] ?? {};
     const isDue =
@@ -103,7 +105,8 @@ export function judgeRelease(facts: ReleaseFacts): Verdict {
     worst.code === 'awaiting-promotion'
       ? [sh`mesoctl project promote ${project}`, sh`mesoctl project abort ${project}`]
       : worst.try;
-  // The scheduler decides when a release has failed. Until then, a service that fails is one that it waits for.
+  // Only the scheduler decides that a release has failed. Until then, report a failed service as a dependency that the
+  // release is waiting for.
   const code = worst.state === 'failed' ? 'awaiting-dependency' : worst.code;
   return toVerdict(release, code, `${name} is in progress. ${worst.message}`, {
     subject: worst.subject,
@@ -112,7 +115,10 @@ export function judgeRelease(facts: ReleaseFacts): Verdict {
   });
 }
 
-/** Returns the worst verdict among the services that the release has begun, and the apps that the others need. */
+/**
+ * Returns the worst verdict among the services that the release has begun to apply, and the applied apps that these or
+ * the waiting services depend on.
+ */
 export function findAwaitedVerdict({ needsOf, release, services }: ReleaseFacts): Verdict | undefined {
   const ids = Object.entries(release.steps).flatMap(([id, { change, state }]) => {
     const apps = needsOf(id).filter((needed) => needed.startsWith('/') && release.steps[needed]?.state === 'applied');

@@ -50,7 +50,8 @@ export function requireUsableSecrets(
     secrets.set(name, { name, roles, version, versions: [{ version, created_at: 0 }, ...versions] });
   }
   const uses = objects.flatMap(usesOf);
-  // A fix names the roles of all definitions, because --role replaces the list.
+  // Collect all roles that use each secret. The suggested command must list them all, because --role replaces the
+  // secret's role list.
   const rolesByName = new Map<string, Set<string>>();
   for (const { name, role } of uses) rolesByName.set(name, (rolesByName.get(name) ?? new Set<string>()).add(role));
   const problems = uses.flatMap((use) => {

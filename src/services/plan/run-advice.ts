@@ -16,7 +16,7 @@ const NOT_LENT = 'They are not lent to runs with volumes, or while another frame
 export function adviseOnRun(run: Run, queued: QueuedRun | undefined): Advice | undefined {
   const { jobId, members, state } = run;
   if (isRunFinished(run)) return state === 'succeeded' ? undefined : adviseOnOutcome(run);
-  // During a backoff, the failure of the last attempt says more than the queue.
+  // During a retry backoff, advise on the last attempt's failure instead of on the queue.
   if (queued !== undefined && queued.reason.type !== 'backoff')
     return adviseOnQueue(queued, run.spec.run.preemptible === true);
   const show = sh`mesoctl job show ${jobId}`;
@@ -94,7 +94,7 @@ function adviseOnOutcome(run: Run): Advice {
       commands: [sh`mesoctl job logs ${jobId} --${noun} ${String(failedIndex)}`, retry],
     };
   }
-  // `job run` would start the job without its conditions.
+  // Suggest a retry instead of `job run`, which would start the job without the run's dependency conditions.
   if (state === 'skipped' && blockedBy !== undefined)
     return {
       text: 'If it is still needed, retry the runs that it waited for, and then this one.',

@@ -11,7 +11,7 @@ import { adviseOnRun } from './run-advice.js';
 export type RunFacts = Run & { readonly queued?: QueuedRun | undefined };
 
 export interface JobFacts extends Pick<Job, 'spec'> {
-  /** The run that `findDecidingRun` returns. */
+  /** The run that determines the job's verdict (see `findDecidingRun`). */
   readonly run: RunFacts | undefined;
 }
 
@@ -82,7 +82,7 @@ function judgeActiveRun({ blockedBy, isAgentLost, place, queued, state }: RunFac
   if (state !== 'waiting' && isAgentLost === true)
     return ['agent-unreachable', `has a task on ${place?.host ?? 'an agent'}, which is unreachable.`];
   if (state === 'starting' || state === 'running') return [state, `is ${state}.`];
-  // A scheduler without a queue does not report why a run waits.
+  // Use a generic message if there is no queue entry. A scheduler without a job queue does not report why a run waits.
   if (queued === undefined) return [blockedBy === undefined ? 'queued' : 'awaiting-dependency', 'is waiting.'];
   const code = CODES_OF_WAITS[queued.reason.type] ?? (canNeverStart(queued) ? 'unplaced' : 'queued');
   return [code, `${describeWaitReason(queued).replace(/\.$/, '')}.`];

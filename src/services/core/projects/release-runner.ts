@@ -1,6 +1,7 @@
 /**
- * Advances the active release of each changed project through its states. A step of a release is stored in the same write
- * as the deployment or run that it starts, so a takeover repeats nothing. It restarts the clocks and the image pulls.
+ * Advances the active release of each changed project through its states. A step of a release is stored in the same
+ * write as the deployment or run that it starts, so a takeover repeats no step. A takeover does restart the release's
+ * timers and image pulls.
  */
 
 import { formatDuration } from '../../../base/text/duration.js';
@@ -31,7 +32,7 @@ import { releaseIdOf, storeRelease } from './store-release.js';
 /** Interval at which an active release is re-evaluated, because its verdict can change with time alone. */
 const REVIEW_INTERVAL_MS = 1000;
 
-/** The state of an active release that is not stored. */
+/** In-memory state of an active release. */
 interface Progress {
   readonly plan: Release['plan'];
   readonly clock: ProgressClock;
@@ -39,7 +40,7 @@ interface Progress {
   states?: string;
   /** Since when the changed services have been ready, in monotonic ms. */
   stableSinceMs?: number | undefined;
-  /** The pulls that have not succeeded, by their id. A failed one has its cause. */
+  /** Pending and failed image pulls, by pull id. The entry of a failed pull holds the cause. */
   pulls?: Map<string, ReleaseFailure>;
   timer?: TimerHandle;
 }
@@ -90,7 +91,7 @@ export class ReleaseRunner {
     const context = this.#context;
     const progress = this.#progressOf(active);
     progress.timer = context.after(REVIEW_INTERVAL_MS, () => context.projectChanged(active.project));
-    // Without the master's status updates, the state of the tasks is unknown.
+    // Do not advance the release or its clocks while disconnected from the master, because task states are unknown.
     if (!context.state.framework.isConnected) {
       progress.stableSinceMs = undefined;
       progress.clock.update(context.now.monotonicMs, false);
@@ -191,7 +192,7 @@ export class ReleaseRunner {
     }
     for (const appEntry of running) markConfigurationHealthy(context, appEntry, appEntry.app.lastConfigChangeAt);
     let release = active;
-    // Nothing is removed before its possible replacement has proved itself.
+    // Remove services only after the stability period, because a newly deployed service may be their replacement.
     for (const id of removedBy(active))
       if (deployService(context, active, id, null) === undefined) release = withStep(release, id, { state: 'applied' });
     if (!steps.some(([, step]) => step.state === 'kept')) return endRelease(context, release, 'succeeded');

@@ -108,7 +108,7 @@ function prepareDeployment(
       return `${nameOf(id)} exists and is not part of this project: ${isOwn ? 'take it over with --force, ' : ''}delete it, or choose another project name`;
   }
   const others = members.filter((one) => findService(spec, one.spec.id) === undefined);
-  // An app that becomes a job, or the reverse, has the same name under another id.
+  // Also remove a service whose name is still in the spec: it changed from app to job or back, so its id differs.
   const isRemoved = ({ spec: { id } }: ServiceSpec) =>
     prune.includes(serviceNameOf(id)) || Object.hasOwn(spec.services, serviceNameOf(id));
   for (const other of others) {
@@ -127,7 +127,8 @@ function prepareRollback(
 ): Wanted | string {
   const [latest] = project;
   const isUndone = latest.state === 'rolling-back' || latest.state === 'rolled-back';
-  // A caller who reacts to the failure may not know about the automatic rollback, and must not undo a good release.
+  // Refuse a second rollback without an explicit target. The caller may not know about the automatic rollback, and
+  // would undo a good release.
   if (change.release === undefined && isUndone && currentReleaseOf(project).state === 'succeeded')
     return `release ${latest.number} is already ${latest.state === 'rolled-back' ? 'rolled' : 'rolling'} back. To go back further, name a release from: ${sh`mesoctl project history ${change.name}`}`;
   const target = rollbackTargetOf(project, change.release);
@@ -215,7 +216,7 @@ function beginRelease(
   return { type: 'release', release, isNew: true };
 }
 
-/** Returns the release that is doing, or has done, all that `release` would do. */
+/** Returns the active or successful release that already makes all the changes of the given new release, if any. */
 function findRepeatedRelease(project: Project, { plan, steps }: Release): Release | undefined {
   if (!isDeepEqual(project[0].plan.spec.backup, plan.spec.backup)) return undefined;
   const current = currentReleaseOf(project);
@@ -232,7 +233,10 @@ function findRepeatedRelease(project: Project, { plan, steps }: Release): Releas
     : undefined;
 }
 
-/** Whether the release has a failed task, a failing check or an obstacle, so that a correction need not wait for it. */
+/**
+ * Whether the release has a failed task, a failing check or a blocked service. A new release may then supersede it
+ * without --force.
+ */
 function isInTrouble(context: ServicesContext, release: Release): boolean {
   if (release.failure !== undefined || release.obstacle?.code === 'volume-unavailable') return true;
   const { services } = releaseFactsOf(context.state, context.jobs, release, context.now.unixMs);

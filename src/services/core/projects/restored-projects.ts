@@ -7,7 +7,10 @@ import type { ServicesContext } from '../step/context.js';
 import { writableVolumesOf } from './data-risk.js';
 import { storeRelease } from './store-release.js';
 
-/** Marks the project's apps with data after a restore, and verifies those whose tasks run. */
+/**
+ * After a snapshot restore, records the project's apps that have data as unverified. Removes an app from that list once
+ * all its tasks are reported running.
+ */
 export function reviewRestore(context: ServicesContext, name: string): void {
   const at = context.origin.restoredAt;
   const latest = context.state.projects.get(name)?.[0];

@@ -1,4 +1,4 @@
-/** Ends a failed release, and restores what the project was before it. */
+/** Ends a failed release, and rolls the project back to its state before that release. */
 
 import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
 import type { ReleaseSettings } from '../../spec/project-spec.js';
@@ -27,7 +27,8 @@ export function failRelease(
 ): Release {
   if (release.state === 'rolling-back') return endRelease(context, { ...release, rollbackFailure: failure }, 'failed');
   if (action === 'pause') {
-    // A paused rollout fills a vacancy with the last healthy version, which can be older than the release's baseline.
+    // Check which apps can safely be paused: a paused rollout replaces lost instances with the last healthy version,
+    // which can be older than the version before this release.
     const restored = Object.fromEntries(
       Object.keys(release.steps).flatMap((id) => {
         const old = context.state.appEntry(id)?.appOf(context.state.rolloutOf(id)?.from ?? '');
@@ -41,7 +42,8 @@ export function failRelease(
   }
   if (action !== 'rollback' || !rollsBackOnFailure(release))
     return endRelease(context, { ...release, failure }, 'failed');
-  // `on_failure: pause` may have paused an app that was already returning to its baseline, which no step restores.
+  // Resume apps that `on_failure: pause` paused while they were already returning to their pre-release version. No
+  // rollback step would resume them.
   for (const [id, { change }] of Object.entries(release.steps))
     if (change !== 'none' && context.state.rolloutOf(id)?.state === 'paused' && !needsRestoring(context, release, id))
       controlRollout(context, release, id, 'resume');
@@ -49,8 +51,8 @@ export function failRelease(
 }
 
 /**
- * Ends a release in `state`. A service that caused its failure keeps restarting, but its deployment ends, so that it no
- * longer locks the app.
+ * Ends a release in `state`. If an app caused the release to fail, its deployment is ended to unlock the app, but its
+ * tasks keep restarting.
  */
 export function endRelease(context: ServicesContext, release: Release, state: Release['state']): Release {
   for (const cause of state === 'failed' ? [release.failure, release.rollbackFailure] : []) {
@@ -81,7 +83,7 @@ export function endRelease(context: ServicesContext, release: Release, state: Re
   return { ...release, state, obstacle: undefined, endedAt: context.now.unixMs };
 }
 
-/** Restores the services in reverse order. */
+/** Advances a rollback, which restores the services in the reverse order of their deployment. */
 export function rollBack(context: ServicesContext, active: Release): Release | ReleaseFailure {
   let release = withObstacle(active, awaitMigrations(context, active));
   if (release.obstacle !== undefined) return release;
@@ -137,9 +139,9 @@ function restore(context: ServicesContext, release: Release, id: string): Partia
 }
 
 /**
- * Whether the service may be rolled back now. A service goes back after those that need it, or once they fail without
- * its old version. It does not wait if it is down, or if its new version has yet to start, which could then upgrade its
- * data.
+ * Whether the service may be rolled back now. It normally waits until each dependent service has been rolled back or
+ * fails during its own rollback. It does not wait if it is down, or if its new version has not started yet, because
+ * starting could upgrade its data.
  */
 function isDue(context: ServicesContext, release: Release, id: string): boolean {
   const { spec } = release.plan;

@@ -18,18 +18,24 @@ import { appFactsOf } from '../read/app-facts.js';
 import { deployedServiceOf } from '../read/projects.js';
 import type { ServicesContext } from '../step/context.js';
 
-/** One instance in this many may be restarting, as in the stability period of a single app. */
+/**
+ * An app still counts as settled while one in this many instances is restarting. `rollouts/stability.ts` uses the same
+ * ratio.
+ */
 const INSTANCES_PER_TOLERATED_FAILURE = 10;
 
 export interface AppStatus {
   readonly verdict: Verdict;
-  /** Its rollout has finished, and its instances are ready or have completed. */
+  /** True if the app's rollout has finished, and its instances are ready or have completed. */
   readonly isSettled: boolean;
-  /** Other services can use it: an instance is ready, or none has to be. */
+  /** True if other services can use the app: an instance is ready, or no ready instance is required. */
   readonly isServing: boolean;
-  /** A task of its current configuration has run. */
+  /** True if a task of the app's current configuration has run. */
   readonly hasRun: boolean;
-  /** Like `hasRun`, but also true while such a task is starting, unless the last one failed before it ran. */
+  /**
+   * True if a task of the current configuration has run or is starting. A starting task is ignored if the previous task
+   * failed before it ran.
+   */
   readonly mayHaveRun: boolean;
   readonly isFailing: boolean;
   readonly ready: number;
@@ -71,7 +77,10 @@ export function appStatusOf({ now, state }: ServicesContext, id: string): AppSta
 type Changes = { readonly apps: readonly AppChange[]; readonly jobs: readonly ConditionalJobChange[] };
 type AppOptions = Pick<AppChange, 'isRollback' | 'restarts' | 'restores'>;
 
-/** The change that gives a service this definition, or removes it and keeps its data. */
+/**
+ * Builds the change that deploys `service` under `id`. If `service` is null, the change removes the service and keeps
+ * its data.
+ */
 export function changeOf(
   { jobs, state }: ServicesContext,
   id: string,
@@ -97,7 +106,10 @@ export function changeOf(
   return { apps: [app], jobs: [] };
 }
 
-/** Deploys or removes a service. It takes the routes and aliases that it needs from the project's other apps. */
+/**
+ * Deploys a service, or removes it if `service` is null. Routes and aliases that the service declares are first removed
+ * from the project's other apps.
+ */
 export function deployService(
   context: ServicesContext,
   release: Release,
@@ -165,7 +177,7 @@ export function shareVolume(one: ServiceSpec, other: ServiceSpec | undefined): b
   return writtenBy(one).some((volume) => writtenBy(other).includes(volume));
 }
 
-/** Whether the app `leaving` must be gone before the new service starts, because that takes over its name or its data. */
+/** Whether `service` takes over the name or a shared volume of the app `leaving`, which must then stop first. */
 export function isReplacedBy(leaving: AppSpec, service: ServiceSpec, isNew: boolean): boolean {
   const hasName = service.kind === 'app' && service.spec.aliases?.includes(serviceNameOf(leaving.id)) === true;
   return hasName || (isNew && shareVolume({ kind: 'app', spec: leaving, needs: {} }, service));

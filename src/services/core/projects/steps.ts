@@ -1,4 +1,4 @@
-/** What applying a release and rolling it back have in common. */
+/** Helpers shared by the code that applies a release and the code that rolls it back. */
 
 import { simplifyFailureMessage } from '../../api/messages/plain-cause.js';
 import type { Release, ReleaseFailure, ReleaseStep } from '../../api/records/projects.js';
@@ -24,7 +24,10 @@ export function withObstacle(release: Release, obstacle: ReleaseFailure | undefi
   return isDeepEqual(release.obstacle, obstacle) ? release : { ...release, obstacle };
 }
 
-/** Removes those of the apps `leaving` whose name or data `service` takes over. Returns whether one has yet to stop. */
+/**
+ * Removes each app in `leaving` whose name or data `service` takes over. Returns true while `service` must wait for a
+ * removed app to stop.
+ */
 export function awaitPredecessors(
   context: ServicesContext,
   release: Release,
@@ -36,18 +39,21 @@ export function awaitPredecessors(
     const app = context.state.apps.get(id);
     return app !== undefined && isReplacedBy(app.spec, service, isNew);
   });
-  // The successor could not start on an unreachable agent, so the app stays until that returns.
+  // Keep an app while any of its agents is unreachable, because its successor could not start there.
   const isReachable = (id: string) =>
     [...context.state.instancesOf(id).values()].every(({ phase }) => phase !== 'unreachable');
   for (const id of replaced.filter(isReachable)) deployService(context, release, id, null);
   return replaced.length > 0 || (isNew && mayMeetRemovedApp(context, release, service));
 }
 
-/** Whether a task of a removed app may still run on the agent of the service's volumes. Its reservation lasts until it has exited. */
+/**
+ * Whether a task of a removed app may still run on the agent of the service's volumes. This is inferred from the app's
+ * reservation, which exists until the task has exited.
+ */
 function mayMeetRemovedApp({ state }: ServicesContext, { project }: Release, service: ServiceSpec): boolean {
   if (service.kind !== 'app') return false;
   const agentIds = service.spec.sharedVolumes?.map(({ volume }) => state.sharedVolumeOf(volume).current?.place.agentId);
-  // The record of a reservation that was never created also lasts for a while.
+  // Check the agent's inventory, because a reservation that was never created also keeps its record for a while.
   const mayExist = (one: Reservation) =>
     state.inventory.of(one) !== undefined || !isInventoryConfirmed(state.agents.get(one.place.agentId));
   return state.reservations
@@ -56,7 +62,10 @@ function mayMeetRemovedApp({ state }: ServicesContext, { project }: Release, ser
     .some((one) => state.apps.get(one.appId)?.isDeleting ?? (one.state === 'released' && mayExist(one)));
 }
 
-/** Follows the deployment of an app. Its failures count only while its dependencies are ready. */
+/**
+ * Checks an app's deployment, and returns either the update for its release step or a failure. Task failures are
+ * ignored while the app's dependencies are not ready.
+ */
 export function watchApp(
   context: ServicesContext,
   release: Release,

@@ -30,7 +30,7 @@ export interface JobSchedulerContext {
   readonly launchTimeoutMs: number;
   readonly secrets: SecretCatalogView;
   readonly teams: Teams;
-  /** Returns why a task could not mount its shared volumes now, as a clause. */
+  /** Returns why the run cannot mount its shared volumes now, as text to embed in a message. Undefined if it can. */
   findVolumeObstacle(run: RunSpec): string | undefined;
   readonly capacity: ClusterCapacity;
   readonly claims: ClaimsView;
@@ -59,17 +59,20 @@ export interface JobSchedulerContext {
   ): void;
 }
 
-/** An app's configuration or a run, with the fields needed to decide whether it or the agent caused a failed launch. */
+/**
+ * An app configuration or a job run, with the fields needed to attribute a failed launch to the workload or to the
+ * agent.
+ */
 export interface LaunchedWork {
   readonly id: string;
   readonly spec: AppSpec;
   readonly nodes?: number | undefined;
   readonly hasStarted: boolean;
-  /** Its instances or members. */
+  /** The app's instances or the run's members. */
   readonly units: Iterable<{ readonly place?: InstancePlacement | undefined }>;
 }
 
-/** See `LaunchFailures`. */
+/** Lets the job scheduler report launch results and look up the agents that a run avoids. See `LaunchFailures`. */
 interface LaunchHooks {
   failed(work: LaunchedWork, place: InstancePlacement, status: mesos.TaskStatus): boolean;
   started(runId: string, agentId: string): void;
@@ -83,7 +86,10 @@ export interface JobSchedulerHooks {
   /** Loads all job and run records. Called before any other method. */
   load(records: readonly JobRecord[], host: JobSchedulerContext): void;
   request(event: JobEvent, host: JobSchedulerContext): void;
-  /** Returns why one of the definitions or new runs among `changes` would be refused, if one would. Changes nothing. */
+  /**
+   * Validates the definitions and new runs in `changes` without applying them. Returns a refusal, or undefined if all
+   * are valid.
+   */
   checkAll(changes: readonly JobChange[], host: JobSchedulerContext): JobChangeResult | undefined;
   /** Applies the changes that `checkAll` has just accepted. */
   applyAll(changes: readonly JobChange[], host: JobSchedulerContext): readonly JobChangeResult[];
@@ -105,7 +111,10 @@ export interface JobSchedulerHooks {
   volumesChanged(host: JobSchedulerContext): void;
   /** Re-evaluates a run after the agents that it avoids have changed. Ignores other ids. */
   avoidanceChanged(runId: string, host: JobSchedulerContext): void;
-  /** Records that the claim for a run was given up, or holds agents. Ignores other ids. */
+  /**
+   * Records the outcome of a run's resource claim: it was abandoned (`isRefused`), or it holds agents. Ignores ids that
+   * are not run ids.
+   */
   claimDecided(runId: string, isRefused: boolean): void;
   /** Records the placement of job tasks. Their ACCEPT is sent after these records are stored. */
   placed(tasks: readonly PlacedTask[], host: JobSchedulerContext): void;
@@ -124,15 +133,18 @@ export interface JobQueueHooks {
   readonly roles: readonly string[];
   /** Increases whenever an offer that was declined may have become useful. */
   readonly demandVersion: number;
-  /** Whether a run that may use lent resources waits for offers in the role. */
+  /** Whether a run that may borrow unused quota guarantees waits for offers in the role. */
   hasBorrowers(role: string): boolean;
   /** Whether the run waits for offers. */
   isReady(runId: string): boolean;
   /** Returns the number of the role's placed tasks, and their resources. */
   liveIn(role: string): TaskSize & { readonly tasks: number };
-  /** Returns the priorities that may differ from the labels of the role's placed tasks. */
+  /** Returns the current priorities of the role's placed tasks, which may differ from those in the tasks' labels. */
   listTaskPriorities(role: string): readonly TaskPriority[];
-  /** Returns the runs for a placement pass, in order. `dueIn` returns the number of due slots of a role's runs. */
+  /**
+   * Returns the placement demands of waiting runs, in order. `dueIn` returns the number of planned task starts that are
+   * due in a role, by run id.
+   */
   demands(
     offersOf: OffersByRole,
     claims: ReadonlyMap<string, RoleClaim>,
@@ -151,25 +163,25 @@ export interface JobQueueHooks {
   usesIn(includes: (role: string) => boolean): readonly Use[];
 }
 
-/** Waiting work that one claim can serve: a configuration of an app, or runs that differ only in age. */
+/** Waiting work that one resource claim can serve: an app configuration, or a group of runs that differ only in age. */
 export interface ClaimCandidate {
   /** The id of the app or of the oldest run. */
   readonly id: string;
-  /** The `claimKey` of its demands. */
+  /** The `claimKey` of this candidate's placement demands. */
   readonly key: string;
   readonly spec: AppSpec;
   readonly profile: ResourceProfile;
   readonly priority: number;
-  /** Since when it has been ready to launch without interruption, in Unix ms. */
+  /** The time since which the candidate has been continuously ready to launch, in Unix ms. */
   readonly since: number;
   readonly isApp?: boolean | undefined;
-  /** True for an app whose tasks keep failing, so that its victims would be killed in vain. */
+  /** True for an app whose tasks keep failing. Preempting other tasks for it would be wasted. */
   readonly mustNotPreempt?: boolean | undefined;
-  /** The size of a gang. */
+  /** For a gang, the number of tasks that must be placed together. */
   readonly nodes?: number | undefined;
-  /** See `SchedulingTraits`. */
+  /** The maximum lifetime of a task: its time limit plus its grace period. */
   readonly limitMs?: number | undefined;
-  /** The number of its tasks that are placed. */
+  /** The number of the candidate's tasks that are already placed. */
   readonly live: number;
   countWaiting(): number;
   buildDemand(): PlacementDemand;
@@ -177,12 +189,12 @@ export interface ClaimCandidate {
 
 /** The planner's forecast for a waiting run. */
 export interface RunOutlook extends Pick<QueuedRun, 'estimatedStartAt' | 'plan'> {
-  /** The first work that is planned before it on agents or quota that it could use. */
+  /** The first app or run that is planned ahead of this run and competes with it for agents or quota. */
   readonly ahead?: ClaimCandidate | undefined;
 }
 
 export interface ClaimsView {
   outlookOf(run: ClaimCandidate): RunOutlook;
-  /** Returns what the leader has said about a claim for this run, if anything. */
+  /** Returns the wait reason from the leading master's response to this run's resource claim, if any. */
   reasonOf(run: Pick<ClaimCandidate, 'id' | 'key' | 'nodes'> & { readonly role: string }): WaitReason | undefined;
 }

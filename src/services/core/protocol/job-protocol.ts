@@ -31,7 +31,7 @@ export type JobRecord =
   | UsageRecord
   | { readonly kind: 'job'; readonly job: Job }
   | { readonly kind: 'run'; readonly run: Run }
-  /** A member is stored without the definition, which its run has. */
+  /** A member of a run. `spec` is omitted, because the run's record contains it. */
   | { readonly kind: 'member'; readonly member: Omit<Run, 'spec'> }
   | { readonly kind: 'outcomes'; readonly page: OutcomePage }
   /** A job's finished runs, newest first. */
@@ -49,7 +49,10 @@ export type JobChange = JobOperation & {
   readonly isOwn?: true;
 };
 
-/** A part of an atomic request. The request is `stale` unless the job has the version `basedOn`, or is absent if that is null. */
+/**
+ * A job change within an atomic request. The request fails as `stale` unless the job's version equals `basedOn`; null
+ * requires that the job does not exist.
+ */
 export type ConditionalJobChange = { readonly change: JobChange; readonly basedOn: string | null };
 
 type JobOperation =
@@ -69,7 +72,10 @@ type JobOperation =
   | {
       readonly type: 'run-job';
       readonly jobId: string;
-      /** Replaces the job's definition for this run. The request must also have it in a dry `put-job`, which is what gets authorized and checked. */
+      /**
+       * Replaces the job's definition for this run. The request must also contain this spec in a dry-run `put-job`,
+       * through which it is authorized and validated.
+       */
       readonly spec?: JobSpec | undefined;
       /** Environment variables added to the job's own. */
       readonly env?: Readonly<Record<string, string>> | undefined;
@@ -105,7 +111,7 @@ export type JobChangeResult =
       readonly status: 409 | 422;
       readonly message: string;
       readonly errors?: SpecErrors;
-      /** Other jobs that the message may name, in quotes. */
+      /** Ids of other jobs that `message` may quote. They are redacted for callers who may not see those jobs. */
       readonly jobIds?: readonly string[];
     };
 
@@ -136,9 +142,9 @@ export function outcomePageId({ number, runId }: OutcomePage): string {
 }
 
 export interface QueueView {
-  /** Returns the waiting runs by role. Those with a position come first, in that order. */
+  /** Returns the waiting runs, grouped by role. Runs with a queue position come first, ordered by position. */
   list(role?: string): readonly QueuedRun[];
-  /** Returns undefined if no task of the run waits. */
+  /** Returns the run's queue entry, or undefined if none of its tasks is waiting. */
   find(runId: string): QueuedRun | undefined;
   /** Like `find`, but omits the position and the work ahead, which require ordering the role's whole queue. */
   findWithoutPosition(runId: string): QueuedRun | undefined;

@@ -7,13 +7,16 @@ export type ProjectChange = {
   readonly name: string;
   /** The number of the latest release that the caller saw, or null for no project. A mismatch gives `stale`. */
   readonly basedOn: number | null;
-  /** Supersedes a release that is not failing, and takes over existing apps and jobs that have the ids of its services. */
+  /**
+   * Allows the change to supersede an active release even if it is not failing, and to take over existing apps and jobs
+   * whose ids match the project's services.
+   */
   readonly force: boolean;
 } & (
   | {
       readonly action: 'deploy';
       readonly spec: ProjectSpec;
-      /** The services to remove, with their data kept. `spec` has none of them. */
+      /** The services to remove, which must not appear in `spec`. Their data is kept. */
       readonly prune: readonly string[];
       /** Creates the volumes and definitions, and starts nothing. */
       readonly isStopped?: boolean | undefined;
@@ -24,7 +27,10 @@ export type ProjectChange = {
   | { readonly action: 'delete'; readonly deletesVolumes: boolean }
 );
 
-/** The release to wait for. It is not new if the request joins the active one or changes nothing. A dry run stores nothing. */
+/**
+ * The release that the caller should wait for. `isNew` is false if the request repeats the active release or changes
+ * nothing. The release of a dry run is not stored.
+ */
 export type ProjectChangeResult = { readonly type: 'release'; readonly release: Release; readonly isNew: boolean };
 
 export type ProjectRecord =

@@ -159,7 +159,7 @@ export interface ProbeResult {
   /** Index into `healthChecks`, or 'readiness'. */
   readonly check: number | 'readiness';
   readonly isGood: boolean;
-  /** True if the host gave no sign of life. A refused connection or an HTTP status proves that it is up. */
+  /** True if the host did not respond at all. A refused connection or any HTTP status counts as a response. */
   readonly isSilent?: true | undefined;
   readonly cause?: string | undefined;
   readonly status?: number | undefined;
@@ -196,15 +196,18 @@ export interface AppChange {
   /** True if `spec` comes from the app's history. It may then name smaller or fewer volumes than exist. `restores` implies it. */
   readonly isRollback?: boolean | undefined;
   /**
-   * Set by releases, which validate volumes as a whole. The app may gain and drop volumes, and neither that nor its deletion destroys
-   * data. An app with the same id and role finds its volumes again.
+   * Allows the app to add and drop volumes, and retains the data when a volume is dropped or the app is deleted. A
+   * later app with the same id and role reuses the volumes. Set by releases, which validate the volumes of the whole
+   * project.
    */
   readonly keepsVolumes?: boolean | undefined;
 }
 
 export type GroupChange = Omit<Group, 'version'> | { readonly id: string; readonly isGone: true };
 
-/** A change, with the roles that its caller is bound to. They determine its share of the cluster's limits. */
+/**
+ * A change, with the roles that the caller is bound to. The roles determine the caller's share of the cluster's limits.
+ */
 export type ServicesChange = ServicesOperation & { readonly boundRoles?: BoundRoles };
 
 /** Any change except that of a project, whose apps and jobs must first be derived from a release. */
@@ -263,7 +266,7 @@ type ServicesOperation =
       /** If true, only records `volume`, because more volumes follow. */
       readonly isPartial?: boolean | undefined;
     }
-  /** Announces a live export of an app's volume, or of a shared volume. */
+  /** Announces that a live volume export may pause the tasks of an app or shared volume for up to `maxPauseMs`. */
   | { readonly type: 'expect-pause'; readonly appId: string; readonly maxPauseMs: number }
   | { readonly type: 'evacuate'; readonly agentId: string; readonly action: EvacuationAction }
   | ProjectChange
@@ -271,7 +274,7 @@ type ServicesOperation =
   | { readonly type: 'rollout'; readonly appId: string; readonly action: 'promote' | 'pause' | 'resume' | 'abort' };
 
 export type AppChangeResult =
-  /** `jobs` has a result for each of the request's `jobs`. */
+  /** The change created a deployment. `jobs` has one result for each job change in the request. */
   | {
       readonly type: 'deployed';
       readonly deploymentId: string;
@@ -295,7 +298,7 @@ export type AppChangeResult =
       readonly message: string;
       /** The invalid fields, if the cause is in a definition. */
       readonly errors?: SpecErrors | undefined;
-      /** Other jobs that the message may name, in quotes. */
+      /** Ids of other jobs that `message` may quote. They are redacted for callers who may not see those jobs. */
       readonly jobIds?: readonly string[] | undefined;
     };
 
@@ -424,11 +427,14 @@ export interface PublishedEvent {
   readonly subjects?: readonly (AppSpec | RunSpec)[] | undefined;
 }
 
-/** Tells a scheduler that its state comes from a snapshot (instances/restore.ts). Releases before 0.3.0 store none. */
+/**
+ * Stored record by which a scheduler detects that its state was restored from a snapshot (instances/restore.ts).
+ * Versions before 0.3.0 do not store it.
+ */
 export interface StoreOrigin {
   /** The id of the cluster in which the state was last loaded. */
   readonly clusterId?: string | undefined;
-  /** When a scheduler last found the state in another cluster, in Unix ms. */
+  /** When a scheduler last detected a restore, by loading the state under a different cluster id, in Unix ms. */
   readonly restoredAt?: number | undefined;
 }
 

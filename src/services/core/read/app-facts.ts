@@ -1,4 +1,4 @@
-/** Collects the facts of an app's verdict from the view. Pure; times are Unix ms. */
+/** Collects the inputs of an app's verdict from the scheduler's state. Pure; times are Unix ms. */
 
 import { type App, isRolloutActive } from '../../api/records/apps.js';
 import { type Instance, isCompleted } from '../../api/records/instances.js';
@@ -21,7 +21,8 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     .filter((instance) => isLiveInstance(spec, instance))
     .map((instance) => asReported(view, instance, now));
   const rollout = view.rolloutOf(spec.id);
-  // An `instances: all` app updates the agents that its deployment skipped as soon as they are available.
+  // Do not report outdated instances while an `instances: all` app is catching up: it updates the agents that its
+  // deployment skipped as soon as they are available.
   const isCatchingUp = spec.allAgents === true && (rollout === undefined || rollout.state === 'returned');
   const isOutdated = ({ phase, configId }: Instance) => phase !== 'replaced' && configId !== lastConfigChangeAt;
   const lastFailure = view.lastFailureOf(spec.id);
@@ -60,13 +61,16 @@ export function countReadyInstances(view: ServicesView, appId: string, configId:
   return ready.length + (omitted.get(configId) ?? 0);
 }
 
-/** Returns the deployment that lists the app, even if the app's own step has finished. Reports show it as a list. */
+/**
+ * Returns the id of the deployment that locks the app, as a list of at most one element for reports. The lock remains
+ * after the app's own step has finished.
+ */
 export function deploymentsOf(view: ServicesView, appId: string): readonly string[] {
   const lock = view.lockOf(appId);
   return lock === undefined ? [] : [lock];
 }
 
-/** Whether the instance counts as ready. A completed one does, because the app lacks nothing. */
+/** Whether the instance counts as ready. This includes a completed instance, which needs no replacement. */
 export function isReadyInstance(instance: Instance): boolean {
   return (instance.isReady && instance.phase === 'running') || isCompleted(instance);
 }

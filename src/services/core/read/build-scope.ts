@@ -1,4 +1,6 @@
-/** Builds the form of a scope that SET_SCOPE carries. The same state gives the same result, also after a takeover. */
+/**
+ * Builds the scope that is sent in SET_SCOPE. The result depends only on the state, so a takeover does not change it.
+ */
 import { isIpv4 } from '../../../base/subnet.js';
 import type { Admission, Port, Scope, ScopeID, Service } from '../../../wire/gen/mesoctl-scopes.js';
 import { DEFAULT_SCOPE, SCOPE_WIRE_LIMITS, scopeKey } from '../../../wire/scopes.js';
@@ -51,8 +53,8 @@ export function buildScope(view: ServicesView, id: ScopeID): { readonly scope: S
 }
 
 /**
- * Returns the names in the app's current definition. A name that has moved to another app belongs to that app, even
- * while old instances of the first still run.
+ * Returns the scope names in the app's current definition. Earlier definitions are ignored, so a name can move to
+ * another app while this app's old instances still run.
  */
 function currentNamesOf(view: ServicesView, appId: string): ReadonlySet<ScopeClaim['names']> {
   const app = view.apps.get(appId);
@@ -60,8 +62,8 @@ function currentNamesOf(view: ServicesView, appId: string): ReadonlySet<ScopeCla
 }
 
 /**
- * Adds the app's instances to `services` as backends. An instance serves the ports of the definition that it runs. A
- * name, unlike a VIP, does not require readiness, because checks may depend on it.
+ * Adds the app's instances to `services` as backends, each with the ports of the definition that it runs. VIPs get only
+ * ready instances. Names also get unready instances, because checks may need the name to resolve.
  */
 function addBackends(
   view: ServicesView,
@@ -72,7 +74,7 @@ function addBackends(
   let added = 0;
   const backends = backendsOf(view, appId, id.name !== DEFAULT_SCOPE);
   for (const backend of backends.toSorted((a, b) => (a.instance.id < b.instance.id ? -1 : 1))) {
-    // The scope will be truncated anyway, and instances times VIPs can reach many millions.
+    // Stop at the limit: the scope will be truncated anyway, and instances times VIPs can reach many millions.
     if (added > SCOPE_WIRE_LIMITS.entries) return;
     for (const { ports, service } of scopeClaimsOf(backend.spec))
       for (const { number, portIndex, protocol } of ports) {
@@ -101,7 +103,10 @@ function withinLimits(all: Service[]): Service[] {
   return services;
 }
 
-/** Admits the schedulers to the private ports of the apps that they check, and the ingresses to those with a route. */
+/**
+ * Builds the access rules for a scope's private ports: schedulers may reach the apps that they check, and ingresses may
+ * reach routed ports.
+ */
 export function buildAdmissions(
   view: ServicesView,
   id: ScopeID,

@@ -5,17 +5,23 @@ import { currentStreakOf } from '../../plan/failure-streak.js';
 import { isAgentDisconnected } from '../decisions/absent-agents.js';
 import type { ServicesView } from '../model/view.js';
 
-/** The number of settled instances that a summary lists for each configuration. An app with no more is not cached. */
+/**
+ * Maximum number of settled instances that a summary lists per configuration. Results are cached only for apps with
+ * more instances than this.
+ */
 export const SAMPLE_SIZE = 20;
 
-/** Caches a function of an app's state and of which agents are disconnected. Further arguments are not part of the key. */
+/**
+ * Memoizes `compute` per app until the app or the set of disconnected agents changes. The `rest` arguments are not part
+ * of the cache key.
+ */
 export function cacheByRevision<Value, Rest extends unknown[]>(
   compute: (view: ServicesView, appId: string, ...rest: Rest) => Value,
 ): typeof compute {
   const cache = new WeakMap<object, { readonly revision: number; readonly value: Value }>();
   return (view, appId, ...rest) => {
     const instances = view.instancesOf(appId);
-    // Both counters only increase.
+    // Both counters only increase, so their sum changes whenever either does.
     const revision = instances.size > SAMPLE_SIZE ? view.revisionOf(appId) + view.awayRevision : undefined;
     const known = cache.get(instances);
     if (known !== undefined && known.revision === revision) return known.value;
@@ -27,7 +33,7 @@ export function cacheByRevision<Value, Rest extends unknown[]>(
 }
 
 interface InstanceSummary {
-  /** A sample of the settled instances, and all others, in creation order. */
+  /** All unsettled instances plus a sample of the settled ones (see `isSettled`), in creation order. */
   readonly listed: readonly Instance[];
   /** The number of settled instances that are not listed, by configuration. */
   readonly omitted: ReadonlyMap<string, number>;
@@ -49,8 +55,8 @@ export const summarizeInstances = cacheByRevision((view, appId, now: number): In
 });
 
 /**
- * Whether the instance is running and ready, with no failed check, failure streak or disconnected agent. Time alone
- * never makes this false.
+ * Whether the instance is running and ready, with no failed check, failure streak or disconnected agent. A true result
+ * stays valid until the state changes, so it can be cached.
  */
 function isSettled(view: ServicesView, instance: Instance, now: number): boolean {
   const { isHealthy, isReady, phase } = instance;

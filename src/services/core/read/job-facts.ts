@@ -9,18 +9,23 @@ import type { JobsView } from '../protocol/job-protocol.js';
 export const HIDDEN_WORK = 'work that you may not see';
 
 export function jobFactsOf(jobs: JobsView, { spec }: Job): JobFacts {
-  // The job may have had another role when the run began.
+  // Ignore runs from a time when the job had a different role.
   const run = findDecidingRun(jobs.runsOf(spec.id).filter((one) => one.spec.run.role === spec.run.role));
   return { spec, run: run && runFactsOf(jobs, run) };
 }
 
-/** Adds why the run waits, without naming other work, and without ordering the queue. */
+/**
+ * Returns the run with its queue entry. Other workloads are redacted from the wait reason, and the queue position is
+ * not computed.
+ */
 export function runFactsOf(jobs: JobsView, run: Run): RunFacts {
   const queued = jobs.queue.findWithoutPosition(run.id);
   return { ...run, queued: queued && { ...queued, reason: redactWaitReason(queued.reason, () => false) } };
 }
 
-/** Removes the apps, runs and tasks that `maySee` rejects. It receives the id of an app or a run. */
+/**
+ * Removes the apps, runs and tasks that the caller may not see from a wait reason. `maySee` receives an app or run id.
+ */
 export function redactWaitReason(reason: WaitReason, maySee: (id: string) => boolean): WaitReason {
   if (reason.type === 'behind' && !maySee(reason.ahead)) return { ...reason, ahead: HIDDEN_WORK };
   if (reason.type !== 'claim') return reason;
@@ -28,6 +33,6 @@ export function redactWaitReason(reason: WaitReason, maySee: (id: string) => boo
     ...agent,
     taskIds: agent.taskIds.filter((id) => maySee(runIdFromTaskId(id) ?? '')),
   }));
-  // The leader describes each cause with a fixed text that names no work.
+  // Keep the message only if it has a `cause`: the leader then uses a fixed text that names no workload.
   return { ...reason, awaited, message: reason.cause && reason.message };
 }

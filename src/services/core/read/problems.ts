@@ -1,6 +1,6 @@
 /**
- * Derives the state of an app, and the problems of apps and jobs, from the facts and obstacles of their verdicts. A
- * problem adds urgency, grace periods and warnings about workloads whose verdict is fine. Pure; times are Unix ms.
+ * Derives app states, and the problems of apps and jobs, from the same inputs as their verdicts. Unlike verdicts,
+ * problems have an urgency and grace periods, and can warn about healthy workloads. Pure; times are Unix ms.
  */
 
 import { groupBy } from '../../../base/group-by.js';
@@ -43,7 +43,7 @@ const FAILING_MS = 10_000;
 const PLACEMENT_GRACE_MS = 10_000;
 /** Grace period for missing instances after a deployment last made progress. */
 export const DEPLOYMENT_GRACE_MS = 60_000;
-/** How long an outcome stays listed if no later event is going to clear it. */
+/** How long a past failure or rollback is reported as a problem if no later event will clear it. */
 const RECENT_OUTCOME_MS = 60 * 60_000;
 const MAX_CAUSE_LENGTH = 300;
 const SHORT_UUID_LENGTH = 8;
@@ -120,8 +120,8 @@ function missingSince(view: ServicesView, { health, phaseSince, place }: Instanc
 }
 
 /**
- * Whether a progressing deployment explains the missing instances. It never explains a previously running app having no
- * ready instance.
+ * Whether instances are missing only because a deployment is in progress. Always false if a previously running app has
+ * no ready instance.
  */
 function isShortageExpected({ instances, lastFailure, now, ready, rollout, verdict, wait }: AppSnapshot): boolean {
   if (rollout === undefined || !isRolloutActive(rollout) || verdict.state === 'failed') return false;
@@ -234,7 +234,8 @@ export function findJobProblem(
     const details = { cause: `it ${describeWaitReason(queued)}`, since };
     return toProblem('job', spec.id, { code: 'unplaced', summary: 'has a run that cannot start', ...details });
   }
-  // If a condition on another run has failed, that run's job has the problem.
+  // Report a run that was skipped because of an overlap. If a failed dependency (`blockedBy`) caused the skip, the
+  // problem is reported for that dependency's job.
   const newest = runs.find(isRunFinished);
   if (live.length === 0 || newest?.state !== 'skipped' || newest.blockedBy !== undefined) return undefined;
   const cause = 'an earlier run is still active';

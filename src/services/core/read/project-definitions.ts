@@ -1,4 +1,4 @@
-/** The definitions that a release stores. The checks of apps and jobs are applied to them, so projects need none of their own. */
+/** Expands a project request into app and job definitions, so that the checks for apps and jobs also cover projects. */
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { RunSpec } from '../../spec/job-spec.js';
 import type { ProjectSpec, ServiceSpec } from '../../spec/project-spec.js';

@@ -15,7 +15,7 @@ import { appFactsOf } from './app-facts.js';
 import { jobFactsOf } from './job-facts.js';
 import { currentReleaseOf, currentServicesOf } from './projects.js';
 
-/** Judges the services of a release as they are now. */
+/** Collects the inputs of a release's verdict, including the current verdict of each service. */
 export function releaseFactsOf(view: ServicesView, jobs: JobsView, release: Release, now: number): ReleaseFacts {
   const services = new Map<string, Verdict>();
   for (const id of Object.keys(release.steps)) {

@@ -1,4 +1,7 @@
-/** Finds projects, including those that await adoption, and compares their services with their releases. Pure. */
+/**
+ * Finds projects, including Compose deployments of 0.2.0 that have no stored release yet, and compares their services
+ * with their releases. Pure.
+ */
 
 import type { DeployedService, Project, Release, ReleaseStep } from '../../api/records/projects.js';
 import { toIdSegment } from '../../spec/app-id.js';
@@ -31,7 +34,10 @@ export function findOwningProject(view: ServicesView, { id, labels }: ServiceSpe
   return (latest === undefined ? labelledProjectOf(labels) === name : id in latest.steps) ? name : undefined;
 }
 
-/** Returns the app or job as it is defined now. It has no `needs`. */
+/**
+ * Returns the current definition of the app or job as a service with empty `needs`, or undefined if it is absent or
+ * being deleted.
+ */
 export function deployedServiceOf(view: ServicesView, jobs: JobsView, id: string): DeployedService | undefined {
   const [app, job] = [view.apps.get(id), jobs.jobs.get(id)];
   if (job !== undefined) return { kind: 'job', spec: job.spec, imageDigests: job.imageDigests ?? {}, needs: {} };
@@ -51,12 +57,15 @@ export function roleOfService({ kind, spec }: ServiceSpec): string {
 
 export interface CurrentService {
   readonly deployed: DeployedService;
-  /** The definition of the release that deployed it, or `deployed` with that release's `needs` if it is modified. */
+  /**
+   * The service as defined by the release that deployed it. If it was modified since, this is `deployed` with that
+   * release's `needs`.
+   */
   readonly service: ServiceSpec;
   readonly isModified: boolean;
 }
 
-/** Returns the project's services that exist, each after those that it needs. */
+/** Returns the project's existing services, with dependencies before their dependents. */
 export function currentServicesOf(view: ServicesView, jobs: JobsView, project: Project): readonly CurrentService[] {
   const [{ plan, steps }] = project;
   return Object.keys(steps).flatMap((id): CurrentService[] => {
@@ -88,10 +97,13 @@ function isDeployedBy({ plan, steps }: Release, deployed: DeployedService): bool
   );
 }
 
-/** Returns the releases from which the service can have its definition: the last successful one, and those that have applied it since. */
+/**
+ * Returns the releases that may have deployed the service's current definition: the last successful release, and later
+ * releases that applied the service.
+ */
 function findDeployingReleases(project: Project, id: string): readonly Release[] {
   const releases = project.filter(({ plan, state, steps }) => {
-    // The rollback of a later release completes an unfinished rollback.
+    // A rollback counts as applied even if it is unfinished, because rolling back a later release completes it.
     const isApplied = plan.action === 'rollback' || ['applying', 'applied', 'kept'].includes(steps[id]?.state ?? '');
     return isApplied && state !== 'rolled-back' && findService(plan.spec, id) !== undefined;
   });
@@ -112,7 +124,7 @@ export function currentSpecOf(view: ServicesView, jobs: JobsView, project: Proje
   return { ...spec, services: Object.fromEntries(services) };
 }
 
-/** Returns the release whose settings apply. */
+/** Returns the newest release that is in effect, or the latest release if none is. */
 export function currentReleaseOf(project: Project): Release {
   return releasesInEffect(project)[0] ?? project[0];
 }
@@ -143,7 +155,7 @@ function adoptionOf(view: ServicesView, jobs: JobsView, name: string, labelled: 
   );
   const steps = members.map(({ configId, spec: { id, labels } }): [string, ReleaseStep] => {
     const run = jobs.runsOf(id).find(({ given }) => given === undefined);
-    // 0.2.0 put a digest of the definition into the labels.
+    // Equal labels show that the run used the current definition, because 0.2.0 stored a digest of it in the labels.
     const hasSucceeded = run?.state === 'succeeded' && isDeepEqual(run.spec.labels, labels);
     return [id, { change: 'none', state: 'applied', configId, migration: hasSucceeded ? 'succeeded' : undefined }];
   });

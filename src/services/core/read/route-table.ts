@@ -74,9 +74,13 @@ function buildRoutes(view: ServicesView, spec: AppSpec): readonly Route[] {
   });
 }
 
-/** Returns the position of the port that serves a route of `current` in an instance that runs `running`, or -1. */
+/**
+ * Returns the index of the port that serves `route` in an instance with the definition `running`, or -1. `current` is
+ * the definition that declares the route.
+ */
 export function findRoutedPort(route: AppRoute, current: AppSpec, running: AppSpec): number {
-  // The route's earlier port must not be exposed without the middlewares that protected it.
+  // Use the running version's port for this route only if the route still has all the middlewares that protected that
+  // port.
   const own = routesOf(running).find(
     ({ key, middlewares }) => key === route.key && middlewares.every((name) => route.middlewares.includes(name)),
   );

@@ -1,6 +1,6 @@
 /**
- * Turns the scheduler's problems into symptoms for the leader. It adds advice and the evidence from which the leader
- * finds causes, and leaves out planned work. Pure; `now` is in Unix ms.
+ * Converts the scheduler's problems into the symptoms that it reports to the leading master. Adds advice and evidence
+ * for root cause analysis, and omits planned disruptions. Pure; `now` is in Unix ms.
  */
 
 import { sh } from '../../../base/text/shell-word.js';
@@ -46,7 +46,7 @@ type Code = ServiceProblem['code'];
 const MAX_AGENTS = 20;
 const SHORTAGES: readonly Code[] = ['down', 'degraded'];
 const FAILED_DEPLOYMENTS: readonly Code[] = ['deployment-failed', 'rolled-back'];
-/** The problems that the state of the instances explains. Any other is passed on without evidence. */
+/** The problems that result from the state of an app's instances. Other problems are reported without evidence. */
 const OF_INSTANCES: readonly Code[] = [
   ...SHORTAGES,
   ...FAILED_DEPLOYMENTS,
@@ -109,7 +109,10 @@ function findAppSymptom(view: ServicesView, app: App, now: number): Symptom | un
   };
 }
 
-/** Whether the app is only being started, moved or rolled back on request, or has recovered from its agent's failure. */
+/**
+ * Whether the app's problem is expected and need not be reported: the app is being started, moved or rolled back on
+ * request, or has recovered from an agent failure.
+ */
 function isExpected(app: AffectedApp): boolean {
   const { hasStreak, instances, lastFailure, now, obstacle, problem, rollout, spec, verdict } = app;
   if (problem.code === 'rolled-back')
@@ -149,7 +152,7 @@ function isInPlannedDowntime(app: AffectedApp): boolean {
 function findPlacementEvidence(app: AffectedApp): Partial<Symptom> {
   const { instances, lastFailure, obstacle, spec, wait } = app;
   const isUnplaced = obstacle?.code === 'unplaced';
-  // A lost instance that has a replacement matters only while that replacement fits nowhere.
+  // Count a lost instance that was replaced as missing only while its replacement cannot be placed.
   const missing = instances.filter((one) => !isReadyInstance(one) && (one.phase !== 'replaced' || isUnplaced));
   const places = [
     ...listBlockedVolumes(app),

@@ -11,7 +11,10 @@ import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 import { awaitsResize } from '../volumes/resize-rollout.js';
 
-/** Returns the decision of `reconcile`. If that would replace a held instance, it decides again with their ids. */
+/**
+ * Calls `reconcile`. If its decision would stop an instance whose replacement could not start, calls it again with the
+ * ids of the instances that must keep running.
+ */
 export function withHeldInstances(
   context: ServicesContext,
   appEntry: AppEntry,

@@ -81,7 +81,8 @@ function reconcileOne(context: ServicesContext, appId: string): number {
     if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
     else stopInstance(context, appEntry, { ...instance, isRetired: true }, drainMsOf(appEntry));
   }
-  // An instance that is bound to an agent must not wait behind those of other agents.
+  // Apps whose instances are bound to agents have no per-pass queue limit, so that one agent's instances cannot block
+  // another's.
   const { backlog, due } = splitBacklog(context, appEntry, launch, isResident || appEntry.slots !== undefined);
   appEntry.backlog = backlog;
   const added = isResident ? queueResidentInstances(context, appEntry, due) : addAll(context, appEntry, due);

@@ -29,7 +29,7 @@ export interface AppChangeRequest {
   readonly keepsVolumes?: boolean | undefined;
   readonly restarts: boolean;
   readonly restores: string | undefined;
-  /** See `AppChange.imageDigests`. */
+  /** The requested pinned image digests. `AppChange.imageDigests` describes the defaults. */
   readonly imageDigests: ImageDigests | undefined;
   readonly version: string;
   readonly by: ChangeAuthorAndMessage;
@@ -53,7 +53,7 @@ export function changeApp(context: ServicesContext, wanted: AppChangeRequest): A
   return updateApp(context, before, wanted, spec);
 }
 
-/** Whether `wanted` pins the images of `app` differently. Undefined accepts any pins. */
+/** Whether `wanted` would change the app's pinned image digests. False if `wanted` is undefined. */
 export function changesPins({ imageDigests, spec }: App, wanted: ImageDigests | undefined): boolean {
   return wanted !== undefined && !isDeepEqual(imageDigests, selectPins(spec, wanted));
 }

@@ -29,7 +29,7 @@ import { countLive } from '../state/instance-index.js';
 import type { ServicesContext } from '../step/context.js';
 import { advanceStabilityPeriod } from './stability.js';
 
-/** A failure for which the scheduler or an operator ends a rollout. */
+/** The cause of a rollout that the scheduler has failed or an operator has aborted. */
 type RolloutFailure = ChangeFailure & { readonly reason: string };
 
 const TERMINAL_STATES: ReadonlySet<RolloutState> = new Set<RolloutState>(['done', 'failed', 'returned', 'cancelled']);
@@ -59,7 +59,7 @@ export function isRolloutHalted({ state, reason }: Rollout): boolean {
 export function setRollout(context: ServicesContext, appEntry: AppEntry, rollout: Rollout): void {
   recordRolloutChange(context, appEntry, appEntry.rollout, rollout);
   appEntry.rollout = rollout.state === 'done' ? undefined : rollout;
-  // The failures that a rollout has overcome must not roll it back afterwards.
+  // Clear the failure streak, so that failures during a successful rollout cannot trigger a rollback later.
   if (rollout.state === 'done') appEntry.lastStreak = undefined;
   appEntry.progress.reset();
   appEntry.revision++;
@@ -69,14 +69,17 @@ export function setRollout(context: ServicesContext, appEntry: AppEntry, rollout
   publishRolloutChange(context, rollout);
 }
 
-/** Gives the app a fresh start: earlier failures neither delay its tasks nor count against its rollout. */
+/** Resets the app's failure state, so that earlier failures neither delay its tasks nor count against its rollout. */
 export function forgetFailures(appEntry: AppEntry): void {
   appEntry.launchBackoff.reset();
   appEntry.lastStreak = undefined;
   appEntry.killedForFailure = [];
 }
 
-/** Starts a blocked rollout when its deployment step begins. It replaces the instances that have failed for good, or it could never finish. */
+/**
+ * Starts a blocked rollout when its deployment step begins. Permanently failed instances are replaced, because the
+ * rollout could otherwise never finish.
+ */
 export function beginRollout(context: ServicesContext, appEntry: AppEntry, rollout: Rollout): void {
   for (const instance of failedInstancesOf(appEntry)) removeInstance(context, appEntry, instance, 'Failed');
   forgetFailures(appEntry);
@@ -147,7 +150,8 @@ function rollBackIfUnstable(context: ServicesContext, appEntry: AppEntry): void 
   const final = findFinalFailure(appEntry);
   if (final === undefined && (currentStreak?.count ?? 0) < LOOP_FAILURES) return;
   if (effectiveRolloutPolicy(app.spec).onFailure !== 'rollback' || findReleaseOf(context.state, app)) return;
-  // The app's deployment has usually finished. The rollback then belongs to none, and does not lock the app.
+  // The app's deployment has usually finished. The rollback then gets a placeholder deployment id, and does not lock
+  // the app.
   const rollout: Rollout = {
     appId,
     deploymentId: context.state.lockOf(appId) ?? context.options.uuid(),
@@ -162,7 +166,7 @@ function rollBackIfUnstable(context: ServicesContext, appEntry: AppEntry): void 
     context.outbox.log('warn', 'rolling back a version that is not stable', { app: appId, reason: failure.reason });
 }
 
-/** Returns the instances of the current configuration that have failed for good. */
+/** Returns the instances of the current configuration that have failed and will not restart (`restart: never`). */
 function failedInstancesOf({ app, instanceIndex }: AppEntry): readonly Instance[] {
   if (app.spec.restart !== 'never') return [];
   return [...instanceIndex.of(app.lastConfigChangeAt).unready.values()].filter(({ finished }) => finished);
@@ -180,7 +184,10 @@ function taskFailureOf({ currentStreak }: AppEntry, reason: string): RolloutFail
   return { code, reason, message, taskId };
 }
 
-/** Blames a missed deadline on a crash loop if there is one. Otherwise it names a task that is not ready, or that failed last. */
+/**
+ * Builds the failure for a missed rollout deadline. Reports the crash loop if there is one, otherwise
+ * `deadline-exceeded` with an unready task or the last failed task.
+ */
 function deadlineFailureOf(appEntry: AppEntry, { unready }: InstancesByStatus, reason: string): RolloutFailure {
   const failure = taskFailureOf(appEntry, reason);
   if ((appEntry.currentStreak?.count ?? 0) >= LOOP_FAILURES) return failure;
@@ -307,7 +314,7 @@ export function beginRollback(
     by,
   };
   const progressAt = context.now.unixMs;
-  // Aborting a rollout that has already failed does not hide why it failed.
+  // If the rollout had already failed before it was aborted, keep the original failure.
   const failure = { ...((rollout.reason && rollout.failure) || cause), isRolledBack: true } as const;
   forgetFailures(appEntry);
   const { pausedFrom: _, isPromoted: __, ...rest } = rollout;

@@ -1,6 +1,6 @@
 /**
- * The stability period of a new configuration. It begins when all instances are ready, and the configuration becomes a
- * rollback target when it ends. Nothing is stored, so a takeover restarts it.
+ * Tracks the stability period of a new configuration, which begins when all instances are ready. When the period ends,
+ * the configuration becomes a rollback target. The period is not stored, so a takeover restarts it.
  */
 
 import { isCompleted } from '../../api/records/instances.js';
@@ -10,7 +10,10 @@ import { isBeingReleased } from '../model/releases.js';
 import type { AppEntry, StabilityPeriod } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
 
-/** One instance in this many may fail once without restarting the period. Some task of a large app is always restarting. */
+/**
+ * One in this many instances may fail once without restarting the stability period, because a large app always has some
+ * task restarting.
+ */
 const INSTANCES_PER_TOLERATED_FAILURE = 10;
 /** The time that ingresses get to load new backends, so that a route works when its deployment reports success. */
 const ROUTE_PROPAGATION_MS = 2_000;
@@ -18,9 +21,10 @@ const ROUTE_PROPAGATION_MS = 2_000;
 /** Begins, restarts or ends the period. `isAllReady` means that all desired instances run the current configuration. */
 export function advanceStabilityPeriod(context: ServicesContext, appEntry: AppEntry, isAllReady: boolean): void {
   const { app, stability: before } = appEntry;
-  // Without a connection to the master, a crash would go unnoticed.
+  // The period runs only while connected to the master, because a crash would otherwise go unnoticed.
   const isObserved = context.state.framework.isConnected && !app.isDeleting;
-  // The period of a replaced configuration continues while its instances serve, as they do next to a failing update.
+  // The period of a superseded configuration continues while its instances still serve, for example during a failing
+  // update.
   let period = isObserved && before !== undefined && isUninterrupted(appEntry, before) ? before : undefined;
   const needsProof = app.isUnproven === true && !isBeingReleased(context.state, app);
   if (isObserved && isAllReady && needsProof && period?.configId !== app.lastConfigChangeAt)
@@ -34,7 +38,7 @@ export function advanceStabilityPeriod(context: ServicesContext, appEntry: AppEn
   if (isUpdating && app.isUnproven === true && rollout.to !== period.configId)
     appEntry.rollout = { ...rollout, from: period.configId };
   markConfigurationHealthy(context, appEntry, period.configId);
-  // A secret update may have waited for the end of the period.
+  // Reconcile the app again, because a secret update may be waiting for the period to end.
   if (context.state.secretUsers.has(app.spec.id)) context.changed.add(app.spec.id);
 }
 
@@ -47,7 +51,8 @@ function hasCompleted({ instanceIndex }: AppEntry, { configId, instances }: Stab
 
 function beginPeriod(context: ServicesContext, { app, instanceIndex }: AppEntry): StabilityPeriod {
   const configId = app.lastConfigChangeAt;
-  // Each instance has already stayed healthy for `minHealthySeconds`, but it got no traffic meanwhile.
+  // Subtract `minHealthySeconds`, which each instance has already passed. Instances get no traffic during that time, so
+  // an app with routes still waits for them to propagate.
   const minMs = app.spec.routes === undefined ? 0 : Math.min(ROUTE_PROPAGATION_MS, context.stabilityPeriodMs);
   const leftMs = Math.max(minMs, context.stabilityPeriodMs - effectiveRolloutPolicy(app.spec).minHealthySeconds * 1000);
   if (leftMs > 0) context.after(leftMs, () => context.changed.add(app.spec.id));

@@ -31,7 +31,10 @@ export interface StabilityPeriod {
 interface AutoscalingState {
   readonly version: string;
   readonly reason: string;
-  /** The recent recommended counts that are higher than all later ones, highest first. Times are monotonic. */
+  /**
+   * Recent recommended instance counts, kept to compute a sliding maximum: each is higher than all later ones, highest
+   * first. Times are monotonic.
+   */
   readonly recommendations?: readonly { readonly count: number; readonly atMs: number }[];
 }
 
@@ -62,7 +65,9 @@ export class AppEntry {
   agentUpdate: AgentUpdate | undefined;
   scopeAddresses: ScopeAddresses | undefined;
   lastFailure: TaskFailure | undefined;
-  /** The streak of the instance that failed last since the rollout began, and its configuration. */
+  /**
+   * The consecutive failures and the configuration of the most recently failed instance. Reset when a rollout begins.
+   */
   lastStreak: { readonly configId: string; readonly failures: FailureStreak } | undefined;
   stability: StabilityPeriod | undefined;
   autoscaling: AutoscalingState | undefined;
@@ -75,13 +80,13 @@ export class AppEntry {
   /** Recent events, newest first. */
   events: readonly AppEvent[] = [];
   /**
-   * True once a task has been killed without ever passing a delegated check. New tasks then do not delegate the check,
-   * because the app might not listen on the loopback address.
+   * True once a task was killed without ever passing a health check that was delegated to its agent. The check is then
+   * not delegated for new tasks, because the app might not listen on the loopback address.
    */
   hasFailedDelegatedCheck = false;
   /** Number of tasks lost to external causes for which no replacement is queued yet. */
   losses = 0;
-  /** The launches of the last reconciliation that have no waiting instance yet, because enough others are ahead of them. */
+  /** Launches that the last reconciliation deferred, because enough instances are already waiting for offers. */
   backlog: ReconcileDecision['launch'] = [];
   /** Number of times that an instance has entered the `waiting` phase. */
   waits = 0;

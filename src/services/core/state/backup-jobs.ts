@@ -1,4 +1,7 @@
-/** Derives the backup jobs from the key `backup`: one for each instance with volumes, and one for each set of shared volumes. Pure. */
+/**
+ * Derives backup jobs from the `backup` setting of apps and projects: one job for each instance with volumes, and one
+ * for each set of shared volumes. Pure.
+ */
 
 import { isRootUser } from '../../../security/rules/root-user.js';
 import { defaultTeamNetwork } from '../../../security/rules/team-policy.js';
@@ -58,7 +61,10 @@ export function backupNamesOf({ id, sharedVolumes = [] }: AppSpec): readonly str
   return [id.slice(1), ...sharedVolumes.map(({ volume }) => volume)];
 }
 
-/** Returns the app's own settings, or else those of its project's latest release, even if that was rolled back. */
+/**
+ * Returns the app's backup settings. Falls back to those of its project's latest release, even if that release was
+ * rolled back.
+ */
 export function backupSettingsOf(
   { projects }: Pick<ServicesView, 'projects'>,
   { backup, id }: AppSpec,
@@ -148,7 +154,7 @@ function buildJob({ teams }: ServicesView, unit: BackupUnit): JobSpec {
     labels: {},
     schedules: cron === undefined ? [] : [scheduleOf({ ...schedule, cron }, 0)],
     run: {
-      // An agent that knows backups replaces the command.
+      // This command runs only on old agents. An agent that supports backups replaces it.
       cmd: 'echo "The backup failed: upgrade this agent to mesoctl 0.3.0 or later" >&2; exit 1',
       ...{ cpus: 0.1, mem: 128, disk: 0, gpus: 0, resourceLimits: { cpus: 'unlimited', mem: 'unlimited' } },
       env: { [BACKUP_PLAN_VARIABLE]: JSON.stringify(plan), [BACKUP_SECRET_VARIABLE]: { secret: 'settings' } },

@@ -9,7 +9,7 @@ export type InstanceStatus =
   | 'waiting'
   /** The task is being launched or is starting. */
   | 'starting'
-  /** The task is running but not ready, or has failed for good. */
+  /** The task is running but not ready, or has failed and will not restart. */
   | 'unready'
   /** The task is ready, or has completed. */
   | 'ready'

@@ -1,7 +1,7 @@
 /**
- * Decides whether an agent or a definition is to blame for a failed launch, and which agents are avoided. Only a fault
- * that no task can cause keeps all work off an agent. Any other failure keeps off only the app or run that had it.
- * Nothing is stored, so a new scheduler tries each agent again.
+ * Attributes each failed launch to the agent or to the definition, and tracks which agents to avoid. After a fault that
+ * no task can cause, all workloads avoid the agent. After any other failure, only the affected app or run does. Nothing
+ * is stored, so a new scheduler tries each agent again.
  */
 import { backoffMs } from '../../../base/backoff.js';
 import type { Instant } from '../../../base/clock.js';
@@ -10,16 +10,22 @@ import type { FailingAgent } from '../model/view.js';
 /** How long an agent is avoided after a failed launch. The time doubles with each further failure, up to `max`. */
 const AVOID_MS = { first: 10_000, max: 600_000 };
 const FORGET_MS = 3_600_000;
-/** Work that has never started is to blame once it has failed on this many agents. */
+/** Once a workload that has never started fails on this many agents, the failure is attributed to its definition. */
 const MAX_AGENTS = 3;
-/** Rounds of failures on one agent (about a day) after which even work that has started before takes the blame. */
+/**
+ * After this many failed retries on one agent (about a day), the failure is attributed to the workload even if it has
+ * started before.
+ */
 const MAX_ROUNDS = 150;
 const MAX_NAMED_AGENTS = 3;
 const SANDBOX_FAULT = 'it cannot create sandboxes';
-/** The key of the failures that concern all work. */
+/** The `workId` of agent failures that affect every app and run. */
 export const ALL_WORK = '';
 
-/** Returns the work id of an app's configuration. A new definition starts without failures. */
+/**
+ * Returns the `workId` for an app. It includes the configuration, so that a new definition starts without recorded
+ * failures.
+ */
 export function launchKeyOf(appId: string, configId: string): string {
   return `${appId} ${configId}`;
 }
@@ -32,9 +38,9 @@ export interface FailedLaunch extends Pick<FailingAgent, 'agentId' | 'host' | 'm
 interface LaunchEvidence {
   /** Whether a task of the same definition has started. */
   readonly hasStarted: boolean;
-  /** The work's instances or members. The live ones have a place. */
+  /** The app's instances or the run's members. `place` is set for those with a live task. */
   readonly units: Iterable<{ readonly place?: { readonly agentId: string } | undefined }>;
-  /** The agents that could run the work, and how many of them it needs. */
+  /** The ids of the agents that could run the workload. It needs `nodes` of them at once. */
   readonly usable: Iterable<string>;
   readonly nodes: number;
 }
@@ -56,14 +62,17 @@ interface LaunchFailureDeps {
 }
 
 export class LaunchFailures {
-  /** By work id and agent id. */
+  /** Recorded launch failures, by `workId` and then by agent id. */
   readonly #failures = new Map<string, Map<string, Failure>>();
 
-  /** Records a failed launch, and returns whether the agent takes the blame. `ALL_WORK` needs no evidence. */
+  /**
+   * Records a failed launch, and returns whether the failure is attributed to the agent. Omit `evidence` for an
+   * `ALL_WORK` failure, which always is.
+   */
   failed(deps: LaunchFailureDeps, launch: FailedLaunch, evidence?: LaunchEvidence): boolean {
     const { agentId, workId } = launch;
     const ofWork = this.#failures.get(workId) ?? new Map<string, Failure>();
-    // The message of a task names its sandbox, which other roles must not see.
+    // Use a generic message for failures that all roles can see, because the task's own message names its sandbox.
     const shown = workId === ALL_WORK ? { ...launch, message: SANDBOX_FAULT } : launch;
     const failure = ofWork.get(agentId) ?? {
       ...shown,
@@ -121,13 +130,16 @@ export class LaunchFailures {
     return failure && (failure.isAvoided ? 'avoided' : 'on-trial');
   }
 
-  /** Returns the agents that only this work avoids. Undefined if there are none. */
+  /**
+   * Returns the ids of the agents avoided because of this workload's own failed launches, or undefined if there are
+   * none.
+   */
   avoidedBy(workId: string): ReadonlySet<string> | undefined {
     const ids = this.#avoided(workId).map(({ agentId }) => agentId);
     return ids.length === 0 ? undefined : new Set(ids);
   }
 
-  /** Returns sentences about the agents that the work cannot use now. */
+  /** Returns a message that names the agents that the workload avoids and why, or undefined if there are none. */
   describe(workId: string): string | undefined {
     const avoided = [...this.#avoided(workId), ...this.#avoided(ALL_WORK)].slice(0, MAX_NAMED_AGENTS);
     return avoided.map(({ host, message }) => `Agent ${host} is avoided for now: ${message}.`).join(' ') || undefined;
@@ -137,7 +149,10 @@ export class LaunchFailures {
     return [...(this.#failures.get(workId)?.values() ?? [])].filter(({ isAvoided }) => isAvoided);
   }
 
-  /** Lists the agents that have a fault, or that have repeatedly failed to launch what starts elsewhere. */
+  /**
+   * Lists the agents that cannot launch any task, or that have repeatedly failed to launch a workload that starts
+   * elsewhere.
+   */
   list(): readonly FailingAgent[] {
     const all = [...this.#failures.values()].flatMap((ofWork) => [...ofWork.values()]);
     return all.filter(({ isProven, rounds, workId }) => isProven && (workId === ALL_WORK || rounds > 1));

@@ -11,8 +11,8 @@ import { appIdFromInstanceId } from '../../api/records/instance-id.js';
 import type { Instance } from '../../api/records/instances.js';
 
 /**
- * The check rate at which the prober counts as busy. Its limit is 1,000 a second, and the difference is left for
- * launching tasks and readiness checks.
+ * The check rate at which the prober counts as busy. The prober's limit is 1,000 a second; the remainder is reserved
+ * for tasks that are still launching and for readiness checks.
  */
 const BUSY_CHECKS_PER_SECOND = 800;
 const LARGE_INSTANCES = 20;
@@ -26,7 +26,7 @@ const MAX_WAIT_FOR_RESULTS_MS = 60_000;
 export type ProbeOutcome = 'passed' | 'failed' | 'unanswered';
 
 export class ProbedTasks {
-  /** The checks per second of each probed instance, and their sum. */
+  /** Checks per second, by the id of the probed instance. `#checksPerSecond` is their sum. */
   readonly #probed = new Map<string, number>();
   #checksPerSecond = 0;
   /** Probed instances that are or were healthy. The next four sets are subsets of it. */
@@ -59,7 +59,9 @@ export class ProbedTasks {
     this.#probed.set(instanceId, checksPerSecond);
   }
 
-  /** Whether new tasks should leave their health checks to their agents. */
+  /**
+   * Whether the prober is near its rate limit, so that health checks of new tasks should be delegated to their agents.
+   */
   get isBusy(): boolean {
     return this.#checksPerSecond >= BUSY_CHECKS_PER_SECOND;
   }

@@ -22,7 +22,9 @@ export function hasCurrentData({ isImporting, isOutdated }: Reservation): boolea
   return isImporting !== true && isOutdated !== true;
 }
 
-/** Whether the reservation has volumes, or is to get some. That of an app with only shared volumes has none. */
+/**
+ * Whether the reservation has or will have volumes. False for the reservation of an app that uses only shared volumes.
+ */
 export function holdsData({ place }: Reservation): boolean {
   return place.volumes?.length !== 0;
 }
@@ -82,7 +84,7 @@ export class ReservationIndex {
     return [...(this.#byProject.get(name) ?? NONE).values()];
   }
 
-  /** Returns the copy of a shared volume that has its current data, even if that is lost. */
+  /** Returns the copy of a shared volume that holds the current data, even if that copy is lost. */
   currentCopyOf(volume: string): Reservation | undefined {
     return this.of(`/${volume}`).find((one) => hasCurrentData(one) && !needsUnreserve(one));
   }
@@ -103,7 +105,7 @@ export class ReservationIndex {
     }
   }
 
-  /** Yields each index that lists the app's reservations, with their key in it. */
+  /** Yields an [index, key] pair for each index that lists the app's reservations. */
   *#groupsOf(appId: string) {
     yield [this.#byApp, appId] as const;
     const project = /^\/([^/:]+)[/:]/.exec(appId)?.[1];

@@ -77,11 +77,14 @@ export class ServicesState implements ServicesView {
   readonly resizes = new Map<string, ResizeStatus>();
   /** The shared volumes that tasks may mount, by the persistence id of their current copy. */
   mountableVolumes: ReadonlyMap<string, string> = new Map();
-  /** `SharedVolumeStatus.shortage` by volume. */
+  /** Why a shared volume could not be created or enlarged with the last offer, by volume name. */
   readonly volumeShortages = new Map<string, string>();
   /** The number of snapshot restores in the cluster's history. Undefined if there were none. */
   restoreCount: number | undefined;
-  /** The unverified reservations on which no task may start, by instance id. */
+  /**
+   * Reservations restored from a snapshot on which no task may start, because their data may be outdated. Keyed by
+   * instance id.
+   */
   restoreHolds: ReadonlyMap<string, RestoreHold> = new Map();
   readonly scopes = new ScopeIndex();
   /** Definitions whose names must resolve before they are deployed, by app id. `reserveScopeNames` sets them. */
@@ -112,7 +115,10 @@ export class ServicesState implements ServicesView {
   readonly #roles = new Map<string, number>();
   /** Maps an app id to the id of the deployment that locks it. */
   readonly #locks = new Map<string, string>();
-  /** Whether this step has changed an app's definition, a release or a reservation. The end or relaunch of a task does not count. */
+  /**
+   * Whether this step changed an input of the backup jobs: an app definition, a release or a reservation. A task's exit
+   * or relaunch does not set it.
+   */
   haveBackupInputsChanged = false;
   readonly backupRefusals = new Map<string, string>();
 
@@ -158,7 +164,10 @@ export class ServicesState implements ServicesView {
     this.#entries.delete(appId);
   }
 
-  /** Stores a project, or deletes it if `project` is undefined. Its fixed ports apply before a release creates its apps. */
+  /**
+   * Stores a project, or deletes it if `project` is undefined. Also registers its fixed host ports, so that dynamic
+   * ports avoid them even before its apps exist.
+   */
   setProject(name: string, project: Project | undefined): void {
     if (project === undefined) this.projects.delete(name);
     else this.projects.set(name, project);
@@ -319,7 +328,10 @@ export class ServicesState implements ServicesView {
     return restoreCount < (this.restoreCount ?? 0);
   }
 
-  /** Whether the reservation was freed after the snapshot. Any other record may just be ahead of the inventory. */
+  /**
+   * Whether a reservation restored from a snapshot no longer exists on its agent. Always false for other reservations,
+   * which the agent may just not have reported yet.
+   */
   isMissing(reservation: Reservation): boolean {
     if (!this.isUnverified(reservation) || this.inventory.of(reservation) !== undefined) return false;
     const agent = this.agents.get(reservation.place.agentId);

@@ -1,4 +1,7 @@
-/** Groups a project's shared volumes into sets. The volumes of a set are connected by services, so they need one agent. Pure. */
+/**
+ * Groups a project's shared volumes into sets that must be on the same agent, because services mount them together.
+ * Pure.
+ */
 
 import { isReleaseActive, type Project } from '../../api/records/projects.js';
 import { sharedVolumeIn } from '../../api/records/reservations.js';
@@ -19,8 +22,8 @@ export interface VolumeSet {
 const cache = new WeakMap<ProjectSpec, readonly VolumeSet[]>();
 
 /**
- * Returns the definition whose volumes must exist: that of the newest active or successful release, or else of the
- * latest one.
+ * Returns the project spec that determines which volumes must exist. It comes from the newest active or successful
+ * release, or else from the latest release.
  */
 export function declaredSpecOf(project: Project): ProjectSpec {
   return (project.find((one) => isReleaseActive(one) || one.state === 'succeeded') ?? project[0]).plan.spec;
@@ -52,8 +55,8 @@ export function findVolumeSet(project: Project | undefined, volume: string): Vol
 }
 
 /**
- * Returns the role and size of a new copy of the shared volume with this app id. A volume that the project does not declare yet
- * takes them from the per-instance volume of that name, whose data is to move into it.
+ * Returns the role and size for importing into the shared volume with this app id. If the project does not declare the
+ * volume yet, they come from the per-instance volume of the same name, which is the source of the data.
  */
 export function findImportableVolume(view: Pick<ServicesView, 'allReservations' | 'projects'>, appId: string) {
   const volume = sharedVolumeIn({ appId });

@@ -6,7 +6,7 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
 
-/** Returns a predicate for the copies of shared volumes that a task on their agent mounts. */
+/** Returns a predicate that tests whether a copy of a shared volume is mounted by a task on its agent. */
 export function findUsedVolumes(view: ServicesView, jobs: JobsView | undefined): (copy: Reservation) => boolean {
   const used = new Set<string>();
   const add = (mounts: AppSpec['sharedVolumes'], place: InstancePlacement | undefined) => {

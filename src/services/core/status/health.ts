@@ -85,7 +85,8 @@ export function handleHealthCheckReport(
   const { gracePeriodSeconds, intervalSeconds } = definition;
   const isEarly =
     before.firstSuccessAt === undefined && ageMs < quietSecondsOf(gracePeriodSeconds, intervalSeconds) * 1000;
-  // Only readiness is stored, so it stands for the first success after a takeover.
+  // With an unlimited grace period, a task is not killed before its first success. `firstSuccessAt` is lost in a
+  // takeover, so the stored `hasBeenReady` also counts as a success.
   const isSpared =
     isUnlimitedGrace(gracePeriodSeconds) && before.firstSuccessAt === undefined && instance.hasBeenReady !== true;
   // The grace period does not hide the failure of an instance that was healthy before the takeover.
@@ -249,7 +250,10 @@ function warnOfProber(context: ServicesContext): void {
 
 /* ---------------------------------------------------------------- ready */
 
-/** Whether the instance is part of an update, and not a replacement or an addition in a version that has proved itself. */
+/**
+ * Whether the instance belongs to an ongoing update. False for an instance that is replaced or added in a version that
+ * is already stable.
+ */
 function isPartOfUpdate({ app, rollout }: AppEntry, { configId }: Instance): boolean {
   if (configId !== app.lastConfigChangeAt) return false;
   return app.isUnproven === true || (rollout !== undefined && rollout.from !== configId && !hasRolloutEnded(rollout));

@@ -403,8 +403,9 @@ function handleTerminal(
 }
 
 /**
- * Records a failed launch, and returns whether it must not count against the app. That needs proof, so that a deployment
- * of a wrong definition fails as soon as it can. An instance that is bound to its agent has no other to try.
+ * Records a failed launch, and returns true if it should not count against the app. This requires evidence that the
+ * agent is at fault, so that a broken definition fails quickly. Always false for an instance that is bound to its
+ * agent, which cannot retry elsewhere.
  */
 function excuseLaunch(
   context: ServicesContext,

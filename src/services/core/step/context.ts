@@ -48,7 +48,7 @@ import { PortCooldown } from './port-cooldown.js';
  */
 const DEFAULT_LAUNCH_TIMEOUT_MS = 300_000;
 
-/** Bounds for the number of concurrent launches. Between them, there is one for each agent. */
+/** The limit on concurrent launches is the number of agents, clamped to this range. */
 const CONCURRENT_LAUNCHES = { min: 1_000, max: 4_000 };
 
 const BATCH_MS = 5_000;
@@ -142,7 +142,10 @@ export class ServicesContext {
   readonly state = new ServicesState();
   readonly outbox = new Outbox();
   readonly timers = new Timers<() => void>();
-  /** Ids of the apps with held instances, which are reconciled again when any agent changes. */
+  /**
+   * Ids of the apps with an instance that is kept running because its replacement could not start. They are reconciled
+   * again when any agent changes.
+   */
   readonly awaitingAgents = new Set<string>();
   /** Ids of apps that have changed since they were last reconciled. */
   readonly changed = new Set<string>();
@@ -182,7 +185,10 @@ export class ServicesContext {
   readonly confirmedApps = new Set<string>();
   /** Ids of instances whose reconciliation the master has not answered yet. */
   readonly unanswered = new Set<string>();
-  /** The pauses that live exports have announced, by app or shared volume. `untilMs` is monotonic. */
+  /**
+   * Task pauses announced by live volume exports, by app or shared volume name. `untilMs` is the entry's expiry, in
+   * monotonic ms.
+   */
   readonly expectedPauses = new Map<string, { readonly maxPauseMs: number; readonly untilMs: number }>();
   readonly jobsHost: JobSchedulerContext;
   /** Limits the warning about mass health check failures. */
@@ -240,13 +246,13 @@ export class ServicesContext {
     this.offerManager.claims.requestReview();
   }
 
-  /** Records a failed launch, and returns whether its agent takes the blame. */
+  /** Records a failed launch, and returns whether the failure is attributed to the agent. */
   launchFailed(work: LaunchedWork, { agentId, host }: InstancePlacement, status: mesos.TaskStatus): boolean {
     const { hasStarted, id, nodes = 1, spec, units } = work;
     const { launchFailures } = this.state;
     const launch = { agentId, host, message: status.message ?? status.state };
     if (isSandboxFault(status)) return launchFailures.failed(this, { ...launch, workId: ALL_WORK, role: undefined });
-    // Work with a shared volume can use only that volume's agent.
+    // A workload with a shared volume has no alternative agents, because it must run on that volume's agent.
     const usable = spec.sharedVolumes ? [] : this.capacity.presentAgentIds(resourceProfileOf(spec), this.#now.unixMs);
     return launchFailures.failed(
       this,
@@ -295,7 +301,9 @@ export class ServicesContext {
     appEntry.reconcileTimer = this.after(delayMs, () => this.changed.add(appEntry.app.spec.id));
   }
 
-  /** Reconciles the app within `BATCH_MS`, for changes that are frequent and need no decision. */
+  /**
+   * Schedules the app for reconciliation within `BATCH_MS`. Used for frequent changes that need no immediate action.
+   */
   reconcileInBatch(appId: string): void {
     if (this.#batchedApps.size === 0)
       this.after(BATCH_MS, () => {

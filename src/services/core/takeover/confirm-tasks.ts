@@ -1,6 +1,6 @@
 /**
- * Applies the digest of one agent as one reconciliation update for each of its tasks. Nearly all of them say that a ready
- * instance still runs, so that case takes a shortcut.
+ * Applies an agent's task digest (its task list) as one reconciliation update per task. Most updates only confirm that
+ * a ready instance still runs, so that case has a fast path.
  */
 
 import type { TaskDigest_Group } from '../../../wire/gen/mesoctl-digests.js';
@@ -75,7 +75,7 @@ function confirmLoaded(
     ...loaded,
     task: { ...details, stagedAt: launchedAt, startedAt: launchedAt },
   });
-  // Every digest touches hundreds of apps, so they are reconciled once, at the end of the answer.
+  // Defer reconciling the app until the master has sent all digests, because each digest touches hundreds of apps.
   if (!wasChanged) context.changed.delete(loaded.appId);
   context.confirmedApps.add(loaded.appId);
   publishStatusUpdate(context, instance, status);

@@ -19,7 +19,7 @@ const INSTANCES_PER_STEP = 5000;
 
 export function beginReconciliation(context: ServicesContext, hasDigests: boolean): void {
   reviewConfirmedApps(context);
-  // A pending retry would replace the full reconciliation that starts here.
+  // Cancel any pending retry, which would replace the full reconciliation that starts here.
   context.timers.cancel(context.reconcileRetry);
   context.reconciliationPhase = 'listing';
   context.incrementalWork.cancel('reconcile-missing');
@@ -102,7 +102,7 @@ function scheduleRetry(context: ServicesContext, hasDigests: boolean, round: num
     if (!framework.isConnected || framework.id !== id || context.unanswered.size === 0) return;
     if (context.reconciliationPhase !== 'waiting') scheduleRetry(context, hasDigests, round);
     else context.incrementalWork.begin('reconcile', retryReconciliation(context, hasDigests, round + 1));
-    // If the call for the next digests is lost, the next timer repeats it.
+    // Reset the phase, so that the next timer retries if the request for more digests was lost.
     if (context.reconciliationPhase === 'continuing') context.reconciliationPhase = 'waiting';
   });
 }

@@ -149,7 +149,7 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
     phase: keepsPhase ? phase : 'running',
     phaseSince,
     place,
-    // Declare all fields now: a later copy that had to add one would be many times slower.
+    // Initialize every field, even if undefined: copying the object is many times slower if the copy adds a field.
     task: undefined,
     ends,
     notBefore,
@@ -181,7 +181,7 @@ export function handleConnected(
   state.region = region;
   publishEvent(context, isFirst ? 'scheduler_registered_event' : 'scheduler_reregistered_event', { frameworkId });
   reviewRollouts(context);
-  // Digests and offer budgets both need a master of 0.3.0.
+  // `hasDigests` also indicates support for offer budgets, because masters have both since 0.3.0.
   context.offerManager.restart(hasDigests);
   context.kills.restart(context);
   beginReconciliation(context, hasDigests);

@@ -16,9 +16,12 @@ const MAX_DEPTH = 1000;
 
 export class DependencyResolver {
   readonly #tree: DependencySource;
-  /** The apps below each group. It is built when the first dependency names no app. */
+  /** The app ids below each group. Built lazily, the first time that a dependency is not an app id. */
   #below: Map<string, string[]> | undefined;
-  /** The deepest app of each dependency, and of each list of them, once the depths of all its apps are known. */
+  /**
+   * Caches the app with the longest dependency chain for each dependency or list of dependencies. An entry is added
+   * once the depths of all its apps are known.
+   */
   readonly #deepest = new Map<string | readonly string[], readonly string[]>();
   readonly #depths = new Map<string, number>();
   readonly #path: string[] = [];
@@ -57,8 +60,8 @@ export class DependencyResolver {
   }
 
   /**
-   * Yields all of `ids` the first time, and later only the deepest. A group that depends on another would otherwise cost
-   * the product of their sizes.
+   * Yields all of `ids` on the first call for `key`, and only the app with the longest dependency chain on later calls.
+   * This avoids quadratic cost when one group depends on another.
    */
   *#once(key: string | readonly string[], ids: Iterable<string>): Iterable<string> {
     const known = this.#deepest.get(key);
@@ -66,7 +69,8 @@ export class DependencyResolver {
     let [deepest, max]: [readonly string[], number] = [[], -1];
     for (const id of ids) {
       yield id;
-      // Only the app that is being resolved has no depth yet. It skips itself, so the result would not hold for others.
+      // Only the app being resolved has no depth yet. Infinity prevents caching then, because a result that skips this
+      // app would be wrong for other apps.
       const depth = this.#depths.get(id) ?? Number.POSITIVE_INFINITY;
       if (depth > max) [deepest, max] = [[id], depth];
     }

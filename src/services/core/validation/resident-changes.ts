@@ -26,7 +26,8 @@ export function validateResidentAppChange(
   const before = state.apps.get(id);
   if (spec === null) return undefined;
   const isRestored = isRollback === true || restores !== undefined;
-  // Scaling must work during a move, and whatever the project has declared since.
+  // Skip the mount check if the change replaces no tasks. Scaling must work while a volume is being moved, and after
+  // the project's volume declarations have changed.
   const isSame = before !== undefined && !needsNewTasks(before.spec, spec);
   const unmountable = keepsVolumes === true || isRestored || isSame ? undefined : findMountConflict(state, spec);
   if (unmountable !== undefined) return { type: 'refused', status: 409, message: `${id}: ${unmountable}` };

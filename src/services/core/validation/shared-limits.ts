@@ -49,7 +49,8 @@ const LIMITS: readonly DefinitionLimit[] = [
     count: (specs) => countScopes(specs).named,
   },
   {
-    // The masters refuse all scopes of the scheduler beyond their limits, so the next two leave room for rollouts.
+    // This limit and the next stay below the masters' limits to leave headroom for rollouts. Above those, the masters
+    // refuse all of the scheduler's scopes.
     ...countLimit(SCOPE_WIRE_LIMITS.scopes - 2_000, 'roles with VIPs'),
     status: 422,
     fix: 'Use fewer roles',
@@ -64,7 +65,10 @@ const LIMITS: readonly DefinitionLimit[] = [
   { ...countLimit(100_000, 'VIP labels'), status: 422, fix: 'Remove some', count: countVipLabels },
 ];
 
-/** The memory that an instance is charged. Only half of the memory is handed out, so a running one may take somewhat more. */
+/**
+ * Estimated scheduler memory per instance. A running instance may use somewhat more, which is safe because only half of
+ * the memory is budgeted.
+ */
 const INSTANCE_BYTES = 800;
 
 /**
@@ -82,7 +86,7 @@ function memoryLimit(memoryBytes: number): DefinitionLimit {
   };
 }
 
-/** The share of the store's capacity that an instance needs. It takes 35 to 55 bytes in a page. */
+/** Store capacity budgeted per instance. An instance's actual size in a stored page is 35 to 55 bytes. */
 const INSTANCE_STORE_BYTES = 80;
 
 /**
@@ -126,7 +130,7 @@ export function checkSharedLimits(
       own: boundRoles === undefined ? 0 : limit.count(specs.filter(({ role }) => isBoundTo(boundRoles, role))),
     });
     const usage = usageOf(after);
-    // The earlier usage matters only near a limit.
+    // Check against a zero baseline first, so that `usageOf(before)` is computed only if the new usage is over a limit.
     const cause =
       (findExceededLimit(limit, { total: 0, own: 0 }, usage) && findExceededLimit(limit, usageOf(before), usage)) ??
       ofTeams
@@ -163,7 +167,7 @@ export function checkTeamServicePorts(
   changes: readonly AppChange[],
 ): AppChangeResult | undefined {
   if (teams.size === 0) return undefined;
-  // A required host port belongs to one agent.
+  // Ignore required host ports, which are local to an agent and not cluster-wide.
   const portsOf = (spec?: AppSpec | null) =>
     !spec || (spec.requirePorts && isOnHostNetwork(spec)) ? [] : servicePortsOf(spec);
   const added = changes.flatMap(({ id, spec }) => {

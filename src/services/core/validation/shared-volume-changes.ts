@@ -16,7 +16,10 @@ import { declaredSpecOf, findVolumeSet, type VolumeSet, volumeSetsOf } from '../
 /** Maximum number of volumes stored for a project, including those that it no longer declares. */
 const MAX_STORED_VOLUMES = 4 * MAX_PROJECT_VOLUMES;
 
-/** Returns why an app or job cannot mount its shared volumes outside of a release. */
+/**
+ * For an app or job that is changed outside of a release, returns why it cannot mount its shared volumes. Undefined if
+ * it can.
+ */
 export function findMountConflict(state: ServicesState, workload: AppSpec | RunSpec): string | undefined {
   const hidden = findHiddenMount(workload);
   if (hidden !== undefined)
@@ -49,7 +52,8 @@ export function* findReleaseConflicts(state: ServicesState, spec: ProjectSpec): 
     yield findHostUserConflict([...volumes.keys()].join(' and '), [...apps, ...jobs]);
     yield findAgentConflict(state, [...volumes.keys()], apps);
   }
-  // The planner refuses such a file. This is the rollback or start of a release from before the volume's data was moved.
+  // Refuse a per-instance volume whose data has moved to a shared volume. The planner catches this in new files, but
+  // not in the rollback or start of an older release.
   for (const [name, { perInstance }] of Object.entries(spec.volumes))
     if (perInstance !== undefined && state.reservations.currentCopyOf(`${spec.name}:${name}`)?.role === spec.role)
       yield `its data has moved to the shared volume ${spec.name}:${name}, which this release does not mount: deploy the project's file`;
@@ -73,7 +77,10 @@ function findHostUserConflict(volumes: string, workloads: readonly (AppSpec | Ru
   return `the services that share ${volumes} run as different host users (${[...users].join(', ')}): give them the same one`;
 }
 
-/** Returns the reservations that tie a set to an agent: those of its volumes, and those of its apps' own volumes. */
+/**
+ * Returns the reservations that tie a volume set to an agent: those of the shared `volumes`, and those of the apps'
+ * per-instance volumes.
+ */
 export function anchorsOf(
   { reservations }: ServicesState,
   volumes: Iterable<string>,

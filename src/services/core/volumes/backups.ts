@@ -1,4 +1,7 @@
-/** Keeps the backup jobs in step with the volumes, and excuses the checks that fail during their pauses. */
+/**
+ * Keeps the backup jobs in sync with the volumes, and detects health checks that may have failed because a backup
+ * paused the task.
+ */
 import { TRANSFER_IDLE_TIMEOUT_MS } from '../../../wire/volume-transfer.js';
 import type { Instance } from '../../api/records/instances.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -15,11 +18,11 @@ import {
 import type { ServicesContext } from '../step/context.js';
 
 export function reconcileBackupJobs({ jobs, jobsHost, options, outbox, state }: ServicesContext): void {
-  // The teams, which decide a job's network, are known once the scheduler has connected.
+  // Wait until the scheduler has connected. Only then are the teams known, which determine a job's network.
   if (options.jobs === undefined || !state.framework.isConnected) return;
   const wanted = new Map(buildBackupJobs(state).map((spec) => [spec.id, spec]));
   state.backupRefusals.clear();
-  // The backup of an outdated copy would be the newest one, which a restore takes by default.
+  // Do not back up possibly outdated copies: that backup would become the newest, which a restore uses by default.
   const doubtful = findPossiblyOutdatedVolumes(state);
   for (const [id, spec] of wanted) {
     const { volumes } = backupPlanOf(spec);
@@ -64,7 +67,10 @@ export function expectPause({ expectedPauses, now }: ServicesContext, appId: str
   expectedPauses.set(appId.slice(1), { maxPauseMs, untilMs: now.monotonicMs + TRANSFER_IDLE_TIMEOUT_MS + maxPauseMs });
 }
 
-/** Whether a pause for cloning volumes may explain an unanswered health check. Only the agent knows its exact time. */
+/**
+ * Whether a health check may have gone unanswered because the task was paused to clone its volumes. This is an
+ * estimate, because only the agent knows when the pause occurs.
+ */
 export function mayBePaused(
   { expectedPauses, jobs, now, state }: ServicesContext,
   spec: AppSpec,

@@ -1,6 +1,7 @@
 /**
- * Spaces out the attempts of an operation, whose resources are offered again as soon as it has failed. The first retry is
- * early, because one failure is normal: destroying a shared volume rescinds the other offers of its agent.
+ * Exponential backoff for offer operations, needed because the resources of a failed operation are offered again at
+ * once. The first retry is quick, because one failure is normal: destroying a shared volume rescinds the other offers
+ * of its agent.
  */
 
 import type { ServicesContext } from '../step/context.js';
@@ -15,7 +16,10 @@ export function retryDelayMs(attempts: number, firstMs = FIRST_RETRY_MS): number
 export class OperationAttempts {
   readonly #last = new Map<string, { readonly count: number; readonly retryAtMs: number }>();
 
-  /** Returns whether the operation may be sent now. If not, new offers are requested once it may. */
+  /**
+   * Records an attempt and returns true if the operation may be sent now. Otherwise schedules a request for offers at
+   * the end of the backoff.
+   */
   claim(context: ServicesContext, key: string, firstRetryMs?: number): boolean {
     const { monotonicMs } = context.now;
     const { count = 0, retryAtMs = monotonicMs } = this.#last.get(key) ?? {};

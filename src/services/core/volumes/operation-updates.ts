@@ -92,7 +92,8 @@ function expireTasklessReservation(context: ServicesContext, reservation: Reserv
   const { unixMs } = context.now;
   const { createdAt, isImporting } = reservation;
   if (unixMs < createdAt + (isImporting ? IMPORT_RESERVATION_TIMEOUT_MS : ACCEPT_TIMEOUT_MS)) return;
-  // The record may come from a snapshot that was taken just before the agent's confirmation.
+  // If the agent has the volume, mark it as created. The record may come from a snapshot taken just before the agent's
+  // confirmation.
   if (reservation.size !== undefined && context.state.inventory.of(reservation)?.contents.volumes.size === 1) {
     putReservation(context, { ...reservation, state: 'created' });
     return;
@@ -104,7 +105,8 @@ function expireTasklessReservation(context: ServicesContext, reservation: Reserv
   abandonReservation(context, {
     ...reservation,
     state: 'failed',
-    // A reason would make a project's volume avoid the agent, although a takeover may have lost the request.
+    // Set a reason only for imports. For a project's volume it would delay retries on this agent, although the request
+    // may just have been lost in a takeover.
     reason: isImporting ? (reservation.reason ?? fallback) : undefined,
     until: unixMs + FAILED_MS,
   });

@@ -100,7 +100,10 @@ export class ReservationReconciler implements ReservationHandler {
     for (const reservation of all) this.#freeWithoutOffer(context, reservation);
   }
 
-  /** Frees what a user has deleted on an agent that is not offered. Deleting a volume may be the only cure for a full disk. */
+  /**
+   * Frees deleted volumes and reservations on an agent whose resources are not being offered. Deleting a volume may be
+   * the only way to fix a full disk.
+   */
   #freeWithoutOffer(context: ServicesContext, reservation: Reservation): void {
     const resources = deletedResourcesOf(context, reservation);
     if (resources.length === 0) return;
@@ -156,12 +159,13 @@ export class ReservationReconciler implements ReservationHandler {
       putReservation(context, { ...(context.state.reservations.get(id) ?? reservation), mayBeSplit: true });
       return buildUnreserveOperations(others);
     }
-    // Without volumes, only a new agent id shows that the reservation's task has gone.
+    // For a reservation without volumes, an offer proves that its task is gone only if the agent has a new id.
     if (!holdsData(reservation) && !needsUnreserve(reservation) && offer.agent_id.value !== reservation.place.agentId)
       handleOfferedVolumes(context, reservation, offer);
     if (!needsUnreserve(reservation) || isPartlyOffered(reservation, resources)) return [];
     const isMounted = isVolumeMounted(context, reservation);
-    // The offer of a task's resources can precede its last status, and no other offer would follow.
+    // Check again later: a task's resources can be offered before its terminal status arrives, and no further offer
+    // would follow.
     if (isMounted) this.scheduleReconciliation(context);
     if (isMounted || !this.#claimAttempt(context, id, resources)) return [];
     if (reservation.mayBeSplit === true || context.state.inventory.of(reservation) !== undefined) {
@@ -262,7 +266,10 @@ function updateInventory(
   );
 }
 
-/** Returns the deleted resources of a reservation, if its agent is connected but not offered. */
+/**
+ * Returns the reservation's resources that a user has deleted, if its agent is connected but not offered. Otherwise
+ * returns an empty list.
+ */
 function deletedResourcesOf({ state }: ServicesContext, reservation: Reservation): readonly mesos.Resource[] {
   const { place, releasedVolumes = [] } = reservation;
   const entry = state.agents.get(place.agentId)?.isDraining === true ? state.inventory.of(reservation) : undefined;
@@ -271,7 +278,7 @@ function deletedResourcesOf({ state }: ServicesContext, reservation: Reservation
   return releasedVolumes.flatMap((path) => entry.contents.volumes.get(path) ?? []);
 }
 
-/** Whether a kept reservation holds more than its volumes. */
+/** Whether a reservation that is retained only for its data still holds non-volume resources, which should be freed. */
 function needsTrim({ state }: ServicesContext, reservation: Reservation): boolean {
   return reservation.isKept === true && state.inventory.of(reservation)?.resources.every(isVolume) === false;
 }
@@ -347,7 +354,7 @@ function handleOfferedVolumes(
       instance: rest.instanceId,
       host,
     });
-    // A shared volume has one current copy, and another may have replaced one that failed.
+    // Mark this copy of a shared volume as outdated if another copy became the current one after it failed.
     const current = state.reservations.currentCopyOf(sharedVolumeIn(rest) ?? '') ?? reservation;
     const isOutdated = current === reservation ? rest.isOutdated : true;
     putReservation(context, { ...rest, place, state: 'created', isSpare: true, isOutdated });

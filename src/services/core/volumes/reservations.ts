@@ -2,8 +2,8 @@
  * Lifecycle of a reservation: it is created with its instance's first task, survives task restarts, and is released
  * only at a user's request.
  *
- * Invariants: it is stored before its RESERVE is sent, and stored as "released" before its DESTROY. Only `wipe`, the
- * deletion of its app, project or orphan releases one that has volumes.
+ * Invariants: it is stored before its RESERVE is sent, and stored as "released" before its DESTROY. A reservation with
+ * volumes is released only by `wipe`, by deleting its app or project, or by deleting it as an orphan.
  */
 
 import { assertPresent } from '../../../base/assert.js';
@@ -42,7 +42,7 @@ export function putReservation(context: ServicesContext, reservation: Reservatio
   touch(context, reservation);
 }
 
-/** Returns what backup jobs derive from a reservation. A relaunch changes none of it. */
+/** Returns the fields of a reservation that backup jobs depend on. A task relaunch changes none of them. */
 function backupInputsOf(reservation: Reservation): readonly unknown[] {
   const { appId, isKept, isSpare, place, role, state } = reservation;
   return [appId, role, state, isKept, isSpare, hasCurrentData(reservation), place.agentId, place.volumes];

@@ -11,7 +11,10 @@ import type { AppEntry } from '../state/app-entry.js';
 import { sizingOf } from '../state/resize-plan.js';
 import type { ServicesContext } from '../step/context.js';
 
-/** Whether the instance is outdated, and its reservation is not known to hold the current configuration yet. */
+/**
+ * Whether the instance runs an old configuration, and its reservation is not yet known to be large enough for the
+ * current one.
+ */
 export function awaitsResize(context: ServicesContext, appEntry: AppEntry, instance: Instance): boolean {
   const reservation = context.state.reservations.get(instance.id);
   if (reservation === undefined || instance.configId === appEntry.app.lastConfigChangeAt) return false;

@@ -12,10 +12,16 @@ import { hasCurrentData, holdsData, isReservationRetained } from '../state/reser
 import type { ServicesContext } from '../step/context.js';
 import { deleteReservationRecord, putReservation, releaseReservation, requestNewOffers } from './reservations.js';
 
-/** How long agents have to register. The master does not expect those that joined after the snapshot. */
+/**
+ * How long to wait for agents to register after a snapshot restore. A fixed wait is needed, because the master does not
+ * know the agents that joined after the snapshot.
+ */
 export const AGENT_RETURN_MS = 60_000;
 
-/** Handles a live task of the instance, even one that the snapshot does not know. It proves that its volumes are in use. */
+/**
+ * Marks a restored reservation as verified. Called for any live task of the instance, even one missing from the
+ * snapshot, because a live task proves that the volumes are in use.
+ */
 export function verifyReservation(context: ServicesContext, instanceId: string): void {
   const { state, volumes } = context;
   const reservation = state.reservations.get(instanceId);
@@ -24,7 +30,8 @@ export function verifyReservation(context: ServicesContext, instanceId: string):
     const copy = state.reservations.currentCopyOf(volume);
     if (copy?.place.agentId === reservation.place.agentId) verifyReservation(context, copy.instanceId);
   }
-  // The data has moved here since the snapshot. Without its record the copy is an orphan, like one that was created later.
+  // A task on an outdated spare means that the data moved here after the snapshot. Delete the record, so that the copy
+  // becomes an orphan like any copy created after the snapshot.
   if (!hasCurrentData(reservation) && reservation.isSpare === true) deleteReservationRecord(context, reservation);
   else putReservation(context, { ...reservation, restoreCount: state.restoreCount });
   volumes.invalidateDemand();
@@ -33,7 +40,8 @@ export function verifyReservation(context: ServicesContext, instanceId: string):
 /** Updates `state.restoreHolds`, and drops the records of copies that were deleted after the snapshot. */
 export function reviewRestoredReservations(context: ServicesContext): void {
   const { state } = context;
-  // An instance with only shared volumes has lost no data with its reservation, so it gets a new one.
+  // Release missing reservations that held no data, so that their instances, which use only shared volumes, get new
+  // ones.
   for (const one of [...state.reservations.all()])
     if (!holdsData(one) && state.isMissing(one)) releaseReservation(context, one);
   const unverified = [...state.reservations.all()].filter((one) => state.isUnverified(one));
@@ -41,7 +49,7 @@ export function reviewRestoredReservations(context: ServicesContext): void {
   for (const one of unverified) if (isUnwanted(one) && state.isMissing(one)) deleteReservationRecord(context, one);
   const copies = [
     ...state.orphans().filter(({ isPartial, volumes }) => !isPartial && volumes.length > 0),
-    // An import that the snapshot shows as unfinished may have finished.
+    // Include imports that the snapshot shows as unfinished, because they may have finished since.
     ...unverified
       .filter((one) => one.isImporting === true && state.inventory.of(one) !== undefined && isReservationRetained(one))
       .map((one) => ({ ...one, host: one.place.host })),

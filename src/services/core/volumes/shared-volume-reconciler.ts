@@ -45,7 +45,7 @@ export class SharedVolumeReconciler {
       const obstacle = agentBlockingReason(agent, context.now.unixMs);
       seen.set(volume, [instanceId, place.agentId, reservation.state, isMountable, obstacle, size].join());
     }
-    // Which runs may mount a volume depends on the release.
+    // Include each project's latest release in the fingerprints, because it determines which runs may mount a volume.
     for (const [name, project] of state.projects)
       if (volumeSetsOf(declaredSpecOf(project)).length > 0)
         seen.set(`${name}:`, `${project[0].number} ${project[0].endedAt}`);
@@ -56,7 +56,7 @@ export class SharedVolumeReconciler {
       .map(declaredSpecOf)
       .flatMap((spec) => volumeSetsOf(spec).map((set) => ({ role: spec.role, set })))
       .filter(({ set }) => missingVolumesOf(context, set).length > 0 || smallVolumesOf(context, set).length > 0);
-    // The volumes of a first release precede its apps, and the framework gets offers only for the roles that it counts.
+    // Subscribe to the roles of pending volumes to get offers for them. In a first release, no app uses the role yet.
     for (const { role } of this.#pending) state.countRole(role, 1);
     for (const { role } of before) state.countRole(role, -1);
     for (const volume of state.volumeShortages.keys())
@@ -76,7 +76,7 @@ export class SharedVolumeReconciler {
       if (sharedVolumesOf(spec).some((volume) => changed.has(volume))) requestNewOffers(context, spec.id);
   }
 
-  /** Returns the operations for the first set that can use the offer. */
+  /** Returns the operations that create or enlarge volumes for the first pending volume set that can use the offer. */
   operationsFor(context: ServicesContext, offer: mesos.Offer): Operations {
     for (const { role, set } of this.#pending) {
       if (role !== offer.allocation_info?.role) continue;
@@ -136,7 +136,10 @@ function createMissingVolumes(context: ServicesContext, offer: mesos.Offer, set:
   });
 }
 
-/** Returns why the agent has failed to create the volume, until the next attempt there is due. */
+/**
+ * During the backoff after a failure to create the volume on this agent, schedules the retry and returns the failure's
+ * reason. Otherwise returns undefined.
+ */
 function awaitRetry(context: ServicesContext, volume: string, agentId: string): string | undefined {
   const failures = context.state.reservations
     .of(`/${volume}`)
@@ -162,7 +165,7 @@ function enlargeVolume(context: ServicesContext, offer: mesos.Offer, set: Volume
   for (const { copy, lacking, volume } of smallVolumesOf(context, set)) {
     const { instanceId, place, role } = copy;
     if (place.agentId !== offer.agent_id.value || !isInventoryConfirmed(state.agents.get(place.agentId))) continue;
-    // The offer may be ahead of the inventory.
+    // Skip the volume if the offer shows that it has already grown. The inventory may lag behind the offer.
     if (sizeOf(reservedResourcesByInstance(offer).get(instanceId)?.resources) > (copy.size ?? 0)) continue;
     const shortage = findSetShortage(context, offer, { diskMb: lacking });
     if (shortage !== undefined) state.volumeShortages.set(volume, `${place.host} ${shortage}`);
@@ -170,7 +173,7 @@ function enlargeVolume(context: ServicesContext, offer: mesos.Offer, set: Volume
       continue;
     putReservation(context, { ...copy, mayBeSplit: true });
     const reserver = { frameworkId: state.framework.id ?? '', instanceId, principal: state.principal, role };
-    // The inventory shows the outcome.
+    // Omit the operation ids: no status updates are needed, because the agent's inventory shows the outcome.
     return buildReserveOperations([takeDisk(offer, lacking)], reserver).operations.map(({ id: _, ...rest }) => rest);
   }
   return [];

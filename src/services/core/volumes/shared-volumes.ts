@@ -1,6 +1,6 @@
 /**
- * What releases need from volumes. Each copy of a shared volume is a reservation that holds only disk, under an app id
- * such as "/shop:pgdata". The volumes to create follow from the project's stored releases, so nothing else is stored.
+ * Volume operations used by releases. Each copy of a shared volume is a disk-only reservation under an app id such as
+ * "/shop:pgdata". The volumes to create are derived from the project's stored releases, and are not stored separately.
  */
 
 import type { Obstacle } from '../../plan/app-obstacle.js';
@@ -13,7 +13,10 @@ import type { ServicesContext } from '../step/context.js';
 import { findReleaseConflicts, findShrunkVolume } from '../validation/shared-volume-changes.js';
 import { releaseReservation } from './reservations.js';
 
-/** Returns the refusal of a new release, if any. Call it before storing that. A rollback may name smaller sizes. */
+/**
+ * Validates the volumes of a new release, and returns a refusal if they conflict. Call it before storing the release. A
+ * rollback may declare smaller sizes than exist.
+ */
 export function validateProjectVolumes(
   state: ServicesState,
   spec: ProjectSpec,
@@ -32,8 +35,8 @@ export function declareProjectVolumes(context: ServicesContext): void {
 }
 
 /**
- * Returns what the creation or growth of the project's volumes waits for, or undefined once they exist. A volume that is lost or out of
- * reach counts as existing, so that its project can be stopped for an import.
+ * Returns what blocks the creation or growth of the project's volumes, or undefined once they exist. A lost or
+ * unreachable volume counts as existing, so that its project can be stopped for an import.
  */
 export function findAwaitedVolume(
   view: Pick<ServicesState, 'sharedVolumeOf'>,

@@ -15,7 +15,10 @@ import { holdsData, isReservationRetained, needsUnreserve } from '../state/reser
 import type { ServicesContext } from '../step/context.js';
 import { keepReservation, putReservation, releaseReservation } from './reservations.js';
 
-/** Returns the instances to stop while the app changes its kind. The reconciler must wait until the result is undefined. */
+/**
+ * Returns the instances to stop while the app switches between per-instance, shared and no volumes. Normal
+ * reconciliation must wait until this returns undefined.
+ */
 export function changeVolumeKind(context: ServicesContext, appEntry: AppEntry): ReconcileDecision | undefined {
   const { app, instanceIndex, instances, rollout } = appEntry;
   if (app.isDeleting) return undefined;
@@ -51,7 +54,10 @@ function alignReservations(context: ServicesContext, appEntry: AppEntry): void {
   }
 }
 
-/** Whether a reservation without volumes is surplus, or on another agent than the shared volumes. A stopped app keeps its place. */
+/**
+ * Whether a reservation without volumes is surplus, or is on a different agent from the app's shared volumes. A stopped
+ * app's reservations are not surplus.
+ */
 function isUseless({ state }: ServicesContext, appEntry: AppEntry, reservation: Reservation): boolean {
   const { instanceId, isSpare, place } = reservation;
   const { spec } = appEntry.app;

@@ -30,7 +30,7 @@ export async function listApps({ query, permissions, services }: ApiRequest): Pr
     if (!/^\d{1,4}$/.test(first)) return new ErrorReply(422, '"first" must be an integer from 0 to 9999');
     return jsonReply(await firstApps(view, apps, { first: Number(first), text: query.get('text') ?? '' }));
   }
-  // A client that resolves a name needs the other apps only if none has that id.
+  // If an app has exactly the id in `prefer`, return only that app. A client that resolves a name then needs no others.
   const preferred = query.get('prefer');
   const exact = apps.find(({ spec }) => spec.id === preferred);
   const write = (app: App) => [buildAppReport(view, app)];

@@ -46,7 +46,8 @@ export async function listUsedFeatures({
       ]);
   });
   for (const [name, [{ plan }]] of view.projects) add(name, { role: plan.spec.role }, [PROJECTS_FEATURE]);
-  // An earlier scheduler destroys a volume that no app has, such as that of a deleted project.
+  // Volumes without an app, such as those of a deleted project, also count as using projects: an older scheduler would
+  // destroy them.
   for (const one of view.allReservations())
     if (outlivesApp(one) && !needsUnreserve(one)) add(one.appId, { role: one.role }, [PROJECTS_FEATURE]);
   return jsonReply({

@@ -1,4 +1,7 @@
-/** GET /mesoctl/v1/image-uses: the apps and jobs that name images of `cluster.internal`. The masters do not know them. */
+/**
+ * GET /mesoctl/v1/image-uses: lists the apps and jobs that use images from `cluster.internal`. The scheduler serves
+ * this, because the masters do not know the definitions.
+ */
 import { isClusterImage } from '../../../wire/cluster-images.js';
 import { isRunFinished } from '../../api/records/jobs.js';
 import type { ClusterImageUse } from '../../api/reports.js';

@@ -49,7 +49,10 @@ export function showJob(request: ApiRequest, id: string): Reply {
   } satisfies JobReport);
 }
 
-/** Searches the stages that a job or its skipped run waited for, nearest first, for one that finished without success. */
+/**
+ * Returns the nearest upstream job that finished without success, following the dependencies of the job or of its
+ * skipped run.
+ */
 function findFailedStage(request: ApiRequest, job: Job): JobReport['failedStage'] {
   const { permissions, services } = request;
   const stages = new Set([job.spec.id]);

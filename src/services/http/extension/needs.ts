@@ -1,6 +1,6 @@
 /**
- * GET /mesoctl/v1/needs: what each app and job needs a team's policy to allow. `team apply` checks a new policy against
- * it.
+ * GET /mesoctl/v1/needs: lists the permissions that each app and job requires from its team's policy. `team apply`
+ * checks a new policy against this list.
  */
 import type { WorkloadNeeds } from '../../api/reports.js';
 import { routesOf } from '../../spec/network/routes.js';

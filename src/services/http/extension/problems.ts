@@ -1,4 +1,7 @@
-/** GET /mesoctl/v1/problems. The optional overview shares its pass over all apps and jobs, because views poll both. */
+/**
+ * GET /mesoctl/v1/problems. The problems and the optional overview are computed in one pass over all apps and jobs,
+ * because the UIs poll both.
+ */
 
 import { compareApps } from '../../api/app-order.js';
 import type { App } from '../../api/records/apps.js';

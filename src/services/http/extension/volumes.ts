@@ -81,7 +81,7 @@ function describeReservation(
       ? []
       : [{ ...common, id, name, path: name, size, state, owner: ownerOf(view, shared, role) }];
   }
-  // The placement lacks the volumes that were added since the last task started.
+  // Merge both lists, because `place.volumes` lacks the volumes that were added since the last task started.
   const names = new Map(
     [...(place.volumes ?? []), ...(reservation.volumes ?? [])].map((one) => [one.id, one.containerPath]),
   );
@@ -93,7 +93,10 @@ function describeReservation(
   });
 }
 
-/** Returns the user settings of a service that mounts the shared volume, or whose volume of that name is to move into it. */
+/**
+ * Returns the user settings of a service that mounts the shared volume. Falls back to an app with a per-instance volume
+ * of the same name, whose data is to be moved.
+ */
 function ownerOf(view: ServicesView, volume: string, role: string): VolumeReport['owner'] {
   const { name, project } = splitSharedVolume(volume);
   const { apps = [], jobs = [] } = findVolumeSet(view.projects.get(project), volume) ?? {};
@@ -148,7 +151,10 @@ export async function expectPause(request: ApiRequest, id: string): Promise<Repl
   return changeApp(request, { type: 'expect-pause', appId: absoluteId(id), maxPauseMs });
 }
 
-/** Deletes the volumes of a reservation that has no app: a copy of a shared volume, or what a service has left. */
+/**
+ * Deletes the volumes of a reservation that has no app: a copy of a shared volume, or the volumes retained from a
+ * removed service.
+ */
 export function deleteReservation(request: ApiRequest, instanceId: string): Promise<Reply> {
   return change(request, (view) => {
     const found = view.allReservations().find((one) => one.instanceId === instanceId && outlivesApp(one));

@@ -20,7 +20,7 @@ import { groupVersionsOf, reconstructGroupAtVersion, visibleGroupSettingsWithin 
 import { groupExists, groupNotFoundReply, latestGroupVersion, visibleAppsInGroup } from './groups.js';
 
 type Tree = Extract<GroupUpdate, { readonly kind: 'tree' }> & {
-  /** The pins of the apps that a rollback restores, by app id. */
+  /** The pinned image digests of the apps that a rollback restores, by app id. */
   readonly pins?: ReadonlyMap<string, AppChange['imageDigests']>;
   /** The groups as they were at the version that a rollback restores. They keep their roles. */
   readonly restored?: ReadonlyMap<string, Group>;

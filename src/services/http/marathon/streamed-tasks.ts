@@ -1,4 +1,7 @@
-/** Serializes tasks while they are sent. The JSON of two million takes a gigabyte, so it is neither buffered nor cached. */
+/**
+ * Serializes tasks while the response is sent. The JSON of two million tasks takes a gigabyte, so it is neither
+ * buffered nor cached.
+ */
 import { LazyBodyPart, toLatin1Bytes } from '../../../http/body-parts.js';
 import type { App } from '../../api/records/apps.js';
 import type { ServicesView } from '../../core/model/view.js';
@@ -12,7 +15,7 @@ export function mustStreamTasks(view: ServicesView): boolean {
   return countInstances(view, view.apps.values()) > MAX_BUFFERED_TASKS;
 }
 
-/** Returns the tasks that the apps have now, separated by commas. */
+/** Snapshots the apps' tasks, and returns a body part that lazily writes them as comma-separated JSON. */
 export function streamTasks(
   view: ServicesView,
   apps: readonly App[],

@@ -68,13 +68,13 @@ function changeOfProject(request: ApiRequest, name: string, ifVersion: string | 
 async function prepareAppAction(request: ApiRequest, action: Action<'app'>): Promise<Submission> {
   const app = requireApp(request, action.name);
   const { id } = app.spec;
-  // Any change of the definition would create the app again.
+  // Refuse actions on an app that is being deleted, because any change of its definition would recreate it.
   if (app.isDeleting) throw new MesoError('NOT_FOUND', `${nameOf(id)} is being deleted`);
   requireVersion('app', id, app.version, action.if_version);
   return {
     change: await appChangeOf(request, app, action),
     respond(result): ChangeResponse {
-      // An abort creates a version within the existing deployment.
+      // Read the version from the stored app, because an abort creates a new version without a new deployment.
       const current = request.services.view.apps.get(id) ?? app;
       return { kind: 'app', name: nameOf(id), ...outcomeOfApp(request, id, current.version, result) };
     },
@@ -91,7 +91,7 @@ async function appChangeOf(request: ApiRequest, app: App, action: Action<'app'>)
   };
   switch (action.action) {
     case 'scale':
-      // Stopping and starting keep the range of an autoscaled app.
+      // Scaling to or from zero preserves the app's autoscaling range.
       return changeTo(scaled(request, app, action.instances, action.instances !== 0 && app.spec.instances > 0));
     case 'stop':
       return changeTo(scaled(request, app, 0));

@@ -49,7 +49,7 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
       { at, why: 'the project is too large to process at once: split it, or shorten its files and lists' },
     ]);
   const name = String(document.name);
-  // A hidden project is planned like a new one, and fails the authorization.
+  // A project that the caller may not see is planned as if it were new. Authorization rejects the change later.
   const project = findVisibleProject(request, name);
   const state = {
     ...planStateOf(request),

@@ -1,4 +1,4 @@
-/** `POST plan` and `POST apply`. Both submit the same change, so a plan is refused exactly if its application would be. */
+/** `POST plan` and `POST apply`. Both submit the same change, so `plan` is refused exactly when `apply` would be. */
 import { getErrorMessage, isUnknownCall, MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { SecretInfo } from '../../../wire/gen/mesoctl-secrets.js';
@@ -125,7 +125,7 @@ export async function checkSecrets(
   try {
     secrets = await services.listSecrets(names);
   } catch (cause) {
-    // The feature gate refuses secrets while the leader's release has none.
+    // Skip the check if the leading master is too old to support secrets. The feature gate then refuses the change.
     if (isUnknownCall(cause)) return;
     const message = `cannot check the secrets with the leading master, so nothing was changed: ${getErrorMessage(cause)}`;
     throw new MesoError(cause instanceof MesoError && cause.code === 'BAD_INPUT' ? 'BAD_INPUT' : 'NO_LEADER', message, {
@@ -145,7 +145,8 @@ function changeOf(request: ApiRequest, { objects }: Plan, force: boolean): AppsC
   const apps = changed.flatMap(({ before, definition, imageDigests, kind, spec }): AppChange[] => {
     if (kind !== 'app') return [];
     const stored = view.apps.get(spec.id);
-    // The planner treats an app that is being deleted as absent. A hidden app fails the authorization.
+    // The planner treats an app that is being deleted as absent, so take `basedOn` from the stored app. An app that the
+    // caller may not see is rejected later, by authorization.
     return [
       {
         id: spec.id,
@@ -165,8 +166,8 @@ function changeOf(request: ApiRequest, { objects }: Plan, force: boolean): AppsC
 }
 
 /**
- * Decides whether the change replaces the deployments that lock its apps. It does so without `force` if all of them are
- * failing. Their other apps continue in the new deployment, which would otherwise leave them half updated.
+ * Decides whether the change supersedes the deployments that lock its apps, which needs `force` unless all of them are
+ * failing. The other apps of those deployments are added to the change, so that they are not left half updated.
  */
 export function resolveLocks(
   request: ApiRequest,

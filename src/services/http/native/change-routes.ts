@@ -1,4 +1,4 @@
-/** The routes of `/mesoctl/v2` that change things. */
+/** The mutating routes of `/mesoctl/v2`. */
 import { deleteApp, deleteJob, deleteProject, deleteVolume, performAction } from './actions.js';
 import { applyDocuments, planDocuments } from './apply.js';
 import { submitProject } from './apply-project.js';

@@ -1,6 +1,6 @@
 /**
- * The error format of `/mesoctl/v2`. The server and the handlers that all APIs share report an error by its status, from
- * which the code follows. Native handlers throw a MesoError, from whose code the status follows.
+ * The error format of `/mesoctl/v2`. The server and the handlers shared by all APIs report an HTTP status, which is
+ * mapped to an error code. Native handlers throw a MesoError, whose code is mapped to a status.
  */
 import { MesoError, type MesoErrorCode } from '../../../base/error.js';
 import type { Exchange } from '../../../http/exchange.js';
@@ -28,7 +28,10 @@ export function isNativeRequest({ originalTarget, path }: Pick<Exchange, 'origin
   return NATIVE_PATH.test(path) || NATIVE_PATH.test(originalTarget);
 }
 
-/** Converts an error that a handler threw before it changed anything. Codes without a status mean that a dependency failed. */
+/**
+ * Converts an error that a handler threw before it changed anything into a reply. A code with no mapped status is
+ * treated as a failed dependency (503).
+ */
 export function errorReplyOf(error: MesoError): ErrorReply {
   const [status = 503] = [...CODE_OF_ERROR_STATUS].find(([, code]) => code === error.code) ?? [];
   return new ErrorReply(status, error.message, {}, {}, error);
@@ -43,7 +46,7 @@ export function notFound(kind: 'project' | 'app' | 'job' | 'run' | 'volume', nam
 /** Gives an error reply the native format. Other replies are returned unchanged. */
 export function toNativeReply(reply: Reply): Reply {
   if (reply.status < 400) return reply;
-  // The receipt of a change whose handler failed has only a status.
+  // Use a generic message if the reply has only a status, as the idempotency receipt of a failed handler does.
   const { cause, message, more } = isErrorReply(reply) ? reply : new ErrorReply(reply.status, 'The request failed');
   const status = cause?.code === 'OVERLOADED' ? 429 : nativeStatusOf(reply.status);
   const error: ErrorResponse['error'] = {

@@ -26,7 +26,7 @@ export class EventLog {
   readonly #roles = new Map<string, RoleLog>();
   #size = 0;
   #lastSequence = 0;
-  /** Like `RoleLog.evictedThrough`, for all roles that have no event left. */
+  /** The sequence number of the newest evicted event among the roles whose events have all been evicted. */
   #evictedThrough = 0;
 
   /** `termId` distinguishes the cursors of this log from those of other terms. */

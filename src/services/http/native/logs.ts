@@ -14,11 +14,15 @@ import { defineRoute } from './route.js';
 import { countWaits, holdRequest } from './waits.js';
 
 const BYTES = 'application/octet-stream';
-/** The time for the calls to the masters and the agent, in addition to the wait. It is below a standby's timeout. */
+/**
+ * Timeout for the calls to the masters and the agent, excluding the long-poll wait. It is shorter than the timeout of a
+ * standby scheduler that forwards the request.
+ */
 const READ_TIMEOUT_MS = 15_000;
 const MIN_POLL_MS = 200;
 /**
- * Poll interval per waiting request. Polling slows as more wait, so that together they make at most 200 calls a second.
+ * Each waiting request adds this much to the poll interval, so that all of them together make at most 200 calls a
+ * second.
  */
 const POLL_MS_PER_WAIT = 5;
 /**
@@ -40,7 +44,8 @@ export const LOG_ROUTE = defineRoute(
   async (request, { name, query: { offset, stream, wait: waitMs = 0 }, server }) => {
     const authorization = request.exchange.header('authorization');
     const access = { authorities: server.authorities?.(), authorization: () => authorization };
-    // A read without `wait` takes a slot too, because it holds connections and a buffer.
+    // A read without `wait` also counts towards the limit on waiting requests, because it holds connections and a
+    // buffer.
     const part = await holdRequest(request, { server, waitMs }, async (over) => {
       const reader = new TaskLogReader(request, new OperatorClient({ masters: server.masters, access }), name);
       try {
@@ -59,7 +64,7 @@ export const LOG_ROUTE = defineRoute(
       'Mesoctl-Next-Offset': String(part.offset + part.data.length),
       'Mesoctl-End': String(part.isEnd),
     } satisfies Record<keyof typeof logHeaders.shape, string>;
-    // As a header, the content type is also sent with an empty body, which generated clients expect.
+    // Also set Content-Type in `headers`, so that it is sent even with an empty body. Generated clients expect it.
     return {
       status: 200,
       contentType: BYTES,
@@ -72,7 +77,8 @@ export const LOG_ROUTE = defineRoute(
 /** Reads one task's output for one request, and keeps its connections between polls. */
 class TaskLogReader {
   /**
-   * Agent clients by agent id. A task whose launch was not accepted keeps its id, and may be placed on another agent.
+   * Agent clients by agent id. The task's agent can change between polls: if its launch is not accepted, it is placed
+   * again under the same task id.
    */
   readonly #agents = new Map<string, AgentClient>();
 
@@ -146,7 +152,10 @@ class TaskLogReader {
     }
   }
 
-  /** Names the operation, and keeps a failure of the agent from looking like a fault of the request. */
+  /**
+   * Adds the task id to the error message. Maps unexpected codes to AGENT_UNREACHABLE, so that an agent failure does
+   * not look like a bad request.
+   */
   #explain(error: unknown): unknown {
     if (!(error instanceof MesoError)) return error;
     const kept = ['NOT_FOUND', 'NOT_ALLOWED', 'REFUSED', 'NO_LEADER', 'NO_MASTER'].includes(error.code);
@@ -173,13 +182,15 @@ async function readOutput(
     const { output } = await agent.callExtension({ type: 'READ_OUTPUT', read_output }, signal);
     if (output === undefined) throw new MesoError('PROTOCOL', 'the response to READ_OUTPUT has no output');
     const part = { offset: Number(output.offset), data: output.data, sizeBytes: Number(output.size) };
-    // If rotation has deleted the whole range, the response only says where the retained output starts.
+    // If rotation has deleted the requested range, the response is empty and has the first retained offset. Read again
+    // from there.
     if (part.data.length > 0 || part.offset <= offset) return part;
     return await readOutput(agent, sandbox, { offset: part.offset, signal, stream });
   } catch (error) {
     if (!(error instanceof MesoError) || !UNAVAILABLE_STATUSES.includes(error.details.status)) throw error;
   }
-  // Offsets in the live file are offsets in all output, until the first rotation.
+  // Fall back to reading the log file directly. Its offsets match those of the whole output only until the first
+  // rotation.
   const part = await agent.readFile(path, offset, undefined, signal);
   const files = await agent.listFiles(sandbox, signal);
   if (files.some((file) => file.path.endsWith(`/${stream}.1`) || file.path.endsWith(`/${stream}.truncated`)))

@@ -49,7 +49,7 @@ export function buildOpenApi(routes: readonly NativeRoute[]): object {
       description:
         'Projects, apps, jobs and runs, on the services port of every master. Later releases may add fields and routes.',
     },
-    // An unsecured cluster needs no token.
+    // The empty entry makes the token optional, because an unsecured cluster needs none.
     security: [{ bearer: [] }, {}],
     paths,
     components: {
@@ -100,7 +100,7 @@ function jsonContent(schema: JsonSchema): object {
 class SchemaComponents {
   readonly #schemas = new Map<string, JsonSchema>();
 
-  /** Returns a reference to the schema, which is called `defaultName` unless it has a name. */
+  /** Registers the schema as a component and returns a `$ref` to it. `defaultName` is used if the schema has no id. */
   refer(schema: z.ZodType, defaultName: string): JsonSchema {
     const name = schema.meta()?.id;
     const converted = this.#convert(schema);
@@ -122,7 +122,8 @@ class SchemaComponents {
   }
 
   #convert(schema: z.ZodType): JsonSchema {
-    // The wrapper makes zod extract a named root too. As input, an object that is not strict allows further fields.
+    // Wrap the schema, so that zod also moves a named root into `$defs`. With `io: 'input'`, non-strict objects allow
+    // additional properties.
     const wrapper = z.toJSONSchema(z.object({ schema }), { io: 'input', override: simplify });
     const text = JSON.stringify(wrapper).replaceAll('"#/$defs/', '"#/components/schemas/');
     const { $defs = {}, properties } = JSON.parse(text) as JsonSchema;
@@ -131,7 +132,7 @@ class SchemaComponents {
   }
 }
 
-/** Replaces the keywords that zod adds for its own types with those that generators know. */
+/** Rewrites zod's JSON Schema output in place to use only keywords that OpenAPI client generators understand. */
 function simplify({ jsonSchema, zodSchema }: { jsonSchema: JsonSchema; zodSchema: z.core.$ZodTypes }): void {
   const { def } = zodSchema._zod;
   // Zod omits the default of a value that is transformed.

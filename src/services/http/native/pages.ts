@@ -1,4 +1,4 @@
-/** Pages of a collection in the order of its keys. A cursor is a key, so it survives changes and takeovers. */
+/** Paginates a collection in key order. A cursor is an item's key, so it stays valid across changes and takeovers. */
 import { forEachInTimeSlices, toJsonArrayInTimeSlices } from '../in-slices.js';
 import type { Reply } from '../reply.js';
 

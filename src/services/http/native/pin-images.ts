@@ -1,4 +1,7 @@
-/** Decides which digests the apps and jobs of a request run, and asks the agents for those that are not known yet. */
+/**
+ * Pins the images of a request's apps and jobs to digests, and asks the agents to resolve tags whose digest is not
+ * known yet.
+ */
 
 import { MesoError } from '../../../base/error.js';
 import { isClusterImage } from '../../../wire/cluster-images.js';
@@ -21,9 +24,12 @@ export interface WorkloadToPin {
   readonly spec: AppSpec | JobSpec;
   /** The position of the definition in the request, for errors and warnings. */
   readonly at: FieldPath;
-  /** The existing pins: those of the app or job, or of its whole project. */
+  /** The image digests already pinned for the app or job, or for its whole project. */
   readonly pinned: ImageDigests | undefined;
-  /** True if the request otherwise leaves the workload as it is. An unpinned image then gets a pin only if it is pulled. */
+  /**
+   * True if the request makes no other change to the workload. Its unpinned images are then pinned only with the `pull`
+   * option.
+   */
   readonly isUnchanged: boolean;
 }
 
@@ -37,7 +43,10 @@ export interface PinOptions {
    * left unpinned.
    */
   readonly isProject: boolean;
-  /** The secrets that the client will set before it applies the plan. A failure with their present values is only a warning. */
+  /**
+   * The secrets that the client will set before it applies the plan. An image lookup that fails with their current
+   * values causes only a warning.
+   */
   readonly pendingSecrets?: readonly { readonly name: string }[] | undefined;
   readonly pendingImages?: PlanRequest['pending_images'];
 }
@@ -60,10 +69,13 @@ interface Decision {
 
 /** Time limit for a request's image lookups. It is below the 30 s that clients and standbys wait for a response. */
 const REQUEST_TIMEOUT_MS = 25_000;
-/** The timeout of a lookup whose failure changes nothing. */
+/** Timeout for best-effort image lookups, whose failure does not affect the request. */
 const OPTIONAL_TIMEOUT_MS = 5_000;
 
-/** The lookups of each request. Its workloads share them, and so does its next attempt after a concurrent change. */
+/**
+ * Per-request cache of image lookups. It is shared by the request's workloads, and by retries after a concurrent
+ * change.
+ */
 const lookups = new WeakMap<
   ApiRequest,
   { readonly signal: AbortSignal; readonly answers: Map<string, Promise<ResolvedImage>> }
@@ -103,7 +115,10 @@ export async function pinImages(
   };
 }
 
-/** Throws REFUSED if an image of the masters' store is gone, because the rollback could stop tasks that it cannot replace. */
+/**
+ * Throws REFUSED if a rollback needs an image that is missing from the masters' image store. The rollback could
+ * otherwise stop tasks that it cannot replace.
+ */
 export async function requireRollbackImages(
   request: ApiRequest,
   targets: readonly { readonly spec: AppSpec | JobSpec; readonly imageDigests?: ImageDigests | undefined }[],
@@ -136,7 +151,8 @@ async function decide(
   const pin = digestOf(workload.pinned, name);
   const ask = (reference: string, timeoutMs?: number) =>
     lookUp(request, workload, { ...use, name: reference }, options, timeoutMs);
-  // Only the cluster's own users move a tag of its store, and they expect the next deployment to follow.
+  // Always re-resolve tags in the cluster's own image store. Only the cluster's users move them, and they expect the
+  // next deployment to use the new image.
   const followsTag = use.isAlwaysPulled || isClusterImage(name);
   const isResolved = options.pull || (pin === undefined ? !workload.isUnchanged : followsTag);
   const isChecked = !isResolved && options.isPlan && pin !== undefined;
@@ -161,7 +177,8 @@ function decideByAnswer(image: ResolvedImage, workload: WorkloadToPin, use: Imag
   const secret = buildImageCall(spec, use).pull_secret?.name;
   const isDoubtful = mayFetchLogin(spec) || options.pendingSecrets?.some(({ name }) => name === secret) === true;
   const pin = digestOf(workload.pinned, use.name);
-  // A registry also refuses the name of an image that was built on the agents.
+  // Outside a project, ignore a registry's refusal if an agent has the image cached, because it may have been built
+  // there.
   const isRefused = outcome === 'REFUSED' && (options.isProject || !isCached);
   if (!isDoubtful && (isRefused || (options.isProject && pin === undefined && !isCached))) return { error: message };
   if (pin !== undefined)
@@ -201,7 +218,10 @@ function lookUp(
   return answer;
 }
 
-/** Returns the agents that run the app, or else those that meet its constraints. Their credentials and caches are the ones that count. */
+/**
+ * Returns the agents to ask for an image lookup: those that run the app, or else those that meet its constraints. The
+ * tasks will use these agents' credentials and image caches.
+ */
 function preferredAgentsOf(view: ServicesView, workload: WorkloadToPin) {
   const constraints = runnableOf(workload).constraints.filter(isAgentOnlyConstraint);
   const ids = new Set([...view.instancesOf(workload.spec.id).values()].flatMap(({ place }) => place?.agentId ?? []));

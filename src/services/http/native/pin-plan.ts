@@ -12,7 +12,8 @@ export async function pinPlan(request: ApiRequest, plan: Plan, options: Omit<Pin
   const workloads = plan.objects.map((planned) => toWorkload(request, planned));
   const { digests, warnings } = await pinImages(request, workloads, { ...options, isProject: false });
   const objects = plan.objects.map((planned, i) =>
-    // A job with `pull: always` expects the newest image at each run, which may be months after its deployment.
+    // Do not pin a job's image with `pull: always`. Each run expects the newest image, even months after the
+    // deployment.
     withPins(
       planned,
       (planned.kind === 'job' ? selectPins(planned.spec.run, digests[i], { omitsAlwaysPulled: true }) : digests[i]) ??

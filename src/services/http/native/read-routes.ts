@@ -98,7 +98,7 @@ export const READ_ROUTES: readonly NativeRoute[] = [
   defineRoute('listVolumes', async (request, { query }) =>
     pageReply(query, {
       items: await collectVolumes(request),
-      // A copied disk puts the same id on two agents.
+      // The key includes the agent, because a cloned disk puts the same volume id on two agents.
       keyOf: ({ agentId, id }) => `${id} ${agentId}`,
       isVisible: () => true,
       toResource: toVolumeResource,

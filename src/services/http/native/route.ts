@@ -15,7 +15,7 @@ export interface ServerContext {
 
 /** The validated parts of a request. */
 export interface RouteInput<Query = unknown, Body = unknown> {
-  /** The values of the path's first and second parameter, or '' if it has none. */
+  /** `name` and `part` are the first and second path parameters. Each is '' if the route does not have it. */
   readonly name: string;
   readonly part: string;
   readonly query: Query;
@@ -29,7 +29,7 @@ export interface NativeRoute<Query = unknown, Body = unknown> extends Operation 
   handle(request: ApiRequest, input: RouteInput<Query, Body>): Reply | Promise<Reply>;
 }
 
-/** Infers the types of a handler's input from the operation's schemas. */
+/** Binds a handler to an operation. The handler's input types are inferred from the operation's schemas. */
 export function defineRoute<Id extends OperationId>(
   operationId: Id,
   handle: NativeRoute<Parsed<Id, 'query'>, Parsed<Id, 'body'>>['handle'],

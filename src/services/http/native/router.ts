@@ -30,7 +30,7 @@ export const NATIVE_ROUTE_TABLE: RouteTable<NativeRoute> = [...new Set(NATIVE_RO
 
 /** Handles a native API request. `path` is relative to `/mesoctl/v2`, without leading or trailing slashes. */
 export async function handleNativeRequest(request: ApiRequest, path: string, server: ServerContext): Promise<Reply> {
-  // Events are recorded from the first request of a term, so they include every change that this API makes.
+  // Start the event feed on the term's first request, so that it records every change made through this API.
   verdictFeedOf(request.services);
   const found = matchRoute(NATIVE_ROUTE_TABLE, { base: NATIVE_API_PATH, method: request.method, path });
   if (isErrorReply(found)) return found;
@@ -38,7 +38,8 @@ export async function handleNativeRequest(request: ApiRequest, path: string, ser
   const json = route.body && (await request.readJson());
   if (isErrorReply(json)) return json;
   try {
-    // A parameter such as `?dry_run=true` must not be ignored by a route that changes things.
+    // Reject unexpected query parameters on mutating routes. Silently ignoring `?dry_run=true`, for example, would be
+    // dangerous.
     if (route.query === undefined && request.method !== 'GET' && request.query.size > 0)
       throw new MesoError('BAD_INPUT', `${request.method} ${route.path} takes no query parameters`);
     const query = route.query && parse(route.query, Object.fromEntries(request.query));

@@ -1,4 +1,4 @@
-/** All routes of `/mesoctl/v2`, including the two that describe it. */
+/** All routes of `/mesoctl/v2`, including the two that describe the API itself. */
 import { readProductVersion } from '../../../base/system/product-version.js';
 import type { InfoResource } from '../../api/resources.js';
 import { jsonReply, type Reply } from '../reply.js';

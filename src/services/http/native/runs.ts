@@ -60,7 +60,10 @@ async function prepareInlineRun(request: ApiRequest, document: object, body: Run
   };
 }
 
-/** Throws NOT_ALLOWED for another user's job. The authorization would refuse it too, but only name the missing permission. */
+/**
+ * Throws NOT_ALLOWED if the name belongs to another user's job. Authorization would also refuse the request, but its
+ * message would only name the missing permission.
+ */
 function rejectTakenName({ permissions, services }: ApiRequest, id: string): void {
   const job = services.jobs.jobs.get(id);
   const reason = job && permissions.whyNotStop(job.spec.run);

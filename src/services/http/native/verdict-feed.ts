@@ -1,8 +1,9 @@
 /**
- * Notices when verdicts change, records events and wakes the reads that wait.
+ * Detects verdict changes, records them as events and wakes waiting long-poll requests.
  *
- * A step of the core only marks its objects. They are judged later, in passes that leave most of the time to other work.
- * Verdicts also change with time alone, so a sweep with a fixed budget judges the other objects in rotation.
+ * A core step only marks the objects that it changed. Their verdicts are recomputed later, in throttled passes.
+ * Verdicts also change with time alone, so a periodic sweep with a fixed time budget re-evaluates the other objects in
+ * rotation.
  */
 
 import { once } from 'node:events';
@@ -18,11 +19,11 @@ import { forEachInTimeSlices } from '../in-slices.js';
 import { EventLog } from './event-log.js';
 import { listSubjects, type Observation, observe, projectOf, type Subject } from './observe.js';
 
-/** The pause after a pass is this many times its duration, within the two limits. */
+/** The pause after a pass is its duration times this factor, clamped between `MIN_PAUSE_MS` and `MAX_PAUSE_MS`. */
 const PAUSE_FACTOR = 4;
 const MIN_PAUSE_MS = 10;
 const MAX_PAUSE_MS = 1_000;
-/** The intervals of the sweep while requests wait, and while none does. */
+/** Interval between sweeps while long-poll requests are waiting. `IDLE_SWEEP_MS` applies otherwise. */
 const SWEEP_MS = 200;
 const IDLE_SWEEP_MS = 1_000;
 /** Time budget of a sweep. It applies once to the objects that requests wait for, and once to all objects. */
@@ -31,7 +32,7 @@ const SWEEP_BUDGET_MS = 2;
 const SCANNED_INSTANCES_PER_MS = 50;
 const SCAN_BURST_MS = 1_000;
 
-/** What is remembered of an object, to recognize a change and to report its deletion. */
+/** The last observed state of an object, used to detect a change and to report its deletion. */
 interface Known extends Pick<Observation, 'owner' | 'version'> {
   readonly subject: Subject;
   readonly code: string;
@@ -121,7 +122,7 @@ class VerdictFeed {
   }
 
   async #sleep(woken: AbortController, signal: AbortSignal): Promise<void> {
-    // The first waiter ends the long pause between idle sweeps.
+    // When the first request starts to wait, interrupt the idle pause so that sweeps switch to the short interval.
     if (this.#awaited.size + this.#eventReaders.size === 1) this.#idle.abort();
     const wake = () => woken.abort();
     signal.addEventListener('abort', wake);
@@ -175,7 +176,10 @@ class VerdictFeed {
     }
   }
 
-  /** Removes the marked objects that may be judged now. The others keep their order. */
+  /**
+   * Dequeues and returns the marked objects to re-evaluate now. Large apps over the scan rate limit stay queued, in
+   * order.
+   */
   #takeMarked(nowMs: number): readonly Marked[] {
     const taken: Marked[] = [];
     for (const [key, subject] of this.#marked) {
@@ -201,7 +205,8 @@ class VerdictFeed {
         if (byVersion.get(version)?.verdict.state !== 'pending') wake();
       }
     } catch {
-      // An error in one report must not stop the scheduler. A request that reads the object hits it again, and logs it.
+      // An error in one verdict must not stop the scheduler. Wake the waiting requests, which hit the same error when
+      // they read the object, and log it.
       for (const { wake } of waiters) wake();
     }
   }

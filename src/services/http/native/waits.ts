@@ -10,7 +10,7 @@ import type { ServerContext } from './route.js';
 
 const WAIT_LIMIT = countLimit(1_000, 'waiting requests');
 
-/** The number of waits in total, and of each bound account's set of roles. */
+/** The number of waiting requests, in total and by owner. An owner is the set of roles that the caller is bound to. */
 interface WaitCounts {
   total: number;
   readonly byOwner: Map<string, number>;

@@ -56,7 +56,7 @@ export async function runRouteDurably(request: DurableRequest, route: Route): Pr
   const reply = await (request.method === 'GET' ? run(request, route) : runOnce(request, route, key));
   if (reply === undefined) return undefined;
   const headers = { [IDEMPOTENCY_STATUS_HEADER]: 'supported', ...reply.headers };
-  // An error keeps its class, because the native API rewrites it in its own format.
+  // An error must remain an `ErrorReply` instance, so that the native API can convert it to its own format.
   return isErrorReply(reply)
     ? new ErrorReply(reply.status, reply.message, reply.more, headers, reply.cause)
     : { ...reply, headers };

@@ -71,7 +71,7 @@ export function placeOnOffer(
     random,
   };
   const demandId = demand.id;
-  // A run uses free resources, even with shared volumes.
+  // No reservation is needed for a task without volumes, or for a job run that has only shared volumes.
   if (volumes.length === 0 && (sharedVolumes.length === 0 || demand.traits?.isLongRunning !== true)) {
     const { group, task } = buildTaskOrTaskGroup(withProjectVolumes(buildInput, offer, input));
     const spec = buildInput.waiting.extraEnv === undefined ? demand.spec : undefined;

@@ -171,7 +171,10 @@ class Pass {
     return this.#left === 0 || this.#launching >= this.#input.maxLaunching;
   }
 
-  /** Places each run after the work that precedes it. A gang may exceed the launch limit, because it cannot be split. */
+  /**
+   * Places job runs in order, first placing any apps that rank ahead of each run. A gang may exceed the launch limit,
+   * because it cannot be split.
+   */
   *placeRuns(): Generator<undefined, void, undefined> {
     const offers = this.#open;
     for (let run = this.#runs.first; run !== undefined; run = this.#runs.first) {
@@ -185,7 +188,7 @@ class Pass {
     }
   }
 
-  /** Returns the order in which a run prefers offers. */
+  /** Returns a comparator that sorts offers by the run's preference, best first. */
   #preferenceOf({ demand, next }: PendingApp): (a: OpenOffer, b: OpenOffer) => number {
     const { agents, plans } = this.#input;
     const plan = plans?.get(demand.spec.role);
@@ -198,7 +201,10 @@ class Pass {
       compareFullness(a.remaining.free(), b.remaining.free());
   }
 
-  /** Returns the offers that were large enough for the first run with this profile. Offers only shrink during a pass. */
+  /**
+   * Returns the offers with enough CPU and memory for the profile. The result is cached, and misses no offer later
+   * because offers only shrink during a pass.
+   */
   #offersFor({ amounts, key }: ResourceProfile): readonly OpenOffer[] {
     const offers =
       this.#largeEnough.get(key) ??
@@ -255,7 +261,9 @@ class Pass {
     return !this.#delaysOthers(gang, offer) && gang.allows(constraintValuesOf(offer.agentProperties, gang.fields));
   }
 
-  /** Whether a launch would delay planned work, or take the quota or share that a claim ahead of it waits for. */
+  /**
+   * Whether this launch would delay planned work, or use quota or fair share that a higher-ranked claim is waiting for.
+   */
   #delaysOthers(pendingApp: PendingApp, { agentId, role }: OpenOffer): boolean {
     const { demand } = pendingApp;
     if (this.#input.plans?.get(role)?.allows(demand, agentId) === false) return true;
@@ -276,7 +284,8 @@ class Pass {
     if (this.#isOver) return false;
     const before = this.#placed.length;
     const limit = this.#shareOf(this.#left);
-    // The launch limit must not end a round early, because an app may fit only the last offers of a large sample.
+    // Divide the remaining launch limit among the offers, so that the round reaches all of them. An app may fit only
+    // the last offers of a large sample.
     const sampleLimit = Math.min(limit, Math.ceil((this.#input.maxLaunching - this.#launching) / this.#open.length));
     const full = new Set<OpenOffer>();
     for (const offer of this.#open) {
@@ -289,7 +298,10 @@ class Pass {
     return !this.#isOver && this.#placed.length > before;
   }
 
-  /** Returns how many of `count` instances an offer takes in a round. A few go to different agents. With many, each ACCEPT gets more. */
+  /**
+   * Returns how many of `count` instances one offer takes per round. Up to `FEW` instances are spread evenly. Above
+   * that, the share is doubled to put more tasks in each ACCEPT.
+   */
   #shareOf(count: number): number {
     return Math.ceil(((count <= FEW ? 1 : 2) * count) / Math.max(1, this.#open.length));
   }
@@ -305,7 +317,8 @@ class Pass {
       const profileQueue = this.#nextFor(offer, passedOver);
       const pendingApp = profileQueue?.apps.first;
       if (profileQueue === undefined || pendingApp === undefined) break;
-      // The backlog of other apps raises `limit`, which must not put all of a small app on one agent.
+      // Also cap each app at its own share. `limit` grows with the backlog of all apps, and could put all instances of
+      // a small app on one agent.
       const own = ownCounts.get(pendingApp) ?? 0;
       if (own >= this.#shareOf(pendingApp.demand.waiting.length)) break;
       ownCounts.set(pendingApp, own + 1);

@@ -59,8 +59,9 @@ export function findCheckDelegatedToAgent(
 }
 
 /**
- * Returns the check that a busy scheduler can delegate. A custom executor may run no checks, and an agent would kill a
- * task with volumes that cannot restart. Outside the host network, a port number may be that of a host port.
+ * Returns the health check that a busy scheduler can delegate to the agent, if any. Excludes apps with a custom
+ * executor, which may not run checks, and apps with volumes, whose task the agent would kill even if it cannot restart.
+ * Also excludes checks with an explicit port outside the host network, because that may be a host port.
  */
 export function findDelegableCheck(spec: AppSpec): HealthCheck | undefined {
   if (spec.executor !== '' || isResidentApp(spec) || !spec.healthChecks.every(isSchedulerCheck)) return undefined;

@@ -1,4 +1,7 @@
-/** The task labels that the master reads when it holds resources, preempts tasks or charges usage. They are in no definition. */
+/**
+ * The task labels that the master reads when it holds resources, preempts tasks or charges usage. The scheduler adds
+ * them; definitions cannot set them.
+ */
 import {
   BORROWS_LABEL,
   EXPECTED_SECONDS_LABEL,

@@ -1,4 +1,4 @@
-/** Adds shared volumes to the resources of a task, and names the volumes that its image must not fill. Pure. */
+/** Adds shared volumes to a task's resources, and lists the volumes that must not be populated from its image. Pure. */
 
 import { assertPresent } from '../../../base/assert.js';
 import { UNFILLED_VOLUME_LABEL } from '../../../wire/volume-transfer.js';
