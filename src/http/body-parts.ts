@@ -33,7 +33,10 @@ export class BodyPart {
   }
 }
 
-/** A part that is generated while it is sent, because it may not fit into memory. It cannot be joined or sent twice. */
+/**
+ * A body part that is generated while it is sent, because it may not fit into memory. It can be sent only once, and
+ * cannot be concatenated with other parts.
+ */
 export class LazyBodyPart extends BodyPart {
   constructor(
     readonly latin1Texts: Iterable<string>,

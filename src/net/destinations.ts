@@ -11,7 +11,7 @@ const NON_PUBLIC = toBlockList([
   ...['172.16.0.0/12', '192.0.0.0/24', '192.0.2.0/24', '192.88.99.0/24', '192.168.0.0/16', '198.18.0.0/15'],
   ...['198.51.100.0/24', '203.0.113.0/24', '224.0.0.0/3', '2001::/23', '2001:db8::/32', '2002::/16', '3fff::/20'],
 ]);
-/** The global IPv6 addresses, which exclude the ranges that map or translate to IPv4 addresses. */
+/** The global unicast IPv6 range. It excludes the IPv4-mapped and NAT64 ranges. */
 const GLOBAL_UNICAST = toBlockList(['2000::/3']);
 
 /** Returns the canonical form of `HOST:PORT`, `ADDRESS:PORT` or `NETWORK/BITS:PORT`. */
@@ -20,7 +20,8 @@ export function parseDestination(text: string): string | Rejection {
   const url = `http://${name ?? `[${v6}]`}`;
   const host = URL.canParse(url) ? addressOfUrl(new URL(url)).host : '';
   const maxBits = { 4: 32, 6: 128 }[isIP(host)] ?? -1;
-  // A URL parser reads 10.1 as 10.0.0.1, which an administrator would not expect.
+  // Reject non-canonical IPv4 addresses: the URL parser expands 10.1 to 10.0.0.1, which an administrator would not
+  // expect.
   const isAmbiguous = maxBits === 32 && host !== name;
   if (host === '' || isAmbiguous || Number(bits) > maxBits || Number(port) < 1 || Number(port) > 65_535)
     return reject(
@@ -36,8 +37,9 @@ export function addressOfUrl({ hostname, port, protocol }: URL): Address {
 }
 
 /**
- * Returns a predicate for the IP addresses at which `host` may be contacted, or undefined if none is allowed. A name in
- * `destinations` allows only its public addresses, because the owner of the name chooses them.
+ * Returns a predicate for the IP addresses at which `host` may be contacted, or undefined if none is allowed. A
+ * hostname in `destinations` allows only public addresses, because the domain's owner could point it at an internal
+ * address.
  */
 export function createAddressFilter(
   destinations: readonly string[],

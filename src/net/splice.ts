@@ -3,7 +3,10 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 
 const KEEPALIVE_MS = 30_000;
-/** Idle timeout of a half-closed connection. A peer that has fully closed looks the same until it is sent data. */
+/**
+ * Idle timeout of a half-closed connection. It is needed because a fully closed peer cannot be distinguished from a
+ * half-closed peer until data is sent to it.
+ */
 const HALF_CLOSED_IDLE_MS = 600_000;
 
 /**

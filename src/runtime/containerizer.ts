@@ -55,7 +55,7 @@ export interface DockerSemanticsSpec {
   /** The absolute paths of the image's VOLUME instructions. */
   readonly volumePaths: readonly string[];
   readonly extraHosts?: readonly (readonly [name: string, address: string])[] | undefined;
-  /** Each list that is set replaces that part of /etc/resolv.conf. */
+  /** DNS overrides. Each list that is set replaces the corresponding entries of /etc/resolv.conf. */
   readonly dns?: Partial<Record<'servers' | 'search' | 'options', readonly string[] | undefined>> | undefined;
   readonly sysctls?: Readonly<Record<string, string>> | undefined;
   readonly tmpfs?: readonly (readonly [path: string, tmpfs: Tmpfs])[] | undefined;
@@ -351,7 +351,10 @@ export interface ContainerScopes {
   /** True if the task names a scope. It then does not resolve the names of other tasks on its agent. */
   readonly hasNamedScope: boolean;
   readonly privatePorts?: { readonly taskId: string; readonly hostPorts: readonly number[] } | undefined;
-  /** Identifies the task's own service. Inside the container, all names of that service resolve to its own address. */
+  /**
+   * The name of the service that the task belongs to. Inside the container, all names of that service resolve to the
+   * container's own address.
+   */
   readonly serviceName?: string | undefined;
 }
 

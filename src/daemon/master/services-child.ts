@@ -37,7 +37,10 @@ export interface ServicesSupervisorOptions {
 const FIRST_DELAY_MS = 200;
 const MAX_DELAY_MS = 30_000;
 const STABLE_UPTIME_MS = 60_000;
-/** Health-check interval. A process that misses three pings, beyond the grace that it has asked for, is considered hung. */
+/**
+ * Health-check interval. The process is considered hung after three missed pings, plus any extra time that it has
+ * requested with `graceMs`.
+ */
 const PING_INTERVAL_MS = 5_000;
 const MAX_UNANSWERED = 3;
 /**

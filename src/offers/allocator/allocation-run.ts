@@ -132,7 +132,10 @@ export class AllocationRun {
     return this.#stage === 2 && this.#position >= this.#agentSlots.length;
   }
 
-  /** Sorts the remaining agents, least allocated first, if a client has an offer budget and so gets only the first. */
+  /**
+   * Sorts the unvisited agents, least allocated first, if any client has an offer budget. The budget limits that client
+   * to the first few agents, so the order matters.
+   */
   #orderForBudgets(): void {
     if (this.#isSorted || !this.context.ledger.hasOpenBudget) return;
     this.#isSorted = true;
@@ -351,7 +354,10 @@ function shuffleSlots(slots: Int32Array, random: Random): void {
   }
 }
 
-/** Sorts agent slots by ascending load, and keeps the order of equal ones. Numeric keys avoid a comparison function. */
+/**
+ * Stably sorts agent slots by ascending load. Load and position are packed into one number, so that the sort needs no
+ * comparison function.
+ */
 function sortByLoad(slots: Int32Array, { agents }: Ledger): void {
   const before = slots.slice();
   const keys = new Float64Array(slots.length);

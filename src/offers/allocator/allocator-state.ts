@@ -141,7 +141,10 @@ export class FrameworkRoleClient {
   acceptsShared = false;
   acceptsRevocable = false;
   acceptsRefined = false;
-  /** Whether the client's offers may include lent resources, and whether it makes claims to get its guarantee back. */
+  /**
+   * `borrows`: the client's offers may include lent resources. `reclaims`: the client sends claims to recover its own
+   * lent guarantee.
+   */
   borrows = false;
   reclaims = false;
   /** The framework's minimum offer size for this role. Undefined selects the cluster default. */

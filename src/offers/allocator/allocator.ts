@@ -34,7 +34,7 @@ export interface AllocatorOptions {
   readonly domain?: mesos.DomainInfo | undefined;
 }
 
-/** The capabilities of Mesos, and TEAMS for an agent that can confine the tasks of a team. */
+/** An agent's Mesos capabilities, plus TEAMS if it can enforce team policies on tasks. */
 export type AgentCapabilitySet = ReadonlySet<mesos.AgentInfo_Capability_Type | 'TEAMS'>;
 
 /** The allocator's view of a framework. It reads `info.capabilities` and `info.roles` or `info.role`. */
@@ -94,7 +94,10 @@ export interface AllocatorLending {
   setBorrowing(frameworkId: string, role: string, borrows: boolean): void;
   /** Records that a borrower has taken (1) or released (-1) its role-tagged resources. */
   countBorrower(resources: Resources, sign: 1 | -1): void;
-  /** Whether loans must be recalled, because the free resources do not cover the guarantees that may not be lent. */
+  /**
+   * Whether lent resources must be reclaimed, because the free resources no longer cover the quota guarantees that are
+   * excluded from lending.
+   */
   readonly isDue: boolean;
   /** Whether `lent` includes a resource whose loans must be recalled. */
   includesDue(lent: Resources): boolean;
@@ -254,8 +257,8 @@ export interface RoleUsage {
   /** The unreserved, non-revocable part of `offered` and `held`, which counts against quota. */
   readonly offeredQuota: ReadonlyMap<string, number>;
   /**
-   * The role's part of the guarantees that are on loan, and how much its borrowers may have to return. Both are unset
-   * without loans.
+   * `lent` is how much of the role's guarantee is lent out. `borrowed` is how much the role's tasks have borrowed and
+   * may have to return. Both are undefined if nothing is lent.
    */
   readonly lent?: ReadonlyMap<string, number> | undefined;
   readonly borrowed?: ReadonlyMap<string, number>;

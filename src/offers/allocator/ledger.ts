@@ -65,7 +65,7 @@ export class Ledger {
   /** Maximum number of outstanding offers per framework. */
   readonly maxOffers: number;
 
-  /** How many more offers each client with a budget gets, and until when that applies. */
+  /** The offer budget of each client that has one: the number of offers left, and the expiry time. */
   readonly #budgets = new Map<FrameworkRoleClient, Budget>();
   readonly #shares: ShareTable;
   readonly #measure: CategorizedQuantitiesBuffer;

@@ -2,7 +2,8 @@
  * Accounts for the lending of unused guarantees (DESIGN.md, "Lending"). A *borrower* is a task that may use them, and
  * all other consumption is *ordinary*. Amounts are thousandths by name index.
  *
- * Invariant: no offer lets ordinary consumption and the guarantees that it leaves unmet exceed the cluster.
+ * Invariant: no offer makes ordinary consumption plus unmet guarantees exceed the cluster's capacity. Only ordinary
+ * consumption counts towards meeting a guarantee here.
  */
 
 import type { Resources } from '../resources/resources.js';
@@ -15,7 +16,10 @@ import { shrinkQuotaResources } from './shrink.js';
 
 const ROOT = '';
 
-/** The unmet guarantees of a subtree: the larger of its own, and of the sum of its children's. */
+/**
+ * The resources needed for the unmet guarantees of a role subtree: the role's own shortfall or the sum of its
+ * children's headroom, whichever is larger.
+ */
 class Headroom {
   readonly total = new Quantities();
   readonly ofChildren = new Quantities();
@@ -28,16 +32,22 @@ class Headroom {
 }
 
 class RoleState {
-  /** The headroom if no borrower ran. */
+  /** The unmet guarantees, computed without the usage of borrower tasks. */
   readonly ordinary = new Headroom();
-  /** The headroom that is not lent, because its role has a framework that wants offers but makes no claims. */
+  /**
+   * The unmet guarantees that must not be lent, because the role has a framework that wants offers but does not send
+   * claims to recover lent resources.
+   */
   readonly kept = new Headroom();
   blocksLending = false;
   blockingRoles = 0;
 }
 
 export class Lending implements AllocatorLending {
-  /** What borrowers use in each subtree. The key is a path, because removing an agent prunes roles before its tasks. */
+  /**
+   * The usage of borrower tasks in each role subtree. It is keyed by role path, not by node, because removing an agent
+   * prunes role nodes before the agent's tasks are subtracted.
+   */
   readonly #used = new Map<string, Quantities>();
   readonly #states = new WeakMap<RoleNode, RoleState>();
   /** The roles in which an active framework asks for lent resources. */
@@ -52,7 +62,7 @@ export class Lending implements AllocatorLending {
     this.#amounts = new CategorizedQuantitiesBuffer(names);
   }
 
-  /** False while lending has no effect on offers. */
+  /** Whether lending can affect offers: a quota is set, and a borrower is running or a framework wants to borrow. */
   get isActive(): boolean {
     return this.#used.size + this.#asking.size > 0 && !this.tree.quota.isEmpty;
   }
@@ -106,7 +116,7 @@ export class Lending implements AllocatorLending {
     return this.#stateOf(this.tree.root).kept.ofChildren.get(index);
   }
 
-  /** Returns the free amount that may be lent. It is negative while loans are due. */
+  /** Returns the free amount that may be lent. A negative value means that lent resources must be reclaimed. */
   lendable(index: number): number {
     return this.#free(index) - this.kept(index);
   }
@@ -123,13 +133,16 @@ export class Lending implements AllocatorLending {
     return allowance;
   }
 
-  /** Whether borrowers use the resource, and guarantees leave only a part of it to ordinary consumption. */
+  /** Whether borrowers use the resource while unmet guarantees limit how much of it non-borrower tasks may use. */
   restricts(index: number): boolean {
     const { root } = this.tree;
     return this.usedBy(root, index) > 0 && this.#stateOf(root).ordinary.ofChildren.get(index) > 0;
   }
 
-  /** Returns the part of the role's charged, role-tagged `resources` that only borrowers may use. */
+  /**
+   * Returns the part of `resources` that only borrowers may use. `resources` must be tagged with the role and already
+   * counted in its consumption.
+   */
   lentPart(role: RoleNode, resources: Resources): Resources {
     this.countBorrower(resources, 1);
     const allowance = Float64Array.from(this.names.names, (_, index) => this.ordinaryAllowance(role, index));
@@ -146,7 +159,10 @@ export class Lending implements AllocatorLending {
     return Math.min(lacking, beyond);
   }
 
-  /** Returns what the subtree's borrowers use beyond the guarantees on its path, without the `released` amounts. */
+  /**
+   * Returns how much of the borrowers' usage in the subtree is not covered by a guarantee of the role or an ancestor.
+   * The `released` amounts, by role path, are treated as already freed.
+   */
   beyondGuarantee(role: RoleNode, index: number, released?: ReadonlyMap<string, Quantities>): number {
     let beyond = this.usedBy(role, index);
     for (let at = role; at.parent !== undefined; at = at.parent) {

@@ -94,8 +94,8 @@ export class AllocationRunQuotaState {
   }
 
   /**
-   * Raises the allowance `target` in place by what lending permits. Ordinary tasks gain too, because borrowers can be
-   * preempted and so count as headroom.
+   * Raises the allowance `target` in place by what lending permits. This also applies if `borrows` is false, because
+   * the resources of borrowers can be reclaimed and so count as headroom.
    */
   #addLending(target: Float64Array, role: RoleNode, borrows: boolean): Float64Array {
     const { lending } = this.ledger;

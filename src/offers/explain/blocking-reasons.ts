@@ -66,7 +66,10 @@ export function missingCapability(
   return undefined;
 }
 
-/** Capability names, indexed by the missing AGENT_MULTI_ROLE_BIT and AGENT_HIERARCHICAL_ROLE_BIT bits. Higher values include AGENT_TEAMS_BIT. */
+/**
+ * The capability name to report, indexed by the mask of missing AGENT_MULTI_ROLE_BIT and AGENT_HIERARCHICAL_ROLE_BIT.
+ * Masks that include AGENT_TEAMS_BIT are beyond the end of the array.
+ */
 const AGENT_CAPABILITIES: readonly (string | undefined)[] = [
   undefined,
   'MULTI_ROLE',
@@ -147,7 +150,8 @@ function isClaimed(
     .subtract(agent.allocated.unallocated())
     .filter((entry) => isResourceVisible(client, entry));
   const rest = unused.subtract(hold.claim.client === client ? hold.held : hold.secured);
-  // Leftovers are still offered, but a user who names no resources wants to know where most of them went.
+  // If the query names no resources, report a claim that holds most of the unused resources, even though the remainder
+  // is still offered.
   const isMostlyHeld = ['cpus', 'mem', 'gpus'].some((name) => 2 * rest.scalarMilli(name) < unused.scalarMilli(name));
   if (query.wanted.isEmpty && canRunTask(unused) && isMostlyHeld) return true;
   return isRequestMet(request, unused) && !isRequestMet(request, rest);

@@ -226,14 +226,18 @@ function holdersOf(
   return holders.sort((a, b) => b.resources.scalarMilli('cpus') - a.resources.scalarMilli('cpus'));
 }
 
-/** Reports the role or ancestor with the tightest limit on the first missing resource, and what else its limits deny. */
+/**
+ * Builds the QUOTA_LIMIT detail. It names the role or ancestor with the tightest limit on the first missing resource,
+ * and lists all shortfalls that this role's limits cause.
+ */
 function limitDetail(context: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {
   const { names } = context.ledger;
   const { role } = pair.client;
   const limits = assertPresent(context.quota, 'a limit is a quota').remainingLimits(role);
   const ownerOf = (name: string) => limitOwner(role, names.names.indexOf(name), limits);
   const shortages = quotaShortfalls(context, pair, limits);
-  // Without a minimum offer size, a request for any offer names no resource.
+  // Fall back to the agent's resource names, because `shortages` is empty if the query names no resources and there is
+  // no minimum offer size.
   const owner = [...shortages.map(({ name }) => name), ...pair.agent.total.names()].map(ownerOf).find(Boolean) ?? role;
   const limited = shortages.flatMap((shortage): readonly ResourceShortfall[] => {
     const index = names.indexOf(shortage.name);
@@ -289,7 +293,10 @@ function headroomDetail(context: ExplainQueryContext, pair: AgentClientPair): Re
   return { code, shortages, holders: holders.slice(0, MAX_HOLDERS) };
 }
 
-/** Returns what the request lacks only because quota caps an offer of the idle agent at `allowance`. */
+/**
+ * Returns the shortfalls caused by quota alone: what the request would be missing if the agent were idle and its offer
+ * were capped at `allowance`.
+ */
 function quotaShortfalls(
   context: ExplainQueryContext,
   { agent, client }: AgentClientPair,

@@ -27,7 +27,7 @@ export interface ReasonMessageContext {
   readonly nowUnixMs: number;
   /** Display name of the queried framework or role. */
   readonly subjectName: string;
-  /** True if the subject is a role. */
+  /** True if `subjectName` names a role rather than a framework. */
   readonly isRole?: boolean | undefined;
   readonly frameworkId: string | undefined;
 }
@@ -434,7 +434,7 @@ function limitText(shortages: readonly ResourceShortfall[] = []): string {
   return texts.join(', ') || 'too little for an offer';
 }
 
-/** Whether the limit has room for the request, but not for the whole disk that would serve it. */
+/** Whether a disk request fits within the quota limit, but the indivisible disk that would serve it does not. */
 function isIndivisible({ consumed = 0, limit, name, wanted }: ResourceShortfall): boolean {
   return name === 'disk' && limit !== undefined && limit - consumed >= wanted;
 }

@@ -97,7 +97,7 @@ export interface ResourceHolder {
   readonly frameworkName?: string | undefined;
   readonly role: string;
   readonly resources: Resources;
-  /** The name of the work that has claimed the resources. */
+  /** The name of the workload whose claim holds the resources. */
   readonly claimName?: string | undefined;
   /** Set if the resources are in an outstanding offer. */
   readonly offerId?: string | undefined;

@@ -1,6 +1,6 @@
 /**
- * Removes other teams from a reason before it is formatted. What remains is the state of agents, which every account may
- * view, and the figures of the viewer's own roles. Pure.
+ * Removes information about other teams from a blocking reason before it is formatted. What remains is the state of
+ * agents, which every account may view, and the amounts of the viewer's own roles. Pure.
  */
 import type { ExplainViewer, ReasonDetail } from './types.js';
 
@@ -15,7 +15,8 @@ export function visibleDetail(detail: ReasonDetail, viewer: ExplainViewer | unde
     case 'HEADROOM':
       return { ...detail, holders: holders?.filter(({ role }) => viewer.seesQuota(role)) };
     case 'QUOTA_LIMIT':
-      // The consumption of an ancestor includes that of its other subroles.
+      // Hide the limit and consumption unless the viewer may see the limiting role. That role can be an ancestor, whose
+      // consumption includes other subroles.
       return detail.role === undefined || (viewer.seesRole(detail.role) && viewer.seesQuota(detail.role))
         ? detail
         : { ...detail, shortages: detail.shortages?.map(({ limit: _, consumed: __, ...shortage }) => shortage) };

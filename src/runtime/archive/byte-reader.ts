@@ -64,7 +64,9 @@ export class ByteReader {
     for (let read = 0; read < maxBytes && (await this.#refill()); ) read += this.#consume(this.#chunk.length).length;
   }
 
-  /** Reads the rest of the stream as long as it consists of zero bytes, and returns whether all of it does. */
+  /**
+   * Consumes trailing zero bytes. Returns true at the end of the stream, or false as soon as it finds a non-zero byte.
+   */
   async skipZeros(): Promise<boolean> {
     while (await this.#refill()) if (this.#consume(this.#chunk.length).some((byte) => byte !== 0)) return false;
     return true;

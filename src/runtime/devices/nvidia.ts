@@ -28,7 +28,7 @@ export interface NvidiaUnavailable {
   readonly remedy: string;
   /** False if the host has no GPUs, so there is nothing to fix. */
   readonly hasGpus: boolean;
-  /** Whether the driver may only need more time, as it does after a boot. */
+  /** True if the driver may still be initializing, as after a boot, so that a retry may succeed. */
   readonly isTemporary?: boolean | undefined;
 }
 

@@ -248,7 +248,8 @@ export class DockerContainer {
   }
 
   async #awaitOutput(): Promise<void> {
-    // A container that never started has no output, and Docker keeps its attach connection open until its removal.
+    // Do not wait if the container never started: it has no output, and Docker keeps the attach connection open until
+    // the container is removed.
     if (this.inspected?.State.Status === 'created') return this.close();
     const { closing } = this.#deps;
     const killed = this.#killing.signal;

@@ -22,7 +22,10 @@ export async function findInitProcess(
   return stat && { pid, startTicks: stat.startTicks, bootId };
 }
 
-/** Persists the init process, and ignores errors. supervisor/docker-output.c depends on the order of the keys. */
+/**
+ * Writes the identity of the container's init process to `path` as JSON, ignoring errors. supervisor/docker-output.c
+ * depends on the order of the keys.
+ */
 export async function saveInitProcess(path: string, process: InitProcessIdentity): Promise<void> {
   await writeFile(path, JSON.stringify(process, ['pid', 'startTicks', 'bootId']), { mode: 0o600 }).catch(
     () => undefined,

@@ -22,8 +22,8 @@ export function buildDockerTermination(
   const startedAtMs = timeOf(StartedAt);
   const finishedAtMs = timeOf(FinishedAt) ?? nowMs;
   if (startedAtMs === undefined) return { containerId, finishedAtMs };
-  // Docker reports a signal and `exit 137` alike. As in Mesos it is an exit status, unless a SIGKILL is known to be the
-  // cause.
+  // Docker reports both SIGKILL and `exit 137` as exit code 137. As in Mesos, treat the code as a normal exit status
+  // unless the container is known to have been killed.
   const isKilled = (wasKilled || OOMKilled) && exitCodeToWaitStatus(ExitCode) === SIGKILL;
   const ended = { containerId, waitStatus: isKilled ? SIGKILL : (ExitCode & 0xff) << 8, startedAtMs, finishedAtMs };
   // OOMKilled covers any process of the container at any time, so it explains the exit only after a SIGKILL.

@@ -62,7 +62,7 @@ async function* readLocalFile(
 ): AsyncGenerator<Buffer> {
   const descriptor = openLocalFile(path);
   try {
-    // The open file is checked, so replacing a link in between has no effect.
+    // Check the path of the open descriptor, so that swapping a symlink cannot bypass the check.
     if (teamPolicy !== undefined && !grantsHostPath(teamPolicy, readlinkSync(`/proc/self/fd/${descriptor}`), false))
       throw new FetchFailure(`the path resolves to a file that the team's "host_paths" do not grant`);
     const stat = fstatSync(descriptor);

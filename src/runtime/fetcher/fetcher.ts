@@ -90,7 +90,8 @@ export class Fetcher {
   /** Fetches the requested URIs into the sandbox. Throws LAUNCH_FAILED on failure or as soon as `signal` is aborted. */
   async fetch(request: FetchRequest, signal: AbortSignal): Promise<void> {
     try {
-      // The operator's commands may hold credentials, and would not apply a team's policy.
+      // Disable the operator's custom fetch commands for teams, because they may hold credentials and do not enforce
+      // team policy.
       const items = planFetch(request.uris, request.teamPolicy === undefined ? this.#options : { commands: {} });
       if (isRejection(items)) throw new MesoError('LAUNCH_FAILED', items.message);
       await this.#fetchAll(items, request, signal);

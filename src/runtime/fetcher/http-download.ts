@@ -148,7 +148,10 @@ class RemoteFile {
   }
 }
 
-/** Aborts the request if it connects to a loopback address. Checking the socket covers every name and notation. */
+/**
+ * Aborts the request if it connects to a loopback address. Checking the connected socket instead of the URL catches
+ * every hostname and IP notation for loopback.
+ */
 function refuseLoopback(request: ClientRequest): void {
   request.once('socket', (socket) =>
     socket.prependOnceListener('connect', () => {

@@ -84,7 +84,7 @@ export function maskingMountsBelow(directory: string): readonly MountStep[] {
   const files = HIDDEN_FILES.map((name) => `/proc/${name}`).filter(isHidden);
   return [
     ...HIDDEN_DIRS.filter(isHidden).map(hide),
-    // Read-only, or chmod of a masked file would change the host's /dev/null.
+    // Mount read-only, because otherwise a chmod of a masked file would change the host's /dev/null.
     ...files.map((path) => bind('/dev/null', path, MS_RDONLY | (LOCKED & ~MS_NODEV))),
   ];
 }

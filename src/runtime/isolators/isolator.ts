@@ -86,7 +86,7 @@ export interface CgroupPaths {
 export interface IsolatorLaunchContext {
   /** The task's user. */
   readonly owner: Owner;
-  /** The host ids of the container's root. The default is the host's root. */
+  /** The host uid and gid of the container's root user. Defaults to the host's root user. */
   readonly containerRoot?: Owner | undefined;
   /** Aborted if the container is destroyed, to cancel waits for external programs. */
   readonly signal: AbortSignal;

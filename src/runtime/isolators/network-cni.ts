@@ -163,7 +163,10 @@ class OwnNetworks {
   readonly #containers: ContainerNetworks;
   readonly #directory: string;
   readonly #hosts: HostsFileManager;
-  /** The role of each container by id. It includes those on the host's network, whose nested containers inherit it. */
+  /**
+   * The role of each container by id. Containers on the host's network are included, because their nested containers
+   * inherit the role.
+   */
   readonly #roles: Map<string, string>;
 
   constructor({ clock, containers, directory, logger, recoveredRoles }: NetworkSettings) {
@@ -249,11 +252,12 @@ class OwnNetworks {
   #memberOf({ containerId, names, ownerId, role }: NetworkNamespaceMember): NetworkMember {
     const interfaces = this.#containers.interfacesOf(containerId);
     const scopes = this.#containers.scopesOf(ownerId);
-    // In a named scope, a task's own name would hide the service that has the same name.
+    // In a named scope, keep only the hostname, because the task's name would shadow the service of the same name.
     const own = scopes?.hasNamedScope === true ? names.slice(0, 1) : names;
     return {
       containerId,
-      // A container that the agent does not know is about to be destroyed, and belongs to no role until then.
+      // A container that the agent does not know is about to be destroyed. Use its id as a placeholder role, so that it
+      // shares a role with no other container.
       role: role ?? this.#roles.get(containerId) ?? containerId,
       predatesRoles: role === undefined,
       names: filterValidHostNames(own),

@@ -36,7 +36,7 @@ const STAGE_EXEC = 18;
 const STAGE_ROOT = 22;
 const [ENOENT, ENOEXEC, ELOOP, ELIBACC] = [2, 8, 40, 79];
 
-/** Clearer explanations, by stage and errno. */
+/** Messages that replace the generic errno text, by launch stage and errno. */
 const REASONS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   [STAGE_EXEC]: {
     [ENOEXEC]: 'exec format error: the binary is built for another architecture',

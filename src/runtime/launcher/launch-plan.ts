@@ -21,8 +21,8 @@ export interface ContainerRootfs {
 }
 
 /**
- * Returns a directory that the container cannot see. It is on the file system of its writable layer, and is deleted
- * with that.
+ * Returns a host directory that the container cannot see. The directory is on the same file system as the container's
+ * writable layer, and is deleted with that layer.
  */
 export function privateDirOf({ changesDir, layers: [copy = ''] }: ContainerRootfs): string {
   return changesDir ?? dirname(copy);

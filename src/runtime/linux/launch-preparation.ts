@@ -100,7 +100,8 @@ export class LaunchPreparation {
         join: parentInfo.init,
         workingDir: parentInfo.sandboxDir,
         privileges: readEncodedPrivileges(this.#runtime.records.path(spec.joins)),
-        // Match the task's OOM score, or a command that exhausts the memory would get the task killed instead.
+        // Give the command the same OOM score as the task. Otherwise, if the command exhausted the memory, the kernel
+        // would kill the task instead.
         isRevocable: hasHighestOomScore(parentInfo.init.pid),
       };
       const environment = this.#environments.find(spec.joins);

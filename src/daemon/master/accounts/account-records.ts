@@ -119,7 +119,8 @@ function rightsOf(records: Records, { user }: security.StoredUser, token?: secur
   const level = LEVEL_OF[user.level];
   if (level === undefined) return undefined;
   return {
-    // Earlier versions stored admins with restrictions. Demote them, because an admin could lift its own restrictions.
+    // Treat a restricted admin as level `operate`, because an admin could lift its own restrictions. Only earlier
+    // versions stored such accounts.
     level: level === 'admin' && isRestrictedUser(user) ? 'operate' : level,
     roles: user.roles?.length ? user.roles : undefined,
     runAs: user.run_as?.length ? user.run_as : undefined,
@@ -135,7 +136,10 @@ export function publicUser(records: Records, stored: security.StoredUser): secur
   return { ...user, level: WIRE_LEVEL_OF[level], roles: [...roles], run_as: [...runAs], view_roles: [...viewRoles] };
 }
 
-/** Makes an account a team member with no rights of its own. A release without teams rejects its logins. */
+/**
+ * Returns the account as a team member with no rights of its own. Its level is UNKNOWN_LEVEL, so a release without team
+ * support rejects its logins.
+ */
 export function asMember(user: Omit<security.User, 'level'>): security.User {
   return { ...user, member: true, level: 'UNKNOWN_LEVEL', roles: [], run_as: [] };
 }

@@ -19,7 +19,9 @@ export function findProvider(records: Pick<RecordStore, 'get'>): SsoProvider | u
   return PROVIDER_RECORDS.find(records, PROVIDER_ID);
 }
 
-/** Whether this is a person whom the provider has not confirmed for an hour. */
+/**
+ * Whether the account belongs to a single sign-on user whom the identity provider has not confirmed in the last hour.
+ */
 export function isUnconfirmed({ external }: User, nowMs: number): boolean {
   if (external === undefined || external.issuer === CI_ISSUER) return false;
   return nowMs - (external.confirmed_at ?? 0) * 1000 >= MAX_UNCONFIRMED_MS;

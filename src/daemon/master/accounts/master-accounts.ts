@@ -399,8 +399,9 @@ export class MasterAccounts implements Accounts {
 }
 
 /**
- * Returns why one more token would exceed the account's or its teams' share of the token limit, or undefined. The
- * tokens of all accounts that have one of its roles count together.
+ * Returns an error message if one more token would exceed the share of the cluster's token limit that the account or
+ * one of its teams may use. Tokens of other accounts count too if those accounts have a role in common with this
+ * account.
  */
 export function findExceededTokenShare(records: RecordStore, account: security.StoredUser): string | undefined {
   const { roles = [] } = publicUser(records, account);

@@ -77,7 +77,10 @@ export class TeamRecords implements TeamPlanner {
     return undefined;
   }
 
-  /** Returns the local accounts that become members: missing ones, and those that are bound to this team's roles only. */
+  /**
+   * Returns the local accounts to store as team members: a new account for each unknown name, and each existing account
+   * that is bound only to this team's roles.
+   */
   #planAccounts(team: Team, origin: AccountOrigin): readonly StoredUser[] | Rejection {
     const accounts: StoredUser[] = [];
     for (const name of new Set([...(team.members?.operate ?? []), ...(team.members?.view ?? [])])) {

@@ -1,7 +1,7 @@
 /**
- * Garbage-collects invalid tokens. Expired tokens, unlike sessions and those of CI jobs, are retained for some days, so that their owners get
- * an error that explains what happened. Nothing is deleted for its age until the clock has settled, because a correction
- * would make it valid again.
+ * Garbage-collects invalid tokens. Expired tokens are retained for seven days, so that their owners get an error that
+ * explains the expiry. Session and CI tokens are not retained. After a jump of the wall clock, deletion by age pauses,
+ * because correcting the clock could make a token valid again.
  */
 import type { Clock } from '../../../base/clock.js';
 import { ClockStepDetector, SETTLE_BEFORE_DELETION_MS } from '../../../base/clock-steps.js';
@@ -17,8 +17,8 @@ const RETENTION_MS = 7 * 86_400_000;
 const BATCH_SIZE = 500;
 
 /**
- * Deletes orphaned tokens, and those that are outdated at `nowMs` if it is given. Resolves to their number, and rejects
- * like `RecordStore.change`.
+ * Deletes the tokens of deleted accounts. If `nowMs` is given, also deletes outdated tokens and expired CI login
+ * records. Resolves to the number of deleted records, and rejects like `RecordStore.change`.
  */
 export async function deleteOutdatedTokens(records: RecordStore, nowMs?: number): Promise<number> {
   const outdated = TOKEN_RECORD_TABLE.all(records)

@@ -128,7 +128,7 @@ export const MASTER_EXTENSION_CALL_PERMISSIONS: CallPermissions<api.Call_Type> =
   LIST_SECRETS: 'filtered',
   READ_SECRET: requiresAction('reveal_secrets'),
   DELETE_SECRET: requiresAction('change_secrets'),
-  // A receiver is authorized like a secret of its role.
+  // Notification receivers require the same permissions as the secrets of their role.
   LIST_RECEIVERS: 'filtered',
   ADD_RECEIVER: requiresAction('change_secrets'),
   REMOVE_RECEIVER: requiresAction('change_secrets'),
@@ -147,7 +147,7 @@ export const MASTER_EXTENSION_CALL_PERMISSIONS: CallPermissions<api.Call_Type> =
   SET_PREEMPTIBLE: authorizedPerObject('update_quotas'),
   OWN_DRIVER_VOLUMES: authorizedPerObject('register_frameworks'),
   RESOLVE_IMAGE: authorizedPerObject('register_frameworks'),
-  // A repository has roles, which are authorized like those of a secret.
+  // Image repositories belong to roles, and require the same permissions as the secrets of those roles.
   PUSH_IMAGE: requiresAction('change_secrets'),
   LIST_IMAGES: 'filtered',
   PRUNE_IMAGES: requiresAction('change_secrets'),

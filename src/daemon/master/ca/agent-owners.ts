@@ -21,7 +21,10 @@ export class AgentIdNodeBindings {
   /** Owner node ids that are not persisted yet, by agent id. */
   readonly #claims = new Map<string, string>();
   readonly #pendingWrites = new Set<string>();
-  /** When `prune` first found each record without an agent, in monotonic ms, by agent id or node id. */
+  /**
+   * When `prune` first saw that a record's agent is no longer in the registry, in monotonic ms. The key is the record's
+   * agent id or node id.
+   */
   #unusedSinceMs = new Map<string, number>();
 
   constructor(records: RecordStore, logger: Logger) {
@@ -66,7 +69,7 @@ export class AgentIdNodeBindings {
       .map(({ id, kind }) => ({ kind, id, value: this.#records.get(kind, id) }));
     if (expected.length === 0) return;
     try {
-      // The preconditions protect a concurrent revocation. A rejected change is repeated by the next call.
+      // Passing `expected` makes the deletion fail if a node was revoked in the meantime. The next `prune` retries.
       await this.#records.change(
         expected.map((record) => ({ ...record, value: undefined })),
         expected,

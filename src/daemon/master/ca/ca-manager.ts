@@ -199,7 +199,8 @@ export class CaManager {
   /** Revokes all certificates of the node `id`. Leader only. */
   async revoke(id: string): Promise<Rejection | undefined> {
     const { clock, records } = this.#options;
-    // An agent that has returned after its record was pruned has none until it renews its certificate.
+    // A node that owns an agent can be revoked even without a node record. If the record was pruned while the agent was
+    // offline, it stays missing until the agent renews its certificate.
     const ownsAgent = () =>
       [...records.all('agent-owner').values()].some((owner) => Buffer.from(owner).toString() === id);
     const record: NodeRecord | undefined =

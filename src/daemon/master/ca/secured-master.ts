@@ -34,8 +34,8 @@ import { readNodeRecord } from './node-records.js';
 /** Target rate of certificate renewals. Each costs a log entry and a signature. */
 const RENEWALS_PER_SECOND = 50;
 /**
- * The interval of key checks. It is short, because peers reject a certificate that this master issued to itself under a
- * wrong clock until it is replaced.
+ * How often the master checks whether its certificate needs renewal. The interval is short because, if the master
+ * issued the certificate while its clock was wrong, peers reject the master until the renewal.
  */
 const KEYS_CHECK_INTERVAL_MS = 60_000;
 
@@ -106,7 +106,7 @@ export class MasterSecurityComponents {
       keys.renew().catch((error: unknown) => {
         logger.error({ error: getErrorMessage(error) }, "failed to renew this master's certificate");
       });
-      // Retiring the old CA early would lock out the nodes that are offline.
+      // Do not finish a CA rotation shortly after a clock jump: retiring the old CA early would lock out offline nodes.
       if (steps.unsettledForMs(clock.now()) === 0 && options.isLeading())
         this.caManager.finishOutdated().catch((error: unknown) => {
           logger.warn(
@@ -155,7 +155,7 @@ export class MasterSecurityComponents {
     const { authority, authorities } = readNodeRecord(records, nodeId) ?? {};
     const newest = caFingerprint(this.keys.agentCa);
     const isCurrent = authority === newest && authorities === this.keys.ring.identity.authorities.length;
-    // A renewal also recreates a node record that was pruned while the agent was away.
+    // An agent whose node record was pruned also gets a notice, so that its renewal recreates the record.
     if (isCurrent) return undefined;
     return { within_seconds: records.all('node').size / RENEWALS_PER_SECOND };
   }

@@ -32,14 +32,17 @@ export function validateClusterImages({ agent, context, role }: Launch, task: me
       if (context.images?.findForRole(name, role) === undefined) return describeMissingImage(name, role);
       if (isDockerEngineContainer(container))
         return `image ${name} cannot run in Docker Engine: use the built-in runtime, or push it to a registry`;
-      // An agent that resolves images can also pull from the masters: both came with 0.3.0.
+      // `resolvesImages` also indicates that the agent can pull from the masters, because both features require 0.3.0.
       if (!agent.resolvesImages)
         return `agent ${agent.info.hostname} is too old to pull image ${name}: upgrade it, or use another agent`;
     }
   return undefined;
 }
 
-/** Adds the digest to the tag of the task's image, so that an agent's cache cannot supply an earlier push. */
+/**
+ * Returns the task with its image pinned to the current digest, if the image is in the masters' store. This stops an
+ * agent from using an older cached image with the same tag.
+ */
 export function withPinnedClusterImage({ context, role }: Launch, task: mesos.TaskInfo): mesos.TaskInfo {
   const { container } = task;
   const { docker, mesos: { image } = {} } = container ?? {};

@@ -1,4 +1,7 @@
-/** The master core's access to the owners of driver volumes. The shell implements it, because it stores them. */
+/**
+ * The interface through which the master core reads and records which roles own each driver volume. The shell
+ * implements it and stores the records.
+ */
 import type { BoundRoles } from '../../../security/rules/shares.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 
@@ -8,9 +11,11 @@ export interface DriverVolumeUse {
 }
 
 export interface DriverVolumeOwners {
-  /** Returns why an account that is bound to these roles may not start to use the volumes. */
+  /** Returns an error message if an account restricted to `boundRoles` may not start using the volumes. */
   whyNotUse(uses: readonly DriverVolumeUse[], boundRoles: BoundRoles): string | undefined;
-  /** Makes each role an owner of its volume. `whyNotUse` reflects that at once. */
+  /**
+   * Records the role of each use as an owner of that use's volume. The change is visible to `whyNotUse` immediately.
+   */
   add(uses: readonly DriverVolumeUse[]): void;
 }
 

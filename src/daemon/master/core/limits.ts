@@ -118,5 +118,8 @@ export const FAILED_SEARCH_BACKOFF_MS_PER_ITEM = 1;
 /** Number of live tasks beyond which new ones are stored encoded. In a small cluster, faster reads are worth the memory. */
 export const MAX_DECODED_TASKS = 2_000;
 
-/** An answer of task digests stops after this many tasks, so that offers and updates do not queue behind millions. */
+/**
+ * The number of tasks after which a task digest response ends with `has_more`, so that offers and status updates do not
+ * queue behind a huge response.
+ */
 export const TASKS_PER_DIGEST_ANSWER = 10_000;

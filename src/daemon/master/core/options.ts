@@ -59,7 +59,7 @@ export interface MasterCoreOptions {
   /** The roles that own each driver volume. Undefined in an unsecured cluster, where no account is bound to roles. */
   readonly driverVolumes?: DriverVolumeOwners | undefined;
   readonly images?: ClusterImages | undefined;
-  /** Undefined in an open cluster. */
+  /** Computes the record changes that store or delete a team. Undefined in an unsecured cluster. */
   readonly teamPlanner?: TeamPlanner | undefined;
   /** The scheme of the agents' URLs in offers. The default is `http`. */
   readonly agentScheme?: 'http' | 'https' | undefined;

@@ -288,5 +288,5 @@ export type HttpOutcome =
 /** A MasterFrame without its envelope: exactly one member is set. */
 export type MasterToAgentMessage = Omit<link.MasterFrame, 'channel' | 'sequence' | 'term'>;
 
-/** Returns the current problems, without the symptoms that `sees` rejects. */
+/** Returns the current problems. If `sees` is given, only the symptoms for which it returns true are included. */
 export type ProblemLister = (sees?: (owner: Pick<Symptom, 'framework_id' | 'role' | 'user'>) => boolean) => ProblemList;

@@ -1,4 +1,7 @@
-/** The master core's access to the records of teams and their accounts. The shell implements it, because it holds them. */
+/**
+ * The interface through which the master core plans changes to team and account records. The shell implements it and
+ * holds the records.
+ */
 import type { Rejection } from '../../../base/rejection.js';
 import type * as api from '../../../wire/gen/mesoctl-api.js';
 import type { ChangeRecords } from '../../../wire/gen/mesoctl-registry.js';

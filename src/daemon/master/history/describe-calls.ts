@@ -1,4 +1,4 @@
-/** Describes the master's mutating calls for the history. Pure. */
+/** Pure functions that convert the master's mutating API calls into change entries for the cluster history. */
 
 import { isRejection } from '../../../base/rejection.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
@@ -77,7 +77,9 @@ export function describeExtensionCall(call: api.Call): CallChange[] {
   }
 }
 
-/** Returns a function that describes how the secret has changed since this call. */
+/**
+ * Captures the current state of the secret named `text`. The returned function describes what has changed since then.
+ */
 export function watchSecret(text: string, secrets: Pick<SecretReader, 'find'>): () => CallChange[] {
   const name = parseSecretName(text);
   if (isRejection(name)) return () => [];

@@ -14,17 +14,23 @@ import { type ProblemViewer, renderProblem } from '../problems/render.js';
 export const ANNOUNCE_AFTER_SECONDS = 30;
 const RETENTION_SECONDS = 14 * 86_400;
 const MAX_BYTES = 16 * BYTES_PER_MB;
-/** The partitions for entries of no single role. There are two, so that a flood of problems evicts no changes. */
+/**
+ * The partitions for entries that belong to no single role. Changes and problems are separate, so that a flood of
+ * problems cannot evict changes.
+ */
 const CLUSTER_CHANGES = '/changes';
 const SHARED_PROBLEMS = '/problems';
 const ENTRY_PREFIX = 'entry/';
 const DELIVERY_PREFIX = 'delivery/';
-/** When the clock is set back, this much of the latest history moves with it. That covers all pending messages. */
+/**
+ * When the clock is set back, the entries of this many most recent seconds are shifted back by the same amount. The
+ * window covers all pending notifications.
+ */
 const MOVED_SECONDS = 300;
 
 type Entry = history.StoredHistoryEntry;
 
-/** The finished entries of one owner, oldest first. */
+/** The finished entries of one top-level role or cluster-wide category (see `ownerOf`), oldest first. */
 interface Partition {
   readonly entries: Map<string, { readonly entry: Entry; readonly bytes: number }>;
   bytes: number;
@@ -52,7 +58,7 @@ export interface HistoryViewer {
 }
 
 export class HistoryLog {
-  /** The changes that the store lacks. An undefined value deletes its key. */
+  /** The changes that are not yet written to the store. An undefined value deletes its key. */
   readonly unwritten = new Map<string, Uint8Array | undefined>();
   readonly deliveries = new Map<string, history.DeliveryState>();
   readonly evictedUntil: Map<string, number>;
@@ -129,14 +135,21 @@ export class HistoryLog {
     this.add({ time: now, problem: { ...problem, symptoms }, unconfirmed });
   }
 
-  /** Records which of the open problems lack evidence from `since` on, unless they are already announced. */
+  /**
+   * Updates the `unconfirmed` flag of each open problem, effective from `since`. The flag marks a problem that is kept
+   * open without current evidence, and postpones its notification. It is not set on problems old enough to have been
+   * announced.
+   */
   markUnconfirmed(isUnconfirmed: (id: string) => boolean, since: number): void {
     for (const [id, { problem, time, unconfirmed = false }] of this.#open)
       if (problem && unconfirmed !== isUnconfirmed(id) && (unconfirmed || since < time + ANNOUNCE_AFTER_SECONDS))
         this.apply({ kind: 'changed', problem }, Math.max(since, time), !unconfirmed);
   }
 
-  /** After the clock was set back, moves all times into the past and keeps their order. See DESIGN.md. */
+  /**
+   * If the clock was set back since the last call, shifts the recorded times so that none is in the future, preserving
+   * their order. See DESIGN.md.
+   */
   followClock(now: number): void {
     const step = this.#lastNow - now;
     this.#lastNow = now;
@@ -165,7 +178,9 @@ export class HistoryLog {
     if (step >= 1) this.add({ time: start, until: now, gap: `the clock was set back by ${formatAge(step)}` });
   }
 
-  /** Deletes expired entries, and then the oldest entries of the largest owners until the rest fits. */
+  /**
+   * Deletes expired entries, then the oldest entries of the largest partitions until the history fits in `MAX_BYTES`.
+   */
   trim(now: number): void {
     const oldest = now - RETENTION_SECONDS;
     for (const [owner, time] of this.evictedUntil) if (time < oldest) this.evictedUntil.delete(owner);
@@ -184,7 +199,10 @@ export class HistoryLog {
     }
   }
 
-  /** Returns the episodes of each problem that was open at or after `since`. `role` only narrows the search. */
+  /**
+   * Returns the episodes of each problem that was open at or after `since`. `role` limits which partitions are read,
+   * but the result can still include problems of other roles.
+   */
   episodes(since: number, viewer?: ProblemViewer, role?: string): Episode[][] {
     const owners = role === undefined ? undefined : [topLevelRole(role), SHARED_PROBLEMS];
     const entries = [...this.#entries(owners), ...this.#open.values()];
@@ -207,7 +225,10 @@ export class HistoryLog {
     return [...byId.values()];
   }
 
-  /** `hostOf` returns the advertised host of an agent, which the entries do not store. */
+  /**
+   * Returns the history that matches `request` and is visible to `viewer`. `hostOf` looks up an agent's advertised
+   * host, which the entries do not store.
+   */
   query(
     request: history.GetHistory,
     now: number,
@@ -270,7 +291,7 @@ export class HistoryLog {
   }
 }
 
-/** Returns the most severe state, and among those the latest with the most symptoms. */
+/** Returns the problem in its most severe state. Ties go to the state with the most symptoms, then to the latest. */
 export function worstOf(states: readonly ProblemState[]): Problem | undefined {
   const rank = ({ problem }: ProblemState) =>
     (problem.severity === 'CRITICAL' ? 1e6 : 0) + (problem.symptoms?.length ?? 0);
@@ -278,15 +299,18 @@ export function worstOf(states: readonly ProblemState[]): Problem | undefined {
 }
 
 /**
- * Whether a subject matches the query. An app also matches by the end of its id, an agent by its hostname or short id,
- * and a project by its apps and jobs.
+ * Whether a subject matches `wanted` by id, name, short id or the last path segments of its id. If `wanted` is a
+ * project, the project's apps and jobs also match.
  */
 function matchesSubject(wanted: ProblemSubject, { id, kind, name }: ProblemSubject): boolean {
   if (kind === wanted.kind) return [id, name, shortId(id)].includes(wanted.id) || id.endsWith(`/${wanted.id}`);
   return wanted.kind === 'project' && id.startsWith(kind === 'job' ? `${wanted.id}.` : `/${wanted.id}/`);
 }
 
-/** Returns an entry's partition. Subroles use that of their top-level role, so creating more gains no space. */
+/**
+ * Returns the key of an entry's partition. Subroles share the partition of their top-level role, so a team cannot gain
+ * space by creating subroles.
+ */
 function ownerOf({ change, problem }: Entry): string {
   if (problem === undefined) return topLevelRole(change?.roles?.[0] ?? '') || CLUSTER_CHANGES;
   const isPublic = renderProblem(problem, () => false) !== undefined;

@@ -1,4 +1,4 @@
-/** Loads the history when this master is elected, and writes what it records to the store. See DESIGN.md. */
+/** Loads the cluster history when this master is elected, and persists new entries in the store. See DESIGN.md. */
 
 import { setImmediate as nextTick } from 'node:timers/promises';
 import type { Clock } from '../../../base/clock.js';
@@ -15,9 +15,12 @@ import { HistoryLog } from './history-log.js';
 
 const HISTORY_NAMESPACE = '_history';
 const STATE_KEY = 'state';
-/** An idle leader writes this often, so that its successor can tell when it stopped. */
+/** How often an idle leader writes the history state, so that the next leader can tell when recording stopped. */
 const HEARTBEAT_SECONDS = 60;
-/** The shortest leaderless time that is recorded as a gap. A shorter one fits between two evaluations. */
+/**
+ * The shortest leaderless period that is recorded as a gap. A shorter period fits between two runs of problem
+ * detection.
+ */
 const MIN_GAP_SECONDS = 5;
 const MAX_TITLE_CHARS = 400;
 
@@ -26,7 +29,7 @@ interface RecorderDeps {
   readonly logger: Logger;
   readonly store: Pick<InternalStore, 'read' | 'write'>;
   readonly masterName: string;
-  /** Returns the known releases of the masters by name, and those of the agents under the empty name. */
+  /** Returns each master's known version, keyed by master name. The empty key holds the agents' versions. */
   readVersions(): Promise<Readonly<Record<string, string>>>;
 }
 
@@ -53,7 +56,7 @@ export class HistoryRecorder {
     return now;
   }
 
-  /** Undefined unless this master leads and has loaded the history. */
+  /** The history of the current term. Undefined unless this master leads and has loaded it. */
   get log(): HistoryLog | undefined {
     return this.#term?.log;
   }
@@ -85,7 +88,7 @@ export class HistoryRecorder {
     return term.loading;
   }
 
-  /** Writes the changes and all else that is unwritten. Resolves to false if that failed. Never rejects. */
+  /** Adds `changes` to the history and flushes all pending writes. Resolves to false on failure, and never rejects. */
   async record(changes: readonly ClusterChange[]): Promise<boolean> {
     const term = this.#term;
     const log = await this.load().catch(() => undefined);
@@ -97,7 +100,10 @@ export class HistoryRecorder {
     return this.#flush(term, log);
   }
 
-  /** Records the result of an evaluation of the problems, and does the periodic work. Never rejects. */
+  /**
+   * Records the transitions found by one run of problem detection. Every `HEARTBEAT_SECONDS`, also records upgrades and
+   * writes a heartbeat. Never rejects.
+   */
   async onEvaluated(transitions: readonly ProblemTransition[], unconfirmed: ReadonlySet<string>): Promise<void> {
     const [term, { log, now }] = [this.#term, this];
     if (term === undefined || log === undefined) return;
@@ -132,7 +138,8 @@ export class HistoryRecorder {
       if (index % 500 === 499) await nextTick();
     }
     const { written_at } = log.state;
-    // If the previous leader missed its heartbeats, it ran a release without history: the gap starts at the last write.
+    // The gap normally starts when the previous leader was lost. If that leader wrote no recent heartbeat, it
+    // presumably ran a release that records no history, so the gap starts at the last write.
     const time = lostLeaderAt < written_at + 1.5 * HEARTBEAT_SECONDS ? Math.max(lostLeaderAt, written_at) : written_at;
     if (electedAt - time >= MIN_GAP_SECONDS) log.add({ time, until: electedAt, gap: 'no leader recorded the history' });
     log.markUnconfirmed(() => true, time);
@@ -151,7 +158,8 @@ export class HistoryRecorder {
       const changes = Array.from(log.unwritten, ([key, value]) => ({ key, value }));
       const state = { key: STATE_KEY, value: encodeProtobuf(StoredHistoryState, log.state) };
       const isStored = await this.deps.store.write(HISTORY_NAMESPACE, [...changes, state]);
-      // While the registry has no store, there is nothing to delete.
+      // Clear the pending changes that were written. If the write was skipped because the registry format has no store
+      // yet, still clear the deletions, since there is nothing to delete.
       for (const { key, value } of changes)
         if (log.unwritten.get(key) === value && (isStored || value === undefined)) log.unwritten.delete(key);
       return true;

@@ -53,11 +53,11 @@ export interface MasterHandlerContext {
   readonly secrets: SecretStore;
   readonly images: ImageStore;
   readonly problems: ProblemTracker;
-  /** Undefined in an open cluster. */
+  /** The records of which roles own each driver volume. Undefined in an open cluster. */
   readonly driverVolumes?: DriverVolumeRecords | undefined;
   /** Account management. Undefined in an open cluster. */
   readonly accountServices?: AccountServices | undefined;
-  /** Undefined in an open cluster. */
+  /** The single sign-on service. Undefined in an open cluster. */
   readonly sso?: SingleSignOn | undefined;
   readonly productVersion: string;
   readonly files: SandboxFiles;

@@ -80,7 +80,7 @@ async function* gunzipBody(exchange: Exchange): AsyncGenerator<Buffer> {
 }
 
 async function serveMaster(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
-  // While a cluster is being secured, some of its masters have no certificate yet.
+  // Require a master's certificate only in a fully secured cluster. During the transition, some masters have none yet.
   const needsCertificate = context.nodes !== undefined && context.nodes.openClients === undefined;
   if (needsCertificate && getVerifiedPeerNode(exchange.request.socket)?.role !== 'master')
     return exchange.reject(reject('unauthenticated', "Cannot copy image layers: a master's certificate is required"));
@@ -135,8 +135,8 @@ async function serveAgent(context: MasterHandlerContext, exchange: Exchange): Pr
 }
 
 /**
- * Whether one of the roles in `header` matches an owner of the repository. No roles means no restriction: the agent
- * then pulls for an operator who is not bound to any.
+ * Whether one of the roles in `header` matches an owner of the repository. A missing or empty header is allowed: it
+ * means that the agent pulls for an operator who is not restricted to roles.
  */
 function mayPull(header: string | undefined, owners: readonly string[]): boolean {
   const overlaps = (role: string) =>

@@ -21,7 +21,7 @@ export function recordExtensionCall(context: MasterHandlerContext, exchange: Exc
   exchange.onSuccess = () => void record(context, exchange, describe());
 }
 
-/** Records a leadership transfer. Call it beforehand, because this master cannot write afterwards. */
+/** Records a leadership transfer in the history. Call it before the transfer, while this master can still write. */
 export async function recordTransfer(context: MasterHandlerContext, exchange: Exchange, id = ''): Promise<void> {
   const { members } = await context.registry.members();
   const title = `master ${id}: asked to take over the leadership`;

@@ -1,4 +1,7 @@
-/** One master's blobs, each in a file that is named by its digest. A file is verified and synced before it gets that name. */
+/**
+ * Stores one master's image blobs as files named by digest. Each file is verified and synced before it is renamed to
+ * its digest.
+ */
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -13,9 +16,12 @@ import { isDigest } from '../../../runtime/provision/reference.js';
 import { readDiskSpace } from '../../../runtime/sandbox/disk-space.js';
 import type { SizedBlob } from '../../../wire/cluster-images.js';
 
-/** How long a blob waits for its image to be committed. */
+/** How long an uploaded blob is retained while no committed image references it. */
 export const UNCOMMITTED_MS = 60 * 60_000;
-/** How long a blob may outlive its last image, because a concurrent push may be about to reuse it. */
+/**
+ * How long a blob is retained after the last image that uses it is deleted. A concurrent push may be about to reuse the
+ * blob.
+ */
 const RELEASED_MS = 30_000;
 const MIN_FREE_DISK_FRACTION = 0.1;
 /** The bytes written between syncs. A larger backlog would delay the syncs of the Raft log. */
@@ -24,11 +30,14 @@ const SYNC_EVERY_BYTES = 32 << 20;
 export type BlobSource = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 export class BlobStore {
-  /** The monotonic time until which a blob is retained without an image, by digest. */
+  /** Maps a digest to the monotonic time until which the blob is retained even if no image references it. */
   readonly #retainedUntilMs = new Map<string, number>();
   /** The names of the temporary files that are being written. */
   readonly #writing = new Set<string>();
-  /** Serializes listings and deletions, so that a sweep cannot delete a blob that was retained and then listed. */
+  /**
+   * Serializes listings and deletions. If a caller retains a blob and then finds it in `list()`, no sweep in progress
+   * can still delete that blob.
+   */
   readonly #directoryLock = new Semaphore(1);
   readonly #hashers = new Semaphore(2);
   /** Limits concurrent verifications. It is separate from `#hashers`, so that they do not delay uploads. */
@@ -48,7 +57,7 @@ export class BlobStore {
     return this.#directoryLock.run(async () => new Set(await this.#names()));
   }
 
-  /** Resolves to undefined if the blob is missing. */
+  /** Opens a blob for reading. Resolves to undefined if the blob is missing. */
   async open(digest: string): Promise<FileHandle | undefined> {
     return isDigest(digest) ? open(join(this.directory, digest)).catch(ignoreMissing) : undefined;
   }
@@ -71,7 +80,7 @@ export class BlobStore {
     this.#retainedUntilMs.set(digest, Math.min(untilMs, this.#retainedUntilMs.get(digest) ?? untilMs));
   }
 
-  /** Throws DISK unless `bytes` can be added. */
+  /** Throws a DISK error if storing `bytes` more would leave less than 10% of the disk free. */
   async requireSpace(bytes: number): Promise<void> {
     const { free, total } = (await this.readSpace(this.directory).catch(() => this.readSpace(dirname(this.directory))))
       .bytes;
@@ -82,7 +91,10 @@ export class BlobStore {
     );
   }
 
-  /** Stores a blob. Throws BAD_INPUT if the content does not match, DISK, and the errors of `source`. */
+  /**
+   * Stores a blob. Throws BAD_INPUT if the content does not match `blob`, and DISK if disk space is low. Errors from
+   * `source` propagate.
+   */
   async write(blob: SizedBlob, source: BlobSource): Promise<void> {
     const name = `${randomUUID()}.part`;
     const path = join(this.directory, name);
@@ -116,7 +128,7 @@ export class BlobStore {
       for (const name of names) {
         const untilMs = this.#retainedUntilMs.get(name);
         if (isUsed(name)) this.release(name);
-        // After a restart, this master may not know the blob's image yet.
+        // Retain a blob that is seen for the first time: after a restart, this master may not know its image yet.
         else if (untilMs === undefined && isDigest(name)) this.retain(name);
         else if (untilMs === undefined ? this.#isAbandoned(name) : untilMs <= this.clock.now().monotonicMs) {
           this.#retainedUntilMs.delete(name);
@@ -141,7 +153,7 @@ export class BlobStore {
       return true;
     }
     await this.#directoryLock.run(async () => {
-      // An upload may have replaced the file.
+      // Do not delete the file if an upload has replaced it since it was hashed.
       if ((await this.#stat(digest))?.ctimeMs !== file.ctimeMs) return;
       this.logger.warn({ path, found }, 'deleting a corrupt image layer; check this disk');
       await rm(path);

@@ -15,7 +15,7 @@ export function imageIdOf({ digest, repository }: ClusterImageName): string {
 }
 
 export function blobsOf({ blobs = [] }: StoredImage): readonly SizedBlob[] {
-  // The limit on an image's size rules out a bigint.
+  // The cast is safe: the image size limit keeps every `size` small enough to be decoded as a number, not a bigint.
   return blobs as SizedBlob[];
 }
 

@@ -1,4 +1,7 @@
-/** A master's image store; see DESIGN.md. The leader's operations reject like `Registry.propose`. */
+/**
+ * A master's store of pushed images; see DESIGN.md. Methods that write to the registry reject with the same errors as
+ * `Registry.propose`.
+ */
 import { join } from 'node:path';
 import type { Clock } from '../../../base/clock.js';
 import { getErrorMessage } from '../../../base/error.js';
@@ -23,7 +26,7 @@ import { BlobReplication, type ReplicationOptions, waitBriefly } from './replica
 
 const MAINTENANCE_INTERVAL_MS = 30_000;
 const MAX_CHANGES_PER_ENTRY = 1_000;
-/** A blob that many agents pull is hashed at most once in this time. */
+/** The minimum interval between integrity checks of a served blob, so that it is not hashed on every pull. */
 const SERVED_VERIFY_MS = 60_000;
 const LIMIT_ADVICE =
   'Run "mesoctl image prune --cluster --keep-earlier 3", which gives up older rollbacks, and remove old tags with "mesoctl image delete". An admin can raise a team\'s "share" or --image-store-limit';
@@ -35,7 +38,10 @@ interface ImageStoreOptions extends ReplicationOptions {
   readonly registry: Pick<Registry, 'members' | 'readBarrier' | 'readFormat' | 'records'>;
 }
 
-/** One account's right to upload one blob. It counts against the limits from the start. */
+/**
+ * One account's permission to upload one blob. The blob's size counts against the storage limits even before the
+ * upload.
+ */
 interface Reservation extends SizedBlob {
   readonly principal: string | undefined;
   readonly repository: string;
@@ -56,7 +62,7 @@ export class ImageStore {
   readonly replication: BlobReplication;
   readonly #options: ImageStoreOptions;
   readonly #reservations = new Map<string, Reservation>();
-  /** Runs one decision at a time, together with its registry change. */
+  /** Serializes the checks and registry writes of pushes and prunes. */
   readonly #decisions = new Semaphore(1);
   readonly #maintenance = new Semaphore(1);
   #hasLeader = false;
@@ -95,7 +101,10 @@ export class ImageStore {
     });
   }
 
-  /** Replaces a served blob if it is corrupt, so that the receiver's next attempt succeeds. Never rejects. */
+  /**
+   * Verifies a blob that was just served. A corrupt blob is fetched again from another master, so that the client's
+   * retry succeeds. Never rejects.
+   */
   async verifyServed(digest: string): Promise<void> {
     if (!(await this.blobs.verify(digest, SERVED_VERIFY_MS).catch(() => false))) await this.maintain();
   }
@@ -137,7 +146,7 @@ export class ImageStore {
       } finally {
         if (reservation.state !== 'uploaded') this.#reservations.delete(key);
       }
-      // The other layers of a slow push must not expire.
+      // Extend all reservations of the repository, so that the other layers of a slow push do not expire.
       for (const other of this.#reservations.values())
         if (other.repository === reservation.repository) other.expiresAtMs = this.#expiry();
       return true;
@@ -205,8 +214,8 @@ export class ImageStore {
   }
 
   /**
-   * Returns the ids of recent untagged images that are the newest in their repositories. A deployment pushes without a
-   * tag, and refers to the image only once its other builds have finished.
+   * Returns the ids of images that a deployment may be about to use: the newest image of each repository, if it was
+   * pushed recently without a tag. A deployment references its images only after all its builds have finished.
    */
   #awaitingDeployment(sorted: readonly images.StoredImage[]): readonly string[] {
     const since = (this.#options.clock.now().unixMs - UNCOMMITTED_MS) / 1000;
@@ -214,7 +223,10 @@ export class ImageStore {
     return newest.filter((image) => image.pushed_without_tag === true && image.pushed_at > since).map(imageIdOf);
   }
 
-  /** Returns the named image or all images, as far as the action is allowed, by repository and newest first. */
+  /**
+   * Returns the images on which the caller may perform `action`, limited to `name` if given. They are sorted by
+   * repository, then newest first.
+   */
   #select(name: string | undefined, caller: Caller, action: SecretAction): readonly images.StoredImage[] {
     return (name === undefined ? this.catalog.all() : [this.catalog.find(name) ?? []].flat())
       .filter(({ repository }) => this.#allows(caller, action, repository))
@@ -317,7 +329,7 @@ export class ImageStore {
   }
 
   async #change(changes: readonly RecordValue[]): Promise<Rejection | undefined> {
-    // The batches stay far below the size limit of a log entry.
+    // Write in batches, to stay far below the size limit of a Raft log entry.
     for (let start = 0; start < changes.length; start += MAX_CHANGES_PER_ENTRY) {
       const result = await this.#options.registry.records.change(changes.slice(start, start + MAX_CHANGES_PER_ENTRY));
       if (!result.ok) return failedResultToRejection(result);

@@ -21,13 +21,13 @@ import { validateRolePattern } from '../../../wire/validation/roles.js';
 
 export const MAX_IMAGE_BYTES = 10 * 2 ** 30;
 const MAX_CONFIG_BYTES = 1 << 20;
-/** Docker's limit. */
+/** The maximum number of layers per image, the same as in Docker. */
 const MAX_LAYERS = 127;
 const ENTRIES = countLimit(20_000, 'images, tags and layers');
 
 export interface ParsedPush extends PushImage, ClusterImageName, Pick<StoredImage, 'exposed_ports'> {
   readonly configBlob: SizedBlob;
-  /** The layer digests. They are read from the image config, so that it always agrees with the manifest. */
+  /** The layer digests. They are taken from the image config, so that the manifest and the config cannot disagree. */
   readonly layers: readonly string[];
 }
 
@@ -55,7 +55,10 @@ interface Pusher {
   mayChange(roles: readonly string[]): boolean;
 }
 
-/** Returns the roles that the repository will have. `before` is empty for a new one. */
+/**
+ * Returns the roles that will own the repository after the push. `before` holds the current owners, and is empty for a
+ * new repository.
+ */
 export function chooseRoles(push: ParsedPush, before: readonly string[], pusher: Pusher): string[] | Rejection {
   const { for_role, repository, roles: given = [] } = push;
   const { boundRoles, mayChange, teams } = pusher;
@@ -65,7 +68,7 @@ export function chooseRoles(push: ParsedPush, before: readonly string[], pusher:
   const base = [given, before].find(({ length }) => length > 0) ?? defaultRolesOf(push, pusher);
   const added = for_role === undefined || secretAllowsRole(base, for_role) ? [] : [for_role];
   const roles = [...new Set([...base, ...added])].sort();
-  // An image is shared beyond a team only on request.
+  // Refuse to share an image between a team and outside roles unless the push lists the roles explicitly.
   const isImplicit = given.length === 0 && roles.length > before.length;
   if (isImplicit && teamsOf(teams, roles).length > (added.length > 0 ? 0 : 1) && soleTeamOf(teams, roles) === undefined)
     return reject('invalid', `the roles ${roles.join(', ')} would share it. Choose its roles with "image push --role"`);
@@ -85,7 +88,10 @@ function defaultRolesOf({ for_role, repository }: ParsedPush, pusher: Pusher): r
   return for_role === undefined ? (pusher.boundRoles ?? roles) : [for_role];
 }
 
-/** What one repository stores or has reserved: the sizes of its blobs by digest, and 0 for each of its images and tags. */
+/**
+ * The stored and reserved space of one repository. `entries` maps each blob digest to its size. Each image and tag also
+ * has an entry, of size 0.
+ */
 export interface RepositoryUsage {
   readonly roles: readonly string[];
   readonly entries: ReadonlyMap<string, number>;
@@ -98,8 +104,8 @@ interface UsageChange {
 }
 
 /**
- * Returns why a repository may not grow, or undefined. A shared blob counts against every owner, so that the limit does
- * not reveal which blobs others have.
+ * Returns an error message if a repository's growth would exceed a limit. A shared blob counts in full against each
+ * owner, so that usage does not reveal which blobs other owners store.
  */
 export function findExceededImageLimit(
   { after, before, others }: UsageChange,

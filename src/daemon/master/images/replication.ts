@@ -14,12 +14,18 @@ import type { SizedBlob } from '../../../wire/cluster-images.js';
 import type { Registry } from '../registry/registry.js';
 import type { BlobStore } from './blob-store.js';
 
-/** POST takes a `ReplicaRequest`, and GET of `/DIGEST` downloads a blob. */
+/**
+ * The path for replication between masters. A POST takes a `ReplicaRequest`, and a GET with `/DIGEST` appended
+ * downloads a blob.
+ */
 export const REPLICAS_PATH = '/api/mesoctl/v1/replicas';
 
 export interface ReplicaRequest {
   readonly blobs: readonly SizedBlob[];
-  /** Whether to fetch the missing and corrupt blobs. The response waits for them only briefly. */
+  /**
+   * Whether the receiving master should download its missing and corrupt blobs. It waits at most `BRIEF_WAIT_MS` for
+   * the downloads before it responds.
+   */
   readonly fetches: boolean;
 }
 
@@ -38,13 +44,16 @@ const MAX_STATUS_BYTES = 16 << 20;
 export interface ReplicationOptions {
   readonly logger: Logger;
   readonly registry: Pick<Registry, 'members'>;
-  /** How this master connects to the others. Undefined means plain HTTP. */
+  /** The TLS settings for connections to other masters. Undefined means plain HTTP. */
   readonly trust: TlsTrustConfig | undefined;
   /** Aborts when the master stops. */
   readonly signal: AbortSignal;
 }
 
-/** Resolves to undefined if the work takes too long for one request. It then continues, and the client asks again. */
+/**
+ * Waits up to `BRIEF_WAIT_MS` for all promises, and resolves to undefined on timeout. The work continues in the
+ * background, and the client polls again.
+ */
 export function waitBriefly<T>(work: readonly Promise<T>[]): Promise<T[] | undefined> {
   return Promise.race([Promise.all(work), delay(BRIEF_WAIT_MS, undefined, { ref: false })]);
 }
@@ -73,7 +82,10 @@ export class BlobReplication {
     return { missing: [...missing], failure };
   }
 
-  /** Has every master fetch the blobs. Resolves to true as soon as a majority has them, and to false if it needs more time. */
+  /**
+   * Asks every voting master to fetch the blobs. Resolves to true as soon as a majority has them, and to false if the
+   * copies are still in progress.
+   */
   async copyToMajority(blobs: readonly SizedBlob[]): Promise<boolean | Rejection> {
     const voters = (await this.#members()).filter(({ role }) => role === 'voter');
     const majority = Math.floor(voters.length / 2) + 1;
@@ -91,7 +103,10 @@ export class BlobReplication {
     return reject('conflict', `a majority of the masters must store it, but these cannot: ${failures.join('; ')}`);
   }
 
-  /** Returns a function that names the reachable masters that have one of these blobs. */
+  /**
+   * Asks all masters which of `blobs` they have. Returns a function that maps a blob to the reachable masters that
+   * store it.
+   */
   async locate(blobs: readonly SizedBlob[]): Promise<(blob: SizedBlob) => readonly RaftMemberView[]> {
     const statuses = await Promise.all(
       (blobs.length === 0 ? [] : await this.#members()).map(async (member) => ({
@@ -141,7 +156,9 @@ export class BlobReplication {
     return failure ?? `no master has ${blob.digest}`;
   }
 
-  /** Asks a master which blobs it lacks. Never rejects: one that does not respond counts as lacking all. */
+  /**
+   * Asks a master which blobs it is missing. Never rejects: if the request fails, all blobs are reported as missing.
+   */
   async #query(member: RaftMemberView, request: ReplicaRequest): Promise<ReplicaStatus> {
     try {
       if (member.isSelf) return await this.answer(request);

@@ -1,4 +1,4 @@
-/** The messages for Slack, ntfy and Alertmanager. Pure. */
+/** Pure functions that format notifications for Slack, ntfy and Alertmanager. */
 
 import { formatAge, formatCount } from '../../../base/text/format.js';
 import { replaceControlChars } from '../../../base/text/sanitize.js';
@@ -15,12 +15,15 @@ export interface Message {
 
 const MAX_NAMED = 10;
 /**
- * The size limit of the problem text. With the first and last lines it must stay below 4,096 bytes, at which ntfy turns
- * a message into an attachment.
+ * The size limit of the problem descriptions in a message. It keeps the whole message below 4,096 bytes, at which ntfy
+ * turns a message into an attachment.
  */
 const MAX_TEXT_BYTES = 3_600;
 const MAX_LINE_BYTES = 340;
-/** Alertmanager resolves an alert that is not repeated within this time, which must outlast a failover. */
+/**
+ * The lifetime of an alert: Alertmanager resolves it unless it is resent within this time. The value must exceed the
+ * duration of a master failover.
+ */
 const ALERT_SECONDS = 15 * 60;
 const JSON_HEADERS = { 'content-type': 'application/json' };
 
@@ -32,7 +35,8 @@ export function formatMessage(stored: StoredReceiver, notices: readonly Notice[]
     .sort((a, b) => Number(isOpen(b)) - Number(isOpen(a)) || compareProblems(a.problem, b.problem));
   if (sorted.length === 0) return undefined;
   if (format === 'alertmanager') {
-    // The end of an earlier incident must not resolve the current one, which has the same labels.
+    // Keep one alert per label set, preferring open incidents. Otherwise a resolved earlier incident would also resolve
+    // the current incident with the same labels.
     const alerts = sorted.reverse().flatMap((notice) => toAlerts(stored, notice, now));
     const latest = new Map(alerts.map((alert) => [JSON.stringify(alert.labels), alert]));
     return { headers: JSON_HEADERS, body: JSON.stringify([...latest.values()].reverse()) };
@@ -43,7 +47,8 @@ export function formatMessage(stored: StoredReceiver, notices: readonly Notice[]
     const priority = isUrgent ? 'high' : 'default';
     return { headers: { 'content-type': 'text/plain; charset=utf-8', title: 'mesoctl', priority }, body: text };
   }
-  // Slack's mentions need angle brackets. Compatible servers also act on @name, which a zero-width space prevents.
+  // Prevent mentions. Escaping angle brackets disables them in Slack, and a zero-width space after `@` disables `@name`
+  // in Slack-compatible servers.
   const escaped = text
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')
@@ -52,7 +57,7 @@ export function formatMessage(stored: StoredReceiver, notices: readonly Notice[]
   return { headers: JSON_HEADERS, body: JSON.stringify({ text: escaped, mrkdwn: false, unfurl_links: false }) };
 }
 
-/** Names the first problems, and adds details for as many as fit. */
+/** Returns a headline for each of the first `MAX_NAMED` notices, with details while they fit in `MAX_TEXT_BYTES`. */
 function formatLines(notices: readonly Notice[], now: number): string[] {
   const named = notices.slice(0, MAX_NAMED).map((notice) => ({ notice, headline: clip(formatHeadline(notice)) }));
   let free = MAX_TEXT_BYTES - Buffer.byteLength(named.map(({ headline }) => headline).join('\n'));
@@ -86,8 +91,8 @@ function detailsOf({ advice, impact, reason, symptoms = [] }: Problem): string[]
 }
 
 /**
- * Converts a notice to one alert for each severity that it has reached. Labels identify an alert, so a warning that
- * became critical continues beside the critical alert.
+ * Converts a notice to one Alertmanager alert for each severity that it has reached. Severity is one of the labels that
+ * identify an alert, so a warning that becomes critical yields two alerts.
  */
 function toAlerts({ cluster, receiver: { role } }: StoredReceiver, notice: Notice, now: number) {
   const { announceAt, criticalAt, problem, since, until } = notice;

@@ -1,4 +1,7 @@
-/** Derives from the history what is sent to a receiver, and when. Times are Unix seconds, and infinite for "not yet". Pure. */
+/**
+ * Pure functions that derive from the history which notifications a receiver gets, and when. Times are Unix seconds;
+ * Infinity means that the event has not happened.
+ */
 
 import type { Problem } from '../../../wire/gen/mesoctl-problems.js';
 import { ANNOUNCE_AFTER_SECONDS, type Episode, worstOf } from '../history/history-log.js';
@@ -13,19 +16,22 @@ export interface Incident {
   readonly announceAt: number;
   /** The cause when the incident was announced. It keeps an alert's labels stable if `problem.cause` changes. */
   readonly announcedCause?: Problem['cause'] | undefined;
-  /** When it first was critical, but not before `announceAt`. */
+  /** When the incident first became critical, or `announceAt` if that is later. */
   readonly criticalAt: number;
 }
 
 export interface Notice extends Incident {
   /**
-   * The incident's state since the receiver's last message. `missed`: it began and was resolved in between.
-   * `regrouped`: it has closed, but another open problem has taken over symptoms from it.
+   * How the incident has changed since the receiver's last message. `missed` means that it both began and was resolved
+   * since then. `regrouped` means that it has closed, but symptoms of it have moved to another open problem.
    */
   readonly status: 'new' | 'ongoing' | 'resolved' | 'regrouped' | 'missed';
 }
 
-/** Returns the incidents of one problem. One that is open when the receiver is created is announced just after that. */
+/**
+ * Groups the episodes of one problem into incidents. `createdAt` is the receiver's creation time: an incident that was
+ * already open then is announced just after `createdAt`.
+ */
 export function findIncidents(episodes: readonly Episode[], createdAt: number): Incident[] {
   const groups: { since: number; until: number; announceAt: number; members: Episode[] }[] = [];
   for (const episode of episodes) {
@@ -50,7 +56,10 @@ export function findIncidents(episodes: readonly Episode[], createdAt: number): 
   });
 }
 
-/** Whether a problem is planned downtime or an isolated batch failure. Those are listed, but are not incidents. */
+/**
+ * Whether a problem is planned downtime or an isolated batch failure. Routine problems appear in the problem list, but
+ * trigger no notification.
+ */
 function isRoutine({ cause, symptoms }: Problem): boolean {
   const { code, planned, severity } = symptoms?.[0] ?? {};
   const isIsolatedFailure = severity === 'WARNING' && (code === 'failed' || code === 'run-failed');

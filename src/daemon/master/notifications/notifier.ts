@@ -1,4 +1,7 @@
-/** Delivers incidents to the receivers. It runs on every master, because one without a leader reports that itself. */
+/**
+ * Delivers incident notifications to receivers. It runs on every master, so that any master can report that the cluster
+ * has no leader.
+ */
 
 import { backoffMs } from '../../../base/backoff.js';
 import type { Clock } from '../../../base/clock.js';
@@ -41,11 +44,14 @@ interface NotifierDeps {
   report(symptoms: readonly Symptom[]): void;
 }
 
-/** The part of a receiver's progress that is not stored. Times in ms are monotonic. */
+/** The in-memory part of a receiver's delivery state. Fields ending in `Ms` are monotonic times. */
 class Delivery {
-  /** The time up to which leader outages were delivered. This master tracks them itself, outside the history. */
+  /**
+   * The time up to which this master has notified the receiver of leader outages, which are tracked outside the
+   * history.
+   */
   localPosition = 0;
-  /** When the history last had nothing for the receiver. */
+  /** When a check of the history last found nothing to send to the receiver, in Unix seconds. */
   idleAt = 0;
   failures = 0;
   notBeforeMs = 0;
@@ -64,7 +70,9 @@ export class Notifier {
 
   constructor(private readonly deps: NotifierDeps) {}
 
-  /** Sends what is due. Calls may overlap, so that a slow receiver delays no other. */
+  /**
+   * Sends the notifications that are due. Calls may overlap, so that a slow receiver does not delay other receivers.
+   */
   async tick(): Promise<void> {
     const { log, now } = this.deps.history;
     this.#trackLeader(now);
@@ -81,7 +89,10 @@ export class Notifier {
     return this.deps.history.log?.deliveries.get(keyOf(stored)) ?? {};
   }
 
-  /** Sends a test message. If it arrives, a failed delivery is retried without further delay. */
+  /**
+   * Sends a test message. Success clears the receiver's backoff, so that a failed delivery is retried without further
+   * delay.
+   */
   async test(stored: StoredReceiver): Promise<DeliveryFailure | undefined> {
     const [{ now }, { monotonicMs }] = [this.deps.history, this.deps.clock.now()];
     const delivery = this.#deliveryOf(keyOf(stored));
@@ -98,7 +109,8 @@ export class Notifier {
 
   /** Posts a message to the receiver. Without a message, only checks the receiver's secret and destination. */
   async post({ receiver }: StoredReceiver, message?: Message): Promise<DeliveryFailure | undefined> {
-    // A cluster-wide receiver uses a secret of the default role: a team that could change it would get all problems.
+    // For a cluster-wide receiver, resolve the URL secret in the default role. If a team controlled that secret, it
+    // could redirect the notifications of the whole cluster to itself.
     const { format, role = DEFAULT_ROLE, url_secret: name } = receiver;
     const secret = this.deps.secrets.resolve({ name }, role);
     if (isRejection(secret)) return { error: secret.message };
@@ -117,7 +129,8 @@ export class Notifier {
     const delivery = this.#deliveryOf(key);
     if (delivery.isSending || clock.now().monotonicMs < delivery.notBeforeMs) return;
     const { delivered_at, error, failing_since = now } = this.stateOf(stored);
-    // The last message may be from the previous leader.
+    // Enforce the message interval with the stored `delivered_at` too, because the previous leader may have sent the
+    // last message.
     if (Math.abs(now - (delivered_at ?? 0)) * 1000 < MESSAGE_INTERVAL_MS) return;
     const { name, role } = stored.receiver;
     const outages = role === undefined && this.#outage && this.#outage.until > stored.created_at ? [this.#outage] : [];
@@ -148,7 +161,7 @@ export class Notifier {
   #read(stored: StoredReceiver, { idleAt }: Delivery, log: HistoryLog, now: number): Notice[] {
     const { created_at, creator, receiver } = stored;
     if (idleAt <= now && idleAt > Math.max(log.lastTransitionAt, created_at) + QUIET_SECONDS) return [];
-    // A receiver's record does not follow a clock that is set back, so its creation can be in the future.
+    // `created_at` is not adjusted when the clock is set back, so the code below must handle times in the future.
     const { delivered_at = created_at } = this.stateOf(stored);
     const position = delivered_at > now ? now - MESSAGE_INTERVAL_MS / 1000 : delivered_at;
     const ofRole = receiver.role === undefined ? undefined : viewerOfRole(receiver.role);

@@ -24,8 +24,8 @@ interface PostOptions {
 }
 
 /**
- * Posts the message, or only checks the destination if there is none. Resolves to the failure, if any, and never
- * rejects. Follows no redirect and uses no proxy.
+ * Posts `message` to `url`. Without a message, only checks that the destination is allowed. Resolves to the failure, if
+ * any, and never rejects. Follows no redirect and uses no proxy.
  */
 export async function postMessage(
   url: URL,
@@ -58,7 +58,7 @@ export async function postMessage(
         headers: { 'user-agent': 'mesoctl', ...message.headers },
         signal,
         tls: url.protocol === 'https:' ? trustedCertificates() : undefined,
-        // A second lookup could return other addresses than those that were checked.
+        // Connect only to the addresses that were checked above. A second DNS lookup could return different addresses.
         lookup: (_host, { all }, reply) =>
           setImmediate(() => reply(null, all ? addresses : first.address, first.family)),
       })

@@ -9,12 +9,15 @@ import { explainQuota, findLimitingRole } from './quotas.js';
 import { compareSeverity } from './render.js';
 
 interface Causes extends MachineCauses {
-  /** The agents that fail launches, by `failingKeyOf`. */
+  /** The problems of agents on which launches fail, keyed by `failingKeyOf`. */
   readonly failing: ReadonlyMap<string, Problem>;
   readonly roles: ReadonlyMap<string, RoleUsage>;
 }
 
-/** Work that starts to wait within this time of losing a task is treated as that task's replacement. */
+/**
+ * If a workload starts waiting for resources within this time of losing a task, it is assumed to be replacing that
+ * task.
+ */
 const REPLACEMENT_SECONDS = 600;
 /** How long the scheduler may take to report that the replacement of a lost task fits nowhere. */
 const PLACEMENT_SECONDS = 15;
@@ -22,7 +25,7 @@ const PLACEMENT_SECONDS = 15;
 export function diagnose(observation: Observation, reported: readonly Symptom[]): Problem[] {
   const { view } = observation;
   const machines = findMachineCauses(observation);
-  // An operator who has taken a failing agent out of service has dealt with it.
+  // Drop the symptoms of failing agents that are deactivated, because the operator has already handled those agents.
   const symptoms = withHistory(
     observation,
     [...reported, ...listAwaitingPlacement(observation, reported)].map((symptom) => markPlanned(machines, symptom)),
@@ -55,8 +58,8 @@ export function diagnose(observation: Observation, reported: readonly Symptom[])
 }
 
 /**
- * Returns the earlier symptoms of apps that have just lost a task and are no longer reported. The scheduler takes the
- * replacement for a normal start at first, although the app is still down.
+ * Returns the previous symptoms of apps that have just lost a task and are missing from `reported`. These apps are
+ * still down, but the scheduler reports nothing at first, because it treats the replacement as a normal start.
  */
 function listAwaitingPlacement({ before, now, view }: Observation, reported: readonly Symptom[]): Symptom[] {
   const ids = new Set(reported.map(({ id }) => id));
@@ -78,15 +81,16 @@ function markPlanned({ planned }: MachineCauses, symptom: Symptom): Symptom {
 }
 
 /**
- * Adds what earlier evaluations and task failures show about each symptom: its start before the restarts of a crash
- * loop, the unreachable agent that it last ran on, and the image registry that was unavailable.
+ * Enriches each symptom from earlier evaluations and task failures. It adds the original start time (which restarts in
+ * a crash loop would reset), the unreachable agent on which the task last ran, and any unavailable image registry.
  */
 function withHistory({ before, view }: Observation, symptoms: readonly Symptom[]): Symptom[] {
   const known = new Map([...before.values()].flatMap((problem) => problem.symptoms ?? []).map((one) => [one.id, one]));
   return symptoms.map((symptom) => {
     const { framework_id, id, severity, since, subject, task_id, waiting } = symptom;
     const earlier = known.get(id);
-    // The scheduler forgets a lost instance, although its replacement may fit nowhere else.
+    // Find the agent on which the app lost its task. The scheduler no longer reports that agent, but its loss may be
+    // why the replacement cannot be placed.
     const loss = view.taskEvidence.losses.get(`${framework_id}${subject.id}`);
     const former = loss && Math.abs(since - loss.at) <= REPLACEMENT_SECONDS ? [loss.agentId] : earlier?.agent_ids;
     return {
@@ -106,8 +110,8 @@ function isOfFailingAgent({ code }: Symptom): boolean {
 }
 
 /**
- * Returns the key for an agent that fails the launches of one role, or of all roles if `role` is omitted. One role's
- * failures may be due to its own definitions, so they do not explain those of another.
+ * Returns the key for an agent on which the launches of `role` fail, or of all roles if `role` is omitted. Roles are
+ * tracked separately, because one role's failures may be caused by its own task definitions.
  */
 function failingKeyOf(agentId: string, role = ''): string {
   return `${agentId}/${role}`;
@@ -118,7 +122,7 @@ function findAgentCause({ blocked, failing, full, lost }: Causes, symptom: Sympt
   const find = (causes: ReadonlyMap<string, Problem>, ids: readonly string[]) =>
     ids.map((id) => causes.get(id)).find(Boolean);
   const all = failed_agent_id === undefined ? agent_ids : [...agent_ids, failed_agent_id];
-  // An agent that was lost after a task had failed there does not explain that failure.
+  // Ignore `failed_agent_id` here: losing an agent does not explain an earlier task failure on that agent.
   const machine = find(lost, agent_ids);
   if (machine !== undefined || registry !== undefined) return machine;
   if (failed_at_launch === true) {
@@ -147,7 +151,8 @@ function findOtherCause({ roles }: Causes, symptom: Symptom): Problem {
   if (limiting !== undefined) return shared('QUOTA', 'role', limiting.name, 'has reached its quota limit');
   if (deployment !== undefined && project !== undefined)
     return shared('RELEASE', 'project', project, 'has a failing release');
-  // Both causes share the id, so that a better diagnosis does not resolve the problem.
+  // Use the same id for OTHER and RELEASE, so that a change of cause updates the problem instead of resolving it and
+  // opening another.
   return { id, cause: deployment === undefined ? 'OTHER' : 'RELEASE', subject, severity, since, title };
 }
 

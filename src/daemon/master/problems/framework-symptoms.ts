@@ -12,10 +12,16 @@ import { FAILURE_WINDOW_SECONDS } from '../core/model/task-evidence.js';
 import type { FrameworkView, OfferView } from '../core/model/view.js';
 import { GRACE_SECONDS, type Observation, recoveryEndOf } from './observation.js';
 
-/** `text` follows the framework's name. `key` distinguishes the symptoms with the same code. */
+/**
+ * A symptom before its id, subject and title are derived. `text` is the part of the title after the framework's name.
+ * `key` distinguishes symptoms with the same code.
+ */
 type FrameworkSymptom = Omit<Symptom, 'id' | 'subject' | 'title'> & { framework_id: string; key: string; text: string };
 
-/** The number of failures within the window that is critical. Fewer are routine for batch work. */
+/**
+ * The number of task failures within the failure window at which a symptom becomes critical. Fewer failures are routine
+ * for batch work.
+ */
 const CRITICAL_FAILURES = 3;
 
 export function listFrameworkSymptoms(observation: Observation, schedulers: readonly FrameworkView[]): Symptom[] {
@@ -75,7 +81,8 @@ function* ofFailures({ now, view }: Observation): Generator<FrameworkSymptom> {
   const start = now - FAILURE_WINDOW_SECONDS;
   for (const [key, group] of view.taskEvidence.failures) {
     const { agentId, at, frameworkId, isAgentLost, role, taskId, user } = group;
-    // An agent that has left for good was removed on purpose.
+    // Skip old failures. Also skip tasks lost with an agent that is not listed as unreachable, which is taken as a
+    // deliberate removal.
     if (at <= start || (isAgentLost && !view.unreachableAgents.has(agentId))) continue;
     const recent = [...group.counts].filter(([second]) => second > start);
     const count = recent.reduce((sum, [, one]) => sum + one, 0);
@@ -135,7 +142,7 @@ function adviseOnTask(taskId: string): Symptom['advice'] {
 
 function* ofOffers({ now, view }: Observation): Generator<FrameworkSymptom> {
   const held: OfferView[] = [];
-  // The oldest offers come first.
+  // Offers are ordered oldest first, so stop at the first offer that is not overdue.
   for (const offer of view.offers.values()) {
     const { expiresAtUnixMs, madeAtUnixMs } = offer;
     if (now < offerOverdueAt({ made_at: madeAtUnixMs / 1000, expires_at: expiresAtUnixMs && expiresAtUnixMs / 1000 }))
@@ -163,12 +170,13 @@ function* ofOffers({ now, view }: Observation): Generator<FrameworkSymptom> {
 
 function* ofRoles({ now, onsets, view }: Observation, schedulers: readonly FrameworkView[]): Generator<Symptom> {
   if (view.quotas.size === 0) return;
-  // The scheduler reports its own waiting work. Its busy queue can stay below one of a role's guarantees.
+  // Exclude the built-in scheduler from starvation detection. It reports its waiting work itself, and even a busy queue
+  // can leave one of a role's guarantees unmet.
   const others = [...view.frameworks.values()].flatMap((one) => (schedulers.includes(one) ? [] : one.roles));
   const subscribed = new Set(others.flatMap(listRoleAndAncestors));
   for (const { allocated, consumed, fairShare = 0, guarantee = [], limit = [], name: role, offered } of view.roles()) {
     const isOver = [...limit].some(([name, max]) => (consumed.get(name) ?? 0) > max);
-    // A role that wants no resources has no fair share.
+    // `fairShare > 0` excludes roles that want no resources.
     const isStarved =
       subscribed.has(role) &&
       fairShare > 0 &&

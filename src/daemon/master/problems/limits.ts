@@ -8,7 +8,10 @@ import { compareProblems } from './render.js';
 export const MAX_PROBLEMS = 1_000;
 const MAX_SYMPTOMS = 100;
 
-/** Replaces the problems beyond the limit with one for each role, which counts their symptoms. */
+/**
+ * Keeps at most `MAX_PROBLEMS` problems, and replaces the rest with one summary problem per role that counts the
+ * omitted symptoms.
+ */
 export function limitProblems(problems: readonly Problem[]): Problem[] {
   const [kept, rest] = takeShares(problems.toSorted(compareProblems), MAX_PROBLEMS, ({ cause, symptoms }) =>
     ['MASTER', 'MACHINE', 'FIREWALL'].includes(cause) ? `/${cause}` : topLevelRole(symptoms?.[0]?.role ?? ''),
@@ -40,7 +43,10 @@ export function limitProblems(problems: readonly Problem[]): Problem[] {
   ];
 }
 
-/** Takes the first items of each owner in turn. Returns those and the others, both in their original order. */
+/**
+ * Selects up to `limit` items, round-robin across owners. Returns the selected and the remaining items, both in their
+ * original order.
+ */
 function takeShares<Item>(items: Item[], limit: number, ownerOf: (item: Item) => string): [Item[], Item[]] {
   if (items.length <= limit) return [items, []];
   const ranked = [...groupBy(items, ownerOf).values()].flatMap((own) => own.map((item, rank) => ({ item, rank })));

@@ -7,14 +7,14 @@ import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AgentView } from '../core/model/view.js';
 import { GRACE_SECONDS, type Observation, recoveryEndOf } from './observation.js';
 
-/** The possible causes by agent id. */
+/** The agent-level problems that can explain symptoms. The maps are keyed by agent id. */
 export interface MachineCauses {
   readonly lost: Map<string, Problem>;
   readonly full: Map<string, Problem>;
   readonly blocked: Map<string, Problem>;
-  /** The causes that are problems even without symptoms. */
+  /** The problems that are listed even if no symptom is attributed to them. */
   readonly listed: Set<Problem>;
-  /** The agents that are away after a drain or for maintenance. */
+  /** The ids of agents that are offline on purpose, after a drain or for maintenance. */
   readonly planned: Set<string>;
 }
 
@@ -32,7 +32,10 @@ const LOSS_REASONS = {
   missing: 'it has not registered since the leader changed',
 } as const;
 const MASS_LOSS = { moreThan: 5, withinSeconds: 60 };
-/** After this time, a loss without symptoms is only a warning, so that it does not outrank a new incident. */
+/**
+ * How long a lost agent without symptoms stays critical. It then becomes a warning, so that it does not outrank new
+ * incidents.
+ */
 const URGENT_SECONDS = 3_600;
 const NAMED_AGENTS = 3;
 const RETIRE = 'Use "mesoctl agent gone" only for a machine whose disks are lost for good.';
@@ -98,8 +101,8 @@ function secondsOf({ nanoseconds }: mesos.TimeInfo): number {
 }
 
 /**
- * Returns the agents that were lost in large numbers at about the same time. Once the mass loss is listed, an agent
- * stays in it until it returns, so that a recovery opens no new problems.
+ * Returns the agents that belong to a mass loss, in which many agents were lost at about the same time. An agent stays
+ * in the group until it returns, so that a partial recovery does not open a separate problem for each remaining agent.
  */
 function findMassLoss({ before, now, onsets }: Observation, lost: readonly LostAgent[]): ReadonlySet<LostAgent> {
   const sorted = lost.toSorted((a, b) => a.since - b.since);

@@ -37,7 +37,10 @@ export function findMissingMasters({ now, onsets }: Observation, members: readon
     .filter(({ since }) => now - since >= GRACE_SECONDS);
 }
 
-/** Returns the frameworks of the built-in scheduler. A real Marathon has the same name, but neither label nor lease. */
+/**
+ * Returns the frameworks of the built-in scheduler. Marathon registers under the same name, so a match also requires
+ * `RECLAIMS_LABEL` or that the scheduler's lease is held.
+ */
 export function findSchedulers(view: MasterView, hasLease: boolean): readonly FrameworkView[] {
   return [...view.frameworks.values()].filter(
     ({ info: { labels, name }, pid }) =>

@@ -1,9 +1,11 @@
-/** The input of one evaluation. Times are Unix seconds. */
+/** The input of one run of problem detection. Times are Unix seconds. */
 
 import type { Problem } from '../../../wire/gen/mesoctl-problems.js';
 import type { MasterView } from '../core/model/view.js';
 
-/** How long a master, the scheduler or an agent may be away, for example to restart. */
+/**
+ * How long a master, the scheduler or an agent may be offline, for example to restart, before a problem is reported.
+ */
 export const GRACE_SECONDS = 15;
 
 export interface Observation {
@@ -19,7 +21,10 @@ export class Onsets {
   #previous = new Map<string, number>();
   #current = new Map<string, number>();
 
-  /** Returns the earliest `since` of the condition, so that a clock that is set back does not extend a grace period. */
+  /**
+   * Records that the condition `key` holds, and returns the earliest `since` seen for it. Taking the minimum keeps a
+   * clock that is set back from extending a grace period.
+   */
   of(key: string, since: number): number {
     const first = Math.min(this.#previous.get(key) ?? since, since);
     this.#current.set(key, first);
@@ -36,7 +41,10 @@ export class Onsets {
   }
 }
 
-/** Returns when all live agents should have registered with a new leader. They spread their handshakes by 3 ms each. */
+/**
+ * Returns when all live agents should have re-registered with a new leader, in Unix seconds. It allows 3 ms per agent,
+ * because agents stagger their reconnections.
+ */
 export function recoveryEndOf({ agents, electedAtUnixMs = 0, recoveredAgents }: MasterView): number {
   return (electedAtUnixMs + 3 * (agents.size + recoveredAgents.size)) / 1000 + 2 * GRACE_SECONDS;
 }

@@ -35,7 +35,7 @@ export class ProblemTracker {
   #load: () => Promise<readonly Problem[]> = () => Promise.resolve([]);
   #term = new TermProblems();
   #isRestored = false;
-  /** Undefined during an evaluation, and unless this master leads. */
+  /** The timer of the next evaluation. Undefined during an evaluation and while this master is not the leader. */
   #timer: NodeJS.Timeout | undefined;
 
   constructor(private readonly deps: TrackerDeps) {}
@@ -46,14 +46,18 @@ export class ProblemTracker {
   }
 
   /**
-   * Sets how a new leader loads the problems that were open. They cause no `opened` transition, and none is resolved
-   * before its source has reported. A failed load is retried.
+   * Sets the function with which a new leader loads the problems that the previous leader left open. A restored problem
+   * emits no `opened` transition, and is not resolved until the source of its symptoms has reported. A failed load is
+   * retried.
    */
   restoreFrom(load: () => Promise<readonly Problem[]>): void {
     this.#load = load;
   }
 
-  /** Calls `listener` after every evaluation, even without transitions. Losing the leadership resolves nothing. */
+  /**
+   * Calls `listener` after every evaluation, even if there are no transitions. Losing the leadership emits no
+   * `resolved` transitions.
+   */
   onEvaluated(listener: Listener): void {
     this.#listeners.push(listener);
   }
@@ -63,7 +67,10 @@ export class ProblemTracker {
     this.#term.report(source, symptoms);
   }
 
-  /** Applies the scheduler's report. Returns false for an incremental report whose base this leader lacks. */
+  /**
+   * Applies the scheduler's symptom report. Returns false if the report is incremental and this leader has not received
+   * the preceding full report.
+   */
   applyReport(report: ReportSymptoms): boolean {
     if (report.reset === true && this.#term.areAppsUnknown && this.#timer !== undefined) this.#schedule(FIRST_DELAY_MS);
     return this.#term.applyReport(report, this.deps.clock.now().unixMs / 1000);

@@ -1,4 +1,4 @@
-/** Finds the quota limit for which work waits. Pure. */
+/** Finds the quota limit that blocks waiting tasks. Pure. */
 
 import { formatMegabytes, formatScalar, roundToThousandths } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
@@ -6,7 +6,10 @@ import type { RoleUsage } from '../../../offers/allocator/allocator.js';
 import { listRoleAndAncestors } from '../../../offers/resources/roles.js';
 import type { Problem, Symptom } from '../../../wire/gen/mesoctl-problems.js';
 
-/** Returns the outermost role whose limit leaves no room for even one of the waiting tasks. */
+/**
+ * Among the symptom's role and its ancestors, returns the highest role whose quota limit would be exceeded by even one
+ * waiting task.
+ */
 export function findLimitingRole(
   roles: ReadonlyMap<string, RoleUsage>,
   { role = '', waiting }: Symptom,

@@ -8,10 +8,13 @@ import { formatCountWithNoun } from '../../../base/text/format.js';
 import { isSameRoleOrSubrole } from '../../../offers/resources/roles.js';
 import type { Problem, Problem_Cause, Symptom } from '../../../wire/gen/mesoctl-problems.js';
 
-/** Decides whether a restricted caller may see what belongs to an owner. An undefined viewer sees everything. */
+/**
+ * Returns whether a restricted caller may see the symptoms of a framework, role and user. Where a viewer is optional,
+ * undefined means that everything is visible.
+ */
 export type ProblemViewer = (owner: Pick<Symptom, 'framework_id' | 'role' | 'user'>) => boolean;
 
-/** The sort order of causes, root causes first: each can bring about only those after it. */
+/** The sort order of causes, root causes first. A cause can lead only to causes later in the list. */
 const CAUSE_ORDER: readonly Problem_Cause[] = [
   'MASTER',
   'MACHINE',

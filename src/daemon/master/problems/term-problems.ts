@@ -22,12 +22,18 @@ interface ClusterState extends Pick<Observation, 'now' | 'view'> {
 }
 
 const SCHEDULER = 'scheduler';
-/** How long a problem waits for a source that runs but does not report, such as a downgraded scheduler. */
+/**
+ * How long an inherited problem stays open if the source of its symptoms runs but never reports, as a downgraded
+ * scheduler does.
+ */
 const SOURCE_TIMEOUT_SECONDS = 900;
 
 export class TermProblems {
   open: ReadonlyMap<string, Problem> = new Map();
-  /** The ids of the inherited problems that the last evaluation kept open without finding them. */
+  /**
+   * The ids of the problems from before a leader or scheduler change that are kept open although the last evaluation
+   * did not detect them.
+   */
   unconfirmed: ReadonlySet<string> = new Set();
   areAppsUnknown = false;
   readonly #sources = new Map<string, readonly Symptom[]>();
@@ -48,7 +54,10 @@ export class TermProblems {
     );
   }
 
-  /** Applies the scheduler's report. Returns false for an incremental report whose base this leader lacks. */
+  /**
+   * Applies the scheduler's symptom report. Returns false if the report is incremental and this leader has not received
+   * the preceding full report.
+   */
   applyReport({ has_more, lease_token, removed = [], reset, updated = [] }: ReportSymptoms, now: number): boolean {
     const token = Number(lease_token);
     if (reset === true) {
@@ -110,8 +119,9 @@ export class TermProblems {
   }
 
   /**
-   * Returns until when an inherited problem stays open without evidence, while agents re-register and its sources
-   * report. A new scheduler gets extra time, because it restarts its grace periods and so omits symptoms at first.
+   * Returns the time until which an inherited problem stays open without evidence, so that agents can re-register and
+   * symptom sources can report. A new scheduler gets extra time, because it restarts its grace periods and so omits
+   * symptoms at first.
    */
   #holdEndOf(problem: Problem, view: MasterView): number {
     const recoveryEnd = recoveryEndOf(view);

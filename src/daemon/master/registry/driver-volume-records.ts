@@ -10,7 +10,10 @@ import type { DriverVolumeOwners, DriverVolumeUse } from '../core/driver-volumes
 import type { RecordStore } from './record-store.js';
 
 const KIND = 'driver-volume';
-/** The limit on volume names. Only role-bound accounts are refused, since other volumes must always get owners. */
+/**
+ * The limit on the number of driver volumes. It is enforced only for role-bound accounts, because the volumes of
+ * unrestricted accounts must always get an owner.
+ */
 const VOLUME_NAMES = countLimit(100_000, 'driver volumes');
 const MAX_ROLES = 100;
 const MAX_ID_LENGTH = 255;
@@ -47,8 +50,8 @@ export class DriverVolumeRecords implements DriverVolumeOwners {
   }
 
   /**
-   * Makes each role an owner of its volume. A failed write needs no retry: it means that the leader is changing, and
-   * agents report their tasks to the next one.
+   * Records the role of each use as an owner of that use's volume. A failed write is not retried: it means that the
+   * leader is changing, and the next leader records the owners when agents report their tasks.
    */
   add(uses: readonly DriverVolumeUse[]): void {
     for (const { name, role } of uses) {
@@ -65,7 +68,7 @@ export class DriverVolumeRecords implements DriverVolumeOwners {
     }
   }
 
-  /** Like `add`, and resolves to whether the owners are durable. */
+  /** Like `add`, but waits for the registry writes. Resolves to false if any of them failed. */
   async addDurably(uses: readonly DriverVolumeUse[]): Promise<boolean> {
     this.add(uses);
     const results = await Promise.all(uses.flatMap(({ name }) => this.#unsaved.get(idOf(name))?.isSaved ?? []));

@@ -1,7 +1,8 @@
 /**
- * Tracks the cluster that this one was restored from, whose agents may re-register here. Only the master whose
- * directory was created from the snapshot knows it. An open cluster does not replicate it as a record, so that it can
- * be downgraded to a release without records. Secured clusters do (src/daemon/master/ca/cluster-id-history.ts).
+ * Tracks the id of the cluster from whose snapshot this cluster was restored, because that cluster's agents may
+ * re-register here. Only the master that restored the snapshot knows the id. A secured cluster replicates it as a
+ * record (src/daemon/master/ca/cluster-id-history.ts). An unsecured cluster does not, so that it can be downgraded to a
+ * release without records.
  */
 import type { LeadershipView } from '../../../raft/node/protocol.js';
 

@@ -1,6 +1,7 @@
 /**
  * Derives the master capabilities that the registry's contents require (src/wire/proto/DESIGN.md#registry). They need
- * not be stored: a build that lacks one stops at the unknown operation or format before it can lead.
+ * not be stored, because a master without a capability fails on the unknown operation or format before it can become
+ * leader.
  */
 import type { RegistryState } from '../core/protocol.js';
 

@@ -15,17 +15,17 @@ export function isSecretKind(kind: string): boolean {
 }
 
 /**
- * The kinds that an older leader must not ignore. They have their own table and log operation, so writing one needs
- * `TEAMS_FEATURE_LEVEL` on every master and raises the registry format.
+ * The record kinds that a leader of an older release must not silently ignore. They have their own table and log
+ * operation, so writing them requires `TEAMS_FEATURE_LEVEL` on every master and upgrades the registry format.
  */
 const TEAM_KINDS = [
   /** Teams, by name. */
   'team',
-  /** The allocated users that a team has or had, by number. The value is the team's name. */
+  /** The host users that were ever allocated to a team, keyed by user number. The value is the team's name. */
   'team-user',
   /** The single sign-on provider. */
   'sso',
-  /** The client secret and the refresh tokens, which a key rotation must re-encrypt. */
+  /** The encrypted single sign-on client secret and refresh tokens. A key rotation must re-encrypt them. */
   'sealed',
   /** The identity tokens that CI jobs have exchanged. */
   'ci-login',

@@ -45,7 +45,7 @@ export class ReplicatedRecords extends RecordCache implements RecordStore {
   }
 }
 
-/** Returns the oldest operation that can store all the changed kinds. */
+/** Wraps the changes in the most backward-compatible log operation that supports all their record kinds. */
 function toOperation(records: registry.ChangeRecords): registry.Operation {
   const kinds = records.changes?.map(({ kind }) => kind) ?? [];
   if (kinds.some(isTeamKind)) return { change_teams: { records } };

@@ -99,7 +99,7 @@ export function mayUseNamespace(
   return mayAll === true || owner === undefined || owner === '' || owner === principal;
 }
 
-/** Returns whether a namespace is the leader's own; see store/internal-store.ts. */
+/** Returns whether a namespace is reserved for the leader's internal data; see store/internal-store.ts. */
 export function isInternalNamespace({ name }: registry.StoreNamespace): boolean {
   return name.startsWith('_');
 }

@@ -1,4 +1,4 @@
-/** Values that the masters keep for themselves. They are encrypted like secrets, but no call or task can read them. */
+/** Stores the masters' internal credentials. They are encrypted like secrets, but no API call or task can read them. */
 import { isRejection, type Rejection } from '../../../base/rejection.js';
 import type { RecordTransaction } from '../accounts/change-records.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
@@ -6,7 +6,10 @@ import { type DataKeys, encryptValue } from './data-keys.js';
 import { SEALED_RECORDS } from './secret-records.js';
 import type { SecretTransactions } from './secret-transactions.js';
 
-/** The version of all sealed values. No secret has it, so a ciphertext cannot be moved to a secret of that name. */
+/**
+ * The version with which all sealed values are encrypted. No secret has version 0, so a sealed ciphertext cannot be
+ * decrypted as a secret of the same name.
+ */
 const VERSION = 0;
 
 /** Returns the change that stores `value`, or deletes it if it is undefined. */
@@ -19,7 +22,7 @@ export class SealedValues {
     private readonly transactions: SecretTransactions,
   ) {}
 
-  /** Returns undefined if the value is missing or cannot be decrypted. */
+  /** Returns the decrypted value, or undefined if it is missing or cannot be decrypted. */
   read(name: string): string | undefined {
     const stored = SEALED_RECORDS.find(this.records, name);
     const value = stored && this.keys.decryptValue(name, stored);

@@ -51,7 +51,10 @@ const SECRET_BYTES: SharedLimit = {
   max: SECRET_LIMITS.totalBytes,
   format: (bytes) => `${Number((bytes / 2 ** 20).toFixed(2))} MiB of secret values, including their earlier versions`,
 };
-/** An existing secret may always retain this many bytes, so that a password can be replaced by a longer one. */
+/**
+ * An existing secret may use this many bytes even when a storage limit is reached, so that a password can always be
+ * replaced by a longer password.
+ */
 const GUARANTEED_BYTES = 512;
 
 export interface SecretStoreOptions {
@@ -144,7 +147,10 @@ export class SecretStore {
     });
   }
 
-  /** Returns the claims of the project that the name is below, if any. */
+  /**
+   * For a secret named `PROJECT/...`, reads the secret claims that the services scheduler has stored for that project.
+   * `after` is the pagination cursor.
+   */
   async #readClaims(name: string, after?: string): Promise<readonly SecretClaim[]> {
     if (!name.includes('/')) return [];
     const read = { namespace: SERVICES_NAMESPACE, prefix: `${SECRET_CLAIM_PREFIX}${name.split('/')[0]}/`, after };
@@ -234,7 +240,8 @@ export class SecretStore {
   }
 
   /**
-   * Returns the secret to store. At a limit, its least important versions are dropped, so that rotation still works.
+   * Returns `wanted`, trimmed to fit the storage limits. Its least important versions are dropped as needed, so that a
+   * secret can still be rotated at the limit.
    */
   #fitIntoLimits(
     name: string,
@@ -254,7 +261,8 @@ export class SecretStore {
         count.ofTeam += 1;
         bytes.ofTeam += size;
       }
-      // A secret that an administrator shares with other roles counts against no share.
+      // Count a secret against the caller's share only if the caller is bound to all its roles. This excludes secrets
+      // that an administrator shares with other roles.
       if (stored.roles?.every((role) => isBoundTo(boundRoles, role)) !== true) continue;
       count.own += 1;
       bytes.own += size;

@@ -1,4 +1,7 @@
-/** Verifies the identity tokens of CI jobs against a team's rules. Import this module only dynamically. */
+/**
+ * Verifies the identity tokens of CI jobs against a team's rules. Import this module only dynamically, because it loads
+ * `jose`.
+ */
 import {
   createRemoteJWKSet,
   customFetch,
@@ -128,7 +131,7 @@ function matchRules(claims: JWTPayload, rules: readonly CiRule[]): CiJob | Rejec
     rule,
     id: JSON.stringify([iss, jti]),
     expiresAt: Math.min(exp, iat + MAX_AGE_SECONDS + 1) + CLOCK_TOLERANCE_SECONDS,
-    // GitHub's claim comes first, then GitLab's.
+    // `repository` and `run_id` are GitHub's claims; `project_path` and `pipeline_id` are GitLab's equivalents.
     repository: claimText(claims.repository ?? claims.project_path ?? claims.sub),
     run: claimText(claims.run_id ?? claims.pipeline_id),
   };

@@ -24,8 +24,8 @@ const PERSON_TOKENS = { ttlSeconds: 12 * 3_600, maxCount: 50 };
 const CI_TOKENS = { ttlSeconds: 30 * 60, maxCount: 200 };
 const MAX_CI_LOGINS_PER_TEAM = 5_000;
 /**
- * The limit on account records, including signed-out people. Those are never evicted, because the next owner of a name
- * would inherit its grants.
+ * The limit on account records, including those of signed-out users. These records are never evicted, because another
+ * user could then take the name and inherit its permissions.
  */
 const MAX_USER_RECORDS = 50_000;
 const MAX_LISTED_GROUPS = 20;
@@ -73,7 +73,8 @@ export function planPersonLogin(
       'forbidden',
       `${after.user.name} has no access to this cluster (groups: ${groups.slice(0, MAX_LISTED_GROUPS).join(', ') || 'none'}). Ask an admin to add you to a team`,
     );
-  // A new login must not revive the tokens that have lapsed.
+  // If the provider's confirmation of the account has lapsed, keep only the new token. Otherwise this login would make
+  // the old tokens valid again.
   const maxCount = isUnconfirmed(before.user, nowMs) ? 1 : maxLoginsOf(records, after);
   const login = planToken(records, after, { ...PERSON_TOKENS, maxCount, isBrowser, nowMs });
   if (isRejection(login) || refreshToken === undefined) return login;
@@ -148,7 +149,8 @@ function findOrCreate(
     .flatMap((one) => [one, one + suffix])
     .find((one) => USER_NAME.test(one) && records.get('user', one) === undefined);
   if (name === undefined) return reject('conflict', `Cannot create the account: the name ${names[0]} is taken`);
-  // The level is derived for each request. A master that cannot derive it refuses the account.
+  // Store UNKNOWN_LEVEL, because the real level is derived on each request. A master that cannot derive it then rejects
+  // the account.
   return { account: createTokenId(), user: { name, level: 'UNKNOWN_LEVEL', created_at: nowMs / 1000, external } };
 }
 

@@ -1,6 +1,6 @@
 /**
- * Confirms each signed-in person at the provider, and signs out those who have left. What is due follows from the
- * records, so a new leader continues where the previous one stopped.
+ * Periodically revalidates each signed-in user with the identity provider, and signs out users who have lost access.
+ * The schedule is derived from the registry records, so a new leader continues where the previous leader stopped.
  */
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection } from '../../../base/rejection.js';
@@ -41,14 +41,17 @@ export class LoginRefresher {
     private readonly connect: () => Promise<Pick<OidcClient, 'identify' | 'provider' | 'refresh'> | Rejection>,
   ) {}
 
-  /** The reason why some account cannot be confirmed at present. */
+  /** The last refresh error of any signed-in account, or undefined if there is none. */
   get error(): string | undefined {
     return this.#signedIn()
       .map((stored) => this.#attempts.get(stored)?.error)
       .find(Boolean);
   }
 
-  /** Does all work that is due. Calls must not overlap, because a provider may revoke a refresh token that is used twice. */
+  /**
+   * Refreshes the logins that are due. Calls must not overlap, because a provider may revoke a refresh token that is
+   * used twice.
+   */
   async run(): Promise<void> {
     const { clock, logger, records } = this.deps;
     await this.#deleteOrphanedRefreshTokens();
@@ -107,7 +110,8 @@ export class LoginRefresher {
   async #fetchGroups(stored: StoredUser): Promise<readonly string[] | Rejection | undefined> {
     const client = await this.connect();
     if (isRejection(client)) return client;
-    // A deposed leader must not redeem a token that its successor has rotated.
+    // Confirm the leadership first, so that a deposed leader does not use a refresh token that the new leader has
+    // already rotated.
     await this.deps.readBarrier();
     const { external } = stored.user;
     const token = this.deps.sealed.read(refreshTokenName(stored));
@@ -115,7 +119,8 @@ export class LoginRefresher {
       return undefined;
     const grant = await client.refresh(token);
     if (isRejection(grant)) return grant;
-    // The old token is spent, so its successor is committed before anything else can fail.
+    // If the provider rotated the refresh token, store the new token before anything else can fail, because the old
+    // token is no longer valid.
     if ((grant.refresh_token ?? token) !== token) {
       const result = await this.#commit(stored, (seal) => [seal(refreshTokenName(stored), grant.refresh_token)]);
       if (isRejection(result)) return result;

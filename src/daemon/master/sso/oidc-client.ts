@@ -100,8 +100,8 @@ export class OidcClient {
   }
 
   /**
-   * Reads a person's claims from the ID token, or else from UserInfo. A refresh passes the subject as `known`, and
-   * needs no ID token.
+   * Reads a user's claims from the ID token, falling back to the UserInfo endpoint. When refreshing a login, pass the
+   * user's subject as `known`; the grant then needs no ID token.
    */
   async identify(grant: Grant, known?: string): Promise<Person | Rejection> {
     const { groups_claim: groupsClaim = 'groups', issuer, name_claim: nameClaim } = this.provider;
@@ -139,7 +139,8 @@ export class OidcClient {
 function isRefusal(error: unknown): boolean {
   if (error instanceof oidc.ResponseBodyError) return REFUSALS.has(error.error) || error.status === 403;
   if (!(error instanceof oidc.ClientError)) return error instanceof oidc.AuthorizationResponseError;
-  // Glewlwyd refuses a revoked refresh token with an empty 400, instead of invalid_grant. A proxy's error page has a body.
+  // Treat a 400 without a body as a refusal: the Glewlwyd provider sends that instead of invalid_grant for a revoked
+  // refresh token. A 400 from a proxy has a body, so it does not match.
   const isBareRefusal = error.cause instanceof Response && error.cause.status === 400 && error.cause.body === null;
   return isBareRefusal || error.code === 'OAUTH_JWT_CLAIM_COMPARISON_FAILED';
 }

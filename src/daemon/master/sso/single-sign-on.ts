@@ -13,7 +13,7 @@ import type { Grant, OidcClient } from './oidc-client.js';
 
 const CLIENT_SECRET = 'sso/client-secret';
 const TICK_MS = 3_000;
-/** How long the result of a discovery is cached. */
+/** How long the provider's OpenID Connect discovery result is cached. */
 const DISCOVERY_MS = { success: 3_600_000, failure: 5_000 };
 
 const NO_PROVIDER = reject(
@@ -21,7 +21,7 @@ const NO_PROVIDER = reject(
   'This cluster has no single sign-on provider. An admin sets one with mesoctl sso set',
 );
 
-/** `repository` and `run` identify a CI job for the audit log. */
+/** The result of a successful login. For a CI job, `repository` and `run` identify the job in the audit log. */
 export type SsoLogin = IssuedLogin & { readonly repository?: string | undefined; readonly run?: string | undefined };
 export type SsoResult = CodeFlowStart | DeviceFlowStart | DevicePending | SsoLogin | Rejection;
 
@@ -46,7 +46,7 @@ export class SingleSignOn {
   async set({ client_secret, provider }: SetSso): Promise<Rejection | undefined> {
     const before = findProvider(this.deps.records);
     const isSameClient = before?.issuer === provider.issuer && before.client_id === provider.client_id;
-    // The stored secret must never be sent to another issuer.
+    // Reuse the stored secret only for the same issuer and client, so that it is never sent to another issuer.
     const secret = client_secret ?? (isSameClient ? this.deps.sealed.read(CLIENT_SECRET) : undefined);
     if (secret === undefined)
       return reject(

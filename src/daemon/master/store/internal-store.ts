@@ -69,8 +69,9 @@ export class InternalStore {
   }
 
   /**
-   * Returns a client's limits, raised by what the internal namespaces use. Exempting them this way lets masters of all
-   * releases reach the same result for the client's write.
+   * Returns a client's limits, raised by the usage of the internal namespaces so that this usage does not count against
+   * the client. Raising the limits lets masters of all releases reach the same result when they apply the client's
+   * write.
    */
   exemptFrom(limits: registry.StoreLimits): registry.StoreLimits {
     const { bytes, namespaces } = this.#used;

@@ -30,7 +30,10 @@ export interface LeaseManagerOptions {
 }
 
 interface LeaseState {
-  /** Start of the TTL in monotonic ms: the latest time at which the lease may have been acquired or renewed, plus its grace. */
+  /**
+   * Start of the TTL in monotonic ms: the latest time at which the lease may have been acquired or renewed, plus the
+   * `grace_ms` that its holder requested.
+   */
   readonly sinceMs: number;
   /** The current token. 0 if the lease is free, and undefined if it must be read from the registry. */
   readonly token?: number | undefined;

@@ -40,8 +40,9 @@ export interface WriterTeams {
 }
 
 /**
- * Returns the limits for an account in these teams. Namespaces have no role, so they count by their owners. Teams
- * stop at half of each total, which leaves room for the apps and jobs of all teams.
+ * Returns the store limits for an account that belongs to teams. Namespaces have no role, so a team's usage is that of
+ * the namespaces that its accounts own. The cluster-wide limits are halved for these accounts, which reserves capacity
+ * for storing apps and jobs.
  */
 export function limitsForTeams(limits: registry.StoreLimits, writer: WriterTeams | undefined): registry.StoreLimits {
   if (writer === undefined) return limits;

@@ -4,16 +4,19 @@ import type { Amounts } from '../../../wire/gen/mesoctl-usage.js';
 import { addAmounts, emptyAmounts } from '../../../wire/usage.js';
 import { topLevelRole } from '../../../wire/validation/roles.js';
 
-/** The key is the role, account, project and workload, separated by newlines. */
+/** One day's usage amounts. The key is the role, account, project and workload, separated by newlines. */
 export type DayTotals = Map<string, Amounts>;
 
 const MAX_DAY_BYTES = 128 * 1024;
 const AMOUNTS_BYTES = 32;
 const OTHER = '(other)';
-/** A GPU ranks like this many cores when the smallest rows are chosen. */
+/** The weight of one GPU, in CPUs, when rows are ranked by usage to decide which to merge first. */
 const CPUS_PER_GPU = 16;
 
-/** The steps by which a row loses detail. Only the last one changes its team. */
+/**
+ * Increasingly coarse rewrites of a row's key, applied in order to merge rows. All but the last preserve the top-level
+ * role, and thus the team.
+ */
 const GENERALIZATIONS: readonly ((names: readonly string[]) => readonly (string | undefined)[])[] = [
   ([role, account, project]) => [role, account, project, OTHER],
   ([role, account]) => [role, account, OTHER, OTHER],

@@ -1,4 +1,7 @@
-/** Stores daily totals in a ring of keys, so that each day replaces the one that has expired. Days count from 1970. */
+/**
+ * Stores daily usage totals in a ring buffer of store keys, where each new day overwrites an expired day. Days are
+ * numbered from the Unix epoch.
+ */
 import { promisify } from 'node:util';
 import { deflateRaw, inflateRaw } from 'node:zlib';
 import type { Entry } from '../../../wire/gen/mesoctl-store.js';
@@ -17,7 +20,7 @@ interface StoredDay {
 }
 
 export class UsageLedger {
-  /** The days with changes that are not stored yet. A change replaces the day's map. */
+  /** The totals of the days with unsaved changes. An update replaces a day's map instead of mutating it. */
   readonly #unsaved = new Map<number, DayTotals>();
 
   constructor(private readonly store: Pick<InternalStore, 'read' | 'write'>) {}
@@ -43,7 +46,10 @@ export class UsageLedger {
     }
   }
 
-  /** Adds the result of `take`, which is called only once nothing can fail. Must not overlap with another `add` or `save`. */
+  /**
+   * Adds the totals returned by `take` to a day. `take` is called only after the day was read successfully, so a failed
+   * read loses no usage. Must not overlap with another `add` or `save`.
+   */
   async add(day: number, take: () => DayTotals): Promise<void> {
     const before = await this.read(day);
     const totals = take();
@@ -53,7 +59,7 @@ export class UsageLedger {
     this.#unsaved.delete(day - USAGE_RETENTION_DAYS);
   }
 
-  /** Stores the unsaved days. Each is written whole, so repeating a write charges nothing twice. */
+  /** Stores the unsaved days. Each write replaces the day's totals, so a retry cannot count usage twice. */
   async save(signal: AbortSignal): Promise<void> {
     for (const [day, totals] of this.#unsaved) {
       const json = JSON.stringify({ day, rows: [...totals] } satisfies StoredDay, (_key, value: unknown) =>

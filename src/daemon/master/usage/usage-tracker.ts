@@ -25,12 +25,18 @@ interface Group {
   readonly principal: string;
   /** The usage that has not been added to the ledger yet. */
   pending: Amounts | undefined;
-  /** The sum of the loads that `agents` agents last reported, in the order of `LOAD_FIELDS`. */
+  /**
+   * The sum of the agents' latest reported loads, in the order of `LOAD_FIELDS`. `agents` counts the agents in this
+   * sum.
+   */
   readonly load: number[];
   agents: number;
 }
 
-/** An agent's latest loads. They are flat, because objects would take three times the memory. */
+/**
+ * An agent's latest loads. `values` holds the `LOAD_FIELDS` of each group in one flat array, because objects would take
+ * three times the memory.
+ */
 interface AgentLoads {
   readonly expiresAtMs: number;
   readonly groups: readonly Group[];
@@ -92,7 +98,7 @@ export class UsageTracker {
     return [...workloads.values()];
   }
 
-  /** Adds all reports so far to the ledger, without storing it. */
+  /** Moves the pending usage into the in-memory ledger, without writing to the store. */
   updateLedger(): Promise<void> {
     return this.#ledgerLock.run(async () => {
       if (this.#groups.size === 0) return;

@@ -124,7 +124,7 @@ export interface EngineContainer {
 export interface EngineImage {
   readonly Id: string;
   readonly RepoTags: readonly string[] | null;
-  /** `REPOSITORY@DIGEST` for each registry that it was pulled from or pushed to. */
+  /** `REPOSITORY@DIGEST` for each registry that the image was pulled from or pushed to. */
   readonly RepoDigests?: readonly string[] | null;
   /** The `config` of the image, unvalidated. */
   readonly Config?: unknown;
@@ -178,7 +178,7 @@ export interface DockerEngine {
   info(): Promise<EngineInfo>;
 
   findImage(image: string, signal?: AbortSignal): Promise<EngineImage | undefined>;
-  /** Asks the image's registry for the digest of its index, or of its manifest if it has none. */
+  /** Asks the registry for the digest of the image's index, or of the manifest if the image has no index. */
   resolveDigest(request: EnginePullRequest, signal: AbortSignal): Promise<string>;
   /** Pulls an image. Fails if Docker reports no progress for too long. */
   pull(pull: EnginePullRequest, signal: AbortSignal): Promise<void>;
@@ -205,7 +205,7 @@ export interface DockerEngine {
   /** Returns one sample of /containers/ID/stats. */
   stats(container: string, signal?: AbortSignal): Promise<unknown>;
 
-  /** Reads the log as it is now, from `since` (inclusive) or only its last `tail` entries. */
+  /** Reads the container's log without following it, starting at `since` (inclusive) or at the last `tail` entries. */
   logs(
     container: string,
     of: { readonly hasTerminal: boolean; readonly since?: string | undefined; readonly tail?: number },

@@ -1,6 +1,7 @@
 /**
- * Gets a container's output into its sandbox. A copier process does that from an attach connection, also while the
- * agent is down. If the container has no copier, as after a restart of Docker, the agent continues from Docker's log.
+ * Copies a container's output into its sandbox. Normally a separate copier process reads a Docker attach connection,
+ * and keeps running while the agent is down. If the container has no copier, as after a restart of Docker, the agent
+ * reads Docker's log instead.
  */
 import { lstat } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -118,7 +119,8 @@ export class ContainerOutput {
   }
 
   /**
-   * Copies Docker's log until the container has exited. Returns false, after reporting the gap, if it cannot be read.
+   * Copies Docker's log until the container has exited. If the log cannot be read, reports a gap in the output and
+   * returns false.
    */
   async #copyLog(files: OutputFiles): Promise<boolean> {
     const { container, engine } = this.#options;
@@ -127,7 +129,7 @@ export class ContainerOutput {
     let delayMs = INITIAL_BACKOFF_MS;
     for (let failures = 0; !signal.aborted; ) {
       try {
-        // Only a read that begins after the exit is complete.
+        // Inspect before reading the log: the read is known to be complete only if the container had already exited.
         const found = await this.#inspect();
         if (found === undefined) break;
         await poller.poll(found, (part) => engine.logs(container, { ...part, hasTerminal: found.Config.Tty }, signal));

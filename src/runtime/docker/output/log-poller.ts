@@ -1,17 +1,23 @@
 /**
- * Copies Docker's log in separate reads, each of which must contain the last copied entry. Docker's `follow` mode is
- * not used, because it skips or repeats whole files without notice when the log rotates.
+ * Copies Docker's log by polling. Each read must include the last copied entry, which proves that nothing was missed.
+ * Docker's `follow` mode is not used, because it silently skips or repeats whole files when the log rotates.
  */
 import type { EngineContainer, EngineHostConfig, EngineLogEntry } from '../engine/engine.js';
 import { compareTimes } from '../engine/log-time.js';
 import type { OutputFiles } from './output-files.js';
 
-/** The `tail` sizes to try before a read with `since`, which makes Docker parse its whole log. */
+/**
+ * The `tail` sizes to try in order. A read with `since` is the last resort, because it makes Docker parse the whole
+ * log.
+ */
 const TAILS = [16, 512, 16_384];
 
 type ReadLog = (part: { readonly tail?: number; readonly since?: string | undefined }) => AsyncIterable<EngineLogEntry>;
 
-/** Returns the least amount of log that remains after a rotation. The defaults are those of `json-file` and `local`. */
+/**
+ * Returns the minimum number of log bytes that Docker retains after a rotation. Unset options take the defaults of the
+ * `json-file` or `local` log driver.
+ */
 function retainedBytesOf(log: EngineHostConfig['LogConfig']): number {
   const isJson = log?.Type === 'json-file';
   const { 'max-size': size = isJson ? '' : '20m', 'max-file': files = isJson ? '1' : '5' } = log?.Config ?? {};
@@ -23,13 +29,13 @@ export class LogPoller {
   readonly #lastTimes = { stdout: '', stderr: '' };
   /**
    * Where the next read resumes: the first entry with the latest timestamp, and the number of entries copied from there
-   * on. The parts of a long line share a timestamp.
+   * on. The count is needed because Docker splits a long line into entries with the same timestamp.
    */
   #anchor: (Pick<EngineLogEntry, 'name' | 'time'> & { count: number }) | undefined;
 
   constructor(private readonly files: OutputFiles) {}
 
-  /** Copies the entries that are new. */
+  /** Copies the log entries added since the last poll to the sandbox files. */
   async poll({ HostConfig }: EngineContainer, read: ReadLog): Promise<void> {
     try {
       for (const tail of TAILS) if (await this.#copyTail(read, tail)) return;

@@ -50,7 +50,8 @@ export class LogEntryDeduplicator {
   }
 
   /**
-   * Stops skipping already copied entries at the end of the log. Records a gap if the resume position was not found.
+   * Call at the end of the log. Stops skipping already copied entries, and records a gap if the resume position was
+   * never found.
    */
   end(): void {
     if (this.#known !== undefined && this.#seen === 0) this.#hasGap = true;

@@ -1,7 +1,7 @@
 /**
- * Starts and watches the process that copies a container's attach connection to its sandbox
- * (supervisor/docker-output.c). The position record names that process. It appends a newline to the record when the
- * connection ends, and exits if the record is deleted or replaced.
+ * Starts and watches the copier, the process that copies a container's attach connection to its sandbox
+ * (supervisor/docker-output.c). The file at `recordPath` identifies the copier. The copier appends a newline to that
+ * file when the connection ends, and exits if the file is deleted or replaced.
  */
 import { once } from 'node:events';
 import { open, readFile, rm, stat } from 'node:fs/promises';
@@ -20,7 +20,7 @@ export const MAX_EXCESS_BYTES = 8 * 1024 * 1024;
 
 export interface CopierOptions extends OutputFilesOptions {
   readonly bootId: string;
-  /** The record of the container's init process. */
+  /** The path of the file that identifies the container's init process. */
   readonly processPath: string;
 }
 

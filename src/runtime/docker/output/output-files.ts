@@ -43,7 +43,10 @@ export class OutputFiles {
    * where the size is the only sign that rotation may have deleted the start of the log.
    */
   #unanchoredBytes: number | undefined;
-  /** Whether a copier wrote the files up to a known time, so that their sizes show what the log must contain. */
+  /**
+   * True if a copier process wrote the files and its end time is known. The file sizes then give the number of bytes
+   * that Docker's log must contain up to that time.
+   */
   #isCounted = false;
   #hasReplacement = false;
   /** The cause of a gap that has yet to be reported. */
@@ -99,7 +102,10 @@ export class OutputFiles {
     this.#isCounted = false;
   }
 
-  /** Reports a possible gap in `stderr`, with the marker files and to an attached client. */
+  /**
+   * Reports a possible gap in the output: writes the loss marker files, notifies any attached client, and appends a
+   * message to the sandbox's `stderr`.
+   */
   async reportGap(cause: string): Promise<void> {
     const streams = Object.values(this.#streams);
     await Promise.all(streams.flatMap(({ file }) => [file.markLoss(), file.flagCursor()]));
@@ -192,7 +198,10 @@ class OutputStream {
     if (this.#surplus > 0) this.#inherited = record;
   }
 
-  /** Returns whether the log, which has been read to its end, lacked any of the bytes that the file has. */
+  /**
+   * Finishes a read of Docker's log. Returns true if output that was already in the sandbox file was not found in the
+   * log, which indicates a gap.
+   */
   end(): boolean {
     this.#reader.end();
     const hasGap = this.#reader.takeGap() || this.#hasGap || this.#surplus > 0;

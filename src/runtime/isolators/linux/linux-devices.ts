@@ -1,6 +1,6 @@
 /**
- * linux/devices: copies the nodes of --allowed-devices, with their owners and modes, to the same paths in containers
- * with an image.
+ * linux/devices: copies the device nodes in --allowed-devices into each container that has an image, preserving their
+ * paths, owners and modes.
  */
 import { type DeviceSettings, findAllowedDevices } from '../../devices/allowed-devices.js';
 import { createIsolator, type Isolator } from '../isolator.js';

@@ -18,7 +18,7 @@ export interface BridgeAttachmentPlan {
 }
 
 /**
- * A container's MAC address is derived from its IP address, so that ARP caches stay valid when the address is reused.
+ * Derives a container's MAC address from its IP address, so that ARP caches stay valid when the IP address is reused.
  */
 export function hardwareAddressFor(address: string): string {
   return `02:00:${ipv4ToNumber(address).toString(16).padStart(8, '0').match(/../g)?.join(':')}`;

@@ -27,7 +27,10 @@ import { DNS_FORWARDER_PORT, DNS_PORT } from './nat-rules.js';
 /** Limits on queries and connections in progress. A query beyond them is dropped, and its client retries. */
 const MAX_PENDING = 512;
 const MAX_PENDING_PER_CLIENT = 128;
-/** A role may have this many pending queries for each slot that is still free, which leaves some for other roles. */
+/**
+ * Limits a role's pending queries to this multiple of the free slots, so that one role cannot take all `MAX_PENDING`
+ * slots.
+ */
 const PENDING_PER_FREE_SLOT = 3;
 /** Delay before trying the next server. It must be below the usual client timeout of 5 s. */
 const FAILOVER_MS = 2_000;

@@ -6,13 +6,13 @@ import { runNetworkTool } from './network-tool.js';
 export const NAME_PREFIX = 'mesoctl';
 /** Matches an iptables rule that an agent has added. Its comment is the name of that agent's bridge. */
 export const AGENT_RULE = /--comment (mesoctl\d+) /;
-/** How long iptables-legacy waits for its lock. */
+/** The arguments that make iptables-legacy wait up to 5 seconds for its lock. */
 export const IPTABLES_WAIT = ['--wait', '5'];
 
 type Hook = 'forward' | 'input';
 type Iptables = 'iptables-legacy' | 'iptables-nft';
 
-/** A base chain that no agent owns. */
+/** A base chain of the host's firewall, as opposed to a chain created by a mesoctl agent. */
 export interface FirewallChain {
   readonly hook: Hook;
   readonly name: string;
@@ -21,11 +21,14 @@ export interface FirewallChain {
   readonly iptables?: Iptables | undefined;
   /** The firewall that generates the chain from its own configuration. */
   readonly manager: 'firewalld' | 'ufw' | undefined;
-  /** What drops the packets that no rule accepts. Undefined if they pass. */
+  /**
+   * Whether the chain's policy or a catch-all rule drops the packets that no rule accepts. Undefined if they are not
+   * dropped.
+   */
   readonly dropsBy: 'policy' | 'rule' | undefined;
   /** Whether a rule that the chain can reach names a mesoctl bridge. Rules that agents have added do not count. */
   readonly namesBridge: boolean;
-  /** The chain's own rules, as its program lists them. */
+  /** The chain's own rules, as printed by iptables or nft. */
   readonly rules: readonly string[];
 }
 
@@ -64,7 +67,7 @@ export async function readFirewallChains(): Promise<readonly FirewallChain[]> {
   for (const table of tables) {
     const own = foreign.filter((chain) => `${chain.family} ${chain.table}` === table);
     const isOfIptables = table === 'ip filter' && own.every(({ hook, name }) => name === hook?.toUpperCase());
-    // iptables may be missing, or unable to list rules that nft has added to its table.
+    // Fall back to nft if iptables is missing, or cannot list rules that were added to the table with nft.
     const viaIptables = isOfIptables ? await readIptables('iptables-nft').catch(() => undefined) : undefined;
     chains.push(...(viaIptables ?? (await readNftTable(table, own))));
   }

@@ -1,6 +1,7 @@
 /**
- * Gets container traffic through the host's firewalls. No nft table can accept what another drops, so the agent makes
- * exceptions to the FORWARD policy of iptables where that is safe. For any other firewall it suggests a fix.
+ * Lets container traffic pass the host's firewalls. An accept in the agent's nft table cannot override a drop in
+ * another table, so the agent adds exceptions to the iptables FORWARD chain where that is safe. For any other firewall
+ * it suggests a fix.
  */
 import { getErrorMessage } from '../../../base/error.js';
 import { sameList } from '../../../offers/resources/resource-value.js';
@@ -62,7 +63,8 @@ export async function updateForwardExceptions(host: HostFirewalls): Promise<Brid
     const wanted = blocks(chain, 'forward') && mayOverride(chain, host) ? buildExceptions(chain, host.bridge) : [];
     const rules = chain.rules.filter((rule) => (AGENT_RULE.exec(rule)?.[1] ?? host.bridge) === host.bridge);
     const own = rules.filter((rule) => AGENT_RULE.test(rule));
-    // The exceptions come last, so that every rule of the operator and of Docker takes precedence.
+    // Skip the chain if the exceptions are correct and already last. They must be last, so that the operator's and
+    // Docker's rules take precedence.
     if (sameList(own, wanted) && sameList(rules.slice(rules.length - own.length), own)) continue;
     const script = ['*filter', ...own.map((rule) => rule.replace('-A', '-D')), ...wanted, 'COMMIT\n'].join('\n');
     try {
@@ -75,7 +77,10 @@ export async function updateForwardExceptions(host: HostFirewalls): Promise<Brid
   return undefined;
 }
 
-/** Returns the rules exactly as `iptables -S` prints them. The unpublished ports of Docker's containers stay closed. */
+/**
+ * Builds the FORWARD rules that allow the bridge's traffic, exactly as `iptables -S` prints them. Traffic to Docker's
+ * bridges is excluded, so that the unpublished ports of Docker containers stay closed.
+ */
 function buildExceptions({ rules }: FirewallChain, bridge: string): readonly string[] {
   const rule = (match: string, target: string) => `-A FORWARD ${match} -m comment --comment ${bridge} -j ${target}`;
   const dockerBridges = rules.flatMap((one) => /^-A FORWARD -o (\S+) -j DOCKER$/.exec(one)?.[1] ?? []);
@@ -92,8 +97,8 @@ function blocks(chain: FirewallChain, hook: FirewallChain['hook']): boolean {
 }
 
 /**
- * Whether the agent may add exceptions to the chain. An exception must override no rule, and must not open published
- * ports on a host that the operator has closed.
+ * Whether the agent may add exceptions to the chain. They may override only the default policy, never an explicit rule,
+ * and must not expose published ports on a host whose firewall drops incoming traffic.
  */
 function mayOverride({ dropsBy, iptables, manager }: FirewallChain, host: HostFirewalls): boolean {
   return iptables !== undefined && manager === undefined && dropsBy === 'policy' && !findBypassedChain(host);
@@ -129,8 +134,8 @@ function dnsRemedy(chain: FirewallChain, bridge: string): string {
 }
 
 /**
- * Formats the commands that add `rules` to the chain's firewall. ufw and firewalld store their rules. Any other rule
- * must be added to a file to survive a reboot.
+ * Formats the commands that add `rules` to the chain's firewall. ufw and firewalld persist rules themselves. With plain
+ * iptables or nft, the rules must also be added to a file to survive a reboot.
  */
 function formatRemedy(
   { iptables, manager, name, table }: FirewallChain,

@@ -34,7 +34,10 @@ export class NatTable {
   #lines: string[] = [];
   /** Returns the current chains of scopes. It is called for each write. */
   scopeChains: () => readonly NftChain[] = () => [];
-  /** Returns the current rules of private ports. No write omits them, so no port is published without its filter. */
+  /**
+   * Returns the current rules of private ports. Every write of the table includes them, so that a private port is never
+   * published unfiltered.
+   */
   privateRules: () => PrivateRules | undefined = () => undefined;
   #writtenPrivateRules: PrivateRules | undefined;
   /** nft commands that precede each full write, so that ports are never published without their source filter. */

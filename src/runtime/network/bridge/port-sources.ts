@@ -1,6 +1,7 @@
 /**
- * Enforces --published-port-sources. A published port is translated and forwarded, so the host's rules for incoming
- * traffic never see it. This table filters by the original port, and so also covers Docker Engine and CNI plugins.
+ * Enforces --published-port-sources with an nft table. Traffic to a published port is forwarded after DNAT, so it
+ * bypasses the host's input rules. The table filters by the original destination port, and so also covers Docker Engine
+ * and CNI plugins.
  */
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -30,8 +31,8 @@ export class PortSourceFilter {
   constructor(private readonly options: PortSourceOptions) {}
 
   /**
-   * Installs the table for the agent's `ports` and keeps it installed, or deletes the one of an earlier start. Throws
-   * ISOLATION_MISSING.
+   * Installs the table for the agent's `ports` and reapplies it periodically. If no sources are configured, deletes any
+   * table left by an earlier run instead. Throws ISOLATION_MISSING.
    */
   async start(ports: RangeList): Promise<void> {
     const { logger, sources, stateDir } = this.options;
@@ -47,7 +48,7 @@ export class PortSourceFilter {
     await writeFile(marker, '');
     this.script = deletion + buildTable(table, sources, ports);
     await apply(this.script);
-    // A firewall reload removes the table without notification.
+    // Reapply the table periodically, because a firewall reload removes it without notification.
     const logFailure = (error: unknown) =>
       logger.error({ reason: getErrorMessage(error) }, 'published ports may be open to every source; retrying');
     this.#timer = setInterval(() => void apply(this.script).catch(logFailure), REFRESH_INTERVAL_MS).unref();
@@ -73,8 +74,8 @@ async function apply(script: string): Promise<void> {
 }
 
 /**
- * Returns the nft table that filters by source. Established connections are filtered too, so a source that is removed
- * from the list loses them.
+ * Returns the nft table that filters by source address. It also filters established connections, so removing a source
+ * from the list cuts off that source's connections.
  */
 function buildTable(table: string, sources: readonly string[], ports: RangeList): string {
   const ranges = ports.flatMap((first, i) => (i % 2 === 0 ? [`${first}-${ports[i + 1]}`] : []));

@@ -5,7 +5,7 @@ import type { AgentRecord } from '../model/agent.js';
 import { usageIntervalMs } from '../read/usage-interval.js';
 import type { Context } from '../step/context.js';
 
-/** An agent keeps an interval that is within this fraction of the wanted one. */
+/** An agent is sent a new report interval only if its current interval is off by more than this fraction. */
 const TOLERANCE = 0.1;
 
 export function startUsageReports(context: Context, agent: AgentRecord): void {

@@ -70,7 +70,8 @@ function toRequest(context: Context, call: Claim): PreemptingClaim {
  */
 function sumLongRunning({ state }: Context, agentId: string): Resources {
   const { longRunning, longRunningSums, terminating } = state.preemption;
-  // Bypass the cache while victims terminate, because choosing one does not change its agent's revision.
+  // Bypass the cache while any preempted task is terminating: preempting a task changes the sum, but not the agent
+  // revision that invalidates the cache.
   const agent = terminating.size === 0 ? state.agents.get(agentId) : undefined;
   const known = agent && longRunningSums.get(agent);
   if (known !== undefined && known.revision === agent?.revision) return known.sum;

@@ -100,7 +100,7 @@ function describePlans({ state }: Context) {
 function preemptVictim(context: Context, task: TaskRecord, { message, request }: ClaimRecord, caller: Caller): void {
   const info = context.state.frameworks.get(request.frameworkId)?.info;
   const framework = `framework ${info?.name.slice(0, 255)}`;
-  // Users know the apps and jobs of the built-in scheduler, but not its name.
+  // For the built-in scheduler, omit the framework name from the message: users know only its apps and jobs.
   const [work, of] = info?.principal === SERVICES_PRINCIPAL ? ['an app or job', ''] : [framework, ` of ${framework}`];
   const owner = `${work} in role ${request.role}`;
   const claimant = message.name ? `${message.name}${of} in role ${request.role}` : owner;
@@ -108,7 +108,10 @@ function preemptVictim(context: Context, task: TaskRecord, { message, request }:
   preemptTask(context, task, caller, claimant, task.resources.allocationRole === request.role ? claimant : owner);
 }
 
-/** Preempts a task. The logs attribute that to `claimant`, and the task's status message to `named`. */
+/**
+ * Preempts a task. `claimant` describes the preempting workload in the logs. `named` describes it in the task's status
+ * message.
+ */
 export function preemptTask(
   context: Context,
   task: TaskRecord,

@@ -1,4 +1,7 @@
-/** Takes lent resources back for frameworks that make no claims, and show demand only by wanting offers. */
+/**
+ * Reclaims lent quota by preempting the tasks that borrow it. This serves frameworks that do not send CLAIM calls,
+ * whose only sign of demand is that they have not suppressed offers.
+ */
 import { sortCandidates } from '../../../../offers/claims/victims.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import { ANONYMOUS_CALLER } from '../../../../security/caller.js';
@@ -7,7 +10,10 @@ import type { Context } from '../step/context.js';
 import { type TaskCandidate, toCandidates } from './candidates.js';
 import { preemptTask } from './preemption.js';
 
-/** The delay before borrowers are preempted, in which the framework may find other resources and suppress offers. */
+/**
+ * The delay before borrowing tasks are preempted. It gives the waiting framework time to find other resources and
+ * suppress offers.
+ */
 const RECALL_AFTER_MS = 5000;
 const CLAIMANT = 'the quota guarantee of another role';
 
@@ -23,7 +29,7 @@ function* recallLoans(context: Context): Generator<void, void> {
   const { allocator, state } = context;
   const { borrowers, terminating } = state.preemption;
   const candidates: TaskCandidate[] = [];
-  // Agents that have not re-registered may have free resources.
+  // Preempt nothing until all recovered agents have re-registered, because they may have free resources.
   if (allocator.lending.isDue && state.recoveredAgents.size === 0) {
     for (const candidate of toCandidates(context, [[...borrowers]])) {
       if (candidate !== undefined) candidates.push(candidate);

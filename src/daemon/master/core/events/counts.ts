@@ -15,7 +15,8 @@ export function updateCountersForChange(context: Context, change: StateChange): 
       return;
     case 'task-updated':
       taskEvidence.update(change.task);
-      // An earlier status can make a task terminal, but only the terminal one has the cause.
+      // Record every changed status instead of testing `becameTerminal`: a task can be marked terminal before its
+      // terminal status, which carries the failure cause, arrives.
       if (change.isChanged) taskEvidence.onStatus(change.task, change.status, now.unixMs);
       if (change.becameTerminal)
         state.frameworks.get(change.task.frameworkId)?.count(TERMINAL_TASK_METRIC_NAMES.get(change.task.state));

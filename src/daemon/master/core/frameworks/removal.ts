@@ -163,8 +163,8 @@ export function failoverTimeoutMs(framework: FrameworkRecord): number {
 }
 
 /**
- * Starts a timer that removes the framework unless it resubscribes within `graceMs`. On expiry, the timer is extended
- * by the time that `leftMs` returns, if any.
+ * Starts a timer that removes the framework unless it resubscribes within `graceMs`. If `leftMs()` is positive when the
+ * timer fires, the removal is postponed by that long.
  */
 export function startFailoverTimer(
   context: Context,

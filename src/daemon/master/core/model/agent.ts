@@ -82,7 +82,9 @@ export interface AgentDetails {
   /** Whether the agent runs tasks with secret references and file modes. */
   readonly supportsSecrets: boolean;
   readonly supportsScopes: boolean;
-  /** The rules that the agent had at its registration. Undefined if it does not support private ports. */
+  /**
+   * The private port rules that the agent reported when it registered. Undefined if it does not support private ports.
+   */
   readonly reportedPortRules?: PrivatePortRules | undefined;
 }
 

@@ -33,7 +33,10 @@ export interface SchedulerStream {
   readonly streamId: string;
   /** The libprocess UPID, if the scheduler uses a legacy driver. */
   readonly pid?: string | undefined;
-  /** The agents whose task digests were sent, with their re-registration times. Unset unless digests were requested. */
+  /**
+   * Maps each agent whose task digest was sent on this stream to the agent's re-registration time at that moment.
+   * Undefined unless the scheduler requested digests.
+   */
   readonly digestedAgents?: WeakMap<object, number> | undefined;
 }
 

@@ -66,9 +66,9 @@ export class OfferRecord extends PagedItem implements OfferView {
   }
 
   /**
-   * Without MULTI_ROLE the message has no allocation_info, and without RESERVATION_REFINEMENT it uses the old reservation
-   * format (src/wire/proto/DESIGN.md#offers-and-filters). It is not stored, because it is several times larger than
-   * this record.
+   * Builds the offer message on each access, because it is several times larger than this record. Without MULTI_ROLE
+   * the message has no allocation_info, and without RESERVATION_REFINEMENT it uses the old reservation format
+   * (src/wire/proto/DESIGN.md#offers-and-filters).
    */
   get message(): mesos.Offer {
     const agent = this.#agent;

@@ -51,11 +51,13 @@ export class PreemptionIndex {
   readonly longRunningSums = new WeakMap<Revisioned, Revisioned & { readonly sum: Resources }>();
   /** When each task is expected to have terminated, in Unix ms. */
   readonly deadlines = new Map<TaskRecord, number>();
-  /** The earliest launch that a claim has seen among each executor's tasks, in Unix ms. */
+  /** Each executor's estimated start time, in Unix ms: the earliest launch of its tasks that `listUses` has seen. */
   readonly executorStarts = new WeakMap<ExecutorRecord, number>();
   /** The victims that still hold resources. The value is set for the tasks that this leader has preempted. */
   readonly terminating = new Map<TaskRecord | ExecutorRecord, link.Preemption | undefined>();
-  /** The tasks for which `isBorrower` holds. The caller adds a task here before `add`. */
+  /**
+   * The tasks that may use lent resources (see `isBorrower`). Insert a task into this set before passing it to `add()`.
+   */
   readonly borrowers = new Set<TaskRecord>();
   isRecallScheduled = false;
   readonly #classes = new Map<string, PriorityClass>();
@@ -75,8 +77,8 @@ export class PreemptionIndex {
     this.#addEstimate(task, Number(findLabel(labels, EXPECTED_SECONDS_LABEL)));
     const gangName = findLabel(labels, GANG_LABEL);
     if (gangName) {
-      // Teams share frameworks, so the key has the role, which keeps a task from joining another team's gang. It also
-      // separates borrowers, so that an ordinary gang member cannot shield them from preemption.
+      // The key includes the role so that a task cannot join the gang of another team that uses the same framework. It
+      // includes the borrower flag so that an ordinary gang member cannot shield borrowers from preemption.
       const gang = `${task.frameworkId} ${role} ${this.borrowers.has(task)} ${gangName}`;
       this.#gangs.add(gang, task);
       this.#gangOf.set(task, gang);
@@ -131,7 +133,7 @@ export class PreemptionIndex {
   }
 }
 
-/** Whether the task may use lent resources. It must have consented, and nothing may ever prevent its preemption. */
+/** Whether the task may use lent resources. The task must opt in with a label and must always be preemptible. */
 export function isBorrower(
   { executorId, labels, resources }: Pick<TaskRecord, 'executorId' | 'labels' | 'resources'>,
   agent: { readonly preemptsTasks: boolean },

@@ -1,4 +1,7 @@
-/** The private ports of live tasks, and the rules that each agent has for them. It exists only in the leader's memory. */
+/**
+ * Tracks the private ports of live tasks and each agent's access rules for those ports. The table exists only in the
+ * leader's memory.
+ */
 import type { PrivatePort, PrivatePortRules, ScopeID } from '../../../../wire/gen/mesoctl-scopes.js';
 import { scopeKey } from '../../../../wire/scopes.js';
 import type { AgentRecord } from './agent.js';
@@ -10,7 +13,7 @@ export interface PrivateScope {
   readonly frameworkId: string;
   readonly id: ScopeID;
   readonly portsByTask: Map<string, readonly PrivatePort[]>;
-  /** The addresses that each port should admit. It is outdated while the scope is in `changedScopes`. */
+  /** The client addresses that may connect to each port. The map is stale while the scope is in `changedScopes`. */
   clients: ReadonlyMap<PrivatePort, ReadonlySet<string>>;
 }
 
@@ -34,7 +37,10 @@ export function toPortMap(ports: readonly PrivatePort[] = []): PortMap {
 
 export class PrivatePortTable {
   readonly #scopes = new Map<string, PrivateScope>();
-  /** The scopes that have a port with this client address. A port's own agent is always among its clients. */
+  /**
+   * Maps a client address to the scopes whose ports it may connect to. The agent that hosts a port always counts as a
+   * client of that port.
+   */
   readonly scopesByClient = new Map<string, Set<PrivateScope>>();
   /** The rules of each agent, by agent id. Agents without rules have no entry. */
   readonly rules = new Map<string, AgentRules>();
@@ -88,7 +94,8 @@ export class PrivatePortTable {
       this.changedAddresses.add(ip);
     }
     for (const scope of this.scopesByClient.get(ip) ?? []) this.changedScopes.add(scope);
-    // The agent's address may have changed.
+    // Also recompute the scopes of the reported guarded ports. The lookup by IP above misses them if the agent's
+    // address has changed.
     for (const { framework_id, scope } of guarded.values()) this.markScope(framework_id, scope);
     for (const ports of [before?.served, before?.pending?.servedBefore])
       for (const { admitted = [] } of ports?.values() ?? []) this.markAddresses(admitted);

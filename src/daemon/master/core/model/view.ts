@@ -64,7 +64,9 @@ export interface TaskView extends Revisioned {
   readonly lastStatus: mesos.TaskStatus | undefined;
 }
 
-/** The failures of one framework, role, user and reason. Except for `counts`, the fields describe the newest. */
+/**
+ * Task failures that share a framework, role, user and reason. All fields except `counts` describe the latest failure.
+ */
 export interface TaskFailureGroup extends Pick<TaskView, 'agentId' | 'frameworkId' | 'user'> {
   readonly role: string | undefined;
   readonly taskId: string;
@@ -79,7 +81,10 @@ export interface TaskEvidenceView {
   /** The live tasks that are starting or unhealthy. */
   readonly unready: ReadonlySet<TaskView>;
   readonly failures: ReadonlyMap<string, TaskFailureGroup>;
-  /** The registries that were unavailable to failed tasks, by `FRAMEWORK_ID/TASK_ID`. */
+  /**
+   * For each task that failed because an image registry was unavailable, that registry. Keyed by
+   * `FRAMEWORK_ID/TASK_ID`.
+   */
   readonly registries: ReadonlyMap<string, string>;
   /** The agent on which an app's task last became unreachable, by `FRAMEWORK_ID/APP_NAME`. */
   readonly losses: ReadonlyMap<string, Pick<TaskFailureGroup, 'agentId' | 'at'>>;

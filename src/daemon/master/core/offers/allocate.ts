@@ -54,8 +54,8 @@ export function requestQuotaAllocation(context: Context): void {
 }
 
 /**
- * Rescinds an agent's offers together, once the frameworks without claims have had time to answer theirs. A launch on a
- * rescinded offer is lost, and not every framework repeats it.
+ * Rescinds an agent's offers to free resources for a claim. It first gives frameworks without claims time to answer
+ * their offers, because a launch on a rescinded offer is lost and not every framework retries.
  */
 function rescindForClaim(context: Context, { agentId, except }: ClaimRescind): void {
   const { agents, frameworks } = context.state;

@@ -1,8 +1,8 @@
 /**
- * Rescinds offers that a framework holds for too long (--rescind-held-offers-after). Mesos has no equivalent, and it is
- * off by default outside teams, because some frameworks hold offers deliberately. Age alone is not enough: the allocator must report a
- * framework without offers that would receive these resources. The holder then gets a filter of the same duration, so
- * the waiting framework is served first. Tasks are never considered.
+ * Rescinds offers that a framework holds for too long (--rescind-held-offers-after). Mesos has no equivalent. The
+ * feature is off by default except for teams, because some frameworks hold offers deliberately. An old offer is
+ * rescinded only if the allocator would give its resources to a framework that has no offers. The holder then gets a
+ * decline filter as long as the timeout, so the waiting framework is served first. Tasks are never affected.
  */
 import { SERVICES_PRINCIPAL } from '../../../../security/caller.js';
 import { teamOf } from '../../../../security/rules/teams.js';
@@ -11,8 +11,8 @@ import type { Context } from '../step/context.js';
 import { rescindOffer } from './outstanding-offers.js';
 
 /**
- * The default of --rescind-held-offers-after for teams. An offer has all free ports of its agent whatever the quota, so
- * a team that holds it blocks the others.
+ * The default of --rescind-held-offers-after for teams. An offer contains all free ports of its agent regardless of
+ * quota, so a team that holds an offer blocks other teams on that agent.
  */
 const TEAM_DEFAULT_MS = 30_000;
 

@@ -63,7 +63,8 @@ export function removeOffer(context: Context, offer: OfferRecord, result: OfferO
 
 /**
  * Returns offered resources to the allocator, which offers them again at the next interval
- * (src/DESIGN.md#when-resources-are-offered). `id` is the declined offer, which `why` reports.
+ * (src/DESIGN.md#when-resources-are-offered). The decline filter records `offered.id`, so that `mesoctl why` can name
+ * the declined offer.
  */
 export function recoverOfferedResources(
   context: Context,

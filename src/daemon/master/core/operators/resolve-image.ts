@@ -1,6 +1,7 @@
 /**
- * RESOLVE_IMAGE of the extension API: agents look up or pull an image as for a task of the role, so the caller never sees
- * credentials. Agents differ in their credentials, networks and caches, so one failure is not final. Source: mesoctl/images.proto.
+ * Handles RESOLVE_IMAGE (mesoctl/images.proto). An agent looks up or pulls the image as it would for a task of the
+ * role, so the caller never sees registry credentials. If one agent fails, another is tried, because agents differ in
+ * their credentials, networks and caches.
  */
 
 import { formatUuid, randomUuidBytes } from '../../../../base/random.js';
@@ -44,7 +45,10 @@ export function handleResolveImage(context: Context, { caller, requestId }: Call
     );
 }
 
-/** Resolves an image from the masters' store. Returns undefined for other images and pulls, which need an agent. */
+/**
+ * Resolves an image from the masters' store. Returns undefined if an agent must handle the call, because the image is
+ * stored elsewhere or the call requests a pull.
+ */
 function resolveClusterImage({ images }: Context, { name, pull, role }: ResolveImage): ResolvedImage | undefined {
   if (!isClusterImage(name)) return undefined;
   const image = images?.findForRole(name, role);
@@ -53,15 +57,18 @@ function resolveClusterImage({ images }: Context, { name, pull, role }: ResolveI
 }
 
 /**
- * Whether the agent could launch the image by its resolved digest. An older agent needs the registry for that, and an
- * image archive has a different digest.
+ * Whether the agent could launch the image by its resolved digest. An agent without `resolvesImages` can do so only if
+ * the registry has the image. An agent that loads image archives cannot, because archives have different digests.
  */
 function findsByDigest(agent: AgentRecord, call: ResolveImage, { outcome }: ResolvedImage): boolean {
   const usesEngine = call.prefers_engine === true && agent.containerizers.includes('docker');
   return agent.resolvesImages ? usesEngine || !agent.usesImageArchives : outcome === 'FOUND';
 }
 
-/** Takes the preferred agents first, then those with the task's containerizer, and otherwise chooses at random. */
+/**
+ * Chooses up to `MAX_AGENTS` agents to query: first those in `call.agent_ids`, then those with the task's
+ * containerizer, then the rest, at random within each group. A pull uses only the first group.
+ */
 function chooseAgents({ random }: Context, connected: readonly AgentRecord[], call: ResolveImage): AgentRecord[] {
   const preferred = new Set(call.agent_ids?.map(({ value }) => value));
   const containerizer = call.prefers_engine === true ? 'docker' : 'mesos';
@@ -87,7 +94,7 @@ function askAgents(
   const { state, timers } = context;
   const { timeout_ms: timeoutMs = DEFAULT_TIMEOUT_MS } = call;
   const id = formatUuid(randomUuidBytes(context.random));
-  // The agents give up a little earlier, so that they can still report their cached copies.
+  // Give the agents 90% of the timeout, so that after a lookup times out they can still report a cached image.
   const agentsEndAtMs = context.now.monotonicMs + timeoutMs * 0.9;
   const unasked = [...agents];
   const answers: ResolvedImage[] = [];

@@ -1,4 +1,7 @@
-/** SET_TEAM, DELETE_TEAM and LIST_TEAMS. A team and its quota change in one operation, in the queue of quota changes. */
+/**
+ * Handles SET_TEAM, DELETE_TEAM and LIST_TEAMS. A team and its quota are changed atomically, and these changes are
+ * serialized with all other quota changes.
+ */
 
 import { assertPresent } from '../../../../base/assert.js';
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
@@ -15,7 +18,10 @@ import { validateRolesListed } from '../validation/listed-roles.js';
 type CallEvent = Extract<MasterEvent, { kind: 'extension-call' }>;
 type Plan = TeamChange & { readonly quotas: QuotaConfig[]; readonly isDryRun: boolean };
 
-/** Replaces the core's teams, and publishes the differences. An unchanged team is the same object. */
+/**
+ * Replaces the core's teams and publishes the differences. Teams are compared by identity, so the caller must reuse the
+ * objects of unchanged teams.
+ */
 export function setTeams(context: Context, teams: Teams): void {
   const changed = [...teams.values()].filter((team) => context.teams.get(team.name) !== team);
   const removed = [...context.teams.keys()].filter((name) => !teams.has(name));

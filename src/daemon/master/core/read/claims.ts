@@ -104,7 +104,10 @@ interface Use extends TimedUse {
   readonly startedAtMs: number;
 }
 
-/** Returns the executors and the tasks that a claim may wait for. Times are Unix ms. */
+/**
+ * Lists the resources, start time and expected end time (Unix ms) of the agent's executors and tasks, whose resources a
+ * claim may wait for. Long-running tasks without a deadline are omitted.
+ */
 export function listUses({ now, state }: Context, agent: AgentRecord): readonly Use[] {
   const { deadlines, executorStarts, longRunning, terminating } = state.preemption;
   const uses: Use[] = [];

@@ -73,7 +73,8 @@ function recoverFramework(context: Context, id: string, { info, disconnectedAt }
     startFailoverTimer(context, framework, Math.max(timeoutMs, config.agentReregisterTimeoutMs));
     return;
   }
-  // The wall clock may be wrong now or when the timer fires. It can never make the wait longer than the whole timeout.
+  // The deadline is in wall-clock time. Cap it with the monotonic clock, so that a wrong wall clock cannot make the
+  // wait longer than `timeoutMs`.
   const latestMs = context.now.monotonicMs + timeoutMs;
   const leftMs = () =>
     Math.min(unixMsOf(disconnectedAt) + timeoutMs - context.now.unixMs, latestMs - context.now.monotonicMs);

@@ -19,7 +19,10 @@ export interface AcceptCallContext {
   offered: Resources;
   /** The part of `offered` that earlier operations have not consumed. */
   remaining: Resources;
-  /** The unused lent resources. They are not in `remaining`, so only a borrower's launch can reach them. */
+  /**
+   * The lent resources that are still unused. They are excluded from `remaining`, so that only borrower tasks can use
+   * them.
+   */
   lent: Resources;
   /** Resized volumes. They return to the allocator, and later operations of the call cannot use them. */
   withheld: Resources;

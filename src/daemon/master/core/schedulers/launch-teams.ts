@@ -1,4 +1,4 @@
-/** Applies the policy of the offer's role to a launch, whichever framework and account make it. */
+/** Applies team policy to launches. The offer's role determines the team, regardless of the framework and account. */
 import { Resources } from '../../../../offers/resources/resources.js';
 import { type Caller, SERVICES_PRINCIPAL } from '../../../../security/caller.js';
 import { findExceededRoleShare, shareOf } from '../../../../security/rules/shares.js';
@@ -17,13 +17,19 @@ import type { Context } from '../step/context.js';
 import type { NormalizedTask } from '../validation/normalization.js';
 import type { AcceptCallContext } from './accept-scope.js';
 
-/** The fraction of an agent's memory that caps the memory limit of a team's task, unless it requests more. */
+/**
+ * Caps the memory limit of a team's task at this fraction of the agent's memory, or at the task's request if that is
+ * higher.
+ */
 const MAX_AGENT_MEMORY_FRACTION = 0.5;
 
-/** A team may always have this many ports of an agent, so that it can use an agent that offers only a few. */
+/** The minimum number of ports that a team may use per agent, so that agents with few ports remain usable. */
 const MIN_AGENT_PORTS = 32;
 
-/** Returns the name and policy of the role's team, for the agent. Undefined if the role has no team. */
+/**
+ * Returns the name and policy of the role's team, to send to the agent with a launch. Undefined if the role has no
+ * team.
+ */
 export function teamOfLaunch({ context, role }: AcceptCallContext): ConfinedTeam | undefined {
   const team = teamOf(context.teams, role);
   return team && { name: team.name, policy: team.policy };
@@ -32,15 +38,16 @@ export function teamOfLaunch({ context, role }: AcceptCallContext): ConfinedTeam
 export function authorizeTeamPolicy(scope: AcceptCallContext, task: mesos.TaskInfo): string | undefined {
   const { agent, context, framework, role } = scope;
   if (context.teams.size === 0 && ![...usersOfTask(task, framework.info)].some(isAllocatedUser)) return undefined;
-  // The offer may be older than the team.
+  // Check the agent's support for teams here too, because the offer may have been made before the team was created.
   if (teamOf(context.teams, role) !== undefined && !agent.capabilitySet.has('TEAMS'))
     return `Agent ${agent.info.hostname} cannot confine the tasks of a team. Use another offer`;
   return findRoleViolation(context.teams, role, needsOfTask(task, framework.info));
 }
 
 /**
- * Lowers the memory limit of a team's task to the team's quota and to a part of the agent, but not below its request. A
- * higher limit is not refused, because Compose services are unlimited by default.
+ * Caps the memory limit of a team's task at the team's quota and at `MAX_AGENT_MEMORY_FRACTION` of the agent's memory,
+ * but never below the task's request. The limit is lowered instead of rejected, because Compose services are unlimited
+ * by default.
  */
 export function withTeamMemoryLimit({ agent, context, role }: AcceptCallContext, task: NormalizedTask): NormalizedTask {
   const { info, resources } = task;
@@ -53,8 +60,8 @@ export function withTeamMemoryLimit({ agent, context, role }: AcceptCallContext,
 }
 
 /**
- * Gives a task or executor of `mesoctl task launch` its team's user and network, unless it names its own. Other frameworks
- * get exactly what they request. A task that `isInGroup` has its executor's network.
+ * Fills in the team's default user and network for a task or executor started by `mesoctl task launch`. Launches of
+ * other frameworks are unchanged. A task in a task group (`isInGroup`) uses its executor's network.
  */
 export function withTeamDefaults<T extends Pick<mesos.TaskInfo, 'command' | 'container' | 'labels'>>(
   { context, framework, role }: AcceptCallContext,

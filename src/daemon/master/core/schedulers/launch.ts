@@ -192,7 +192,9 @@ export function refuseTask(
   refuseLaunch(context, framework, task, { state: 'TASK_ERROR', reason, message });
 }
 
-/** Rejects all the tasks if one cannot use its image from the masters' store. Returns whether it did. */
+/**
+ * Rejects all `tasks` if any of them cannot use its image from the masters' store. Returns true if they were rejected.
+ */
 export function refuseForImages(
   scope: AcceptCallContext,
   tasks: readonly mesos.TaskInfo[],

@@ -12,7 +12,10 @@ import { recordInverseOfferResponse } from '../offers/inverse-offers.js';
 import { recoverOfferedResources, removeOffer } from '../offers/outstanding-offers.js';
 import type { Context } from '../step/context.js';
 
-/** The shortest filter after which declined resources may be reoffered at once without an offer-decline loop. */
+/**
+ * The minimum decline filter duration for which the declined resources may be reoffered immediately. With shorter
+ * filters, that could cause a tight offer-decline loop.
+ */
 const LONG_REFUSAL_MS = 60_000;
 
 /** Declines offers. Unknown offers and those of other frameworks are ignored. */
@@ -34,7 +37,8 @@ export function declineOffers(
     framework.count('offers/declined');
     removeOffer(context, offer, result);
     recoverOfferedResources(context, offer, untilMs);
-    // Otherwise each waiting subrole of a team would keep the agent from other teams for one allocation interval.
+    // Reallocate the agent immediately. Otherwise each subrole of a team that declines in turn would delay offers to
+    // other teams by one allocation interval.
     if (isLong && offer.role.includes('/') && teamOf(context.teams, offer.role) !== undefined)
       context.allocation.requestNow(context.now.monotonicMs, offer.agentId);
   }
@@ -84,7 +88,10 @@ export function handleRevive(context: Context, framework: FrameworkRecord, roles
   context.allocation.requestAfterRevive(context.now.monotonicMs, agents.size * frameworks.size);
 }
 
-/** Sets offer budgets. Other requests are ignored, as in the hierarchical allocator of Mesos. */
+/**
+ * Handles REQUEST by applying the offer budgets in the call. Other requests are ignored, as in the hierarchical
+ * allocator of Mesos.
+ */
 export function handleRequest(context: Context, framework: FrameworkRecord, request: scheduler.Call_Request): void {
   context.counters.add('messages_resource_request');
   const budgets = offerBudgetsIn(request.requests ?? []);

@@ -107,9 +107,9 @@ export class MasterState {
   readonly unreachableTasksByAgent = new Map<string, Set<TaskRecord>>();
   /** Number of live tasks in each state. */
   readonly taskCounts = new Map<mesos.TaskState, number>();
-  /** All claims, oldest first. Each is also in its framework's record. */
-  /** The handlers of the answers that RESOLVE_IMAGE calls wait for, by agent id and request id. */
+  /** The callbacks of RESOLVE_IMAGE calls that await an agent's response, keyed by agent id and request id. */
   readonly imageLookups = new Map<string, (image: ResolvedImage) => void>();
+  /** All claims, oldest first. Each is also in its framework's record. */
   readonly claims = new Set<ClaimRecord>();
   readonly preemption = new PreemptionIndex();
   /** Number of changes to the preemptible roles that `preemption` does not fully reflect yet. */

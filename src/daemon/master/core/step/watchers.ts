@@ -172,8 +172,8 @@ export class Watchers {
 }
 
 /**
- * Returns the kinds whose changes a subscriber receives. `maxHealthy` excludes agents and tasks, because a change could
- * repeat an object that the snapshot has only counted.
+ * Returns the kinds of objects whose changes a subscriber receives. With `maxHealthy`, agents and tasks are excluded:
+ * the snapshot only counts some of them, so a later change event could make the subscriber count an object twice.
  */
 function followedBy({ interests, maxHealthy }: Watcher): readonly WatchInterest[] {
   return [...interests].filter((kind) => maxHealthy === undefined || (kind !== 'AGENTS' && kind !== 'TASKS'));

@@ -1,8 +1,9 @@
 /**
- * Sends each agent the addresses that its private ports admit, and the ports that it must guard against its own tasks.
+ * Sends each agent its private port rules: which client addresses its own private ports admit, and which ports it must
+ * guard. An agent guards a port by blocking its own tasks from that port unless they are members of the port's scope.
  *
- * Invariant: a port admits an address only while every agent there guards it. So an admission waits for the confirmation
- * of the guards, and a guard stays until the port's agent has confirmed the revocation.
+ * Invariant: a port admits an address only while every agent at that address guards the port. So an address is admitted
+ * only after those agents confirm their guards, and a guard stays until the port's agent confirms the revocation.
  */
 import { groupBy } from '../../../../base/group-by.js';
 import { isIpv4 } from '../../../../base/subnet.js';
@@ -50,7 +51,10 @@ export function handlePrivatePortsApplied({ state }: Context, agent: AgentRecord
   if (rules.served.size + rules.guarded.size === 0) table.rules.delete(agent.id);
 }
 
-/** The machines of recovered and unreachable agents. Their tasks may still run, but they get no new guards. */
+/**
+ * Returns the hosts of recovered and unreachable agents. Tasks may still run there, but the master cannot send those
+ * agents new port rules.
+ */
 function findAwaitedHosts({ state }: Context): ReadonlySet<string> {
   return new Set([
     ...Array.from(state.recoveredAgents.values(), ({ hostname }) => hostname),
@@ -90,7 +94,7 @@ function updateAgent(context: Context, agent: AgentRecord, awaitedHosts: Readonl
   const served = toPortMap(own.map(([port, clients]) => withAdmissions(context, port, clients, awaitedHosts)));
   const wanted = toPortMap(reachable.map(([port]) => port));
   const retained = [...before.guarded].filter(([key, port]) => !wanted.has(key) && mayAdmit(context, port, agent.ip));
-  // If a host port has been reused, the agent applies its last entry.
+  // Put `wanted` last: if a reused host port appears in both lists, the agent applies the last entry.
   const guarded = new Map([...retained, ...wanted]);
   if (before.confirmed !== undefined && isSame(before.served, served) && isSame(before.guarded, guarded)) return;
   const id = `${context.masterInfo.id}-${++table.lastUpdate}`;
@@ -100,8 +104,9 @@ function updateAgent(context: Context, agent: AgentRecord, awaitedHosts: Readonl
 }
 
 /**
- * Returns the port with its client addresses split into admitted ones and those withheld until their agents guard it. A
- * new leader revokes nothing until it knows all agents and the port's scope.
+ * Returns the port with its client addresses split into admitted and withheld. An address is withheld until the agents
+ * there confirm that they guard the port. A new leader revokes no admission until it knows all agents and the port's
+ * scope.
  */
 function withAdmissions(
   context: Context,
@@ -129,10 +134,11 @@ function withAdmissions(
   return { ...port, admitted: byResult.get(true) ?? [], withheld: byResult.get(false) ?? [] };
 }
 
-/** Whether the kernel of the port's agent may still admit the address. */
+/** Whether the rules installed on the port's agent may still allow connections from `address`. */
 function mayAdmit(context: Context, port: PrivatePort, address: string): boolean {
   const { privatePorts, recoveredAgents, unreachableAgents } = context.state;
-  // A machine that has returned with another agent id reuses its ports.
+  // Ignore an unreachable agent if another agent has registered at its IP: the machine is back under a new agent id and
+  // reuses the ports.
   const isUnreachable = unreachableAgents.has(port.agent_id) && agentsAt(context, port.ip).length === 0;
   if (isUnreachable || recoveredAgents.has(port.agent_id)) {
     recheckLater(context);

@@ -52,7 +52,8 @@ export function currentTaskStatus(
     executor_id: task.executorId,
     timestamp: context.now.unixMs / 1000,
     healthy: last?.healthy,
-    // Without this label, a scheduler could not tell a pending first health check from a task that has no check.
+    // Keep the labels if they say that the task uses its image's health check. Otherwise a scheduler could not
+    // distinguish a pending first check from a task without a check.
     labels: last?.labels && parseNoticeLabels(last.labels).usesImageHealthCheck ? last.labels : undefined,
     check_status: last?.check_status,
     container_status: last?.container_status,

@@ -78,8 +78,8 @@ export function addTaskWithoutAccounting(
 }
 
 /**
- * Makes the role an owner of the container's driver volumes. This includes tasks that agents report, which may have
- * started before their volumes had owners.
+ * Records the allocation role as an owner of the container's driver volumes. This also runs for tasks that agents
+ * report, which may have started before volume ownership was recorded.
  */
 function ownDriverVolumes(context: Context, resources: Resources, container: mesos.ContainerInfo | undefined): void {
   if (container?.volumes === undefined || resources.allocationRole === undefined) return;

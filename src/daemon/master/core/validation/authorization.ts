@@ -145,7 +145,10 @@ export function authorizeLaunch(
   return privilege === undefined ? undefined : `${nameOf(caller)} may not run tasks as root, and ${privilege}`;
 }
 
-/** Whether the resource is a volume of an app. The master does not know the app's user, so it assumes root. */
+/**
+ * Whether the resource is a persistent volume of an app. Authorization treats such a volume as owned by root, because
+ * the master does not know the app's user.
+ */
 function isAppVolume(resource: mesos.Resource): boolean {
   return resource.disk?.persistence !== undefined && stackOf(resource).at(-1)?.principal === SERVICES_PRINCIPAL;
 }

@@ -28,8 +28,8 @@ interface PreparedResources {
 }
 
 /**
- * Normalizes a framework's tasks in a role. They mostly request the same resources, so a task with the same plain
- * resources as a recent one shares its list and `Resources`, which are parsed, validated and stored only once.
+ * Normalizes the tasks of one framework and role. Most tasks request identical resources, so recent resource lists are
+ * cached and shared between tasks. Each is then parsed, validated and stored only once.
  */
 export class TaskNormalizer {
   readonly #recent: { readonly given: readonly mesos.Resource[]; readonly prepared: PreparedResources }[] = [];

@@ -24,7 +24,10 @@ export interface OperationContext {
   readonly framework: FrameworkRecord | undefined;
   /** The value of `--roles`. Undefined if all roles are allowed. */
   readonly roles: readonly string[] | undefined;
-  /** Whether a refusal may list the agent's resources, which name the reservations and volumes of all roles. */
+  /**
+   * Whether the caller may view all roles. Only then may an error message list the agent's resources, which reveal the
+   * reservations and volumes of other roles.
+   */
   readonly seesAllRoles: boolean;
 }
 

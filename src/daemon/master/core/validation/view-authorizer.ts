@@ -119,7 +119,10 @@ export class ViewAuthorizer {
     return this.#seesAllRoles || this.#approver.approves(this.#caller, 'view_roles', { value: role });
   }
 
-  /** Whether the caller may see a symptom. It is authorized like its tasks, or by its role if it names no framework. */
+  /**
+   * Whether the caller may see a symptom. This requires permission to view the affected tasks, or to view the role if
+   * the symptom names no framework.
+   */
   readonly seesSymptom = ({ framework_id, role, user }: Pick<Symptom, 'framework_id' | 'role' | 'user'>): boolean => {
     if (role === undefined) return false;
     if (framework_id === undefined) return this.seesRole(role);

@@ -108,7 +108,7 @@ function* secrets(context: Context, { group }: Watcher, add: (secret: SecretInfo
 
 function* teams(context: Context, { group }: Watcher, add: (team: Team) => void): Generator<void, void> {
   for (const name of context.teams.keys()) {
-    // `context.teams` may have been replaced since the last yield.
+    // Look the team up by name, because `context.teams` may have been replaced since the last yield.
     const team = context.teams.get(name);
     if (team !== undefined && group.authorizer?.seesRole(name) !== false) add(team);
     yield;

@@ -74,7 +74,10 @@ function begin(context: Context, watcher: Watcher, info: api.Response_Info): voi
   if (!isInProgress) continueSnapshot(context, watcher);
 }
 
-/** Sends the problems only to subscribers whose visible list has changed, so that timing reveals no hidden ones. */
+/**
+ * Sends the problem list to subscribers whose visible problems have changed. Other subscribers get no event, because it
+ * would reveal a change in a problem that they may not see.
+ */
 export function publishProblems(context: Context): void {
   for (const group of context.watchers.activeGroups) {
     if (!group.watches('PROBLEMS')) continue;

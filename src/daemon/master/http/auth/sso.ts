@@ -31,7 +31,7 @@ import type { MasterHandlerContext } from '../handler-context.js';
 import { sendSecret, sendSession } from './sign-in.js';
 
 const MAX_BODY_BYTES = 32 * 1024;
-/** The rate limit per sign-in step and client address. Ten people behind one address can still poll normally. */
+/** The rate limit per sign-in step and client address. It is high enough for ten users polling from one address. */
 const MAX_REQUESTS_PER_MINUTE = 120;
 /** The timeout for relaying a step to the leader, which may need three requests to the provider. */
 const RELAY_TIMEOUT_MS = 40_000;
@@ -64,7 +64,7 @@ export async function handleSsoCall(
 ): Promise<api.Response | Rejection> {
   const { registry, sso } = context;
   if (sso === undefined) return NOT_SECURED;
-  // Under --security optional, anonymous callers pass the route's check.
+  // Check the level here, because under `--security optional` the route's authorization admits anonymous callers.
   if (caller.level !== 'admin')
     return reject('forbidden', 'Managing single sign-on requires an account of level admin');
   const change = async () => {
@@ -89,11 +89,11 @@ async function handleStep(context: MasterHandlerContext, exchange: Exchange, lim
   const text = isRejection(body) ? body : decodeUtf8Body(body);
   const request = isRejection(text) ? text : parseSsoRequest(tryParseJson(text));
   if (isRejection(request)) return exchange.reject(request);
-  // The follower limits and audits the requests that it relays.
+  // Skip rate limiting and auditing for a request relayed by a follower, because the follower does both.
   if (getVerifiedPeerNode(exchange.request.socket)?.role === 'master')
     return respond(exchange, await runHere(context, request));
   const isAllowed = () => limiter.tryAttempt(request.step, exchange.remoteIp, context.clock.now().unixMs);
-  // The jobs of several teams can share an address, so only their failures are limited.
+  // For CI logins, rate-limit only failures, because the CI jobs of several teams can share an address.
   const isCi = request.step === 'ci';
   let result = isCi || isAllowed() ? await runAtLeader(context, request) : TOO_MANY;
   if (isCi && isRejection(result) && !isAllowed()) result = TOO_MANY;
@@ -139,7 +139,10 @@ async function runAtLeader(context: MasterHandlerContext, request: SsoRequest): 
   }
 }
 
-/** Responds once this master accepts the new token, because the client's next request comes here too. */
+/**
+ * Sends the login response after the new token has replicated to this master, which will also receive the client's next
+ * request.
+ */
 async function sendLogin(context: MasterHandlerContext, exchange: Exchange, { key, token }: SsoLogin): Promise<void> {
   const accounts = context.accountServices?.accounts;
   const check = (nowMs = context.clock.now().unixMs) =>

@@ -1,4 +1,7 @@
-/** OWN_DRIVER_VOLUMES, with which a scheduler obtains the volumes of a definition before it launches a task. */
+/**
+ * Handles OWN_DRIVER_VOLUMES, with which a scheduler makes a role an owner of driver volumes before it launches tasks
+ * that use them.
+ */
 
 import { assertPresent } from '../../../../base/assert.js';
 import { type Rejection, reject } from '../../../../base/rejection.js';
@@ -18,7 +21,8 @@ export async function ownDriverVolumes(
   const payload = assertPresent(call.own_driver_volumes, 'a validated call must have its payload');
   const { bound_roles = [], dry_run, volumes = [] } = payload;
   if (!volumes.every(({ role }) => approver.approves(caller, 'register_frameworks', { value: role }))) return FORBIDDEN;
-  // The scheduler of apps checks new definitions itself, and also reports volumes that are older than a team.
+  // Check team policy only for callers that are bound to roles. The services scheduler checks new definitions itself,
+  // and must be able to report volumes that predate a team.
   const denied = caller.roles && volumes.find(({ name, role }) => !mayOwnVolume(teams, role, name));
   if (denied !== undefined)
     return reject(

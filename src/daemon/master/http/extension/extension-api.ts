@@ -141,8 +141,8 @@ async function answer(
 }
 
 /**
- * Rejects the first team unless all masters support teams. Afterwards the registry admits no older master, so the check
- * is skipped and a master that is down blocks no change.
+ * Rejects the creation of the first team unless all masters support teams. Once a team exists, the registry admits no
+ * older master, so the check is skipped and teams can be changed while a master is down.
  */
 async function requireTeamSupport({ registry }: MasterHandlerContext): Promise<Rejection | undefined> {
   if (registry.records.all('team').size > 0) return undefined;

@@ -1,4 +1,4 @@
-/** GET_HISTORY and RECORD_CHANGES. */
+/** Handles the GET_HISTORY and RECORD_CHANGES calls of the extension API. */
 
 import { assertPresent } from '../../../../base/assert.js';
 import { getErrorMessage } from '../../../../base/error.js';

@@ -112,7 +112,8 @@ export function handleGetLeader(context: MasterHandlerContext, exchange: Exchang
   const hostname = info.address?.hostname ?? info.hostname ?? '';
   const port = info.address?.port ?? info.port;
   const state = context.leader();
-  // The client keeps its scheme, as with a redirect, because a master may serve both on one port.
+  // Use the request's scheme in the leader's URL, as a redirect does, because a master may serve HTTP and HTTPS on one
+  // port.
   const url = `${exchange.isEncrypted ? 'https' : 'http'}://${hostAndPort(hostname, port)}`;
   exchange.sendJson(
     JSON.stringify({

@@ -165,7 +165,8 @@ async function store({ registry }: MasterHandlerContext, record: RecordValue): P
   const { size } = registry.records.all(record.kind);
   if (record.value !== undefined && size >= MAX_RECORDS)
     return reject('conflict', `cannot add a ${record.kind}: the cluster already has ${MAX_RECORDS}. Remove one first`);
-  // An older leader would send nothing. Later changes must work while a master is down, so only the first is checked.
+  // Require all masters to support notifications, because an older leader would send none. Check this only for the
+  // first record, so that later changes work while a master is down.
   const older =
     size === 0 && describeOlderMaster(await registry.members(), NOTIFICATIONS_FEATURE_LEVEL, 'notifications');
   if (older) return reject('conflict', `cannot add a ${record.kind}: ${older}`);

@@ -1,4 +1,7 @@
-/** SET_PREEMPTIBLE and SET_RUN_LIMITS. Each setting is a registry record of its own, because UPDATE_QUOTA replaces a role's whole quota. */
+/**
+ * Handles SET_PREEMPTIBLE and SET_RUN_LIMITS. These settings are stored in registry records separate from the quota,
+ * because UPDATE_QUOTA replaces a role's whole quota.
+ */
 
 import { assertPresent } from '../../../../base/assert.js';
 import { type Rejection, reject } from '../../../../base/rejection.js';

@@ -34,7 +34,8 @@ export async function getUsage(
   const seesAllTasks = (['view_frameworks', 'view_tasks'] as const).every((action) =>
     context.approver.approvesAll(caller, action),
   );
-  // Totals record no users or frameworks, so a caller that is restricted by those sees only its own account's usage.
+  // Totals are not broken down by task user or framework, so a caller that may view only some users or frameworks sees
+  // only its own account's usage.
   const isVisible = (role: string, account: string) =>
     viewer === undefined ||
     (viewer.seesRole(role) && (boundTo ? isBoundTo(boundTo, role) : seesAllTasks || account === caller.principal));

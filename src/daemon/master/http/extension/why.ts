@@ -47,7 +47,7 @@ const OTHER_ROLE = reject(
   'Explaining offers requires permission to view all roles and frameworks, unless the query names a role that the account may view',
 );
 
-/** A caller that may not view the whole cluster. Those with the same `owner` have one share of the queue. */
+/** A caller that may not view the whole cluster. Callers with the same `owner` share one limit on queued queries. */
 interface RestrictedCaller {
   readonly owner: string;
   readonly viewer: ExplainViewer;

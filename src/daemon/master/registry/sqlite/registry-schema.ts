@@ -117,7 +117,7 @@ function createDocuments(database: Database): void {
   `);
 }
 
-/** Creates a further table of records. */
+/** Creates a table that stores records by kind and id. */
 function createRecordTable(database: Database, table: string): void {
   database.exec(`
     CREATE TABLE ${table} (
@@ -150,5 +150,5 @@ export const MIGRATIONS: readonly Migration[] = [
 export const FORMAT_WITH_RECORDS_AND_STORE = 4;
 /** The format adopted with the first secret. */
 export const FORMAT_WITH_SECRETS = 5;
-/** The format adopted with the first record for which `isTeamKind` is true. */
+/** The format to which the registry upgrades when it first stores a record for which `isTeamKind` is true. */
 export const FORMAT_WITH_TEAMS = 6;
