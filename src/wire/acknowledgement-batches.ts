@@ -1,7 +1,7 @@
 /**
- * Several acknowledgements in one ACKNOWLEDGE call (docs/extension-api.md#acknowledgement-batches), because an HTTP
- * request costs more than the acknowledgement itself. The field is declared here, because the v1 schema is that of
- * Mesos.
+ * Extends the ACKNOWLEDGE call to carry several acknowledgements (docs/extension-api.md#acknowledgement-batches),
+ * because an HTTP request costs more than the acknowledgement itself. The extra field is declared here, so that the v1
+ * schema stays identical to Mesos's.
  */
 import * as scheduler from './gen/scheduler.js';
 import { messageType } from './schema.js';
@@ -33,7 +33,7 @@ export const ExtendedCall = messageType<ExtendedCall>(
     },
   ],
   unrolled && {
-    // The generated reader needs no change, because it looks up unknown tags in the field table.
+    // Override only `write`. The generated reader already looks up unknown tags in the field table.
     ...unrolled,
     write(writer, call, byNumber, unset) {
       if (call.more_acknowledgements !== undefined) byNumber[FIELD_NUMBER](writer, call.more_acknowledgements);

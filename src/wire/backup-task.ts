@@ -3,11 +3,11 @@
  */
 import type * as mesos from './gen/mesos.js';
 
-/** The variable with the `BackupPlan` as JSON. */
+/** The environment variable that holds the `BackupPlan` as JSON. */
 export const BACKUP_PLAN_VARIABLE = 'MESOCTL_BACKUP_PLAN';
-/** The variable with restic's settings, in the format of an environment file. */
+/** The environment variable that holds restic's settings, in the format of an environment file. */
 export const BACKUP_SECRET_VARIABLE = 'MESOCTL_BACKUP_SECRET';
-/** Set for a run of `volume backup --init`. No other run creates a repository. */
+/** The environment variable that lets a run create the restic repository. Only `volume backup --init` sets it. */
 export const BACKUP_INIT_VARIABLE = 'MESOCTL_BACKUP_INIT';
 
 export const KEEP_PERIODS = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const;
@@ -17,7 +17,7 @@ export interface BackupVolume {
   readonly id: string;
   /** An app such as `shop/db`, or a shared volume such as `shop:pgdata`. */
   readonly app: string;
-  /** The short id of the instance or copy. */
+  /** The short id of the app's instance, or of the shared volume's copy. */
   readonly instance: string;
   readonly name: string;
   /** The user of the volume's tasks, for mapping file owners. An empty name stands for the framework's user. */
@@ -28,13 +28,13 @@ export interface BackupPlan {
   /** The volumes that are cloned together. */
   readonly volumes: readonly BackupVolume[];
   readonly maxPauseMs: number;
-  /** The numbers of backups to keep, by `KEEP_PERIODS`. */
+  /** The number of backups to keep for each period in `KEEP_PERIODS`. */
   readonly keep?: Readonly<Record<string, number | undefined>> | undefined;
 }
 
 /**
- * Whether this is a backup task, for which the agent runs its own backup program. A task that could bring any code or
- * file of its own does not qualify.
+ * Whether this is a backup task, for which the agent runs its built-in backup program. The task must have no checks,
+ * executor, URIs or container settings other than networks, because these could supply code or files.
  */
 export function isBackupTask(
   task: Pick<mesos.TaskInfo, 'check' | 'command' | 'container' | 'executor' | 'health_check'>,

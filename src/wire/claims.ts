@@ -21,8 +21,8 @@ export const LONG_RUNNING_LABEL = 'mesoctl.long_running';
 export const CLAIM_OFFER_ATTRIBUTE = 'mesoctl.claim';
 
 /**
- * Prefix of offer attributes such as `mesoctl.lent.gpus`. Each is an amount of other roles' unused guarantees, which
- * tasks with `BORROWS_LABEL` may use in addition to the offer's resources.
+ * Prefix of offer attributes such as `mesoctl.lent.gpus`. The value is the amount of that resource that is guaranteed
+ * to other roles but unused. Tasks with `BORROWS_LABEL` may use it in addition to the offer's resources.
  */
 export const LENT_ATTRIBUTE_PREFIX = 'mesoctl.lent.';
 /**

@@ -2,7 +2,7 @@
 import { type Rejection, reject } from '../base/rejection.js';
 import { quotedExcerpt } from './decode-error.js';
 
-/** The registry name of these images. It is never resolved through DNS. */
+/** The registry host name of images that the masters store. It is never resolved through DNS. */
 export const CLUSTER_REGISTRY = 'cluster.internal';
 /** A layer is uploaded with PUT to this path, followed by `/REPOSITORY@DIGEST`. */
 export const LAYER_UPLOAD_PATH = '/api/mesoctl/v1/layers';

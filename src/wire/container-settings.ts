@@ -1,6 +1,7 @@
 /**
- * The values of `--add-host`, `--dns*`, `--sysctl`, `--tmpfs` and `--read-only` that the agent's own containerizer
- * implements. The scheduler and the agent share these rules, because any framework can send a task. Pure.
+ * Parses and validates the values of Docker's `--add-host`, `--dns*`, `--sysctl`, `--tmpfs` and `--read-only` for the
+ * built-in containerizer. The agent applies the same rules as the scheduler, because tasks can come from any framework.
+ * Pure.
  */
 import { withoutUndefined } from '../base/json-object.js';
 import { isRejection } from '../base/rejection.js';
@@ -103,8 +104,8 @@ const SETTINGS: ReadonlyMap<string, (value: string) => boolean> = new Map([
 ]);
 
 /**
- * Whether the agent's own containerizer supports this parameter and value as one of `SETTINGS`. Agents before 0.3.0
- * need a Docker Engine for it.
+ * Whether the parameter is in `SETTINGS` and has a value that the built-in containerizer supports. Agents before 0.3.0
+ * need Docker Engine for such parameters.
  */
 export function isContainerSetting({ key, value }: mesos.Parameter): boolean {
   return SETTINGS.get(key)?.(value) === true;

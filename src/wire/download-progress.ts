@@ -1,6 +1,6 @@
 /**
- * The progress of a download that a task waits for, and the message of the TASK_STARTING updates that report it. Agents
- * of every release use this wording, and only this file recognizes it.
+ * The progress of a task's download, and the TASK_STARTING status message that reports it. Agents of every release use
+ * the same message format, and only this file parses it.
  */
 import { formatBytes, formatPercent } from '../base/text/format.js';
 

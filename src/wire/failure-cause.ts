@@ -3,7 +3,7 @@ import type * as mesos from './gen/mesos.js';
 
 /** Failure causes that agents report in a status label, because Mesos has no status reason for them. */
 const LABELLED_CAUSES = ['pids-limit', 'docker-engine'] as const;
-/** What a failed launch could not obtain. Its `FailureCause` remains `launch`. */
+/** The inputs that a launch can fail to download. The `FailureCause` of either failure is `launch`. */
 const LAUNCH_INPUTS = ['image', 'files'] as const;
 const CAUSE_LABEL = 'mesoctl.failure-cause';
 const REGISTRY_LABEL = 'mesoctl.unavailable-registry';

@@ -1,6 +1,6 @@
 /**
- * The unlimited grace period of a health check, which kills no task before its first success. Agents and the scheduler
- * share these rules. Pure.
+ * Rules for an unlimited health check grace period, with which failed checks never kill a task until a check has
+ * succeeded. Agents and the scheduler share them. Pure.
  */
 
 /**
@@ -18,8 +18,8 @@ export function isUnlimitedGrace(graceSeconds: number): boolean {
 }
 
 /**
- * Returns how long a new task's health check failures go unreported. An unlimited grace period must not hide a check
- * that never passes.
+ * Returns how long a new task's health check failures go unreported: the grace period, or a few intervals if that is
+ * unlimited, so that a check that never passes is still reported.
  */
 export function quietSecondsOf(graceSeconds: number, intervalSeconds: number): number {
   return isUnlimitedGrace(graceSeconds) ? QUIET_INTERVALS * intervalSeconds : graceSeconds;

@@ -33,5 +33,7 @@ export function hasAttachedOutput(labels: mesos.Labels | undefined): boolean {
   );
 }
 
-/** Marks a task of `task launch --network host`, which must not get its team's default network. */
+/**
+ * Label for tasks started with `task launch --network host`. It stops the team's default network from being applied.
+ */
 export const HOST_NETWORK_LABEL = { key: 'mesoctl.host-network', value: 'true' } as const;

@@ -12,7 +12,7 @@ export function parseMachineName(reported = ''): string | undefined {
   return isHostname(reported) && !/^localhost(\.|$)|^[\d.]+$/i.test(reported) ? reported.toLowerCase() : undefined;
 }
 
-/** Returns the name that views show: `node@10.0.0.2`, or `node@10.0.0.2:5052` on another port. */
+/** Returns an agent's display name: `node@10.0.0.2`, or `node@10.0.0.2:5052` if its port is not the default. */
 export function qualifiedMachineName({
   hostname = '',
   machine_name,

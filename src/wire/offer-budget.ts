@@ -12,7 +12,7 @@ export const OFFER_BUDGET_MS = 10_000;
 
 export interface OfferBudget {
   readonly role: string;
-  /** The number of further offers. Zero removes the budget. */
+  /** The number of additional offers that the framework wants. Zero removes the limit. */
   readonly offers: number;
   /** Whether offers may include the unused guarantees of other roles. It applies until the role's next budget. */
   readonly borrows?: boolean;

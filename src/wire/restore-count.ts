@@ -1,8 +1,8 @@
 /** Derives the number of snapshot restores from the Raft term, which the extension API reports. */
 
 /**
- * A restore adds this to the snapshot's term. The lost cluster may have held any number of later elections, and agents
- * reject a leader with a lower term than they have seen.
+ * Amount that a restore adds to the snapshot's Raft term. The original cluster may have held more elections after the
+ * snapshot, and agents reject a leader whose term is lower than one they have seen.
  */
 export const TERMS_PER_RESTORE = 1_000_000;
 

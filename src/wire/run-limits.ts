@@ -1,4 +1,4 @@
-/** The identity and the stateless validation of run limits. Source: mesoctl/claims.proto. */
+/** Registry record ids and stateless validation for `RunLimits` (mesoctl/claims.proto). */
 import { type Rejection, reject } from '../base/rejection.js';
 import { PRIORITY } from './claims.js';
 import type { RunLimits } from './gen/mesoctl-claims.js';
@@ -7,7 +7,9 @@ import { validateRole } from './validation/roles.js';
 const RESOURCE_NAMES = ['cpus', 'mem', 'disk', 'gpus'];
 const MAX_AMOUNT = 1e12;
 
-/** Returns the id of the registry record. A role contains no space. */
+/**
+ * Returns the id of the limits' registry record. A space is a safe separator, because role names cannot contain one.
+ */
 export function runLimitsId({ account, role }: RunLimits): string {
   return account === undefined ? role : `${role} ${account}`;
 }

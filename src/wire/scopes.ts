@@ -40,7 +40,7 @@ export function privatePortsOfTask({ labels }: ScopedTask): readonly number[] {
   return value ? [...new Set(value.split(',').map(Number))] : [];
 }
 
-/** Returns the role of a task's resources, which the master has checked. */
+/** Returns the role to which a task's resources are allocated. The master has already validated that role. */
 export function roleOfTask({ resources }: ScopedTask): string {
   return resources?.[0]?.allocation_info?.role ?? DEFAULT_ROLE;
 }

@@ -1,6 +1,7 @@
 /**
- * Builds task digests, and carries them in MESSAGE events, because the v1 schema is fixed and they must stay in order
- * with status updates. No executor can send one, because the master puts the agent's id into an executor's message.
+ * Builds task digests, which are compact reconciliation responses. They travel in MESSAGE events, because the v1 schema
+ * is fixed and they must stay in order with status updates. A digest has an empty agent id, so executors cannot forge
+ * one: the master sets that id in their messages.
  */
 import type { Rejection } from '../base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from './codec.js';

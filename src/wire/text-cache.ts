@@ -12,7 +12,9 @@ const HASH_FACTOR = 0x9e37_79b1 | 0;
 
 export class TextCache {
   readonly #texts = new Array<string>(2 ** SLOT_BITS).fill('');
-  /** The bytes of each text. Comparing four at a time is several times faster than `charCodeAt`. */
+  /**
+   * The bytes of each cached string, as 32-bit words. Comparing words is several times faster than using `charCodeAt`.
+   */
   readonly #words = new Int32Array(2 ** SLOT_BITS * WORDS_PER_SLOT);
   readonly #wanted = new Int32Array(WORDS_PER_SLOT);
 
@@ -20,7 +22,7 @@ export class TextCache {
   find(bytes: Buffer, view: DataView, from: number, to: number): string | undefined {
     const wanted = this.#wanted;
     const words = this.#words;
-    // The first word holds the length, and the bytes that do not fill a word.
+    // Pack the length and the leading `length % 4` bytes into the first word.
     let first = 0;
     let at = from;
     for (; (to - at) % 4 !== 0; at += 1) first = (first << 8) | (bytes[at] as number);

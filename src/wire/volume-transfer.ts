@@ -7,7 +7,10 @@ export const TRANSFER_IDLE_TIMEOUT_MS = 5 * 60_000;
 /** Time for an import to reach the disk after its last byte. */
 export const TRANSFER_FLUSH_TIMEOUT_MS = 30 * 60_000;
 
-/** The longest pause that a clone may request. It is below the idle timeout, because no data moves meanwhile. */
+/**
+ * Maximum time for which cloning a volume may pause its tasks. It is below the transfer's idle timeout, because no data
+ * is sent during the pause.
+ */
 export const MAX_PAUSE_MS = 4 * 60_000;
 
 /** Parses the maximum time for which a clone may pause tasks. Returns it in ms. */
@@ -37,5 +40,8 @@ export interface VolumeImportResult {
   readonly cleared_setuid: number;
 }
 
-/** A repeatable task label with the sandbox path of a persistent volume into which the image's files are not copied. */
+/**
+ * Task label that stops a persistent volume from being initialized with the image's files. Its value is the volume's
+ * sandbox path. The label may be repeated.
+ */
 export const UNFILLED_VOLUME_LABEL = 'mesoctl.unfilled-volume';

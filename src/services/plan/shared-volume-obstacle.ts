@@ -1,4 +1,7 @@
-/** Explains why tasks cannot mount their shared volumes. The first remedy never deletes the only copy. Pure. */
+/**
+ * Explains why tasks cannot mount their shared volumes. The first fix that the advice suggests never deletes the only
+ * copy of the data. Pure.
+ */
 
 import { formatMegabytes } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -10,8 +13,8 @@ import { adviseOnBlocker, adviseOnReservation } from './app-advice.js';
 const code = 'volume-unavailable';
 
 /**
- * Returns why the volume has not been created or grown to `size` MB, if so. Growth is not awaited on an agent that
- * offers nothing.
+ * Returns why the volume has not yet been created or grown to `size` MB, or undefined if there is nothing to wait for.
+ * Pending growth is ignored while the volume's agent makes no offers.
  */
 export function findCreationObstacle({ current, otherCopy, shortage, volume }: SharedVolumeStatus, size = 0) {
   if (current === undefined && otherCopy !== undefined) {
@@ -60,7 +63,8 @@ function findAccessObstacle({ current, volume }: SharedVolumeStatus, all: readon
   if (isMissing !== true && obstacle !== 'absent' && obstacle !== 'away') return { code, cause, advice } as const;
   const { project } = splitSharedVolume(volume);
   const text = `${advice.text} Nothing starts on an empty volume. If the disk is lost, stop the project, import a backup on another agent, and start it.`;
-  // A single volume can be missing from an agent that still has the others.
+  // Suggest imports only for the agent's volumes in the same state, because an agent can lose one volume and keep the
+  // rest.
   const lost = all.filter((one) => one.current?.place.agentId === place.agentId && one.current.isMissing === isMissing);
   const imports = lost.map((one) => sh`mesoctl volume import ${one.volume} FILE --agent AGENT`);
   const commands = [sh`mesoctl project stop ${project}`, ...imports, sh`mesoctl project start ${project}`];

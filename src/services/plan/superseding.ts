@@ -4,7 +4,7 @@ import type { AppFacts } from './app-obstacle.js';
 import { currentStreakOf } from './failure-streak.js';
 import { verdictOf } from './verdict.js';
 
-/** The pending codes of a deployment that will not finish by merely continuing. */
+/** Verdict codes of a pending deployment that is blocked, and will not finish just by waiting. */
 const OBSTACLES: ReadonlySet<VerdictCode> = new Set<VerdictCode>([
   'rolling-back',
   'unplaced',
@@ -19,8 +19,8 @@ export function isObstacle(code: VerdictCode): boolean {
 }
 
 /**
- * Whether the app's deployment is failing or blocked. One task failure is enough, so that a fix need not wait for the
- * verdict to fail.
+ * Whether the app's deployment is failing or blocked. One task failure is enough, so that the user can deploy a fix
+ * before the whole deployment is declared failed.
  */
 export function isFailing(app: AppFacts, now: number): boolean {
   const { code, state } = verdictOf({ kind: 'app', app, now });

@@ -65,8 +65,9 @@ export function toAppSummary(report: AppReport): AppSummary {
 }
 
 /**
- * Converts an app report to its resource. `report` is that of a single app, which has its instances and the contents of
- * its files. `current` is the app's `lastConfigChangeAt`, which a report shows only through its rollout.
+ * Converts an app report to its `/mesoctl/v2` resource. `report` must be the detailed single-app report, with instances
+ * and file contents. Instances whose version differs from `current`, the app's `lastConfigChangeAt`, are outdated. A
+ * report contains that version only as its rollout's target.
  */
 export function toAppResource(report: AppReport, current = report.rollout?.to): AppResource {
   const { endedTasks = [], instances = [], spec } = report;
@@ -151,7 +152,7 @@ export function toRunSummary(run: RunReport): RunSummary {
     usage_share: run.queued?.usageShare,
     started_at: toTime(run.startedAt),
     ended_at: toTime(run.endedAt),
-    // A run that waits for a retry still has the status of its previous attempt.
+    // Omit the exit status of an unfinished run: while waiting for a retry, it holds the previous attempt's status.
     exit_status: isRunFinished(run) ? run.exitStatus : undefined,
     counts: members,
     failed_index: run.failedIndex,
@@ -159,7 +160,10 @@ export function toRunSummary(run: RunReport): RunSummary {
   };
 }
 
-/** Converts a run report to its resource. `page` has some members of an array or gang. It is ignored for other runs. */
+/**
+ * Converts a run report to its `/mesoctl/v2` resource. For an array or gang run, the tasks come from the given page of
+ * members. Other runs ignore the page.
+ */
 export function toRunResource(run: RunReport, { members, next }: RunMembersPage): RunResource {
   return {
     ...toRunSummary(run),
@@ -170,14 +174,14 @@ export function toRunResource(run: RunReport, { members, next }: RunMembersPage)
   };
 }
 
-/** Returns the task of each attempt of a run without members, oldest first. */
+/** Returns one task per attempt, oldest first, for a run that is neither an array nor a gang. */
 export function toRunTasks(run: Run): readonly TaskResource[] {
   const { earlierTasks = [], ending, endedAt, place, startedAt } = run;
   const earlier = earlierTasks.map(toEndedTask).reverse();
   if (place === undefined && isRunFinished(run)) return earlier;
   const task = toMemberTask({ ...run, index: undefined, agentId: place?.agentId, host: place?.host });
   const state = ending !== undefined && task.state !== 'unreachable' ? 'stopping' : task.state;
-  // A run records only when its first attempt started.
+  // `startedAt` is the start of the first attempt, so omit it for a retry.
   const started_at = earlier.length === 0 ? toTime(startedAt) : undefined;
   return [...earlier, { ...task, state, started_at, ended_at: toTime(endedAt) }];
 }
@@ -186,7 +190,7 @@ export function toMemberTask(member: Omit<RunMember, 'index'> & Pick<Run, 'index
   const { agentId, containerId, exitStatus, host, index, isAgentLost, message, state, taskId } = member;
   const task = { id: taskId, state: STATE_OF_RUN[state], index, agent_id: agentId, host };
   if (hasTaskEnded(task)) return { ...task, exit_status: exitStatus, message };
-  // An index keeps no earlier tasks, so only this message says why it is retried.
+  // Keep the message of a waiting member. Its earlier tasks are not stored, so nothing else explains the retry.
   if (state === 'waiting' && index !== undefined) return { ...task, message };
   return isAgentLost === true ? { ...task, state: 'unreachable' } : { ...task, container_id: containerId };
 }

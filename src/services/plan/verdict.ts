@@ -1,6 +1,7 @@
 /**
- * The only place that decides whether an app, a change, a job, a run, a project or a release has succeeded, has failed or is still under way
- * (docs/verdicts.md). The facts have the shape of the reports, so a client can judge those of a scheduler before 0.3.0. Pure.
+ * The only place that decides whether an app, change, job, run, project or release has succeeded, has failed or is in
+ * progress (docs/verdicts.md). The inputs have the shape of the API reports, so a client can compute the verdict itself
+ * if the scheduler is older than 0.3.0. Pure.
  */
 
 import { unreachable } from '../../base/assert.js';

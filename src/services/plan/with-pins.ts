@@ -1,4 +1,4 @@
-/** Adds the digests of its images to the plan of an app or job. Pure. */
+/** Adds pinned image digests to the plan of an app or job. Pure. */
 import { describeChange } from '../api/messages/describe-change.js';
 import { describeDigestChanges } from '../api/messages/image-messages.js';
 import type { ImageDigests } from '../spec/image-digests.js';

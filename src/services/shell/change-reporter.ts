@@ -54,7 +54,10 @@ export class ChangeReporter {
     this.#isSending = false;
   }
 
-  /** Resolves to false if the call must be repeated. A leader of an earlier release has no history. */
+  /**
+   * Sends a batch of changes to the leader, and resolves to false if it must be retried. The batch is dropped if the
+   * leader is too old to support RECORD_CHANGES.
+   */
   async #send(changes: ClusterChange[]): Promise<boolean> {
     const { epoch, operator } = this.options;
     try {

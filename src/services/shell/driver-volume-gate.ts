@@ -1,6 +1,6 @@
 /**
- * Asks the masters to make a definition's role the owner of its driver volumes. They track owners for all frameworks,
- * but trust this scheduler's launches, so a definition that is already stored keeps running.
+ * Asks the masters to register a definition's role as the owner of its driver volumes. The masters track volume owners
+ * for all frameworks, but do not check this scheduler's launches, so stored definitions keep running.
  */
 import { getErrorMessage, isUnknownCall, MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
@@ -24,8 +24,8 @@ export class DriverVolumeGate {
   ) {}
 
   /**
-   * Registers the stored apps' roles as the owners of their volumes. An earlier release or an open cluster has recorded
-   * no owners.
+   * Registers each stored app's role as the owner of its driver volumes. No owners are recorded for apps that were
+   * deployed under an earlier release or while the cluster was unsecured.
    */
   async adoptStoredVolumes(): Promise<void> {
     if (this.#hasAdopted) return;
@@ -34,7 +34,10 @@ export class DriverVolumeGate {
     });
   }
 
-  /** Resolves to an error message if the change is refused. Returns undefined at once if it starts to use no volume. */
+  /**
+   * Requests ownership of the driver volumes that the change adds, and resolves to an error message if that is refused.
+   * Returns undefined synchronously if the change adds none.
+   */
   checkChange(change: ServicesChange): Promise<string | undefined> | undefined {
     if (change.type !== 'apps') return undefined;
     const volumes = change.apps.flatMap(({ id, spec }) => {

@@ -34,7 +34,7 @@ export interface EventLoopOptions {
 
 /** Maximum number of events per step, to keep steps short. */
 const MAX_STEP_EVENTS = 64;
-/** The steps of a burst run together for this long, so that they share store writes and calls. */
+/** Time budget for running steps back to back in one event-loop tick, so that they share store writes and calls. */
 const BURST_MS = 20;
 /**
  * The calls that determine which offers the masters send. If a REVIVE overtook an ACCEPT that waits for its write, the
@@ -65,7 +65,9 @@ export class EventLoop {
     this.#loop.post(event);
   }
 
-  /** Resolves once the core has handled the events posted so far. Each turn of Node's event loop runs one step. */
+  /**
+   * Resolves once the core has handled the events posted so far. Each tick of Node's event loop runs at least one step.
+   */
   async whenHandled(): Promise<void> {
     for (let left = this.#loop.queueLength; left > 0; left -= MAX_STEP_EVENTS) await nextTurn();
   }

@@ -58,7 +58,10 @@ export class FeatureGate {
     return this.#checkApps(change.apps.filter(({ id }) => !unchanged.includes(id)));
   }
 
-  /** Gates a project's first release. The features of its definitions are checked like those of other apps and jobs. */
+  /**
+   * Checks that the cluster supports projects if the change creates a project. The features of the project's apps and
+   * jobs are checked separately.
+   */
   checkProjectChange({ action, name }: ProjectChange): PendingCheck | undefined {
     return action === 'delete' || this.#options.machine.view.projects.has(name) ? undefined : this.checkReleases(name);
   }
@@ -66,7 +69,7 @@ export class FeatureGate {
   async checkReleases(subject: string): PendingCheck {
     const conflict = await this.#checkMasters(subject, [PROJECTS_FEATURE]);
     if (conflict !== undefined) return conflict;
-    // The release of an agent that is away may be unknown. A cluster without agents is more likely new than old.
+    // Ignore disconnected agents, whose version may be unknown. If no agents remain, assume the cluster is up to date.
     const known = [...this.#options.machine.view.agents.values()].filter(({ isAway }) => isAway !== true);
     if (known.length === 0 || known.some(({ lacksContainerSettings }) => lacksContainerSettings !== true))
       return undefined;
@@ -74,9 +77,9 @@ export class FeatureGate {
   }
 
   /**
-   * Resolves to whether all masters can read the instance journal, or to undefined if they do not respond. A master
-   * that is down does not count, because a failover needs the journal most. If it returns with an earlier release, its
-   * scheduler refuses the journal and leaves the lease to one that empties it.
+   * Resolves to whether all masters can read the instance journal, or to undefined if they do not respond. Masters that
+   * are down are ignored, because the journal matters most during a failover. If such a master restarts with an earlier
+   * release, its scheduler rejects the journal, and a newer scheduler takes the lease and empties the journal.
    */
   async allowsJournal(): Promise<boolean | undefined> {
     const masters = await this.#options.listMasters(AbortSignal.timeout(TIMEOUT_MS)).catch(() => undefined);
@@ -100,8 +103,8 @@ export class FeatureGate {
   }
 
   /**
-   * Checks that the masters support the features that a job starts to use. `pending` is the definition that the same
-   * request gives the job.
+   * Checks that the masters support the features that a job starts to use. `pending` is the job's new definition, if
+   * the same request also creates or replaces the job.
    */
   checkJobChange(change: JobChange, pending?: JobSpec): PendingCheck | undefined {
     const id = jobIdInChange(change);
@@ -167,7 +170,10 @@ export class FeatureGate {
     return `${subject}, but the release of master ${unknown.name} is unknown because it is not connected: start it or remove it first`;
   }
 
-  /** Whether a stored definition proves that all masters have reached `level`. A master that is down then blocks nothing. */
+  /**
+   * Whether a stored definition already uses a feature of `level` or higher. That proves that all masters have reached
+   * the level, so the check can pass even while a master is down.
+   */
   #hasPassedBefore(level: number): boolean {
     const { jobs, view } = this.#options.machine;
     const isProof = (features: readonly string[]) => features.length > 0 && featureLevelOf(features) >= level;

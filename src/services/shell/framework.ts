@@ -75,7 +75,10 @@ const RETRY_MS = 1_000;
 const MAX_ATTEMPTS = 60;
 /** Duration of the decline filter for the resources of a failed ACCEPT. */
 const REFUSE_SECONDS = 1;
-/** Number of updates, offers and digested tasks after which reading waits for the core. */
+/**
+ * Number of status updates, offers and task digest entries to read from the stream before waiting for the core to catch
+ * up.
+ */
 const READ_AHEAD_ITEMS = 2_000;
 
 export class FrameworkConnection {
@@ -157,8 +160,8 @@ export class FrameworkConnection {
   }
 
   /**
-   * Sends SUPPRESS or REVIVE once no UPDATE_FRAMEWORK is pending. Until the master has stored the update, it would drop
-   * a call that names a new role, and the update would undo any other call.
+   * Sends SUPPRESS or REVIVE once no UPDATE_FRAMEWORK is pending. If sent earlier, a call for a new role would be
+   * dropped by the master, and a call for an existing role would be undone by the update.
    */
   async #changeOffers(effect: Extract<FrameworkEffect, { readonly kind: 'suppress' | 'revive' }>): Promise<void> {
     while (this.#updatingRoles !== undefined) await this.#updatingRoles;
@@ -256,7 +259,8 @@ export class FrameworkConnection {
       for await (const events of client.eventsInBatches()) {
         for (const event of events) this.#handleEvent(event, client);
         if (this.#itemsReadAhead < READ_AHEAD_ITEMS) continue;
-        // The backlog stays encoded at the master, which pauses offers and reconciliation meanwhile.
+        // Stop reading until the core catches up. The master buffers the encoded events, and pauses offers and
+        // reconciliation meanwhile.
         await this.#options.whenHandled();
         this.#itemsReadAhead = 0;
       }
@@ -320,7 +324,10 @@ export class FrameworkConnection {
     }
   }
 
-  /** Sends the operations in order, and stops at the first failure. The core repeats what the inventory still shows. */
+  /**
+   * Destroys volumes and unreserves resources through the operator API, in order, stopping at the first failure. The
+   * core retries for any reservation that is still listed for the agent.
+   */
   async #freeResources({
     agentId,
     operations,

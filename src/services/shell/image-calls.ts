@@ -14,7 +14,10 @@ import { buildSecretReference } from '../spec/secrets/secret-volumes.js';
 export type PullEffect = Extract<ServicesEffect, { readonly kind: 'pull-image' }>;
 
 const MAX_CALLS_PER_QUEUE = 8;
-/** Timeout of an image pull. It is below a release's ten-minute deadline, so that the failure names its cause. */
+/**
+ * Timeout of an image pull. It is shorter than a project release's ten-minute deadline, so that a slow pull is reported
+ * as a pull failure.
+ */
 const PULL_TIMEOUT_MS = 9 * 60_000;
 const RESPONSE_MARGIN_MS = 5_000;
 
@@ -24,8 +27,8 @@ export function buildImageCall(spec: AppSpec | RunSpec, { name, pullSecret }: Im
 }
 
 /**
- * Whether the workload fetches files, which may contain registry credentials. Only a launch has those, so a failed
- * RESOLVE_IMAGE does not prove that the image is unavailable.
+ * Whether the workload fetches files, which may contain registry credentials. The files are fetched only at task
+ * launch, so a failed RESOLVE_IMAGE does not prove that the image is unavailable.
  */
 export function mayFetchLogin(spec: AppSpec | RunSpec): boolean {
   return (

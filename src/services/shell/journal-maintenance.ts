@@ -1,13 +1,19 @@
-/** Allows the journal of instances (store/instance-journal.ts) in a large cluster whose masters can read it, and empties it after a burst. */
+/**
+ * Enables the instance journal (store/instance-journal.ts) in a large cluster whose masters can read it, and empties
+ * the journal after a burst of writes.
+ */
 import { pause } from '../../base/system/pause.js';
 import type { RecordCodec } from '../store/record-codec.js';
 import type { FeatureGate } from './feature-gate.js';
 import type { TermStore } from './term-store.js';
 
-/** Minimum number of instances for a journal. Below it, the store stays readable by earlier releases. */
+/**
+ * Minimum number of instances for enabling the journal. Smaller clusters do without, so earlier releases can read their
+ * store.
+ */
 const MIN_INSTANCES = 2_000;
 const TICK_MS = 1_000;
-/** Together, these keep checkpoints at half of the store's rate limit. */
+/** This and `PAGES_PER_CHECKPOINT` limit checkpoint writes to half of the store's rate limit. */
 const CHECKPOINTS_PER_TICK = 10;
 const PAGES_PER_CHECKPOINT = 20;
 
@@ -20,7 +26,7 @@ export async function maintainJournal(
 ): Promise<void> {
   let isAllowed = false;
   while (!signal.aborted) {
-    // During an election the last answer stays in force.
+    // Keep the previous decision if the masters do not respond, as during an election.
     isAllowed = records.instanceCount >= MIN_INSTANCES && ((await gate.allowsJournal()) ?? isAllowed);
     records.journal.tick(isAllowed ? space.journalBudgetBytes : 0);
     let left = CHECKPOINTS_PER_TICK;

@@ -32,9 +32,9 @@ export interface LeadershipOptions {
 
 const NAME = 'scheduler';
 const TTL_MS = 5_000;
-/** The longest TTL. It stays below the time for which commands wait for a takeover. */
+/** Maximum TTL of the lease. It is shorter than the time that CLI commands wait for a scheduler failover. */
 const MAX_TTL_MS = 20_000;
-/** Losing the lease twice within this time means that the cluster is too slow for its TTL. */
+/** If the lease is lost twice within this time, its TTL is considered too short and is doubled. */
 const REPEATED_LOSS_MS = 10 * 60_000;
 /** Polling interval for the current lease holder. */
 const POLL_INTERVAL_MS = 1_000;
@@ -78,8 +78,9 @@ export class Leadership {
   }
 
   /**
-   * Runs one term, and returns the heap size before it, in MB. The lease and any error reference the term's state, so
-   * they stay local to let it be garbage-collected.
+   * Acquires the lease and runs one scheduling term. Returns the heap usage before the term, in MB. The lease and any
+   * caught error reference the term's state, so they must not outlive this method, or they would prevent garbage
+   * collection.
    */
   async #attempt(backOff: BackOff): Promise<number> {
     const { logger, signal } = this.#options;

@@ -1,6 +1,6 @@
 /**
- * The machines that need private ports without being in their scopes: schedulers and ingresses. An ingress keeps serving while it is cut off
- * from the scheduler, so its address is stored, and stays admitted for a day.
+ * Tracks the addresses of schedulers and ingresses, which must reach private ports from outside the ports' scopes. An
+ * ingress keeps serving while disconnected from the scheduler, so its address is persisted and stays allowed for a day.
  */
 import { createHash } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
@@ -39,8 +39,9 @@ export class PortClients {
   }
 
   /**
-   * Returns the addresses that may reach the role's private ports. Rejects if the masters do not respond. They are
-   * listed once per term, because a new master sends no checks before its own term.
+   * Returns the addresses that may reach the role's private ports. Rejects if the masters do not respond. Scheduler
+   * addresses are cached for the term, because a newly added master sends no health checks until it becomes the
+   * scheduler.
    */
   async addressesFor(role: string): Promise<Record<'ingresses' | 'schedulers', readonly string[]>> {
     this.#schedulers ??= await resolveHosts(await this.options.listHosts());

@@ -36,7 +36,7 @@ export async function probe(
 ): Promise<ProbeResponse> {
   let socket = dial({ host, port });
   const timeoutMs = definition.timeoutSeconds * 1_000;
-  // Clients before 0.3.0 match this message to recognize an unresponsive agent.
+  // Do not change this error message: clients before 0.3.0 match it to recognize an unresponsive agent.
   const timer = setTimeout(
     () =>
       socket.destroy(

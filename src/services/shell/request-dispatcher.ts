@@ -51,7 +51,7 @@ export interface RequestDispatcherOptions {
   /** Returns the masters' `--roles`, or undefined if any role is allowed. */
   listedRoles(): ReadonlySet<string> | undefined;
   readonly listSecrets?: ActiveScheduler['listSecrets'] | undefined;
-  /** Undefined if there are no agents to ask. Images then stay unpinned. */
+  /** Resolves an image tag to a digest through the agents. If undefined, images stay unpinned. */
   readonly resolveImage?: ActiveScheduler['resolveImage'] | undefined;
   readonly admitIngress?: ActiveScheduler['admitIngress'] | undefined;
   post(event: ServicesEvent): void;
@@ -177,7 +177,7 @@ export class RequestDispatcher implements ActiveScheduler {
   }
 
   async supportsReleases(): Promise<boolean> {
-    // A project must not fall back to single apps just because its agents are gone.
+    // Skip the check if a project exists. Otherwise, losing agents could make clients deploy it as separate apps.
     return this.view.projects.size > 0 || (await this.#options.gate?.checkReleases('a project')) === undefined;
   }
 
@@ -224,7 +224,7 @@ export class RequestDispatcher implements ActiveScheduler {
     const id = jobIdInChange(change);
     const stored = this.jobs.jobs.get(id)?.spec.run;
     if (change.type !== 'put-job') {
-      // A run's own definition is measured with its dry `put-job`.
+      // Measure only the overrides. A definition in `spec` is measured separately, by a dry run of `put-job`.
       const overrides = { ...change, spec: undefined };
       return validateMemory(id, overrides as SpecWithFiles, stored);
     }
@@ -236,7 +236,10 @@ export class RequestDispatcher implements ActiveScheduler {
     );
   }
 
-  /** Returns the account and the teams whose shares a change counts against. A change without workloads counts against the account's teams. */
+  /**
+   * Returns the account and teams whose store space quotas a change is charged to. If the change has no workloads, the
+   * account's teams are used.
+   */
   #ownersOf(boundRoles: BoundRoles, apps: readonly AppChange[], jobs: readonly JobChange[]): readonly StoreOwner[] {
     const ownerOf = (roles: readonly string[]) => ({
       id: roles.join(' '),

@@ -107,7 +107,7 @@ export async function runSchedulingTerm(
     if (event.kind === 'connected') {
       scopes.resendAll();
       symptoms.resendAll();
-      // After a failure, the next connection or the next change with a new volume tries again.
+      // Ignore a failure: the call is retried on the next connection, or the next change that adds a volume.
       driverVolumes.adoptStoredVolumes().catch(() => undefined);
     }
     loop.post(event);
@@ -186,7 +186,7 @@ export async function runSchedulingTerm(
     await Promise.race([failed, hasTeams.promise.then(nextTurn)]);
     onReady(dispatcher);
     pollUsage(operator, signal, (workloads) => {
-      // A name may have belonged to another role a moment ago.
+      // Drop usage reported under a different role, because the id may just have been reused by another role.
       const roleOf = (id: string) => (machine.view.apps.get(id)?.spec ?? machine.jobs.jobs.get(id)?.spec.run)?.role;
       const current = workloads.filter(({ id, role }) => role === roleOf(id));
       post({ kind: 'usage', usage: new Map(current.map(({ id, load }) => [id, load])) });

@@ -36,7 +36,10 @@ export interface ActiveScheduler {
   resolveImage(call: ResolveImage, queue: string, signal: AbortSignal): Promise<ResolvedImage>;
   /** Resolves to true once everything decided so far is stored, or to false if this process stops scheduling first. */
   whenDurable(): Promise<boolean>;
-  /** Lets an ingress at this address reach the role's private ports that have a route. Repeat it while the ingress is connected. */
+  /**
+   * Allows the ingress at `address` to reach the role's routed private ports. Access expires, so call this periodically
+   * while the ingress is connected.
+   */
   admitIngress?(address: string, role: string): void;
   findReceipt(key: string): IdempotencyReceipt | undefined;
   /** Subscribes to events, which are delivered in order. Returns an unsubscribe function. */

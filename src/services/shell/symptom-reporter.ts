@@ -1,4 +1,7 @@
-/** Sends the changes of the scheduler's symptoms to the leader, and all symptoms after a reconnection or a failed call. */
+/**
+ * Reports the scheduler's symptoms (detected problems) to the leading master. Sends only changes, except after a
+ * reconnection or a failed call.
+ */
 
 import type { Clock } from '../../base/clock.js';
 import { getErrorMessage, isUnknownCall, MesoError } from '../../base/error.js';
@@ -24,7 +27,10 @@ interface ReporterOptions {
 
 const INTERVAL_MS = 2_000;
 const MAX_INTERVAL_MS = 20_000;
-/** Ratio of the pause to the duration of a pass, which limits the cost with many apps. */
+/**
+ * The pause between reports is this multiple of the time taken to collect symptoms, which limits CPU use with many
+ * apps.
+ */
 const PAUSE_FACTOR = 50;
 const TIMEOUT_MS = 10_000;
 const SYMPTOMS_PER_CALL = 250;

@@ -23,7 +23,7 @@ export async function watchTeams(
       await follow(operator, signal, onTeams);
     } catch (error) {
       if (!(error instanceof MesoError) || error.code !== 'BAD_INPUT') throw error;
-      // A master that does not know the kind can lead only as long as no team has ever been stored.
+      // The leader is too old to support TEAMS. It could not lead if a team had ever been stored, so there are none.
       onTeams(NO_TEAMS);
     }
     await pause(RETRY_MS, signal);

@@ -60,7 +60,8 @@ export class TermStore {
   }
 
   /**
-   * Like `StoreWriter.whenDurable`, but also confirms the lease, so that a resumed process does not serve stale state.
+   * Like `StoreWriter.whenDurable`, but also confirms the lease, so that a process that lost it while paused does not
+   * serve stale state.
    */
   async whenDurable(): Promise<boolean> {
     const isDurable = this.writer.whenDurable();

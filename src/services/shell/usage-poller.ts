@@ -1,4 +1,4 @@
-/** Reads the leader's usage sums once per report interval. */
+/** Polls the leading master for each workload's total resource usage, once per report interval. */
 import { pause } from '../../base/system/pause.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type { Usage_Workload } from '../../wire/gen/mesoctl-usage.js';

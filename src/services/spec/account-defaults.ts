@@ -20,7 +20,7 @@ export interface TeamDefaults {
   readonly networks: string[] | undefined;
 }
 
-/** Returns the defaults of a definition in `role`. Those of a team replace the account's. */
+/** Returns the defaults for a definition in `role`. The defaults of the role's team override the account's. */
 export function defaultsInRole(defaults: CallerDefaults, role: string): CallerDefaults & Partial<TeamDefaults> {
   return { ...defaults, ...defaults.ofTeam?.(role) };
 }

@@ -66,7 +66,7 @@ export function jobIdOfName(name: string): string {
   return name.replace(/^\//, '').replaceAll('/', '.');
 }
 
-/** Converts a name of Compose, such as `my_shop`, to a valid segment. */
+/** Converts a Compose name, such as `my_shop`, to a valid segment of an app id, such as `my-shop`. */
 export function toIdSegment(name: string): string {
   const lower = name.toLowerCase();
   return ID_SEGMENT_PATTERN.test(lower) ? lower : (lower.match(/[a-z0-9]+/g) ?? []).join('-');

@@ -29,9 +29,9 @@ export interface ImageSettings {
 export interface AppSpec extends ImageSettings {
   /** Absolute app id, such as "/shop/web". */
   readonly id: string;
-  /** True if this stands for a job's run during placement. It is never stored. */
+  /** True for a temporary spec that represents a job run during placement. Such a spec is never stored. */
   readonly isRun?: true | undefined;
-  /** True for a run (`isRun`) that may use the unused guarantees of other roles. */
+  /** True for a job run (`isRun`) that may borrow resources that are guaranteed to other roles but unused. */
   readonly borrows?: true | undefined;
   readonly cmd?: string | undefined;
   readonly args?: readonly string[] | undefined;
@@ -39,7 +39,7 @@ export interface AppSpec extends ImageSettings {
   readonly instances: number;
   /** Set by `instances: all`: the app runs on every agent that meets its constraints. */
   readonly allAgents?: true | undefined;
-  /** If set, the scheduler adjusts `instances` within this range, unless that is 0. */
+  /** If set, the scheduler adjusts `instances` within this range. An app with 0 instances stays stopped. */
   readonly autoscale?: Autoscale | undefined;
   readonly cpus: number;
   readonly mem: number;
@@ -91,7 +91,7 @@ export interface AppSpec extends ImageSettings {
   readonly rollout?: RolloutSpec | undefined;
   /** From 1 to 100. `priorityOf` supplies the default. Marathon responses omit it. */
   readonly priority?: number | undefined;
-  /** Which exits of a task are final. Undefined means that every task is restarted. Marathon responses omit it. */
+  /** Restart policy for tasks that exit. Undefined means always restart. Marathon responses omit it. */
   readonly restart?: 'on-failure' | 'never' | undefined;
   /** Backup settings for the persistent volumes. Marathon responses omit them. */
   readonly backup?: BackupSettings | undefined;

@@ -16,7 +16,10 @@ export const DEFAULT_CHECK_DELAY_SECONDS = 15;
 
 /** Label of a port mapping. With the value `container`, `$PORT0` and `$PORT_NAME` hold the container port and not the host port. */
 export const PORT_VARIABLES_LABEL = 'mesoctl.port-variables';
-/** With the value `true`, makes a port private. As a label, it survives the read-modify-write of a Marathon client. */
+/**
+ * Port label that makes the port private if its value is `true`. A label is used because it survives a Marathon
+ * client's read-modify-write.
+ */
 export const PRIVATE_PORT_LABEL = 'mesoctl.private';
 
 export function isPrivatePort({ labels }: Pick<PortMapping, 'labels'>): boolean {
@@ -71,7 +74,10 @@ export function isResidentApp(spec: Pick<AppSpec, 'container' | 'sharedVolumes'>
   return spec.sharedVolumes !== undefined || hasPersistentVolumes(spec);
 }
 
-/** Returns what the reservations of the app's instances hold. A change of it stops all instances first. */
+/**
+ * Returns whether the app has per-instance persistent volumes (`own`), only shared volumes, or neither. A deployment
+ * that changes this kind stops all instances first.
+ */
 export function volumeKindOf(spec: Pick<AppSpec, 'container' | 'sharedVolumes'>): 'own' | 'shared' | 'none' {
   if (hasPersistentVolumes(spec)) return 'own';
   return spec.sharedVolumes === undefined ? 'none' : 'shared';

@@ -14,7 +14,7 @@ interface IndexRange {
 /** A sorted set of indexes. The position of an index is the number of lower indexes in the set. */
 export class ArrayIndexes {
   readonly count: number;
-  /** Maximum number of concurrent tasks: the N of "%N". */
+  /** Maximum number of concurrent tasks, from the "%N" suffix of the array expression. */
   readonly maxActive: number | undefined;
   readonly #ranges: (IndexRange & { readonly position: number })[] = [];
 

@@ -48,7 +48,7 @@ export interface PersistentVolume {
   readonly constraints: readonly Constraint[];
 }
 
-/** The use of a project's volume, which all instances of several apps and jobs can mount at once. */
+/** A mount of a project's shared volume. All instances of several apps and jobs can mount the volume at once. */
 export interface SharedVolumeMount {
   /** The project and the volume's name, such as "shop:pgdata". */
   readonly volume: string;
@@ -57,7 +57,7 @@ export interface SharedVolumeMount {
   readonly mode: 'RO' | 'RW';
 }
 
-/** The key `backup` of an app or project, as it is written. */
+/** The `backup` settings of an app or project, stored as written in the document. */
 export interface BackupSettings {
   readonly secret: string;
   readonly cron?: string | undefined;

@@ -31,7 +31,7 @@ export function needsNewTasks(before: AppSpec, after: AppSpec): boolean {
 
 type PinnedSpec = { readonly spec: AppSpec; readonly imageDigests?: ImageDigests | undefined };
 
-/** Whether two versions of an app have the same tasks, apart from the versions of their secrets. */
+/** Whether two versions of an app would launch identical tasks, ignoring secret versions. */
 export function haveSameTasks(a: PinnedSpec, b: PinnedSpec): boolean {
   return isDeepEqual(a.imageDigests, b.imageDigests) && !needsNewTasks(a.spec, b.spec);
 }
@@ -51,7 +51,10 @@ export function isDeepEqual(a: unknown, b: unknown): boolean {
   return true;
 }
 
-/** Gives a restored definition the current backup settings. Older ones could end backups, or prune them with a smaller `keep`. */
+/**
+ * Returns a restored definition with the current backup settings. Restoring the old settings could disable backups, or
+ * delete some because of a smaller `keep`.
+ */
 export function withBackupOf<Spec extends Pick<AppSpec, 'backup'>>(
   spec: Spec,
   { backup }: Pick<AppSpec, 'backup'>,

@@ -43,7 +43,7 @@ export function pinnedName(digests: ImageDigests | undefined, name: string): str
   return digest === undefined ? name : `${name}@${digest}`;
 }
 
-/** Returns the pins of the definition's images, or undefined if there are none. */
+/** Returns the entries of `digests` for the images that the definition uses, or undefined if there are none. */
 export function selectPins(
   spec: SpecWithImages,
   digests: ImageDigests | undefined,

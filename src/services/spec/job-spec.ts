@@ -47,14 +47,14 @@ export type RunSettings = BatchSettings & { readonly maxLaunchDelaySeconds?: num
 export interface RunSpec extends ImageSettings, BatchSettings {
   readonly cmd?: string | undefined;
   readonly args?: readonly string[] | undefined;
-  /** The working directory of a job without an image. Metronome's responses omit it, `output` and `error`. */
+  /** The working directory of a job without an image. Metronome's responses omit this key and the next two. */
   readonly workdir?: string | undefined;
-  /** Patterns for the files that receive the output (jobs/run-command.ts). Without `error`, `output` gets both streams. */
+  /** File name pattern for stdout (jobs/run-command.ts). Stderr goes to the same file unless `error` is set. */
   readonly output?: string | undefined;
   readonly error?: string | undefined;
   /**
-   * What the client attaches to the task. Set only on a run, which is stopped unless the client keeps renewing its
-   * lease.
+   * Whether the client attaches its stdin or a terminal to the task. Set only on a run, never on a job. The run is
+   * stopped unless the client keeps renewing its lease.
    */
   readonly interactive?: 'stdin' | 'terminal' | undefined;
   readonly cpus: number;
@@ -105,10 +105,13 @@ export const UNLIMITED_WAIT_SECONDS = 2 ** 31 - 1;
 /** The default of `maxLaunchDelaySeconds` in Metronome and in earlier releases. */
 export const METRONOME_WAIT_SECONDS = 3600;
 
-/** The variable with the directory in which a run without `workdir` and image starts, if the agent has that directory. */
+/**
+ * Environment variable that holds the starting directory of a run with neither `workdir` nor an image. It applies only
+ * if the directory exists on the agent.
+ */
 export const SUBMIT_DIR_VARIABLE = 'MESOCTL_SUBMIT_DIR';
 
-/** How long an interactive run outlives the last renewal by its client. */
+/** An interactive run is stopped if its client does not renew the lease within this time. */
 export const INTERACTIVE_LEASE_MS = 120_000;
 
 /** Maximum number of parents of a job, and of conditions of a run. */

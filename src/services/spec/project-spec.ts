@@ -17,7 +17,10 @@ export interface ProjectSpec {
   /** The services by name. `needs` has no cycle. */
   readonly services: Readonly<Record<string, ServiceSpec>>;
   readonly volumes: Readonly<Record<string, ProjectVolume>>;
-  /** The versions of the project's own secrets. The references in `services` name them, as in `shop/db@3`. */
+  /**
+   * The version of each of the project's secrets. Secret references in `services` include this version, as in
+   * `shop/db@3`.
+   */
   readonly secrets: Readonly<Record<string, number>>;
   readonly release: ReleaseSettings;
   readonly backup?: BackupSettings | undefined;
@@ -28,7 +31,10 @@ export type NeedCondition = 'started' | 'ready' | 'succeeded';
 export type ServiceSpec = {
   readonly needs: Readonly<Record<string, NeedCondition>>;
   readonly imageDigests?: ImageDigests | undefined;
-  /** The native keys in which an adopted service differs from `spec`. They apply at its next change or restart. Never empty. */
+  /**
+   * For a service that 0.2.0 deployed from a Compose file, the native keys in which the running definition still
+   * differs from `spec`. They take effect at the service's next change or restart. Never empty.
+   */
   readonly deferred?: readonly string[] | undefined;
 } & (
   | { readonly kind: 'app'; readonly spec: AppSpec }
@@ -41,7 +47,7 @@ export interface ProjectVolume {
   readonly perInstance?: Pick<PersistentVolume, 'type'> | undefined;
   /** Whether a new volume gets the files that the image has at its mount point. */
   readonly isFilled: boolean;
-  /** Whether an earlier image may run on data that a later one has written. */
+  /** Whether a rollback may run an older image on data that a newer image has written. */
   readonly allowsRollback: boolean;
 }
 

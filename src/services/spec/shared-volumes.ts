@@ -14,13 +14,16 @@ export function sharedVolumesOf({ sharedVolumes = [] }: Workload): readonly stri
   return [...new Set(sharedVolumes.map(({ volume }) => volume))];
 }
 
-/** Returns the mount of a shared volume whose path another volume has too. */
+/** Returns the first shared volume mount that has the same path as one of the container's volumes. */
 export function findHiddenMount({ container, sharedVolumes }: Workload): SharedVolumeMount | undefined {
   const normalize = ({ containerPath }: { readonly containerPath: string }) => containerPath.replace(/\/+$/, '');
   return sharedVolumes?.find((mount) => container?.volumes.some((other) => normalize(other) === normalize(mount)));
 }
 
-/** Returns where a task has the volume in its sandbox. Its other mounts refer to that directory. */
+/**
+ * Returns the mount of a shared volume inside the task's sandbox. The task's other mounts of the volume use that
+ * directory as their source.
+ */
 export function sandboxMountOf({ sharedVolumes = [] }: Workload, volume: string): SharedVolumeMount {
   const mounts = sharedVolumes.filter((mount) => mount.volume === volume);
   const [first, second] = mounts;

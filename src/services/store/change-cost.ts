@@ -1,4 +1,7 @@
-/** Estimates how much a request adds to the store. Requests that delete, stop or scale down, or restart an app, cost nothing, so a full store admits them. */
+/**
+ * Estimates how much a request adds to the store. Deleting, stopping, scaling down and restarting an app cost nothing,
+ * so they are allowed even if the store is full.
+ */
 
 import type { Job } from '../api/records/jobs.js';
 import type { ServicesView } from '../core/model/view.js';
@@ -67,7 +70,10 @@ export function costOfRelease(
   return { bytes: 2 * sizeOf({ ...spec, services }), keys: KEYS_PER_RELEASE };
 }
 
-/** Estimates the store cost of a job change. `pending` is the definition that the same request gives the job. */
+/**
+ * Estimates the store cost of a job change. `pending` is the job's new definition, if the same request also creates or
+ * replaces the job.
+ */
 export function costOfJobChange(
   change: JobChange,
   view: Pick<JobsView, 'jobs' | 'runsOf'>,

@@ -2,7 +2,7 @@
  * Decides when pages of instances are written. Normally a step rewrites the pages that it changes. During a burst it
  * appends one journal entry instead, and the pages follow later as checkpoints.
  *
- * Invariants: the stored entries hold every change since the oldest of them, so replaying them over a newer page is
+ * Invariants: the journal holds every change since its oldest entry, so replaying it over a newer page is
  * harmless. An entry is deleted only after, or together with, the checkpoints of all its pages.
  */
 import { decodeValue, encodeJournalEntry } from './codec.js';
@@ -16,18 +16,21 @@ interface StoredPageChanges extends StoredInstancePage {
   readonly removed: readonly string[];
 }
 
-/** The `#load` from which changes go to the journal. It corresponds to about 20 full pages a second. */
+/** Changes go to the journal once `#load` reaches this value, which corresponds to about 20 full pages a second. */
 const BURST_LOAD = 8_000;
-/** The fixed cost of writing a page, in instances. */
+/** Fixed overhead that each page write adds to `#load`, expressed as a number of instances. */
 const PAGE_LOAD = 20;
 /** Journal length that forces checkpoints: a tenth of the namespace's key limit. */
 const MAX_ENTRIES = 10_000;
 
 export class InstanceJournal {
   readonly #pages: InstancePages;
-  /** The ids that the current step has changed. */
+  /** The ids of the instances that the current step has changed, by page. */
   readonly #step = new Map<InstancePage, string[]>();
-  /** The pages that need a checkpoint, in the order of the first entry that each lacks, with that entry's number. */
+  /**
+   * Maps each page that needs a checkpoint to the number of the first journal entry that its stored value lacks.
+   * Ordered by that number.
+   */
   readonly #stale = new Map<InstancePage, number>();
   /** The stored entries, oldest first. */
   readonly #entries: { readonly number: number; readonly bytes: number }[] = [];
@@ -45,7 +48,7 @@ export class InstanceJournal {
     return this.#entries.length === 0;
   }
 
-  /** Whether the journal is too long, or no longer wanted. */
+  /** Whether stale pages should be written: there is no burst, or the journal has reached its size or entry limit. */
   get needsCheckpoint(): boolean {
     if (this.#stale.size === 0) return false;
     return this.#load < BURST_LOAD || this.#bytes >= this.#maxBytes || this.#entries.length >= MAX_ENTRIES;
@@ -83,7 +86,10 @@ export class InstanceJournal {
     }
   }
 
-  /** Adds the step's key changes to `out`. It may write more pages than it has changed, so that checkpoints catch up under any load. */
+  /**
+   * Adds the step's store writes to `out`: a journal entry, page checkpoints or both. It may checkpoint one page more
+   * than the step changed, so that the backlog shrinks under any load.
+   */
   endStep(out: Map<string, Uint8Array | undefined>): void {
     if (this.#step.size === 0) return;
     if (this.#entries.length > 0 || !this.needsCheckpoint) {

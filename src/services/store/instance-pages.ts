@@ -1,6 +1,6 @@
 /**
- * Packs an app's instances into pages of 200 per store key. They compress well, and a takeover reads few values. A page
- * stays in memory only as its stored value, with the changes since then.
+ * Packs an app's instances into pages of 200 per store key. Pages compress well, and leave few values to read after a
+ * failover. In memory, a page is just its encoded value plus the changes made since it was encoded.
  *
  * Invariants: an instance never moves to another page. An empty page is dropped once its deletion has been encoded.
  */
@@ -25,7 +25,7 @@ export interface InstancePage {
   readonly key: string;
   readonly appId: string;
   readonly number: number;
-  /** The changes that `value` may lack, by instance id. Undefined is a removal. */
+  /** Changes that may not be in `value` yet, by instance id. Undefined marks a removed instance. */
   readonly changes: Map<string, Instance | undefined>;
   value: Uint8Array | undefined;
   /** The number of instances, after the changes. */
@@ -39,7 +39,10 @@ interface AppPages {
 
 export class InstancePages {
   readonly #apps = new Map<string, AppPages>();
-  /** What `read` has not reached yet, by key: a stored value, or a page that the journal has changed. */
+  /**
+   * The pages that `read` has not yielded yet, by store key. Each is a raw value, or a page object if the journal
+   * changed it.
+   */
   readonly #unread = new Map<string, Uint8Array | InstancePage>();
   readonly #reader = new InstanceReader();
   #instanceCount = 0;
@@ -64,7 +67,10 @@ export class InstancePages {
     return page;
   }
 
-  /** Decodes the loaded pages one at a time. The instances yielded so far may change meanwhile. */
+  /**
+   * Decodes the loaded pages, and yields the instances of each. Between yields, the caller may update instances that it
+   * has already received.
+   */
   *read(): Generator<readonly Instance[], void> {
     for (const [key, unread] of this.#unread) {
       this.#unread.delete(key);
@@ -101,7 +107,9 @@ export class InstancePages {
     return page;
   }
 
-  /** Merges a page's changes into its value, and returns that. Returns undefined if the page is empty. */
+  /**
+   * Merges the pending changes into `page.value`, and returns the new value. Returns undefined if the page is empty.
+   */
   encode(page: InstancePage): Uint8Array | undefined {
     const { appId, changes, number } = page;
     const lines = new Map<string, string>();
@@ -120,7 +128,10 @@ export class InstancePages {
     return page.value;
   }
 
-  /** Returns the JSON of each instance. A page has one per line, so only a page written before 0.3.0 needs parsing. */
+  /**
+   * Returns the JSON text of each instance in a page. Pages store one instance per line, except those written before
+   * 0.3.0, which must be parsed.
+   */
   #linesOf({ key, value }: InstancePage): readonly string[] {
     if (value === undefined) return [];
     const text = decodeText(key, value);

@@ -1,4 +1,4 @@
-/** Attributes store keys to roles, for their share of the store. */
+/** Determines which store keys belong to which roles, so that their share of the store can be enforced. */
 
 import { isBoundTo } from '../../security/rules/shares.js';
 import { SECRET_CLAIM_PREFIX } from '../../security/secrets/project-claims.js';

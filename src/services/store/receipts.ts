@@ -1,8 +1,8 @@
 /**
  * The stored replies to requests that had an idempotency key.
  *
- * Invariant: a receipt is kept for `KEEP_MS` after it was added or loaded, unless newer receipts need its space and its
- * owner uses the most.
+ * Invariant: a receipt is kept for `KEEP_MS` after it was added or loaded, unless space runs out. In that case, the
+ * oldest receipt of the owner that uses the most space is evicted.
  */
 import { assertPresent } from '../../base/assert.js';
 import { decodeValue, encodeValue } from './codec.js';

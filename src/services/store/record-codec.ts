@@ -39,8 +39,8 @@ type DeploymentHead = Omit<Deployment, 'original'>;
 type StoredReservation = Extract<StoredRecord, { readonly kind: 'reservation' }>;
 
 /**
- * Record kind of a reservation that outlives its app. Releases before 0.3.0 would destroy the volumes of a normal
- * record, but ignore this kind and see an orphan.
+ * Record kind for a reservation that outlives its app. Releases before 0.3.0 would destroy its volumes if it were a
+ * normal reservation record. They ignore this kind, and treat the reservation as orphaned instead.
  */
 const APPLESS_RESERVATION = 'project-reservation';
 
@@ -96,7 +96,10 @@ export class RecordCodec {
     return this.#parts.split(this.#files.withContentChanges(out));
   }
 
-  /** Returns key changes that shorten the journal, if it needs that. */
+  /**
+   * Returns the store writes that checkpoint up to `maxPages` pages and trim the journal. Empty if no checkpoint is
+   * needed.
+   */
   checkpoint(maxPages: number): KeyChanges {
     const out = new Map<string, Uint8Array | undefined>();
     this.journal.checkpoint(out, maxPages);
@@ -107,7 +110,10 @@ export class RecordCodec {
     return this.#pages.instanceCount;
   }
 
-  /** Decodes the instances page by page, so that they need not all be in memory twice. Exhaust it after `decode`. */
+  /**
+   * Decodes the instances page by page, to avoid holding them all in memory twice. Call it after `decode`, and iterate
+   * to the end.
+   */
   *readInstances(): Generator<StoredRecord, void> {
     for (const page of this.#pages.read()) for (const instance of page) yield { kind: 'instance', instance };
   }

@@ -15,7 +15,10 @@ export const INGRESSES_PREFIX = 'part/-9/';
 export const USAGE_KEY = 'part/-4/usage';
 /** Prefix of file contents, followed by their SHA-256. It is not under `part/`, so that no earlier release deletes them. */
 export const FILE_CONTENT_PREFIX = 'file/';
-/** Prefix of journal entries, followed by consecutive numbers. It is not under `part/` either. */
+/**
+ * Key prefix of journal entries, followed by a sequence number. It is not under `part/`, so that no earlier release
+ * deletes them.
+ */
 export const JOURNAL_PREFIX = 'journal/';
 /** Maximum size of an id within a key. Keys are limited to 512 bytes, including prefix and suffix. */
 const MAX_ID_BYTES = 400;

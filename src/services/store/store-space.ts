@@ -65,7 +65,8 @@ export class StoreUsageTracker {
       this.#bytes += size - (this.#sizes.get(key) ?? 0);
       if (value === undefined) this.#sizes.delete(key);
       else this.#sizes.set(key, size);
-      // A chunk has no format byte, so its data may begin like a reference.
+      // Do not decode chunks: they have no format byte, so their data could be mistaken for a reference to other
+      // chunks.
       const parts = value && parsePartKeyNumber(key) === undefined ? decodePartsRef(value) : undefined;
       if (parts === undefined) this.#chunks.delete(key);
       else this.#chunks.set(key, chunkKeysOf(parts));

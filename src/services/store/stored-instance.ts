@@ -1,8 +1,11 @@
-/** Converts between instances and their stored form. The fields are listed, because that is many times faster than a rest pattern. */
+/**
+ * Converts between instances and their stored form. Fields are copied one by one, which is many times faster than rest
+ * destructuring.
+ */
 import type { ConfigId } from '../api/records/apps.js';
 import type { Instance, InstancePlacement } from '../api/records/instances.js';
 
-/** Status updates and checks restore these fields after a takeover. */
+/** Instance fields that are not stored. Status updates and checks restore them after a scheduler failover. */
 type ReportedField = 'isHealthy' | 'readiness' | 'task' | 'containers';
 
 export type StoredInstance = Omit<Instance, ReportedField | 'configId' | 'health' | 'isReady'> & {
@@ -43,7 +46,10 @@ export function toStoredInstance(instance: Instance): Required<StoredInstance> {
   };
 }
 
-/** Creates instances that have one shape, and that share their equal strings and empty collections. */
+/**
+ * Creates instances from their stored form. To save memory, they all have the same object shape, and share equal
+ * strings and empty collections.
+ */
 export class InstanceReader {
   readonly #strings = new Map<string, string>();
 

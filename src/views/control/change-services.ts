@@ -20,7 +20,8 @@ export async function changeApp(
     return native.act({ ...target, ...rollback, if_version: from }, signal);
   };
   await send().catch((error) => {
-    // The view offers the force option in its confirmation prompt, so the advice for the command line does not apply.
+    // Omit the command-line advice for a locked app, because the view offers to force the change in its confirmation
+    // prompt.
     throw withConflictAdvice(error, 'locked', []);
   });
 }

@@ -93,7 +93,7 @@ export class CommandDispatcher {
         void this.#runAction(() => this.#services.change(command));
         return;
       case 'change-project':
-        // The title makes a failure open a panel, because an explanation of a data risk exceeds the status bar.
+        // With a title, a failure is shown in a panel. A warning about data loss would not fit in the status bar.
         void this.#runAction(() => this.#services.change(command), `The change of ${command.project} failed`);
         return;
       case 'follow-services':

@@ -1,4 +1,7 @@
-/** Loads the page of one project repeatedly. While the project is unchanged, most loads take a single request. */
+/**
+ * Loads and caches the data for a project's detail page. While the project is unchanged, most refreshes take one
+ * request.
+ */
 
 import { stringify } from '../../base/text/yaml.js';
 import type { ProjectResource } from '../../services/api/projects.js';
@@ -89,7 +92,7 @@ async function fetchLogTasks(
     .sort(([a], [b]) => a - b)
     .slice(0, MAX_FOLLOWED_TASKS)
     .map(([, task]) => task);
-  // A rollback may have removed the service that failed.
+  // Add the task that the verdict names if it is missing, which happens if a rollback removed its service.
   const { name, task } = causeOf(project).subject;
   const key = task && taskRowKey(frameworkId, task);
   if (key && !tasks.some((one) => one.key === key))

@@ -54,7 +54,7 @@ export class ServiceDetailLoader {
     const { id, problem, verdict, version } = report;
     if (this.#versions[0]?.version !== version)
       this.#versions = describeVersions((await services.history(id, signal)).versions);
-    // A rollout is routine until an instance has to wait or fails a check.
+    // Skip the explanation for a rollout in progress, unless it has a problem, a waiting instance or a failed check.
     const isUnderWay = verdict.code === 'starting' || verdict.code === 'stabilizing';
     const isRoutine = isUnderWay && (problem ?? report.wait ?? report.instances?.find(findFailedCheck)) === undefined;
     const subject =

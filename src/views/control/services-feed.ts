@@ -83,7 +83,7 @@ export class ServicesFeed {
   #mayListen = true;
   #wake = new AbortController();
   #rowCount = 0;
-  /** The projects on the screen. A change of one service affects all rows of its project. */
+  /** Names of the displayed projects. A change to any of a project's services refreshes all of its rows. */
   #projects = new Set<string | undefined>();
   #lastFullRefresh = NEVER;
   #lastPartialRefresh = NEVER;

@@ -9,8 +9,8 @@ import { collectTaskWarnings } from '../fields/services/task-warnings.js';
 import { toEvidence, withEvidence } from './explanation.js';
 
 /**
- * Appends the app's warnings. The verdict's advice takes precedence over theirs, except for an unavailable secret,
- * which must be fixed first.
+ * Appends the app's warnings to the explanation. A warning's advice does not replace the verdict's, unless the app is
+ * only stabilizing or a secret is unavailable, which must be fixed first.
  */
 export function withAppWarnings(report: AppReport, explanation: WhyExplanation): WhyExplanation {
   const ofTasks = collectTaskWarnings(report).map(({ commands, message, remedy }) =>
@@ -45,7 +45,7 @@ function explainProblem({ problem, spec, verdict }: AppReport): WhyExplanation |
     case 'secret-unavailable':
       return undefined;
     default:
-      // A task warning names the agents that an `instances: all` app is missing from.
+      // Skip `instances: all` apps, because a task warning already lists the agents that have no instance.
       if (spec.allAgents === true) return undefined;
       return toEvidence(summary, { text: 'Check its recent events.', commands: [sh`mesoctl app show ${name}`] });
   }

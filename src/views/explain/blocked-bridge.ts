@@ -40,7 +40,10 @@ function bridgeAgentsOf({ instances = [], lastFailure, ready, spec, wanted }: Ap
   return places.flatMap((place) => place?.agentId ?? []);
 }
 
-/** Says which machines the app's private ports admit, and what their agents have dropped. Returns undefined for an app without any. */
+/**
+ * Describes which machines may connect to the app's private ports, and how many connection attempts were dropped.
+ * Returns undefined if the app has no private ports.
+ */
 export async function describePrivatePorts(
   client: Client,
   report: AppReport,

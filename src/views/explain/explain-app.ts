@@ -1,4 +1,7 @@
-/** Explains an app: the scheduler's verdict, the allocator's figures, and what only its agents know. */
+/**
+ * Explains an app's state by combining the scheduler's verdict, the allocator's placement data and diagnostics from
+ * agents.
+ */
 
 import { formatAge, formatCountWithNoun, formatLocalDateTime } from '../../base/text/format.js';
 import { simplifyFailureMessage } from '../../services/api/messages/plain-cause.js';
@@ -58,7 +61,10 @@ function awayText({ instances = [], verdict }: AppReport): string | undefined {
   return `${away.length} instances are on agents that are not connected.`;
 }
 
-/** Mentions an upcoming drain or maintenance, for which replacements are waiting although all instances may be ready. */
+/**
+ * Describes an upcoming drain or maintenance. This explains why replacement instances are waiting even if all current
+ * instances are ready.
+ */
 function maintenanceText({ instances = [], wait }: AppReport): string | undefined {
   const live = wait === undefined ? [] : instances.filter(({ phase }) => phase !== 'stopping');
   const drained = live.find(({ isEvacuating }) => isEvacuating)?.place;

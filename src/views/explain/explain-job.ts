@@ -1,4 +1,7 @@
-/** Explains a job: the scheduler's verdict, the allocator's figures for a waiting run, and what only agents know. */
+/**
+ * Explains a job's state by combining the scheduler's verdict, the allocator's placement data for a waiting run, and
+ * diagnostics from agents.
+ */
 
 import { formatAgeSince, formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
@@ -36,12 +39,13 @@ async function queryCluster(
       (await explainUnreachableTasks(run, client, signal)) ??
       (members ? undefined : explainImpairedTasks(client, { ...spec.run, name: jobId, taskIds: [taskId] }, signal))
     );
-  // The free resources are kept for GPU tasks, but the master would report them as available.
+  // Do not query the master: it would report resources as available that the scheduler is keeping for GPU tasks.
   if (queued?.plan?.sparesGpus === true) return undefined;
   const reason = queued?.reason.type ?? 'offers';
   if (queued?.reason.type === 'claim' && ['no-agents', 'over-share'].includes(queued.reason.state))
     return explainOtherClaims(spec.run.role, client, signal);
-  // The master explains one task, so it cannot explain a gang.
+  // Query the master only for a run that is ready to be placed. Gangs are skipped, because the query covers a single
+  // task.
   if (state !== 'waiting' || notBefore > nowMs || spec.run.nodes !== undefined || run.blockedBy) return undefined;
   if (!['offers', 'no-claims', 'too-large', 'limit'].includes(reason)) return undefined;
   const { commands, first_step, ...figures } = await explainPlacement(client, spec.run, signal);
@@ -49,7 +53,7 @@ async function queryCluster(
   return first_step === undefined || reason === 'limit' ? figures : { ...figures, commands, first_step };
 }
 
-/** Names the other roles' claims that hold agents, for a run whose own claim holds none. */
+/** Explains why a run's claim holds no agents, by listing the claims of other roles that do hold some. */
 async function explainOtherClaims(
   role: string,
   client: ExplainClient,

@@ -56,7 +56,7 @@ export async function explainAppPlacement(
   if (wait?.delayLeftMs !== 0 || spec.allAgents === true || !PLACING.has(verdict.code)) return undefined;
   const [figures, response] = await Promise.all([
     explainPlacement(client, spec, signal),
-    // A master of 0.1.0 or 0.2.0 may reject this call.
+    // Ignore errors, because a master of 0.1.0 or 0.2.0 may reject LIST_CLAIMS.
     client.callExtension({ type: 'LIST_CLAIMS' }, { signal }).catch(() => undefined),
   ]);
   const ofClaims = explainClaims(response?.claims ?? [], spec, figures);
@@ -116,7 +116,7 @@ function explainClaims(
       commands,
     });
   const ahead = holding.find(({ claim }) => (claim.priority ?? 0) > priorityOf(spec))?.claim;
-  // Waiting does not help an app that no agent could run.
+  // Blame higher-priority work only if the app would otherwise fit on some agent.
   const couldFit = reasons.some(({ code }) => code === 'IN_USE' || code === 'CLAIMED' || code === 'FILTERED');
   if (ahead === undefined || !couldFit) return undefined;
   return toEvidence(

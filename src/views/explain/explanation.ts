@@ -23,7 +23,10 @@ export function toEvidence(summary: string, { commands = [], text }: Advice): Wh
   return { summary, first_step: text, commands: [...commands] };
 }
 
-/** Appends the evidence to the summary. An item with a `first_step` is more specific, and replaces earlier advice. */
+/**
+ * Appends each evidence item to the explanation's summary. An item's `first_step` replaces the earlier advice, because
+ * it is more specific.
+ */
 export function withEvidence(
   explanation: WhyExplanation,
   ...evidence: readonly (WhyExplanation | string | false | undefined)[]

@@ -15,8 +15,8 @@ type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
 const MAX_AGENTS = 20;
 
 /**
- * Names an agent that answers neither the scheduler's checks of the app nor a request from this process. For ready
- * instances that the scheduler does not probe, the request from this process is the only evidence.
+ * Detects an unresponsive agent that the master still considers connected, by sending it a request directly. Agents are
+ * tried if an instance is stopping, does not answer health checks, or is ready but not probed by the scheduler.
  */
 export async function explainSilentAgents(
   client: Client,

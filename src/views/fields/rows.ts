@@ -105,7 +105,7 @@ export interface ProblemEntry {
   readonly text: string;
   /** When it began, in Unix seconds. */
   readonly since: number;
-  /** The name of the subject. */
+  /** The name of the object that has the problem, such as an agent or app. */
   readonly name: string;
   readonly link: ViewLink | undefined;
   readonly cause: string;
@@ -116,7 +116,7 @@ export interface ProblemEntry {
 export interface Problem extends ProblemEntry {
   /** Counts the affected workloads, such as `5 apps and 1 job`. */
   readonly impact: string;
-  /** The first symptoms of workloads other than the subject. */
+  /** Symptoms of other workloads that this problem affects. The list is truncated if `hasMoreAffected` is true. */
   readonly affected: readonly ProblemEntry[];
   readonly hasMoreAffected: boolean;
 }

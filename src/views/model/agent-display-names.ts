@@ -1,6 +1,7 @@
 /**
- * Looks up the names of agents that advertise an IP address, such as `oak@10.0.0.1`. The name includes the address,
- * because constraints and list commands use only that. The master's FIND call accepts it. Pure.
+ * Looks up display names, such as `oak@10.0.0.1`, for agents that advertise an IP address. A display name includes the
+ * address, because constraints and list commands use only the address. The master's FIND call accepts display names.
+ * Pure.
  */
 import type { Agent } from '../../wire/gen/mesoctl-api.js';
 import { qualifiedMachineName } from '../../wire/machine-name.js';

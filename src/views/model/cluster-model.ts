@@ -37,9 +37,12 @@ export interface ClusterModel {
   tick(nowUnixMs: number): void;
   /** Estimates the current master time in Unix seconds, for computing ages. Keeps advancing while disconnected. */
   masterTime(nowUnixMs: number): number;
-  /** Returns the first `limit` problems of the leader's list. `services` overrides `setServiceProblems`. */
+  /**
+   * Returns the first `limit` problems of the cluster. If given, `services` is used instead of the status last passed
+   * to `setServiceProblems`.
+   */
   problems(limit: number, services?: ServicesStatus): ProblemList;
-  /** Replaces the result of polling the scheduler. */
+  /** Stores the latest problems and overview that were polled from the services scheduler. */
   setServiceProblems(problems: ServicesStatus): void;
   /** False until the first call of `setServiceProblems`. */
   readonly hasServicesStatus: boolean;

@@ -10,7 +10,7 @@ import { NameIndex } from './name-index.js';
 import { RowTable } from './table.js';
 import { TotalsTracker } from './totals.js';
 
-/** Whether sort orders and events use advertised hostnames, which `--json` needs, or display names. */
+/** How agents are named in sort orders and events: by advertised hostname, which `--json` needs, or by display name. */
 export type Naming = 'advertised' | 'display';
 
 export class ModelState {

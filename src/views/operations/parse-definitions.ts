@@ -18,7 +18,7 @@ export interface SourceDocument {
   readonly locate: (at: FieldPath, message: string) => string;
 }
 
-/** `source` is the document that contains the definition. A group contains several. */
+/** A definition with the document that contains it. All definitions of a group share one `source`. */
 export type LocatedDefinition = AppOrJobDefinition & { readonly source: SourceDocument };
 
 /** Receives a warning that begins with the file, line and column. */
@@ -102,7 +102,10 @@ export function parseDefinitionFile(
   throw new MesoError('BAD_INPUT', shown.join('\n'), { details: first.details });
 }
 
-/** Returns the path within a native document, which may be an item of a list. Errors of the older format show no path. */
+/**
+ * Returns the path to show in an error: `at` relative to its native document, without leading list indexes. The path is
+ * empty for the older format.
+ */
 function nativePathOf(value: unknown, at: FieldPath): FieldPath {
   if (Array.isArray(value)) return nativePathOf(value[Number(at[0])], at.slice(1));
   return isNativeDocument(value) ? at : [];

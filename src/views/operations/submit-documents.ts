@@ -1,4 +1,7 @@
-/** Sends documents to the scheduler, and restates its errors and warnings in terms of the text or the flags from which they came. */
+/**
+ * Sends documents to the scheduler, and maps its errors and warnings back to the file positions or command-line flags
+ * that caused them.
+ */
 import { MesoError } from '../../base/error.js';
 import type { ChangeResponse, ErrorResponse } from '../../services/api/changes.js';
 import type { FieldPath } from '../../services/api/definitions.js';

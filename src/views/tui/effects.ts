@@ -99,7 +99,7 @@ export function entityOf(link: ViewLink | undefined): EntityRef | undefined {
 const WORKLOAD_KINDS = { projects: 'project', apps: 'app', jobs: 'job' } as const;
 
 export function openEffect({ key, table }: ViewLink, page?: string): Destination {
-  // Masters and volumes have no screen, and the problem list shows the details.
+  // Masters and volumes have no screen of their own, so open the problem list, which shows their details.
   if (table === 'masters' || table === 'volumes') return { kind: 'open-problems' };
   if (key === '') return { kind: 'go', screen: table === 'projects' ? 'apps' : table };
   if (!isServicesTable(table)) return { kind: 'open', subject: { table, key }, page };

@@ -150,7 +150,7 @@ export interface TimelineResponse {
   readonly open: readonly Problem[];
   /** Why the history of the requested time is incomplete. Empty if it is complete. */
   readonly gap: string;
-  /** Newest first. */
+  /** The problems and changes, newest first. */
   readonly rows: readonly TimelineRow[];
   /** The start of the period that `rows` covers. The period is shorter than a day if there are too many rows. */
   readonly since: number;

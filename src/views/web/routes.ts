@@ -27,7 +27,10 @@ export interface NavEntry {
   readonly isMain?: boolean;
 }
 
-/** The last sidebar section, which moves up if frameworks other than the built-in scheduler are registered. */
+/**
+ * The sidebar section for frameworks. It comes last, but moves up if frameworks other than the built-in scheduler are
+ * registered.
+ */
 export const FRAMEWORKS_GROUP = 3;
 
 /** All routes, in their order within a sidebar section. */

@@ -246,7 +246,7 @@ function integerReader(bits: 32 | 64, isSigned: boolean): ValueReader {
 const floating: ValueReader = (value) => Number(numeric(value));
 
 const NOT_BASE64 = /[^A-Za-z0-9+/\t-\r ]/;
-/** Matches a character outside Latin-1. V8 needs no scan for this on a one-byte string. */
+/** Matches a character outside Latin-1. On a one-byte string, V8 fails the match without scanning. */
 const NOT_LATIN1 = /[\u0100-\uffff]/;
 
 /** Decodes base64 as Mesos does: it skips white space, stops at the first `=` and drops an incomplete last byte. */

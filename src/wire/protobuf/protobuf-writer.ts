@@ -196,7 +196,8 @@ export class ReverseWriter {
 }
 
 /**
- * Copies at least four bytes, four at a time. For a short text, this is faster than native code and than `charCodeAt`.
+ * Copies `length` bytes, which must be at least 4, as 32-bit words. For short text, this is faster than a native call
+ * or `charCodeAt`.
  */
 function copyWords(source: DataView, from: number, target: DataView, to: number, length: number): void {
   const last = length - 4;

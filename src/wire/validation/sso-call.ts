@@ -21,9 +21,9 @@ export function validateSetSso(call: SetSso): Rejection | undefined {
     return reject('invalid', `Expecting 'set_sso' to have at most ${MAX_CHARS} characters`);
   if (client_id === '') return missingFieldError('set_sso.provider.client_id');
   const isUrl = (text: string) => HTTPS_URL.test(text) && URL.canParse(text);
-  // Given the URL of the discovery document itself, openid-client would not check the issuer in it.
+  // Reject discovery document URLs, because openid-client skips its issuer check when given one.
   const isIssuer = (text: string) => isUrl(text) && !text.includes('/.well-known/');
-  // The provider compares the URL as text, and the token request contains its normalized form.
+  // Require a normalized URL: the token request sends the normalized form, and the provider compares it as text.
   const isRedirect = (text: string) => isUrl(text) && new URL(text).href === text && /\/ui\/?$/.test(text);
   return (
     check([issuer], isIssuer, 'an issuer: use an https URL without a query or /.well-known/') ??

@@ -14,7 +14,10 @@ const MAX_TEAM_BYTES = 64 * 1024;
 const NAME = /^[A-Za-z0-9][\w.-]{0,62}$/;
 const DOMAIN = /^(?=.{1,253}$)[a-z0-9][a-z0-9-]*(?:\.[a-z0-9][a-z0-9-]*)*$/;
 const NORMALIZED_PATH = /^(?:\/|(?:\/(?!\.\.?(?:\/|$))[^/\0]+)+)$/;
-/** The token claims of which a CI rule needs at least one, or it would match the jobs of all the issuer's customers. */
+/**
+ * A CI rule must check at least one of these token claims. Otherwise it would match the jobs of all the issuer's
+ * customers.
+ */
 const IDENTIFYING_CLAIMS = ['repository_id', 'project_id', 'sub'];
 
 interface TeamError {
@@ -59,7 +62,7 @@ function validateCiRule({ claims = {}, issuer }: CiRule): TeamError | undefined 
 function validatePolicy(policy: TeamPolicy): TeamError | undefined {
   const { driver_volumes = [], host_paths = [], host_user, networks = [], seccomp } = policy;
   if (networks.length === 0) return { key: 'networks', why: 'a team needs at least one, such as bridge' };
-  // Leading zeros would give one user several names.
+  // Reject root, and a leading zero or sign, which would allow several spellings of the same uid.
   if (host_user !== undefined && (!SYSTEM_USER.test(host_user) || /^(?:root$|[0+-])/.test(host_user)))
     return invalid('host_user', host_user, 'the name or number of a user other than root');
   const paths = host_paths.map(({ path }) => path);

@@ -60,7 +60,7 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   if (id === undefined) return new SpecErrors('type', [{ at: ['id'], why: 'is required' }]);
   const { app, errors } = convertDeprecatedFields(read);
   const isMerged = isPartial && existing !== undefined;
-  // Marathon's clients never see the shared volumes, so they change only if the request names them.
+  // Keep the stored shared volumes unless the request sets the key, because Marathon clients never see it.
   const { sharedVolumes } = (json as AppJson).sharedVolumes === undefined ? ((existing ?? {}) as AppJson) : app;
   const merged = { ...(isMerged && inheritedFields(app, existing)), ...app, sharedVolumes };
   const names = resolveScope(json, app, existing);
@@ -155,7 +155,8 @@ function resolveBackup(json: unknown, app: AppJson, existing: AppSpec | undefine
 }
 
 function* validateBackup(spec: AppSpec, existing: AppSpec | undefined): Iterable<FieldError> {
-  // A rollback to a version without volumes keeps the key, which must not block later changes.
+  // Skip the check if the stored app already has `backup` without volumes. A rollback can cause that, and it must not
+  // block later changes.
   if (existing?.backup !== undefined && !hasPersistentVolumes(existing)) return;
   if (spec.backup !== undefined && !hasPersistentVolumes(spec))
     yield {

@@ -1,12 +1,12 @@
-/** Applies the settings that a rollback keeps to a definition. Pure. */
+/** Builds the definition that a rollback deploys: the old version with some of the current settings. Pure. */
 
 import type { AppSpec } from '../app-spec.js';
 import { withBackupOf } from '../configuration.js';
 import { validateApp } from '../rules/app-rules.js';
 
 /**
- * Returns `restored` with the current backup settings and instance count. It keeps its own count if the current one is
- * invalid for it, as for a single-instance app.
+ * Returns `restored` with the app's current backup settings and instance count. If that count is invalid for
+ * `restored`, such as a single-instance app, the restored count is kept.
  */
 export function toRollbackSpec(
   restored: AppSpec,

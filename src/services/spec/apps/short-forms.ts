@@ -28,7 +28,10 @@ export interface ExpandedDefinition {
 
 /** Labels for short-form ports, which let a command listen on $PORT_NAME with or without an image. */
 const SHORT_PORT_LABELS = { [PORT_VARIABLES_LABEL]: 'container' };
-/** Marks an expanded app whose port labels the user did not write. It lets the scheduler plan a file that a client has expanded. */
+/**
+ * Key that marks an app whose port labels were generated from short-form ports. When planning a file that a client has
+ * already expanded, the scheduler uses it to tell these labels from user-written ones.
+ */
 export const SHORT_PORTS_MARK = 'x-mesoctl-short-ports';
 
 /** Returns an expanded app as earlier releases expanded it, without the labels of short-form ports. Undefined if it has no such ports. */
@@ -138,7 +141,7 @@ export function expandPod(pod: PodInFile): ExpandedDefinition {
 
 type PlacementKeys = Pick<AppInFile, 'constraints' | 'spread' | 'unique' | 'where'>;
 
-/** Expands the placement keys to constraints. `short` is the first of these keys that is present. */
+/** Expands the placement keys to constraints. `short` names the first key that is present, for use in error paths. */
 export function expandPlacement(keys: PlacementKeys) {
   const { constraints: listed = [], spread = [], unique = [], where = {} } = keys;
   const constraints = [

@@ -1,6 +1,6 @@
 /**
- * Handles a known key that a document without `kind` has in the wrong place, where its schema would drop it. The key is moved if its meaning is clear,
- * and refused otherwise. Pure.
+ * Handles known keys that are misplaced in a document of the older format (without `kind`), where the schema would drop
+ * them. A key is moved if its meaning is clear, and rejected otherwise. Pure.
  */
 import { isJsonObject } from '../../../base/json-object.js';
 import { jobFileSchema } from '../jobs/job-schema.js';
@@ -12,7 +12,7 @@ import type { FieldPath } from '../spec-errors.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Receives the new path of a key, and the path at which the document has it. */
+/** Called for each moved key with its new path and its original path in the document. */
 type OnMove = (to: FieldPath, from: FieldPath) => void;
 
 const jobKeys = jobFileSchema.out.shape;
@@ -47,7 +47,7 @@ const MOVES = {
   },
 };
 
-/** Moves each misplaced key whose proper place is free. */
+/** Moves each misplaced key to its correct path, unless that path already has a value. */
 export function withKeysInPlace(kind: keyof typeof MOVES, definition: Json, onMove: OnMove): Json {
   let result = definition;
   for (const [from, to] of Object.entries(MOVES[kind]).map((paths) => paths.map((path) => path.split('.')))) {

@@ -73,7 +73,7 @@ class DocumentReader implements ParsedDefinitionFile {
   readonly errors: FieldError[] = [];
   readonly warnings: SpecWarning[] = [];
   readonly #textAt: (path: FieldPath) => string | undefined;
-  /** The paths in the document of the keys that were moved, by their new path as JSON. */
+  /** Maps the JSON-encoded new path of each moved key to its original path in the document. */
   readonly #movedFrom = new Map<string, FieldPath>();
 
   constructor(textAt: (path: FieldPath) => string | undefined) {
@@ -150,7 +150,7 @@ class DocumentReader implements ParsedDefinitionFile {
   }
 
   #readNative(value: Json, at: FieldPath): void {
-    // A group's id and dependencies would not apply to it.
+    // Reject a native document inside a group, because it would not inherit the group's id and dependencies.
     if (at.some((step) => typeof step === 'string')) {
       this.#fail(
         [{ at: ['kind'], why: 'a group cannot contain a document with "kind": move it to the top level' }],

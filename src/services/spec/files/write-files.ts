@@ -1,4 +1,7 @@
-/** Writes a whole definition in the older format, which is both a document without `kind` and a request to Marathon's or the `/mesoctl/v1` routes. Pure. */
+/**
+ * Serializes a complete definition in the older format (without `kind`). The result is valid both as a definition file
+ * and as a request body for the Marathon or `/mesoctl/v1` routes. Pure.
+ */
 import type { AppSpec } from '../app-spec.js';
 import { serializeApp } from '../apps/write-app.js';
 import { writePod } from '../apps/write-pod.js';
@@ -8,7 +11,9 @@ import type { JobSpec } from '../job-spec.js';
 import { writeJob } from '../jobs/write-job.js';
 import { buildInstanceCountRequest, instanceCountOf } from '../rules/instance-count.js';
 
-/** The keys of an app or a job's `run` that keep their stored values unless a request sets them, if only to null. */
+/**
+ * Keys of an app (and, below, of a job's `run`) that keep their stored value if a request omits them. Null resets them.
+ */
 const RETAINED_APP_KEYS = ['priority', 'restart', 'rollout', 'routes', 'scope', 'aliases', 'files'] as const;
 const RETAINED_RUN_KEYS = 'files pull_secret resourceLimits scope array max_failures nodes priority preemptible'.split(
   ' ',
@@ -37,7 +42,7 @@ export function toJobRequest(spec: JobSpec): Record<string, unknown> {
     ...written,
     ...Object.fromEntries(RETAINED_RUN_KEYS.map((key) => [key, written[key] ?? null])),
     ...{ retries, role, ...imageSettingsOf(spec.run), ...jobImageOptionsOf(spec) },
-    // With `ucr`, the scheduler would keep the image options that the definition omits.
+    // Send `image` instead of `ucr`, with which the scheduler would keep stored image options that the request omits.
     ...(image?.forcePullImage === false && { image: image.image, ucr: undefined }),
   };
   return { ...job, run, schedules: spec.schedules, suspended: spec.suspended === true };

@@ -24,7 +24,8 @@ export function dockerEngineOnlyFields(workload: ImageWorkload): readonly string
   const { container } = workload;
   if (container?.type !== 'DOCKER' || container.docker === undefined) return [];
   const { parameters, privileged } = container.docker;
-  // Stored definitions rely on these settings to select an agent with an engine.
+  // Container settings count as engine-only too, because stored definitions rely on them to be placed on an agent with
+  // Docker Engine.
   const hasParameters = parameters.some(
     (one) => !hasDockerSemantics(workload) || needsDockerEngine(one) || isContainerSetting(one),
   );
@@ -48,8 +49,9 @@ export function mayUseDockerEngine(workload: ImageWorkload): boolean {
 }
 
 /**
- * Like `mayUseDockerEngine`, but false for a cluster image, which Docker Engine cannot pull. Workloads with engine-only
- * settings are exempt, because they may select LXC, which can.
+ * Like `mayUseDockerEngine`, but false for an image hosted by the masters, which Docker Engine cannot pull. This
+ * exception does not apply to workloads with engine-only settings, because those settings may select LXC, which can
+ * pull the image.
  */
 export function prefersDockerEngine(workload: ImageWorkload): boolean {
   const isBuiltInOnly =
@@ -57,12 +59,18 @@ export function prefersDockerEngine(workload: ImageWorkload): boolean {
   return mayUseDockerEngine(workload) && !isBuiltInOnly;
 }
 
-/** Whether an image comes from the masters. That needs an agent of 0.3.0 or later, as container settings do. */
+/**
+ * Whether the workload uses an image hosted by the masters. Like container settings, this needs an agent of 0.3.0 or
+ * later.
+ */
 export function usesClusterImage(spec: Parameters<typeof imagesOf>[0]): boolean {
   return imagesOf(spec).some(({ name }) => isClusterImage(name));
 }
 
-/** Whether the workload has parameters that releases before 0.3.0 apply only in a Docker Engine, but does not run in one. */
+/**
+ * Whether the workload runs without Docker Engine, but has parameters that releases before 0.3.0 support only with
+ * Docker Engine.
+ */
 export function hasBuiltInSettings(workload: ImageWorkload): boolean {
   return !mayUseDockerEngine(workload) && (workload.container?.docker?.parameters ?? []).some(isContainerSetting);
 }

@@ -36,7 +36,7 @@ export interface ImageOptions {
   readonly init?: boolean | undefined;
   /** Additional groups of the user, by name or number. */
   readonly groups?: readonly string[] | undefined;
-  /** The addresses of further names in /etc/hosts. */
+  /** Extra /etc/hosts entries: the address or addresses of each host name. */
   readonly hosts?: Readonly<Record<string, string | readonly string[]>> | undefined;
   readonly dns?: Partial<Readonly<Record<keyof typeof DNS_KEYS, readonly string[] | undefined>>> | undefined;
   readonly sysctls?: Readonly<Record<string, string>> | undefined;

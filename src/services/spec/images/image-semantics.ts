@@ -113,11 +113,14 @@ export function* validateImageSettings(
       };
 }
 
-/** Applies the rules of sysctls, tmpfs mounts and directories that depend on the rest of the workload. */
+/**
+ * Validates sysctls, tmpfs mounts and directories against the workload's other settings, such as its network and files.
+ */
 function* validateSettingsInContext(workload: ImageWorkload, at: FieldPath): Iterable<FieldError> {
   const { container, files = {}, networks = [] } = workload;
   const { sysctls = {}, tmpfs = {} } = imageOptionsOfParameters(container?.docker?.parameters ?? []);
-  // A Docker Engine checks this itself, because a parameter may select another network.
+  // Reject network sysctls on the host network. Docker containers are left to Docker Engine's own check, because a
+  // parameter may select another network.
   if (container?.type === 'MESOS' && networks.every(({ mode }) => mode === 'host'))
     for (const name of Object.keys(sysctls).filter((one) => namespaceOfSysctl(one) === 'network'))
       yield {

@@ -226,7 +226,7 @@ function* validateJobImage(json: RunJson, run: RunSpec): Iterable<FieldError> {
   const hasImage = run.container?.docker !== undefined;
   const invalid = [...validateImageOptions(hasImage ? json : { ...json, workdir: undefined }, hasImage)];
   for (const error of invalid) yield { ...error, at: ['run', ...error.at] };
-  // An invalid option would also be reported as one that needs a Docker Engine.
+  // Skip this check if an option is invalid, or that option would get a second error about needing Docker Engine.
   if (invalid.length === 0) yield* validateImageSettings(json, run, { at: ['run'], parametersAt: ['run'] });
   if (json.grace !== undefined && json.taskKillGracePeriodSeconds !== undefined)
     yield { at: ['run', 'grace'], why: 'cannot be combined with its long form "taskKillGracePeriodSeconds"' };

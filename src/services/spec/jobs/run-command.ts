@@ -1,13 +1,13 @@
 /**
- * Applies a job's working directory and output files with shell lines before its command. The task itself therefore opens every path, with the
- * rights of its user, and agents of any release can run it. Pure.
+ * Prepends shell lines to a job's command that set its working directory and redirect its output. The task thus opens
+ * every path with its own user's permissions, and agents of any release can run it. Pure.
  */
 import { type RunSpec, SUBMIT_DIR_VARIABLE } from '../job-spec.js';
 import type { FieldError } from '../spec-errors.js';
 
 type Command = Pick<RunSpec, 'args' | 'cmd'>;
 
-/** The symbols of sbatch's file name pattern, as shell text within double quotes. */
+/** Maps each `%` placeholder of sbatch's file name patterns to a shell expression for use inside double quotes. */
 const SYMBOLS: Readonly<Record<string, string>> = {
   '%': '%',
   A: '$MESOCTL_RUN_ID',
@@ -59,7 +59,7 @@ function redirectionLines(
   return [
     `mesoctl_file=${pattern.startsWith('/') ? '' : '"$PWD"/'}${path}`,
     `mkdir -p "\${mesoctl_file%/*}/" && true >>"$mesoctl_file" || exit ${NOT_STARTED}`,
-    // A task must not erase the output of another member, or of an earlier attempt.
+    // Truncate the file only on the first attempt, and only if no other task of the run shares it.
     ...(isShared ? [] : ['case $MESOCTL_RUN_ATTEMPT.$MESOCTL_RUN_PREEMPTIONS in 1.0) true >"$mesoctl_file";; esac']),
     `echo "mesoctl: ${stream} goes to $mesoctl_file on ${SYMBOLS.N}" >&2`,
     `exec ${stream === 'stderr' ? 2 : 1}>>"$mesoctl_file"${stream === 'output' ? ' 2>&1' : ''}`,
@@ -74,7 +74,8 @@ export function* validateRunPaths(run: RunSpec): Iterable<FieldError> {
     const unknown = symbolsOf(pattern).find((symbol) => SYMBOLS[symbol] === undefined);
     if (unknown !== undefined)
       yield { at: [key], why: `"%${unknown}" is not a symbol: use %${Object.keys(SYMBOLS).join(', %')}` };
-    // Arguments go to the image's ENTRYPOINT, which the scheduler does not know.
+    // Redirection must wrap the command, but without `cmd` the image's ENTRYPOINT runs, which the scheduler does not
+    // know.
     if (run.container?.docker !== undefined && run.cmd === undefined)
       yield {
         at: [key],

@@ -14,9 +14,12 @@ import { type Json, valueAt } from './request-draft.js';
 export interface BuildTarget {
   /** The container's path in the document. */
   readonly at: FieldPath;
-  /** The names of the document, the service and the pod's container, such as `shop/web`. */
+  /**
+   * The image repository, such as `shop/web`. It joins the names of the document, service and pod container, as
+   * applicable.
+   */
   readonly repository: string;
-  /** The value of the key, which may be invalid. */
+  /** The value of the `build` key, not yet validated. */
   readonly build: unknown;
 }
 

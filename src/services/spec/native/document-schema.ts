@@ -78,7 +78,7 @@ const buildSecret = fields({ from: nonEmptyText.optional(), env: nonEmptyText.op
   'needs exactly one of "from" and "env"',
 );
 
-/** docs/images.md describes these keys, which have the names of the Compose Build Specification. */
+/** Schema of the `build` object (docs/images.md). The key names follow the Compose Build Specification. */
 const build = fields({
   context: nonEmptyText.optional(),
   dockerfile: nonEmptyText.optional(),
@@ -177,7 +177,7 @@ const download = fields({
   cache: key(flag, "Uses the agent's download cache.", false),
 });
 
-/** The keys of every container: that of an app, that of a job, and those of a pod. */
+/** The keys common to the containers of apps, jobs and pods. */
 const containerKeys = {
   image: key(
     z.union([nonEmptyText, image]),
@@ -388,7 +388,7 @@ const kind = <Kind extends string>(name: Kind) => z.literal(name).describe('The 
 const foreign = (of: keyof typeof foreignSchemas, product: string) =>
   key(foreignSchemas[of], `Settings without a native key, in [${product}'s spelling](docs/marathon-files.md).`);
 
-/** Refuses the keys of `shape` as belonging elsewhere. */
+/** Builds a `Refusals` entry that rejects every key of `shape` with `reason`. */
 const misplaced = (shape: object, reason: string): Refusals => ({ [Object.keys(shape).join(' ')]: reason });
 
 const podContainer = fields(
@@ -460,7 +460,7 @@ const needs = key(
 );
 const irreversible = key(flag, 'Once this job has started, a rollback leaves the services that need it.', false);
 
-/** The keys that have further values in an app or job of a project. */
+/** The keys that are added, or accept additional values, when an app or job is part of a project. */
 const memberKeys = {
   scope: z.union([nonEmptyText, z.literal(false)]).optional(),
   volumes: mapSchema(z.union([nonEmptyText, volume]), nonEmptyText).optional(),

@@ -1,6 +1,6 @@
 /**
- * Expands a native document to the request that the readers of apps, pods and jobs accept. Those readers keep some settings that a request omits. A
- * document is the whole definition, so it resets them with null. Pure.
+ * Expands a native document to the request that the parsers of apps, pods and jobs accept. The parsers keep some stored
+ * settings that a request omits, but a document is the whole definition, so omitted settings are reset with null. Pure.
  */
 
 import { withoutUndefined } from '../../../base/json-object.js';
@@ -54,7 +54,7 @@ function expandApp(app: AppDocument, draft: RequestDraft): Json {
     ...listAt<object>(marathon, portMappings ? ['container', 'portMappings'] : ['portDefinitions']),
   ];
   const invalid = [...validateImageOptions(imageOptionsOf(app), image !== undefined)];
-  // An invalid option would also be reported as one that needs a Docker Engine.
+  // Drop the options if any is invalid, or that option would get a second error about needing Docker Engine.
   const options = invalid.length > 0 ? {} : imageOptionsOf(app);
   for (const { at, native, why } of invalid) draft.fail(at[0] === 'tmpfs' ? at.with(0, 'volumes') : at, native ?? why);
   const volumes = expandVolumes(app.volumes, 'app', draft);
@@ -135,7 +135,8 @@ function expandPodContainer(own: ContainerKeys, at: FieldPath, draft: RequestDra
   const image = imageOf(own);
   if (entrypoint !== undefined && (image === undefined || cmd !== undefined || entrypoint === ''))
     draft.fail([...at, 'entrypoint'], 'in a pod, this key needs an image and a program, and excludes "cmd"');
-  // Mesos semantics would pass the arguments to the first word of the image's CMD.
+  // Require `entrypoint` with `args`. Pods use Mesos semantics, which would pass them to the first word of the image's
+  // CMD.
   if (entrypoint === undefined && image !== undefined && args.length > 0)
     draft.fail(
       [...at, 'args'],
@@ -224,7 +225,10 @@ function expandInstances(instances: AppDocument['instances']) {
   return instances === undefined ? {} : { instances, autoscale: null };
 }
 
-/** Expands the keys that apps and pods share. `isPinned` is true if instances have volumes of their own. */
+/**
+ * Expands the keys that apps and pods share. `isPinned` is true if instances use persistent, external or shared
+ * volumes.
+ */
 function expandService(service: AppDocument | PodDocument, isPinned: boolean, draft: RequestDraft) {
   const { instances, labels = {}, marathon, name, priority = null, restart = null, role, routes = [] } = service;
   const { deadline, drain, max_extra, min_healthy, min_ready, ...others } = service.rollout ?? {};
@@ -276,8 +280,8 @@ function expandResources({ cpus, disk, gpus, limits = {}, mem }: ContainerKeys) 
 }
 
 /**
- * Returns `hostUser` and `imageSemantics`. With `auto`, an existing workload keeps its semantics, on which the owners
- * of its volumes' files depend.
+ * Returns the request's `hostUser` and `imageSemantics`. The default `auto` keeps an existing workload's semantics,
+ * because file ownership in its volumes depends on them.
  */
 function expandImageSettings({ host_user, image }: AppDocument | JobDocument, foreign: Json): Json {
   return { hostUser: host_user, imageSemantics: foreign.imageSemantics ?? (image && 'auto') };
@@ -308,8 +312,8 @@ function expandConstraints(document: NativeDocument, draft: RequestDraft, write:
 }
 
 /**
- * Returns the network from the `network` key or its default (`own`), and that plus the networks under `marathon` or
- * `metronome` (`all`).
+ * Returns the workload's networks. `own` comes from the `network` key or its default. `all` also includes the networks
+ * in the `marathon` or `metronome` section.
  */
 function networksOf(
   document: NativeDocument,

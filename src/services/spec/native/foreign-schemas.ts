@@ -1,4 +1,7 @@
-/** Schemas of `marathon` and `metronome`: the parts of those products' schemas that hold settings without a native key. Pure. */
+/**
+ * Schemas of a native document's `marathon` and `metronome` sections, which hold the settings that have no native key.
+ * Pure.
+ */
 import { z } from 'zod';
 import { jobSchema } from '../jobs/job-schema.js';
 import { appSchemas } from '../schemas/app-schema.js';
@@ -9,7 +12,10 @@ type Fields<Shape extends z.ZodRawShape> = z.ZodPreprocess<z.ZodObject<Shape>>;
 
 export type ForeignSettings = Readonly<Record<string, unknown>>;
 
-/** Selects keys of a schema and makes them optional. The other keys are refused, because they have a native one. */
+/**
+ * Picks `keys` from a schema and makes them optional. Its other keys are rejected, because they have native
+ * equivalents.
+ */
 function select<Shape extends z.ZodRawShape>(
   shape: Shape,
   keys: readonly (keyof Shape & string)[],

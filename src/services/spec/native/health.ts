@@ -10,7 +10,7 @@ import type { HealthKeys } from './document-schema.js';
 import { compact, type Json, type RequestDraft } from './request-draft.js';
 import { DURATION, formatUnlessDefault, wholeAmountOf } from './units.js';
 
-/** The defaults of the `--health-*` flags, in seconds. */
+/** Health check defaults, the same as for the `--health-*` flags. Durations are in seconds. */
 const DEFAULTS = { interval: 10, timeout: 20, grace: 300, failures: 3 };
 
 type NamedPort = Partial<Pick<PodEndpoint, 'containerPort' | 'hostPort'>> & { readonly name?: string | undefined };
@@ -21,7 +21,7 @@ export const IMAGE_CHECK_SETTINGS = [
   { health: { grace: 'unlimited' }, parameter: UNLIMITED_START_PERIOD },
 ] as const;
 
-/** Returns the check of an app that has `ports`, or undefined after an error. */
+/** Converts `health` to an app's health check. If it is invalid, records an error in `draft` and returns undefined. */
 export function expandAppHealth(health: HealthKeys, ports: readonly NamedPort[], at: FieldPath, draft: RequestDraft) {
   const check = expandHealth(
     {
@@ -68,7 +68,9 @@ function defaultPodTimeout(interval = DEFAULTS.interval): number {
   return Math.max(1, Math.min(DEFAULTS.timeout, interval - 1));
 }
 
-/** Returns `health`, or undefined if that key cannot express the check. */
+/**
+ * Converts an app's health check to the native `health` value. Returns undefined if `health` cannot express the check.
+ */
 export function printAppHealth(check: HealthCheck, ports: readonly NamedPort[]): HealthKeys | undefined {
   const { command, ignoreHttp1xx, ipProtocol, path = '/', port, portIndex = 0, protocol } = check;
   const named = port ?? (portIndex === 0 ? undefined : ports[portIndex]?.name);

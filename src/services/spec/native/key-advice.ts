@@ -1,7 +1,10 @@
-/** Explains a key that a native document may not have: the native spelling of another format's key, or why a kind cannot honour it. Pure. */
+/**
+ * Builds error messages for unsupported keys in a native document. A message suggests the native equivalent of another
+ * format's key, or explains why the document's kind does not support the key. Pure.
+ */
 import { likelyMeant, unknownKey } from '../schemas/schema.js';
 
-/** The spellings of Marathon, Metronome, Compose and Kubernetes by native key. */
+/** Maps each native key to its space-separated equivalents in Marathon, Metronome, Compose and Kubernetes. */
 const SPELLINGS: Readonly<Record<string, string>> = {
   name: 'id',
   image: 'container docker ucr',
@@ -53,7 +56,9 @@ const NATIVE_KEYS = Object.entries(SPELLINGS).map(([key, others]) => ({ key, oth
 /** Error messages for refused keys. An entry can cover several keys, separated by spaces. */
 export type Refusals = Readonly<Record<string, string>>;
 
-/** Returns the key in `known`, or the path below one, that the author of `key` probably meant. */
+/**
+ * Returns the native key that was probably meant by `key`: an entry of `known`, or a nested path such as `image.pull`.
+ */
 export function nativeKeyMeant(key: string, known: readonly string[]): string | undefined {
   const spelled = NATIVE_KEYS.find((one) => one.others.includes(key) && known.includes(one.key.split('.')[0] ?? ''));
   return spelled?.key ?? likelyMeant(key, known);

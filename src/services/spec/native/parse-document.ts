@@ -26,15 +26,18 @@ export interface ParsedDocument<Document = NativeDocument> {
   readonly errors: readonly FieldError[];
 }
 
-/** The keys on which the rules of other keys depend. */
+/**
+ * Keys that the validation of other keys depends on. If any of them is invalid, validation stops after the schema
+ * check.
+ */
 const CONTEXT_KEYS = 'name containers image build cmd args ports network scope array after marathon metronome'.split(
   ' ',
 );
 const KINDS: readonly unknown[] = ['project', ...Object.keys(documentSchemas)];
 
 /**
- * Whether the value is in the native format. A document of the older format has `id`, and may have an unknown key named
- * `kind`.
+ * Whether the value is in the native format. `kind` alone does not prove it, because a document of the older format
+ * (with `id`) may use that key for an unrelated value.
  */
 export function isNativeDocument(value: unknown): boolean {
   return isJsonObject(value) && value.kind !== undefined && (value.id === undefined || KINDS.includes(value.kind));
@@ -100,7 +103,7 @@ function parseValidPart<Document>(
   const paths = whole.errors.map(({ at }) => at.slice(0, at[0] === 'containers' && at.length > 2 ? 3 : 1));
   const meant = paths.map((at) => nativeKeyMeant(String(at.at(-1)), known) ?? '');
   if (paths.length === 0 || meant.some((key) => context.includes(key))) return whole;
-  // The limits are compared with `cpus` and `mem`.
+  // If `cpus` or `mem` is invalid, remove `limits` too, because it is validated against them.
   const limits = paths.filter((_, i) => meant[i] === 'cpus' || meant[i] === 'mem').map((at) => at.with(-1, 'limits'));
   const rest = parse(withoutPaths(value, new Set([...paths, ...limits].map((at) => JSON.stringify(at)))));
   return { document: rest.document, errors: whole.errors };
@@ -111,7 +114,7 @@ export function scalarTextOf(value: unknown): string | undefined {
   return typeof value === 'object' || value === undefined ? undefined : String(value);
 }
 
-/** Removes keys of the document and of its containers. `paths` holds their paths as JSON. */
+/** Returns the document without the top-level and container keys whose JSON-encoded paths are in `paths`. */
 function withoutPaths(fields: Json, paths: ReadonlySet<string>, at: FieldPath = []): Json {
   const kept = Object.entries(fields).filter(([key]) => !paths.has(JSON.stringify([...at, key])));
   const descends = (key: string) => (at.length === 0 ? key === 'containers' : at.length === 1);

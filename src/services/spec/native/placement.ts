@@ -39,7 +39,10 @@ function patternOf(values: readonly string[]): string {
   return values.map((value) => value.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('|');
 }
 
-/** Returns the keys, and the constraints that they cannot express. */
+/**
+ * Converts constraints to `spread`, `unique` and `where`. `others` holds the constraints that these keys cannot
+ * express.
+ */
 export function printPlacement(constraints: readonly Constraint[]): PlacementKeys & { others: Constraint[] } {
   const spread: string[] = [];
   const unique: (string | { by: string; max: number })[] = [];

@@ -22,7 +22,7 @@ import { compact, type RequestDraft, shorten } from './request-draft.js';
 type Mode = AppNetwork['mode'];
 type Labels = Readonly<Record<string, string>> | undefined;
 
-/** A port of a document, with the defaults of its network. On the host network both numbers are equal. */
+/** A document's port with its network's defaults applied. On the host network, `container` equals `host`. */
 interface Port {
   readonly name: string | undefined;
   readonly container: number;
@@ -32,8 +32,8 @@ interface Port {
 }
 
 /**
- * Returns `bridge` for a scope or an image with ports, otherwise `host`. An image's ports are fixed, so the host
- * network would allow only one instance per agent.
+ * Returns the default network: `bridge` if the workload has a scope or an image with ports, otherwise `host`. An
+ * image's ports are fixed, so the host network would allow only one instance per agent.
  */
 export function defaultNetworkOf(containers: readonly ContainerKeys[], scope: string | undefined): string {
   const publishesImage = containers.some(({ image, ports }) => image !== undefined && !isEmpty(ports));
@@ -57,7 +57,7 @@ function readPorts(ports: ContainerKeys['ports'], mode: Mode, at: FieldPath, dra
       protocol = 'tcp',
     } = typeof written === 'number' ? { container: written } : written;
     const common = { name: typeof key === 'string' ? key : undefined, protocol, isPrivate };
-    // The ports of a pod are below `containers`.
+    // Reject private ports on the host network and in pods. In a pod, `at` starts with `containers` instead of `ports`.
     if (isPrivate && (mode === 'host' || at[0] !== 'ports')) draft.fail([...at, key], PRIVATE_NEEDS_SCOPE);
     if (mode !== 'host') return [{ ...common, container, host }, [...at, key]];
     if (container > 0 && host !== undefined && host !== container)
@@ -79,7 +79,7 @@ function writePorts(ports: readonly Port[], mode: Mode): ContainerKeys['ports'] 
   });
   if (ports.every(({ name }) => name === undefined)) return written;
   const byName = Object.fromEntries(ports.map(({ name }, i) => [name ?? '', written[i] as PortKeys]));
-  // A map cannot hold unnamed ports, and it moves numeric names to its front.
+  // Use the map only if it keeps every port in order: it cannot hold unnamed ports, and numeric keys sort first.
   return Object.keys(byName).every((name, i) => name === ports[i]?.name) ? byName : undefined;
 }
 
@@ -107,8 +107,8 @@ export function withPrivateDefault(service: NativeDocument): NativeDocument {
 }
 
 /**
- * Returns the labels that a port's native keys imply. A named port puts the number to listen on into `$PORT_NAME`,
- * unless the app has no such variables.
+ * Returns the labels implied by a port's name and privacy. A named port gets the label that puts its container port
+ * into `$PORT_NAME`, unless the app disables port variables.
  */
 function portLabelsOf(name: string | undefined, appLabels: Labels, isPrivate = false): Labels {
   const hasVariable = name !== undefined && appLabels?.[PORT_VARIABLES_LABEL] !== 'none';
@@ -131,7 +131,10 @@ export function expandAppPorts({ labels, ports }: AppDocument, mode: Mode, draft
   return { portMappings };
 }
 
-/** Returns `ports`, or undefined if that key cannot express all of the app's ports. Assigned service ports are omitted. */
+/**
+ * Converts the app's ports to the native `ports` value, omitting scheduler-assigned service ports. Returns undefined if
+ * `ports` cannot express them all.
+ */
 export function printAppPorts(spec: AppSpec): ContainerKeys['ports'] {
   const declared = declaredPortsOf(spec);
   const numbers = servicePortsOf(spec).filter(Boolean);
@@ -149,7 +152,7 @@ export function printAppPorts(spec: AppSpec): ContainerKeys['ports'] {
 
 function hasOnlyNativeKeys(port: PortDefinition | PortMapping, appLabels: Labels): boolean {
   if (!('containerPort' in port)) return isEmpty(port.labels);
-  // The label has no effect on a port that has the same number inside and outside.
+  // Container port 0 means the same as the host port, so a missing `PORT_VARIABLES_LABEL` makes no difference.
   if (port.containerPort === 0 && isEmpty(port.labels)) return isEmpty(port.networkNames);
   const implied = portLabelsOf(port.name, appLabels, isPrivatePort(port));
   return isEmpty(port.networkNames) && isDeepEqual({ ...port.labels }, { ...implied });
@@ -188,7 +191,10 @@ export function modeOf({ networks }: Pick<AppSpec, 'networks'>): Mode {
   return networks[0]?.mode ?? 'host';
 }
 
-/** Returns `routes`, or undefined if one of them selects its port by position. */
+/**
+ * Converts stored routes to the native `routes` value. Returns undefined if a route uses `portIndex`, which has no
+ * native key.
+ */
 export function printRoutes(routes: readonly RouteSpec[] = []): AppDocument['routes'] {
   if (routes.some(({ portIndex }) => portIndex !== undefined)) return undefined;
   return routes.map(({ listen, middlewares = [], port, stripPath, url }) => {

@@ -53,7 +53,7 @@ const FOREIGN_DEFAULTS = {
 
 export function toNativeDocument(stored: AppSpec | JobSpec): NativeDocument {
   const document = 'run' in stored ? printJob(stored) : printService(withSecretNames(stored));
-  // The copy has no undefined values, and no shared objects, which YAML would write as aliases.
+  // The JSON round trip removes undefined values, and copies shared objects, which YAML would write as aliases.
   return JSON.parse(JSON.stringify(document));
 }
 
@@ -274,7 +274,7 @@ function printSchedule(schedule: Schedule, index: number) {
   return shorten(compact(keys, { name, timezone: 'UTC', overlap: 'allow', catch_up: '15m', enabled: true }), 'cron');
 }
 
-/** Returns the keys that apps and pods share, and in `foreign` their settings without a native key. */
+/** Returns the native keys that apps and pods share. Settings without a native key are returned in `foreign`. */
 function printServiceKeys(spec: AppSpec) {
   const { rollout, upgradeStrategy } = spec;
   const defaults = completeApp(
@@ -294,7 +294,8 @@ function printServiceKeys(spec: AppSpec) {
     on_failure: rollout.onFailure === 'none' ? undefined : rollout.onFailure,
     on_secret_change: rollout.onSecretChange,
   };
-  // One of these keys must remain, because their defaults apply only if any is set.
+  // Print even the default `drain` if no other pacing key is printed: the pacing defaults apply only if at least one
+  // key is set.
   const drain =
     pacing && formatUnlessDefault(DURATION, rollout.drainSeconds, Object.values(pacing).some(Boolean) ? 5 : undefined);
   return {
@@ -324,7 +325,10 @@ function printServiceKeys(spec: AppSpec) {
   };
 }
 
-/** Returns the keys of a container in two groups, which are printed apart. */
+/**
+ * Returns a container's native keys in two groups, `process` and `resources`, which go in different places in the
+ * document.
+ */
 function printContainer(spec: Workload & Pick<AppSpec, 'tty'>, pullSecret?: string) {
   const docker = spec.container?.docker;
   const { cpus, mem } = spec.resourceLimits ?? {};
@@ -346,7 +350,7 @@ function printContainer(spec: Workload & Pick<AppSpec, 'tty'>, pullSecret?: stri
   return {
     process: {
       image: image && shorten(image, 'name'),
-      // The caller sets this key, which is printed before the command.
+      // Placeholder that makes `entrypoint` print before `cmd`. The caller sets the value.
       entrypoint: undefined,
       cmd: spec.cmd,
       args: spec.args?.slice(),
@@ -367,7 +371,7 @@ function printContainer(spec: Workload & Pick<AppSpec, 'tty'>, pullSecret?: stri
   };
 }
 
-/** Divides Docker parameters into native keys, and those that such a key would not reproduce. */
+/** Converts Docker parameters to native keys where that is lossless, and returns the remaining parameters unchanged. */
 function printParameters(container: AppSpec['container']) {
   let parameters = container?.docker?.parameters ?? [];
   const options: Record<string, unknown> = {};
@@ -417,12 +421,15 @@ function namedConstraints(constraints: readonly Constraint[], key: string): read
 }
 
 function withoutForeignDefaults(fields: object): object {
-  // An empty `http` or `tcp` selects the type of a check.
+  // Keep `http` and `tcp` even if empty, because their presence selects the type of the check.
   const { http, tcp, ...others }: Json = { ...fields };
   return { http, tcp, ...compact(others, FOREIGN_DEFAULTS) };
 }
 
-/** Replaces the keys of Marathon's `secrets` with the secrets' names. A definition with unused or missing declarations keeps them. */
+/**
+ * Rewrites secret references to use the secret's name instead of its key in Marathon's `secrets` map. Returns `spec`
+ * unchanged if a declaration is unused or missing.
+ */
 function withSecretNames<Spec extends Workload>(spec: Spec): Spec {
   const uses = secretReferencesOf(spec);
   const used = new Set(uses.map(({ key }) => key));

@@ -1,4 +1,6 @@
-/** Prints a project as a document, and has the defaults of its services. It loads no schemas. Pure. */
+/**
+ * Prints a stored project as a native document, and defines the defaults of its services. It loads no schemas. Pure.
+ */
 import { mapValues } from '../../../base/map-values.js';
 import { volumeNameOfPath } from '../apps/short-forms.js';
 import { DEFAULT_RELEASE_SETTINGS, type ProjectSpec, type ProjectVolume, type ServiceSpec } from '../project-spec.js';
@@ -43,7 +45,7 @@ function printService(service: ServiceSpec, project: ProjectSpec): ServiceDocume
   const { ports, scope, volumes = {} } = keys as AppDocument;
   const unpinned = new Map(Array.from(pinnedSecretsOf(project), ([plain, pinned]) => [pinned, plain]));
   const own = withSecretsRenamed(keys, unpinned) as ServiceDocument;
-  // Outside a project, the default network may be the host's.
+  // Make the network of an unscoped service explicit: its default may be `host`, but in a project it would be `bridge`.
   if (scope === undefined && joinsScope(own)) own.network ??= defaultNetworkOf([keys as AppDocument], undefined);
   const printed = {
     ...own,
@@ -68,7 +70,7 @@ function printMount(written: string | VolumeKeys, path: string, { volumes }: Pro
   return typeof written === 'string' ? written : shorten(written, 'name');
 }
 
-/** Whether a service without the key `scope` joins that of its project. */
+/** Whether the service joins its project's scope if it does not set `scope`. */
 export function joinsScope(service: ServiceDocument): boolean {
   const networks = valueAt(
     service,
@@ -77,12 +79,12 @@ export function joinsScope(service: ServiceDocument): boolean {
   return service.kind !== 'pod' && (service.network ?? 'bridge') === 'bridge' && networks === undefined;
 }
 
-/** Maps `shop/db` to `shop/db@3` for each secret of the project. */
+/** Maps the name of each project secret to its versioned name, such as `shop/db` to `shop/db@3`. */
 export function pinnedSecretsOf({ name, secrets }: Pick<ProjectSpec, 'name' | 'secrets'>): ReadonlyMap<string, string> {
   return new Map(Object.entries(secrets).map(([key, version]) => [`${name}/${key}`, `${name}/${key}@${version}`]));
 }
 
-/** Replaces the references to secrets in the containers of a document. */
+/** Renames the secret references in a document's containers. `names` maps old names to new names. */
 export function withSecretsRenamed(document: Json, names: ReadonlyMap<string, string>): Json {
   const rename = (owner: unknown, key: string) => {
     const name = names.get(String(valueAt(owner, [key])).replace(/^\//, ''));

@@ -42,14 +42,15 @@ export interface ReadDocumentOptions {
   readonly textAt?: TextAt | undefined;
 }
 
-/** Returns the stored object that a document defines. Pods count as apps. */
+/** Returns the kind and stored id of the object that a document defines. Pods count as apps. */
 export function targetOfDocument({ kind, name }: Pick<NativeDocument, 'kind' | 'name'>) {
   return kind === 'job' ? { kind, id: jobIdOfName(name) } : { kind: 'app' as const, id: absoluteId(name) };
 }
 
 /**
- * Returns the definition, or all errors with their paths in the document. Settings that equal the printed form of `existing` keep their stored form.
- * A new port has the service port 0 until the scheduler assigns one.
+ * Converts a native document to the definition to store, or returns all errors with their document paths. Settings that
+ * are unchanged from `options.existing` keep their stored representation. A new port has service port 0 until the
+ * scheduler assigns one.
  */
 export function readNativeDocument(value: unknown, options: ReadDocumentOptions = {}): Spec | SpecErrors {
   const { document, errors } = parseDocument(value, options.textAt);
@@ -58,14 +59,16 @@ export function readNativeDocument(value: unknown, options: ReadDocumentOptions 
   if (unbuilt.length > 0) return new SpecErrors('rule', [...errors, ...unbuilt]);
   const { existing } = options;
   const printed = existing && parseDocument(toNativeDocument(existing)).document;
-  // The caller's defaults must not fill in a role or user that the stored definition lacks.
+  // If the document is unchanged, return the stored definition, so that the caller's defaults do not add a role or
+  // user.
   if (existing && errors.length === 0 && JSON.stringify(document) === JSON.stringify(printed)) return existing;
   const spec = readParsed(document, options);
   if (errors.length > 0) return new SpecErrors('type', [...errors, ...(isSpecErrors(spec) ? spec.errors : [])]);
   if (isSpecErrors(spec) || printed === undefined) return spec;
   const base = readParsed(printed, { existing, defaults: { chooseHostUser: options.defaults?.chooseHostUser } });
   const merged = isSpecErrors(base) ? spec : (mergeChanges(base, spec, existing) as Spec);
-  // Stored and changed parts can contradict each other, as when a new reference uses the name of a secret that is stored under another key.
+  // Discard the merge if it changed the meaning. That can happen when a new reference names a secret that is stored
+  // under another key.
   return isDeepEqual(toNativeDocument(merged), toNativeDocument(spec)) ? merged : spec;
 }
 
@@ -80,13 +83,16 @@ function readParsed(document: NativeDocument, options: ReadDocumentOptions): Spe
   } satisfies ReadDocumentOptions;
   const spec = document.kind === 'job' ? readJobRequest(request, own) : readAppRequest(request, own);
   if (!isSpecErrors(spec) && draft.errors.length === 0) return spec;
-  // The rules restate some errors of the expansion in Marathon's terms.
+  // Drop validation errors at paths where the expansion already failed: they repeat the error in Marathon's terms.
   const failed = new Set(draft.errors.map(({ at }) => JSON.stringify(at)));
   const others = toNative(isSpecErrors(spec) ? spec.errors : []).filter(({ at }) => !failed.has(JSON.stringify(at)));
   return new SpecErrors('rule', [...draft.errors, ...others]);
 }
 
-/** Returns the role that the readers will choose, because the meaning of `ports` depends on the network of its team. */
+/**
+ * Predicts the role that the definition will get. Expansion needs it early, because the role's team sets the default
+ * network, which affects the meaning of `ports`.
+ */
 function expectedRoleOf(
   { name, role }: NativeDocument,
   { defaults, enforceRole, existing }: ReadDocumentOptions,
@@ -98,7 +104,7 @@ function expectedRoleOf(
 
 function readAppRequest(request: Json, { defaults, enforceRole, onWarnings, ...options }: ReadDocumentOptions) {
   const existing = options.existing as AppSpec | undefined;
-  // A new range also ends `all` and starts a stopped app.
+  // When autoscaling is first enabled, request one instance. That replaces `instances: all`, and starts a stopped app.
   const instances = request.autoscale && !existing?.autoscale ? 1 : (request.instances as InstanceCount | undefined);
   const count = existing && buildInstanceCountRequest(instances ?? instanceCountOf(existing), existing);
   const spec = readAppOrPod(
@@ -123,7 +129,10 @@ function readJobRequest(request: Json, { defaults, nowMs = 0, onWarnings, ...opt
   return job;
 }
 
-/** Applies the rules of apps that Metronome lacks, so that a shared key accepts the same values in every kind. */
+/**
+ * Validates a job's role, environment and fetch URIs like an app's. Metronome lacks these rules, but a native key must
+ * accept the same values in apps and jobs.
+ */
 function validateLikeApp(run: JobSpec['run']): readonly FieldError[] {
   const why = validateRole(run.role)?.message;
   return [...(why === undefined ? [] : [{ at: ['role'], why }]), ...validateEnvironment(run), ...validateFetch(run)];

@@ -21,7 +21,7 @@ import { readNativeDocument } from './read-document.js';
 import { compact, type Json } from './request-draft.js';
 import { amountOf, DURATION, SIZE, wholeAmountOf } from './units.js';
 
-/** Returns every error that can be found without a cluster. */
+/** Validates a project document and its services offline, and returns all errors. */
 export function checkProject(value: Json, textAt: TextAt, onWarnings: OnWarnings): readonly FieldError[] {
   const { document, errors } = readProjectDocument(value, textAt);
   if (document === undefined) return errors;
@@ -35,7 +35,7 @@ export function checkProject(value: Json, textAt: TextAt, onWarnings: OnWarnings
   return [...errors, ...ofServices];
 }
 
-/** Checks the keys and types, and the rules that involve more than one service. */
+/** Parses a project document against its schema, and validates the rules that span services: `needs` and volumes. */
 export function readProjectDocument(value: Json, textAt?: TextAt): ParsedDocument<ProjectDocument> {
   const { document, errors } = parseProject(value, textAt);
   if (document === undefined) return { document, errors };
@@ -43,7 +43,7 @@ export function readProjectDocument(value: Json, textAt?: TextAt): ParsedDocumen
   return { document, errors: [...errors, ...validateNeeds(document, names), ...validateVolumes(document)] };
 }
 
-/** Validates each service's `needs`. `names` includes the services that the document lacks because of their errors. */
+/** Validates each service's `needs`. `names` lists all services, including invalid ones that the parser dropped. */
 function* validateNeeds({ services }: ProjectDocument, names: readonly string[]): Iterable<FieldError> {
   const byName = new Map(Object.entries(services));
   for (const [name, { needs = {} }] of byName)
@@ -91,7 +91,8 @@ function* validateVolumes(project: ProjectDocument): Iterable<FieldError> {
 }
 
 function whyNotMountable(name: string, volume: ProjectVolumeKeys | undefined, { kind }: ServiceDocument) {
-  // In a pod, any other name is that of a temporary volume.
+  // A pod cannot mount project volumes. A name that the project does not declare is allowed: it means a temporary
+  // volume.
   if (kind === 'pod')
     return (
       volume &&
@@ -108,7 +109,7 @@ export function volumesOf({ volumes = {} }: ProjectDocument): ReadonlyMap<string
   return new Map(Object.entries(mapValues(volumes, (one) => (typeof one === 'string' ? { size: one } : one))));
 }
 
-/** Lists the mounts that have only a name. */
+/** Lists the service's mounts that refer to a volume by name only, without defining it. */
 export function mountsOf(service: ServiceDocument) {
   const owners =
     service.kind === 'pod'
@@ -164,7 +165,7 @@ function versionsOf({ secrets = {} }: ProjectDocument): ProjectSpec['secrets'] {
   return Object.fromEntries(Object.entries(secrets).flatMap(([key, { version }]) => (version ? [[key, version]] : [])));
 }
 
-/** Completes the project, given its services as they were read. */
+/** Builds the project definition to store from its document and its parsed services. */
 export function toProjectSpec(project: ProjectDocument, services: ProjectSpec['services']): ProjectSpec {
   const { backup, labels = {}, name, release = {}, role = DEFAULT_RESIDENT_ROLE } = project;
   const volumes = mapValues(Object.fromEntries(volumesOf(project)), ({ disk = 'root', ...keys }) => ({

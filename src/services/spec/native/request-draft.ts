@@ -5,7 +5,7 @@ import type { FieldError, FieldPath } from '../spec-errors.js';
 
 export type Json = Readonly<Record<string, unknown>>;
 
-/** The native keys that a request's keys come from, where the two differ. */
+/** Maps request keys to the native document keys that they come from, where the names differ. */
 const NATIVE_KEYS: ReadonlyMap<string | number, string> = new Map(
   Object.entries({
     id: 'name',
@@ -34,7 +34,7 @@ export class RequestDraft {
   readonly errors: FieldError[] = [];
   readonly #document: Json;
   readonly #origins = new WeakMap<object, FieldPath>();
-  /** The paths of the settings from `marathon` or `metronome`, by their path in the request as JSON. */
+  /** Maps the JSON-encoded request path of each `marathon` or `metronome` setting to its path in the document. */
   readonly #foreignPaths = new Map<string, FieldPath>();
 
   constructor(
@@ -54,7 +54,10 @@ export class RequestDraft {
     return part;
   }
 
-  /** Adds the settings of `marathon` or `metronome`, which are at `from`. Objects are merged, and lists are appended. */
+  /**
+   * Merges `foreign`, the `marathon` or `metronome` settings at document path `from`, into the request value `own`.
+   * Objects are merged, and lists are appended.
+   */
   overlay(own: unknown, foreign: unknown, from: FieldPath, at: FieldPath = []): unknown {
     if (foreign === undefined) return own;
     if (Array.isArray(own) && Array.isArray(foreign))
@@ -74,7 +77,7 @@ export class RequestDraft {
     return foreign;
   }
 
-  /** Restates an error or warning about `request` as one about the document. */
+  /** Translates the path and message of an error or warning from `request` to the native document. */
   toNative({ at, native, why }: FieldError, request: Json): FieldError {
     let [part, base, rest]: [unknown, FieldPath, FieldPath] = [request, [], at];
     for (const [i, step] of at.entries()) {
@@ -84,7 +87,7 @@ export class RequestDraft {
       const origin = typeof part === 'object' && part !== null ? this.#origins.get(part) : undefined;
       if (origin !== undefined) [base, rest] = [origin, at.slice(i + 1)];
     }
-    // The document is flatter than the request, so steps that it lacks are skipped.
+    // The document is flatter than the request, so skip path segments that do not exist in the document.
     const path = [...base];
     for (const step of rest) {
       const own = [step, NATIVE_KEYS.get(step) ?? step].find(
@@ -108,7 +111,7 @@ export function itemsOf<Item>(value: Item | readonly Item[] | undefined, at: Fie
   return value === undefined ? [] : [[value as Item, at]];
 }
 
-/** The reverse of `itemsOf`. */
+/** Returns a single item unwrapped, several items as a list, and undefined for none. The inverse of `itemsOf`. */
 export function oneOrList<Item>(items: readonly Item[]): Item | Item[] | undefined {
   return items.length > 1 ? [...items] : items[0];
 }
@@ -122,7 +125,7 @@ export function compact<Fields extends object>(fields: Fields, defaults: Json = 
   return Object.fromEntries(Object.entries(fields).filter(isSet)) as Fields;
 }
 
-/** Returns the value of `key` alone if the object has no other key. */
+/** Returns the short form `fields[key]` if `key` is the object's only key, and otherwise the object itself. */
 export function shorten<Fields extends object, Key extends keyof Fields>(fields: Fields, key: Key) {
   return Object.keys(fields).length === 1 ? (fields[key] ?? fields) : fields;
 }

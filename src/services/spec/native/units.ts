@@ -8,7 +8,7 @@ export interface Unit {
   format(value: number): string;
 }
 
-/** Bounds the work of the parsers' regular expressions. */
+/** Maximum input length, which limits the running time of the parsers' regular expressions. */
 const MAX_LENGTH = 64;
 
 /** A size in MB. */
@@ -38,12 +38,12 @@ export const PERCENTAGE = unit(
   (fraction) => `${round(fraction * 100)}%`,
 );
 
-/** Returns the number that a validated text stands for. */
+/** Parses already validated text, such as "2G", to a number in the given unit. */
 export function amountOf({ parse }: Unit, text: string | undefined): number | undefined {
   return text === undefined ? undefined : (parse(text) as number);
 }
 
-/** Like `amountOf`, for settings that are stored as whole numbers. */
+/** Like `amountOf`, but rounds up, for settings that are stored as whole numbers. */
 export function wholeAmountOf(of: Unit, text: string | undefined): number | undefined {
   const amount = amountOf(of, text);
   return amount && Math.ceil(amount);
@@ -78,7 +78,7 @@ function largestUnit(units: Readonly<Record<string, number>>, base: string): Uni
   };
 }
 
-/** Removes the error of binary arithmetic, as in 0.07 * 100. */
+/** Rounds away floating-point error, such as in the result of 0.07 * 100. */
 function round(value: number): number {
   return Number(value.toPrecision(15));
 }

@@ -21,7 +21,10 @@ type Volumes = ContainerKeys['volumes'];
 
 const DRIVER_PREFIX = 'dvdi/';
 
-/** The keys of each type of volume, by the key that selects the type. Each type also has `read_only`. */
+/**
+ * For each workload kind, maps the key that selects a volume type to that type's other allowed keys. `read_only` is
+ * always allowed.
+ */
 const KEYS_OF_TYPE: Readonly<Record<Kind, Readonly<Record<string, readonly string[]>>>> = {
   app: { host: [], driver: ['name', 'options'], size: ['name', 'disk'], tmpfs: [], name: [] },
   pod: { host: ['name'], size: ['name', 'disk'], name: [] },
@@ -53,7 +56,10 @@ function readMounts(volumes: Volumes, kind: Kind, parent: FieldPath, draft: Requ
   });
 }
 
-/** Returns the volumes of an app or job. A persistent volume is in the sandbox, and a second entry mounts it at another path. */
+/**
+ * Converts the `volumes` of an app or job to request entries. A persistent volume lives in the sandbox, so mounting it
+ * elsewhere takes a second entry.
+ */
 export function expandVolumes(volumes: Volumes, kind: Kind, draft: RequestDraft): readonly Json[] {
   const declared = new Declarations(draft);
   return readMounts(volumes, kind, [], draft).flatMap<Json>((mount) => {
@@ -78,7 +84,10 @@ function isShared({ name, read_only: _, ...others }: VolumeKeys): boolean {
   return name !== undefined && (others.size ?? others.host ?? others.driver ?? others.tmpfs) === undefined;
 }
 
-/** Returns the mounts that name a volume of the project of the app or job. Null removes those of the stored definition. */
+/**
+ * Returns an app's or job's mounts of shared project volumes. Returns null if there are none, which clears the stored
+ * mounts.
+ */
 export function expandSharedVolumes({ name, volumes = {} }: AppDocument | JobDocument, draft: RequestDraft) {
   const [project] = name.replace(/^\//, '').split(/[/.]/);
   const mounts = Object.entries(volumes).flatMap(([containerPath, keys]) => {
@@ -98,7 +107,7 @@ export function printSharedVolumes(mounts: readonly SharedVolumeMount[] = []): V
   );
 }
 
-/** Returns the entries of `volumes` that are stored as Docker parameters. */
+/** Converts the tmpfs entries of `volumes` to the `tmpfs` image option, which is stored as Docker parameters. */
 export function expandTmpfs(volumes: Volumes = {}): ImageOptions['tmpfs'] {
   const entries = Object.entries(volumes).flatMap(([path, volume]): [string, Tmpfs][] => {
     if (typeof volume === 'string' || volume.tmpfs === undefined) return [];
@@ -112,7 +121,10 @@ export function expandTmpfs(volumes: Volumes = {}): ImageOptions['tmpfs'] {
   return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
-/** Whether `volumes` can express these tmpfs mounts exactly, without sharing a path with one of `others`. */
+/**
+ * Whether the native `volumes` key can express these tmpfs mounts exactly, and no volume in `others` uses the same
+ * path.
+ */
 export function hasVolumeKeys(mounts: NonNullable<ImageOptions['tmpfs']>, others: readonly AppVolume[] = []): boolean {
   const isSame = isDeepEqual(expandTmpfs(printTmpfs(mounts)), mounts);
   return isSame && !others.some(({ containerPath }) => Object.hasOwn(mounts, containerPath));
@@ -143,7 +155,7 @@ export function expandPodVolumes(containers: Readonly<Record<string, ContainerKe
   return { volumes, mounts };
 }
 
-/** Tracks the mounts of each volume name, which must agree. */
+/** Checks that all mounts with the same volume name define the volume consistently. */
 class Declarations {
   readonly #first = new Map<string, Mount>();
   readonly #draft: RequestDraft;
@@ -152,7 +164,9 @@ class Declarations {
     this.#draft = draft;
   }
 
-  /** Returns true for the first mount of a volume. */
+  /**
+   * Records a mount, and reports an error if it conflicts with an earlier one. Returns true for a volume's first mount.
+   */
   add(name: string, mount: Mount): boolean {
     const first = this.#first.get(name);
     if (first === undefined) {
@@ -237,7 +251,10 @@ export function printVolumes(all: readonly AppVolume[] = []): { volumes: Volumes
   return { volumes: toVolumes(entries), others };
 }
 
-/** Returns the volumes of a pod that `volumes` cannot express, and a function that divides a container's mounts in the same way. */
+/**
+ * Returns the pod volumes that the native `volumes` key cannot express, and a function that splits a container's mounts
+ * into native `volumes` and the rest.
+ */
 export function printPodVolumes({ containers, volumes }: PodSpec) {
   const clashing = new Set(
     containers

@@ -58,8 +58,8 @@ export class RouteOwners {
   }
 
   /**
-   * Returns an error if routes conflict once all changes are applied. A route can therefore move between two of the
-   * apps.
+   * Returns an error if routes conflict once all changes are applied. Only the final state is checked, so one request
+   * can move a route between apps.
    */
   findConflict(changes: readonly { readonly id: string; readonly spec: AppSpec | null }[]): string | undefined {
     const specs = changes.flatMap(({ spec }) => (spec?.routes === undefined ? [] : spec));
@@ -74,8 +74,8 @@ export class RouteOwners {
   }
 
   /**
-   * Returns an error if a new host lies below or above a host of a role that the caller may not use. A caller who may use
-   * both roles can therefore hand out a subdomain, and hosts that a role already has stay usable.
+   * Returns an error if a new host is a subdomain or parent domain of a host owned by a role that the caller may not
+   * use. A caller with both roles can therefore delegate a subdomain. Hosts that the role already owns are not checked.
    */
   findDomainConflict(specs: readonly AppSpec[], boundRoles: BoundRoles): string | undefined {
     if (boundRoles === undefined) return undefined;

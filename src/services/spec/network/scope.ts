@@ -87,7 +87,7 @@ function* validateAliases(aliases: readonly string[]): Iterable<FieldError> {
   }
 }
 
-/** Returns the name of an app in its scope, apart from its aliases. */
+/** Returns an app's primary name in its scope, which is the last segment of its id. */
 export function serviceNameOf({ id }: Pick<AppSpec, 'id'>): string {
   return id.slice(id.lastIndexOf('/') + 1);
 }

@@ -25,7 +25,7 @@ export function servicePortsOf(spec: AppSpec): readonly number[] {
   return declaredPortsOf(spec).map(servicePortOf);
 }
 
-/** Returns how many ports of the assignable range the definitions have or will get. */
+/** Counts the service ports in the assignable range that the definitions use, including those still to be assigned. */
 export function countServicePorts(specs: readonly AppSpec[]): number {
   const numbers = new Set<number>();
   let missing = 0;
@@ -77,8 +77,8 @@ export function keepServicePorts(spec: AppSpec, previous: AppSpec | undefined, t
   const own = new Set(ports);
   const earlier = declaredPortsOf(previous);
   /**
-   * Fills unassigned ports with the numbers of earlier ones. It pops the candidates from the array that `candidatesOf`
-   * returns.
+   * Gives each unassigned port the first free number popped from its candidates, which are ports of the previous
+   * definition. This mutates the array that `candidatesOf` returns.
    */
   const reuse = (candidatesOf: (port: Port, index: number) => Port[] | undefined) => {
     for (const [index, port] of declaredPortsOf(spec).entries()) {
@@ -97,15 +97,15 @@ export function keepServicePorts(spec: AppSpec, previous: AppSpec | undefined, t
     stacks.delete(undefined);
     reuse((port) => stacks.get(identityOf(port)));
   }
-  // A port that only gains or loses its name is recognized by its position.
+  // Fall back to matching by position, which covers a port that only gained or lost its name.
   if (earlier.length === ports.length)
     reuse((port, index) => earlier.slice(index, index + 1).filter((one) => !(hasOwnName(one) && hasOwnName(port))));
   return withServicePorts(spec, ports);
 }
 
 /**
- * What identifies a port across an update, the most reliable first. Two ports with different names are the same only if
- * they have the same container port, because a load balancer would otherwise publish the wrong one.
+ * Key functions that match a port to its previous version, most reliable first. Differently named ports match only if
+ * they have the same container port, because a load balancer could otherwise publish the wrong port.
  */
 const IDENTITIES: readonly ((port: Port) => string | number | undefined)[] = [
   ({ name }) => name,
@@ -119,8 +119,8 @@ function hasOwnName({ name = 'default' }: Port): boolean {
 }
 
 /**
- * Whether service ports are assigned. Pods have none. With `requirePorts` on the host network, the number would also be
- * required as a host port, and few agents offer that range.
+ * Whether the app is assigned service ports automatically. Pods are not. Nor are host-network apps with `requirePorts`:
+ * the assigned number would also be required as a host port, and few agents offer that range.
  */
 function getsServicePorts(spec: AppSpec): boolean {
   return spec.pod === undefined && !(spec.requirePorts && isOnHostNetwork(spec));

@@ -1,11 +1,17 @@
-/** Confines a team's routes to its `domains` and `listen` ports, and keeps those from all other roles. Pure. */
+/**
+ * Restricts a team's routes to its `domains` and `listen` ports, and prevents roles outside the team from using them.
+ * Pure.
+ */
 
 import { isInDomain, type Teams, teamOf } from '../../../security/rules/teams.js';
 import type { Team } from '../../../wire/gen/mesoctl-teams.js';
 import { wildcardOf } from './match-request.js';
 import type { RouteAddress } from './routes.js';
 
-/** Returns why the teams do not let `role` have the route. It names no other team, which the caller may not be allowed to see. */
+/**
+ * Returns why team policies forbid `role` to use the route, or undefined. The message never names another team, because
+ * the caller may not be allowed to see it.
+ */
 export function findTeamRouteViolation(teams: Teams, role: string, route: RouteAddress): string | undefined {
   const [key, what] =
     route.scheme === 'tcp' ? ['listen', `port ${route.listen}`] : ['domains', `the host ${route.host}`];

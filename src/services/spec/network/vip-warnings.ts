@@ -28,7 +28,7 @@ export function* vipWarnings(
         };
 }
 
-/** Returns the first port that has each label, by `NAME=VALUE`. */
+/** Maps each port label, as `NAME=VALUE`, to the first port that has it. */
 function labelledPortsOf(spec: AppSpec): ReadonlyMap<string, Port> {
   const entries = declaredPortsOf(spec).flatMap((port) =>
     Object.entries(port.labels ?? {}).map(([name, value]) => [`${name}=${value}`, port] as const),

@@ -7,13 +7,17 @@ import type { FieldError } from '../spec-errors.js';
 const at = ['instances'];
 
 /**
- * Returns the most instances that the app can reach. Limits are checked against it, because autoscaling checks none.
+ * Returns the maximum instance count that the app can reach. Limits are validated against this count up front, because
+ * the autoscaler does not check them.
  */
 export function maxInstancesOf({ autoscale, instances }: AppSpec): number {
   return instances > 0 && autoscale !== undefined ? autoscale.max : instances;
 }
 
-/** Gives an autoscaled definition the count of the running app, within the range. Its own count only stops or starts the app. */
+/**
+ * Sets an autoscaled definition's instance count to the running app's count, clamped to the range. `spec.instances`
+ * matters only if it is 0 or the app is not running.
+ */
 export function withAutoscaledCount(spec: AppSpec, current: AppSpec | undefined): AppSpec {
   const { autoscale, instances } = spec;
   if (autoscale === undefined || instances === 0) return spec;
@@ -36,7 +40,10 @@ export function* validateAutoscale(app: AppSpec): Iterable<FieldError> {
     yield { at, why: 'an app with persistent volumes cannot autoscale, because each instance has its own data' };
 }
 
-/** Refuses a request that only sets a count, if that would have no effect. A whole definition may have a stale count. */
+/**
+ * Rejects a request that only changes an autoscaled app's instance count, because it would have no effect. Requests
+ * with other keys pass, because a complete definition may contain a stale count.
+ */
 export function* validateScaleRequest(json: object, existing: AppSpec | undefined): Iterable<FieldError> {
   const { id: _, instances, ...others } = json as Readonly<Record<string, unknown>>;
   if (!existing?.autoscale || existing.instances === 0 || Object.keys(others).length > 0) return;

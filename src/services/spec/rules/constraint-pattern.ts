@@ -12,7 +12,10 @@ const MAX_TRANSLATED_CHARS = 1024;
 const TOKEN = /\\Q.*?(?:\\E|$)|\\[pP]\{\w+\}|\\.|\[\^?\]?(?:\\.|[^\]\\])*\]?|./gs;
 /** Matches a counted repetition, the end of a range beyond Latin-1, an escape or a single character. */
 const SIZED_TOKEN = /\{(\d{1,4})(?:,(\d{0,4}))?\}|-(?:\\x\{|[^\0-\xff])|\\.|./gs;
-/** Ignoring case visits each character of a range, which can take as long as this many instructions. */
+/**
+ * Estimated cost, in instructions, of a case-insensitive range beyond Latin-1. The compiler visits each character in
+ * it.
+ */
 const FOLDED_RANGE_COST = 1_000;
 const POSIX_CLASS = /\\([pP])\{(Lower|Upper|ASCII|Alpha|Digit|Alnum|Punct|Graph|Print|Blank|Cntrl|XDigit|Space)\}/g;
 const LEADING_FLAGS = /^\(\?[ims]+\)/;
@@ -30,8 +33,8 @@ export function compilePattern(pattern: string): Matcher | undefined {
 }
 
 /**
- * Estimates how many instructions a pattern has beyond its length, in linear time. Counted repetitions are compiled to
- * copies, so seven characters can take a thousand instructions.
+ * Estimates, in linear time, by how much a pattern's compiled instruction count exceeds its length. Counted repetitions
+ * are unrolled, so `a{1000}` takes a thousand instructions.
  */
 export function countPatternExpansion(pattern: string): number {
   const foldsCase = /\(\?[msU]*i/.test(pattern);

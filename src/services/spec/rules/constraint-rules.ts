@@ -6,7 +6,7 @@ import { compilePattern } from './constraint-pattern.js';
 const WHOLE_NUMBER = /^\d{1,9}$/;
 const PLAIN = /^[a-zA-Z0-9_/.-]*$/;
 
-/** Whether IS accepts the value. */
+/** Whether the value contains only characters that the IS constraint operator accepts. */
 export function isPlainValue(value: string): boolean {
   return PLAIN.test(value);
 }

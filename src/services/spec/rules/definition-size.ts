@@ -4,16 +4,19 @@ import { mapFiles, type SpecWithFiles, withoutContent } from '../secrets/file-ma
 import { countPatternExpansion } from './constraint-pattern.js';
 
 export interface JsonSize {
-  /** A low estimate of the memory, with compiled patterns. */
+  /** A low estimate of the memory used, including compiled constraint patterns. */
   readonly bytes: number;
-  /** The work of validating and storing it. One unit is one JSON value, and takes up to 10 µs. */
+  /**
+   * Estimated CPU cost of validating and storing the JSON. One unit corresponds to one JSON value, and takes up to 10
+   * µs.
+   */
   readonly work: number;
 }
 
 const VALUE_BYTES = 16;
 const PATTERN_INSTRUCTION_BYTES = 72;
 const CHARS_PER_UNIT = 100;
-/** The work for an app or group beyond that for its values. */
+/** Fixed work units per app or group, added to the cost of its JSON values. */
 const DEFINITION_WORK = 25;
 
 const sizes = new WeakMap<SpecWithFiles, JsonSize>();
@@ -30,7 +33,7 @@ export function measureDefinition(spec: SpecWithFiles): JsonSize {
 
 export function measureJson(json: unknown): JsonSize {
   let [values, chars, definitions, patternChars, expansion] = [0, 0, 0, 0, 0];
-  // A request may be nested too deeply for recursion.
+  // Use an explicit stack, because a deeply nested request could overflow the call stack.
   for (const pending = [json]; pending.length > 0; values++) {
     const value = pending.pop();
     if (typeof value === 'string') chars += value.length;

@@ -141,7 +141,8 @@ function findClash(
 }
 
 /**
- * Whether the mount conflicts with another at `path`. A directory conflicts only at its own path, a file also below it.
+ * Whether `mount` conflicts with another mount at `path`. A directory conflicts only at the same path. A file also
+ * conflicts with any path below it.
  */
 function covers(mount: FileMount, path: string): boolean {
   const [own, other] = [toPrefix(mount.path), toPrefix(path)];

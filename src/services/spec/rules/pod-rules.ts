@@ -204,7 +204,7 @@ function* validateCheck(check: PodCheck | undefined, { endpoints }: PodContainer
       yield { at: [...at, kind, 'endpoint'], why: `the container has no endpoint named "${wanted}"` };
   }
   yield* validateCommand(check.exec?.command, [...at, 'exec', 'command']);
-  // Unlike Marathon, allow the shortest timeout with the shortest interval. The only smaller one, 0, means no limit.
+  // Unlike Marathon, allow a 1 s timeout with a 1 s interval, because the only smaller timeout, 0, means no limit.
   const isShortest = check.timeoutSeconds === 1 && check.intervalSeconds === 1;
   if (check.timeoutSeconds >= check.intervalSeconds && !isShortest)
     yield {

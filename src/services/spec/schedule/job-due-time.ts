@@ -5,7 +5,9 @@ import type { CronSpec } from './next-due.js';
 
 export type NextDueTimeFn = (when: CronSpec, after: number) => number | undefined;
 
-/** Minimum allowed lateness of a run, because timers are imprecise and many jobs may be due at once. */
+/**
+ * A run may always start this long after its due time, because timers are imprecise and many jobs may be due at once.
+ */
 export const MIN_ALLOWED_LATENESS_MS = 60_000;
 
 /** Returns the next due time across all enabled schedules, or undefined if there is none. */

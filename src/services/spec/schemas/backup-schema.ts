@@ -1,4 +1,4 @@
-/** The key `backup` of apps and projects. It is stored as it is written. Pure. */
+/** Schema of the `backup` key of apps and projects. The value is stored without conversion. Pure. */
 import { z } from 'zod';
 import { isRejection } from '../../../base/rejection.js';
 import { parseSecretReference } from '../../../security/secrets/secret-rules.js';

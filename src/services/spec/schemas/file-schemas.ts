@@ -68,7 +68,10 @@ export const tmpfsOptionSchemas = {
   exec: flag.optional(),
 };
 
-/** The keys of `ImageOptions` that only native documents have. The request that a job's document expands to carries them. */
+/**
+ * Schemas of the `ImageOptions` keys that users set only in native documents. They also appear in the request to which
+ * a native job document is expanded.
+ */
 export const nativeImageOptionSchemas = {
   hosts: mapSchema(z.union([text, z.array(text).min(1)])).optional(),
   dns: strictSchemaFactory

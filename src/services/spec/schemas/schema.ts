@@ -31,7 +31,10 @@ export const typoCheckingSchemaFactory: SchemaFactory = strictExcept((key, known
   return meant === undefined || Object.hasOwn(object, meant);
 });
 
-/** Like `strictSchemaFactory`, but also refuses unknown keys without a value. `advise` returns the message for an unknown key, or undefined for the usual one. */
+/**
+ * Like `strictSchemaFactory`, but also rejects unknown keys whose value is null. `advise` returns the error message for
+ * an unknown key, or undefined for the default message.
+ */
 export function advisingSchemaFactory(advise: KeyAdvisor): SchemaFactory {
   return strictExcept(() => false, advise);
 }
@@ -46,12 +49,13 @@ function strictExcept(
     fields: <Shape extends z.ZodRawShape>(shape: Shape) => {
       const known = Object.keys(shape);
       const explain = (key: string) => advise?.(key, known) ?? unknownKey(key, likelyMeant(key, known), known);
-      // Unlike a strict object, this reports each unknown key at its own path.
+      // Use a catch-all that always fails. Unlike a strict object, it reports each unknown key at its own path.
       const refusal = z.unknown().refine(() => false, { error: ({ path }) => explain(String(path?.at(-1))) });
       const object = z.object(shape).catchall(refusal).meta({ additionalProperties: false });
       const isLeftOut = (key: string, item: unknown, parent: object) => {
         if (Object.hasOwn(shape, key)) return item === null;
-        // YAML reads `{cmd: echo a, b}` as a command and the empty key `b`, which must not be lost silently.
+        // With `advise`, keep unknown null keys so that they are rejected. YAML reads `{cmd: echo a, b}` as a truncated
+        // command plus the null key `b`.
         return isFree(key) || (item === null && advise === undefined) || isTolerated(key, known, parent);
       };
       return z.preprocess((value) => withoutKeys(value, isLeftOut), object as z.ZodObject as z.ZodObject<Shape>);
@@ -171,7 +175,9 @@ export function parseWithCoercion<Read>(
   return second.success ? second.data : second.error.issues.flatMap(withinUnion).flatMap(fieldErrorsOf);
 }
 
-/** Replaces the issue of a union with those of the only alternative that has the value's type. */
+/**
+ * Replaces a generic union error with the errors of the alternative that matches the value's type, if exactly one does.
+ */
 function withinUnion(issue: z.core.$ZodIssue): readonly z.core.$ZodIssue[] {
   if (issue.code !== 'invalid_union') return [issue];
   const [only, other] = issue.errors.filter((issues) => !issues.some(isTypeMismatch));

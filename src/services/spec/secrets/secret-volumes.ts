@@ -1,4 +1,7 @@
-/** Converts secrets and files to Mesos volumes. A secret is only a reference, which the master resolves. A configuration file is a secret volume with its value. Pure. */
+/**
+ * Converts secrets and files to Mesos secret volumes. A secret's volume holds a reference, which the master resolves. A
+ * configuration file's volume holds the content inline. Pure.
+ */
 
 import { isRejection } from '../../../base/rejection.js';
 import { formatSecretReference, parseSecretReference } from '../../../security/secrets/secret-rules.js';
@@ -9,10 +12,13 @@ import type { FileMap, FileSpec } from '../common-spec.js';
 import { defaultModeOf, fileBytesOf } from './file-map.js';
 import { type SecretVersions, secretSourceOf } from './secret-references.js';
 
-/** Decoded contents, which all tasks of a configuration share. */
+/** Cache of decoded file contents, so that all tasks with the same configuration share one copy. */
 const contents = new WeakMap<FileSpec, mesos.Secret>();
 
-/** Builds the reference for a key of the definition. A version in the definition takes precedence over `versions`. */
+/**
+ * Builds the Mesos secret reference for `key`, which is a key of `spec.secrets` or a secret's name. An explicit
+ * `@VERSION` takes precedence over `versions`.
+ */
 export function buildSecretReference(
   spec: Pick<AppSpec, 'secrets'>,
   key: string,
@@ -20,7 +26,7 @@ export function buildSecretReference(
 ): mesos.Secret {
   const source = secretSourceOf(spec, key);
   const parsed = parseSecretReference(source);
-  // The master rejects an invalid name and reports the reason.
+  // Pass an invalid name on unchanged. The master will reject it and report the reason.
   if (isRejection(parsed)) return { type: 'REFERENCE', reference: { name: source } };
   const { name, version = Object.hasOwn(versions, name) ? versions[name] : undefined } = parsed;
   return { type: 'REFERENCE', reference: { name: formatSecretReference({ name, version }) } };

@@ -24,12 +24,12 @@ export interface UsageRow {
   readonly hours: UsageHours;
 }
 
-/** Returns the first of the last `days` days, which include today. */
+/** Returns the start date of the period of `days` days that ends today, limited to the retention period. */
 export function firstDayOf(days: number, nowMs: number): string {
   return formatDay(nowMs - (Math.min(days, USAGE_RETENTION_DAYS) - 1) * DAY_MS);
 }
 
-/** Sorts by day, if that is one of `by`, and then by allocated CPU, highest first. */
+/** Converts usage totals to rows. They are sorted by day if grouped by day, then by allocated CPU, highest first. */
 export function toUsageRows(totals: readonly Usage_Total[] | undefined, by: readonly string[]): UsageRow[] {
   const dayOf = ({ names }: UsageRow) => names[by.indexOf('day')] ?? '';
   return (totals ?? [])
@@ -58,7 +58,8 @@ export function describeUnreportedAgents({ unreported_agents: count = 0 }: Usage
 }
 
 /**
- * Formats RFC 4180 CSV. A name that a spreadsheet would not read as text, even in quotes, gets a leading apostrophe.
+ * Formats the rows as RFC 4180 CSV. A name gets a leading apostrophe if a spreadsheet would read it as a formula,
+ * number, Boolean or date despite the quotes.
  */
 export function formatUsageCsv(rows: readonly UsageRow[], by: readonly string[]): string {
   const cell = (name: string, at: number) =>

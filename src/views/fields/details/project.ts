@@ -70,7 +70,7 @@ export function projectDetails({ name, release, role, rollback_to, services, ver
   };
 }
 
-/** Lists the project's shared volumes, and those of single instances. */
+/** Builds the table of a project's shared and per-instance volumes. */
 export function projectVolumeSection({ name, services }: ProjectSummary, all: readonly VolumeReport[]): DetailSection {
   const own = all.filter(({ appId }) => appId.startsWith(`/${name}:`) || services.some(({ id }) => appId === `/${id}`));
   const rows = toVolumeRows(own).map(({ agentId, host, reference, severity, size, state }) => [

@@ -28,14 +28,17 @@ export function listProblems(
   limit: number,
 ): ProblemList {
   const list = leader ?? { apps_unknown: true, total: 0 };
-  // A scheduler of an earlier release reports nothing to the leader.
+  // Use the polled problems if the scheduler has not reported to the leader, which older schedulers never do.
   const polled = list.apps_unknown && services?.error === undefined ? services : undefined;
   const { added, total } = polled ? findUnreported(list, polled.first, polled.total) : { added: [], total: list.total };
   const first = [...(list.problems ?? []).slice(0, limit).map(toProblem), ...added].slice(0, limit);
   return { total, first, notice: incompleteListNotice(leader, services) };
 }
 
-/** Returns those of the scheduler's first problems that the leader's list lacks, and the total of both lists. */
+/**
+ * Returns the problems in `first` that the leader's list lacks, and the combined problem count. `first` is the start of
+ * the scheduler's list, which has `total` problems.
+ */
 export function findUnreported<T extends { id: string }>(leader: wire.ProblemList, first: readonly T[], total: number) {
   const known = new Set(leader.problems?.flatMap(({ symptoms = [] }) => symptoms.map(({ id }) => id)));
   const added = first.filter(({ id }) => !known.has(id));

@@ -67,7 +67,7 @@ export function findAppAndInstance<App extends { readonly id: string }>(
   } catch (error) {
     if (at <= 0 || !(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
     const parent = target.slice(0, at);
-    // Unless its parent is an app, the name is a mistyped app, not an instance.
+    // Read the target as APP/INSTANCE only if the APP part exists. Otherwise, report the app as not found.
     if (!apps.some(({ id }) => id.endsWith(absoluteId(parent)))) throw error;
     return { app: findApp(apps, parent), instance: target.slice(at + 1) };
   }

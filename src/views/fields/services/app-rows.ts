@@ -82,7 +82,9 @@ function noteOf(report: AppReport): string {
   return state === 'deploying' ? 'Other apps of its deployment have not finished.' : '';
 }
 
-/** Returns undefined if there are no projects, apps or jobs. */
+/**
+ * Converts the scheduler's overview report to display rows. Returns undefined if there are no projects, apps or jobs.
+ */
 export function toServicesOverview(report: OverviewReport): ServicesOverview | undefined {
   const { apps, deployments, jobs, projects = { total: 0, rows: [] }, routes } = report;
   if (projects.total + apps.total + jobs.total === 0) return undefined;

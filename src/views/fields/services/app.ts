@@ -20,10 +20,10 @@ export function severityOfApp({ problem, state, verdict }: Pick<AppReport, 'prob
   return problem?.severity ?? SEVERITY[state];
 }
 
-/** Returns the state that all views show. An app that the problem list calls down is `down`, whatever else it is doing. */
+/** Returns the app state that all views display. A `down` problem overrides other states, such as `deploying`. */
 export function appStateLabel({ problem, ready, state, verdict }: AppReport): string {
   if (state === 'running' && verdict.code === 'completed') return verdict.code;
-  // A scheduler of 0.1.0 reports no problems.
+  // Also infer `down` from the ready count, because a 0.1.0 scheduler does not report problems.
   return problem?.code === 'down' || (state === 'degraded' && ready === 0) ? 'down' : state;
 }
 

@@ -116,7 +116,7 @@ export const RUN_OUTCOME_PHRASES: Readonly<Partial<Record<Run['state'], string>>
   skipped: 'was skipped',
 };
 
-/** Returns the account of the newest run, or else the one that last changed the job. */
+/** Returns the account that started the newest run, or otherwise the account that last changed the job. */
 export function ownerOfJob({ account, runs }: JobReport): string | undefined {
   return runs[0]?.account ?? account;
 }

@@ -51,7 +51,10 @@ export function toListedProject(project: ProjectSummary): ListedProject {
   };
 }
 
-/** Returns a project's state. It also checks each app, because an active release stays pending while one fails. */
+/**
+ * Returns a project's display state. Each app's verdict is checked too, because an active release stays pending even
+ * while an app is failing.
+ */
 function stateOf({ release, services, verdict }: ProjectSummary): ListedProject['state'] {
   if (verdict.state === 'failed' || services.some((one) => one.kind === 'app' && one.verdict.state === 'failed'))
     return 'failing';
@@ -69,7 +72,7 @@ function changesOf({ release, rollback_to, services, stopped }: ProjectSummary):
   const { number: from, state } = release;
   const isActive = isReleaseActive(release);
   const changes: ProjectChange[] = [];
-  // No action is offered during a rollback: `rollback_to` already points past the release that is being restored.
+  // Offer only stop or start during a rollback. `rollback_to` then names a release older than the one being restored.
   if (state !== 'rolling-back') {
     if (rollback_to !== undefined)
       changes.push({ action: 'rollback', from, release: rollback_to, accept_data_risk: false });

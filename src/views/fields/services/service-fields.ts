@@ -1,6 +1,7 @@
 /**
- * The table fields of projects, releases, apps, jobs, instances, runs and versions. `top` sorts and filters by the `*_FIELDS`, in the default
- * orders of the web UI. List commands print the `*_COLUMNS`, whose keys, order and values scripts rely on.
+ * Table fields of projects, releases, apps, jobs, instances, runs and versions. `top` sorts and filters by the
+ * `*_FIELDS`, with the same default order as the web UI. List commands print the `*_COLUMNS`; scripts rely on their
+ * keys, order and values.
  */
 import { shallowMerge } from '../../../base/merged.js';
 import { formatAge, formatCount, formatElapsedMs } from '../../../base/text/format.js';
@@ -47,7 +48,7 @@ export interface ListedApp extends AppRow {
   /** Row key of the task in `failure`. Empty if there is none. */
   readonly failedTask: string;
   readonly createdAt: number;
-  /** The project under which `top` lists the row, and the worst rank among its rows. */
+  /** The project under which `top` groups this row, and the sort rank of that project's most severe row. */
   readonly group?: { readonly name: string; readonly rank: number };
   /** Set if the row stands for a project. */
   readonly project?: ListedProject;

@@ -10,7 +10,10 @@ import type { Problem, Severity } from '../rows.js';
 /** The result of one poll of the scheduler. `overview` is undefined if the user sees neither apps nor jobs. */
 export interface ServicesStatus {
   readonly overview?: ServicesOverview | undefined;
-  /** The number of problems that the scheduler reports. They are listed only if the leader does not have them. */
+  /**
+   * The number of problems that the scheduler reports. Views show these problems only if the leading master's list
+   * lacks them.
+   */
   readonly total: number;
   readonly first: readonly Problem[];
   /** Why the poll failed. The other fields are then from the last successful poll. */
@@ -257,7 +260,7 @@ export interface QueueRow {
   readonly needs: string;
   readonly since: number;
   readonly startsBy: number | null;
-  /** The account's part of the role's recent usage. */
+  /** The account's share of the role's recent usage, in percent. */
   readonly usagePercent: number | null;
   /** The reason for the wait. */
   readonly note: string;
@@ -275,7 +278,8 @@ export type AppChange =
   | { readonly action: 'delete' };
 
 /**
- * An action on a project. It is rejected unless `from` is still the latest release. `force` supersedes that release.
+ * An action on a project. It is rejected unless `from` is still the number of the latest release. With `force`, the
+ * action replaces that release even if it is in progress.
  */
 export type ProjectChange = { readonly from: number } & (
   | { readonly action: 'promote' | 'abort' }

@@ -90,7 +90,7 @@ export function ProblemsScreen() {
   );
 }
 
-/** Opens the subject, or shows the details if it has no screen. */
+/** Opens the screen of the object that has the problem. If there is no such screen, shows the problem's details. */
 function openProblem(problem: ProblemEntry): ScreenEffect {
   const effect = problem.link && openEffect(problem.link);
   return effect === undefined || effect.kind === 'open-problems' ? showDetails(problem) : effect;

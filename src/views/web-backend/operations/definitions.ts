@@ -92,7 +92,7 @@ async function plan(native: NativeClient, source: SourceDocument) {
 async function readStored(native: NativeClient, kind: DefinitionKind, id: string) {
   const name = id.replace(/^\//, '');
   const found = await withDeadline(async (signal) => native[kind]({ name }, signal));
-  // A new app can take the name of one that is being deleted.
+  // Treat an app that is being deleted as absent, so that a new app can take its name.
   if (found === undefined || (kind === 'app' && found.verdict.code === 'stopping')) return undefined;
   const text = toYaml(found.definition);
   return {

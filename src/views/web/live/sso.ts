@@ -1,4 +1,7 @@
-/** The page's part of the authorization code flow. Session storage ties the provider's response to the tab that asked for it. */
+/**
+ * Browser side of the single sign-on authorization code flow. Session storage ties the identity provider's response to
+ * the tab that started the sign-in.
+ */
 import { type CodeFlowChecks, type CodeFlowStart, SSO_PATH, type SsoInfo } from '../../../wire/sso-protocol.js';
 import { PATH_PREFIX } from './path-prefix.js';
 import { signIn } from './session.js';
@@ -8,7 +11,7 @@ const UI_PATH = `${PATH_PREFIX}/ui`;
 
 let failure = '';
 
-/** Returns why the sign-in that led to this page has failed, or an empty string. */
+/** Returns the error of the single sign-on attempt that redirected to this page, or an empty string. */
 export function ssoFailure(): string {
   return failure;
 }
@@ -17,7 +20,9 @@ export function clearSsoFailure(): void {
   failure = '';
 }
 
-/** Resolves to undefined if the web UI has no single sign-on. */
+/**
+ * Fetches the single sign-on settings. Resolves to undefined if the request fails or the web UI has no single sign-on.
+ */
 export async function fetchSsoInfo(): Promise<SsoInfo | undefined> {
   const info = await fetch(PATH_PREFIX + SSO_PATH)
     .then((response) => response.json() as Promise<SsoInfo>)

@@ -1,4 +1,4 @@
-/** List page for apps, with their states and the reasons for waits and rollouts. */
+/** List page for apps. Shows each app's state, and why it is waiting or deploying. */
 
 import { formatCount } from '../../../base/text/format.js';
 import { appListHeadline, EXAMPLE_APP_COMMAND } from '../../fields/services/headlines.js';

@@ -20,8 +20,8 @@ export function missingAgentsNotice({ agents }: Pick<Agents, 'agents'>): string 
 }
 
 /**
- * Builds the overview page's heading. `sight` labels the visible part of the cluster and is empty if all is visible.
- * `isComplete` is false if there may be further problems.
+ * Builds the overview page's heading. `sight` describes the part of the cluster that the user may view, and is empty
+ * for an unrestricted user. `isComplete` is false if the problem count may be too low.
  */
 export function buildClusterHeadline(
   { name, sight }: Pick<ClusterPayload, 'name' | 'sight'>,

@@ -1,4 +1,4 @@
-/** Usage page: the hours of a period by day, team and project, and a table that can be exported. */
+/** Usage page: the resource hours of a period by day, team and project, and a table that can be exported as CSV. */
 import './usage.css';
 import { formatCount } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';

@@ -23,7 +23,7 @@ import { useOverview } from './use-overview.js';
 const FULL_LAYOUT_MIN_COLUMNS = 60;
 /** The events are omitted if fewer lines remain for them, including their margin and heading. */
 const MIN_EVENT_LINES = 6;
-/** The part of the screen that problems may fill. */
+/** Maximum fraction of the screen's height for the problem list. */
 const PROBLEM_SHARE = 0.55;
 
 const HINTS: readonly KeyHint[] = [

@@ -1,4 +1,4 @@
-/** The problems at the top of the overview. The first is explained, and so are as many others as fit. */
+/** The problem summary at the top of the overview. Shows details for the first problem, and for as many more as fit. */
 import { Box } from 'ink';
 import { formatAgeSince, formatCount } from '../../../../base/text/format.js';
 import { severityGlyph } from '../../../fields/health/glyphs.js';
@@ -19,7 +19,7 @@ interface Line {
   readonly suffix?: string;
 }
 
-/** Returns the count and the first problems, in about `maxLines` lines. */
+/** Formats the problem count and the first problems in about `maxLines` lines. */
 export function problemSummaryLines({ now, problems }: Overview, columns: number, maxLines: number): readonly Line[] {
   const { first, notice, total } = problems;
   const width = columns - MARGIN;

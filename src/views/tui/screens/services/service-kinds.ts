@@ -28,7 +28,7 @@ export interface ServiceScreenSpec<R extends AnyRow> {
   readonly log?: KeyHint;
   /** The menu action that `x` selects. The default deletes the app or job. */
   readonly removal?: KeyHint;
-  /** Returns what the row opens, if that is not the app or job with its key. */
+  /** Returns the workload to open for a row. The default is the app or job whose id is the row's key. */
   readonly ownerOf?: (row: R) => WorkloadRef;
   /** Extracts this kind's rows from an update. Returns undefined if the update is of another kind. */
   readonly rowsIn: (update: ServicesUpdate) => RowsUpdate<R> | undefined;

@@ -118,7 +118,7 @@ function OpenProblems({ gap, open }: TimelineResponse) {
   );
 }
 
-/** Formats a time without its zone, which an input of type `datetime-local` also accepts. */
+/** Formats local time without the time zone, so that the result is also valid for a `datetime-local` input. */
 function localTime(at: number): string {
   return formatLocalDateTime(at).slice(0, 'YYYY-MM-DD hh:mm:ss'.length);
 }
