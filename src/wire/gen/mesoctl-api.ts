@@ -131,7 +131,7 @@ export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => 
 export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE' | 'CLAIM' | 'RELEASE_CLAIM' | 'LIST_CLAIMS' | 'SET_PREEMPTIBLE' | 'LIST' | 'OWN_DRIVER_VOLUMES' | 'RESOLVE_IMAGE' | 'SET_TEAM' | 'DELETE_TEAM' | 'LIST_TEAMS' | 'SET_RUN_LIMITS' | 'GET_SSO' | 'SET_SSO' | 'DELETE_SSO' | 'GET_HISTORY' | 'RECORD_CHANGES' | 'LIST_RECEIVERS' | 'ADD_RECEIVER' | 'REMOVE_RECEIVER' | 'TEST_RECEIVER' | 'SET_DESTINATION' | 'GET_USAGE' | 'LIST_PROBLEMS' | 'REPORT_SYMPTOMS' | 'PUSH_IMAGE' | 'LIST_IMAGES' | 'PRUNE_IMAGES';
 export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35, CLAIM: 36, RELEASE_CLAIM: 37, LIST_CLAIMS: 38, SET_PREEMPTIBLE: 39, LIST: 40, OWN_DRIVER_VOLUMES: 41, RESOLVE_IMAGE: 42, SET_TEAM: 43, DELETE_TEAM: 44, LIST_TEAMS: 45, SET_RUN_LIMITS: 46, GET_SSO: 47, SET_SSO: 48, DELETE_SSO: 49, GET_HISTORY: 70, RECORD_CHANGES: 71, LIST_RECEIVERS: 72, ADD_RECEIVER: 73, REMOVE_RECEIVER: 74, TEST_RECEIVER: 75, SET_DESTINATION: 76, GET_USAGE: 80, LIST_PROBLEMS: 81, REPORT_SYMPTOMS: 82, PUSH_IMAGE: 90, LIST_IMAGES: 91, PRUNE_IMAGES: 92 }, 'UNKNOWN');
 
-/** Makes roles owners of driver volumes, as the launch of a task does. */
+/** Registers roles as the owners of driver volumes, as launching a task with those volumes would. */
 export interface Call_OwnDriverVolumes {
   /** at most 1,000 */
   volumes?: Call_OwnDriverVolumes_Volume[] | undefined;
@@ -238,7 +238,10 @@ export const Call_Why: MessageType<Call_Why> = messageType('mesoctl.api.v1.Call.
 ]);
 
 export interface Call_Subscribe {
-  /** The kinds of objects to stream; empty means all except SECRETS and TEAMS. COUNTED is sent only to subscribers of all those. */
+  /**
+   * The kinds of objects to stream. The default is all except SECRETS and TEAMS. COUNTED events are sent only if all
+   * of the default kinds are subscribed.
+   */
   kinds?: Kind[] | undefined;
   /** the stream ends after SNAPSHOT_END */
   snapshot_only?: boolean | undefined;
@@ -1368,7 +1371,7 @@ export const Event_Snapshot: MessageType<Event_Snapshot> = messageType('mesoctl.
   { no: 9, name: "teams", label: 'repeated', kind: 'message', message: mesoctl_teams.Team },
 ]);
 
-/** The sums of the healthy objects beyond Subscribe.max_healthy. */
+/** Totals of the healthy agents and tasks that the snapshot omits because of Subscribe.max_healthy. */
 export interface Event_Omitted {
   /** in state ACTIVE */
   agents: number;

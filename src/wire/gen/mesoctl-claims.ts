@@ -29,7 +29,10 @@ export interface Claim {
   preempt?: boolean | undefined;
   /** distinguishes the framework's claims in the role; below `max_claims` */
   id?: number | undefined;
-  /** The position among those claims, from 0. With it, held resources are offered as backfill also between ready offers. */
+  /**
+   * The rank among the framework's claims in the role, from 0. If set, held resources are also offered as backfill
+   * between the claim's `ready` offers.
+   */
   position?: number | undefined;
   /** chosen before all others, for one piece for each mention */
   preferred_agents?: mesos.AgentID[] | undefined;
@@ -196,7 +199,7 @@ export const RunLimits: MessageType<RunLimits> = messageType('mesoctl.claims.v1.
   { no: 6, name: "account_limit", label: 'map', key: 'string', kind: 'message', message: mesos.Value_Scalar },
 ]);
 
-/** Replaces the limits of one role and account. Limits without a value are deleted. */
+/** Replaces the run limits of one role and account. Any limit that is left unset is removed. */
 export interface SetRunLimits {
   limits: RunLimits;
   dry_run?: boolean | undefined;

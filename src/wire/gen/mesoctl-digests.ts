@@ -2,7 +2,7 @@
 import { messageType, type MessageType } from '../schema.js';
 import * as mesos from './mesos.js';
 
-/** The framework's tasks on one agent, or the end of an answer. */
+/** One part of a reconciliation response: the framework's tasks on one agent, or the end marker. */
 export interface TaskDigest {
   groups?: TaskDigest_Group[] | undefined;
   end?: TaskDigest_End | undefined;

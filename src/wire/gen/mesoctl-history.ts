@@ -9,7 +9,7 @@ export interface GetHistory {
   until?: number | undefined;
   /** default: `since` */
   changes_since?: number | undefined;
-  /** Only the problems that affect this subject, its changes, and the changes that are not of an app or job. */
+  /** If set, returns only the problems and changes of this subject, plus the changes that concern no app or job. */
   subject?: mesoctl_problems.ProblemSubject | undefined;
   /** for each list; at most 1,000 */
   limit?: number | undefined;
@@ -22,7 +22,7 @@ export const GetHistory: MessageType<GetHistory> = messageType('mesoctl.history.
   { no: 5, name: "limit", label: 'optional', kind: 'scalar', scalar: 'uint32', default: 1000 },
 ]);
 
-/** Each list has the newest first. */
+/** The response to GET_HISTORY. Each list is sorted newest first. */
 export interface History {
   /** those that were open at any time in the range */
   problems?: ProblemPeriod[] | undefined;
@@ -62,7 +62,10 @@ export interface ClusterChange {
   title: string;
   /** unset for anonymous and automatic changes */
   author?: string | undefined;
-  /** These decide who may see the change, and GET_HISTORY omits them. Without roles, every caller does. */
+  /**
+   * The next three fields determine who may see the change, and are omitted from GET_HISTORY responses. A change
+   * without roles is visible to every caller.
+   */
   roles?: string[] | undefined;
   users?: string[] | undefined;
   framework_id?: string | undefined;
@@ -91,7 +94,7 @@ export const HistoryGap: MessageType<HistoryGap> = messageType('mesoctl.history.
   { no: 3, name: "reason", label: 'required', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** Only the holder of the scheduler's lease may call. A repeated change is stored once. */
+/** Adds changes to the history, ignoring duplicates. Only the holder of the scheduler's lease may make this call. */
 export interface RecordChanges {
   lease_token: Int64;
   changes?: ClusterChange[] | undefined;
@@ -101,7 +104,7 @@ export const RecordChanges: MessageType<RecordChanges> = messageType('mesoctl.hi
   { no: 2, name: "changes", label: 'repeated', kind: 'message', message: ClusterChange },
 ]);
 
-/** A stored change, gap, or state of a problem from `time` to `until`. */
+/** A stored history entry: a change, a gap, or the state that a problem had from `time` to `until`. */
 export interface StoredHistoryEntry {
   time: number;
   /** unset for the current state of an open problem */

@@ -33,7 +33,10 @@ export const ResolveImage: MessageType<ResolveImage> = messageType('mesoctl.imag
 
 export interface ResolvedImage {
   outcome: ResolvedImage_Outcome;
-  /** The digest of the image's index, or of its manifest if it has none. Unset if agents could not find the image by it. */
+  /**
+   * The digest of the image's index, or of its manifest if there is no index. Unset if agents would be unable to look
+   * up the image by that digest.
+   */
   digest?: string | undefined;
   exposed_ports?: mesoctl_agent.ExposedPort[] | undefined;
   /** the cause of any outcome but FOUND */
@@ -62,7 +65,10 @@ export const ImageBlob: MessageType<ImageBlob> = messageType('mesoctl.images.v1.
   { no: 2, name: "size", label: 'required', kind: 'scalar', scalar: 'uint64' },
 ]);
 
-/** Repeat the call until the result has `image`. */
+/**
+ * Adds an image to the masters' image store. Upload any missing layers, and repeat the call until the result has
+ * `image`.
+ */
 export interface PushImage {
   /** REPOSITORY, or REPOSITORY:TAG to set a tag */
   name: string;
@@ -83,7 +89,7 @@ export const PushImage: MessageType<PushImage> = messageType('mesoctl.images.v1.
   { no: 5, name: "for_role", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** With neither field, the other masters are still copying the layers. */
+/** The result of PushImage. If both fields are empty, the layers are still being replicated to the other masters. */
 export interface PushImageResult {
   missing_layers?: string[] | undefined;
   image?: ClusterImage | undefined;
@@ -101,7 +107,7 @@ export const ListImages: MessageType<ListImages> = messageType('mesoctl.images.v
   { no: 1, name: "name", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** Deletes the caller's images that have no tag and no task. */
+/** Deletes the caller's images that are untagged and not used by any task. */
 export interface PruneImages {
   /** REPOSITORY@DIGEST */
   keep?: string[] | undefined;

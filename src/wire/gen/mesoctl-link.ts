@@ -864,7 +864,10 @@ export const UpdateScope: MessageType<UpdateScope> = messageType('mesoctl.link.v
   { no: 2, name: "scope", label: 'required', kind: 'message', message: mesoctl_scopes.Scope },
 ]);
 
-/** Replaces the agent's rules. The agent confirms once they are on its disk and in its kernel, and gets no others until then. */
+/**
+ * Replaces the agent's private port rules. The agent confirms once it has persisted them and applied them in the
+ * kernel. The master sends no further update until then.
+ */
 export interface UpdatePrivatePorts {
   id: string;
   rules: mesoctl_scopes.PrivatePortRules;
@@ -874,7 +877,10 @@ export const UpdatePrivatePorts: MessageType<UpdatePrivatePorts> = messageType('
   { no: 2, name: "rules", label: 'required', kind: 'message', message: mesoctl_scopes.PrivatePortRules },
 ]);
 
-/** The agent answers with ImageResolved within `request.timeout_ms`. Neither message is resent. */
+/**
+ * Asks the agent to look up an image. It responds with ImageResolved within `request.timeout_ms`. Neither message is
+ * resent.
+ */
 export interface ResolveImage {
   id: string;
   request: mesoctl_images.ResolveImage;

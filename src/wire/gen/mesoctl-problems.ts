@@ -44,11 +44,14 @@ export interface Symptom {
   id: string;
   /** set by the leader: scheduler, frameworks, or one of its own components */
   source?: string | undefined;
-  /** These three decide who may see the symptom. Without a role, only unrestricted callers do. */
+  /**
+   * The next three fields determine who may see the symptom. Without a role, it is visible only to unrestricted
+   * callers.
+   */
   role?: string | undefined;
   user?: string | undefined;
   framework_id?: string | undefined;
-  /** The evidence from which the leader finds the cause. */
+  /** The leader uses the following fields to determine the symptom's root cause. */
   agent_ids?: string[] | undefined;
   /** the task that failed or does not start */
   task_id?: string | undefined;
@@ -131,7 +134,7 @@ export const Problem: MessageType<Problem> = messageType('mesoctl.problems.v1.Pr
 export type Problem_Cause = 'UNKNOWN' | 'MASTER' | 'MACHINE' | 'FIREWALL' | 'LAUNCHES' | 'REGISTRY' | 'QUOTA' | 'RELEASE' | 'OTHER';
 export const Problem_Cause: EnumType<Problem_Cause> = enumType('mesoctl.problems.v1.Problem.Cause', { UNKNOWN: 0, MASTER: 1, MACHINE: 2, FIREWALL: 3, LAUNCHES: 4, REGISTRY: 5, QUOTA: 6, RELEASE: 7, OTHER: 8 });
 
-/** Symptoms beyond the first 100. */
+/** Counts the symptoms that are left out because a problem lists at most 100. */
 export interface Problem_Omitted {
   role?: string | undefined;
   user?: string | undefined;
@@ -161,7 +164,10 @@ export const ProblemList: MessageType<ProblemList> = messageType('mesoctl.proble
   { no: 3, name: "apps_unknown", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
-/** Only the holder of the scheduler's lease may report. The leader answers 409 to changes that no `reset` preceded. */
+/**
+ * Reports the scheduler's symptoms to the leader. Only the holder of the scheduler's lease may make this call. The
+ * leader rejects incremental updates with 409 until it has received a report with `reset`.
+ */
 export interface ReportSymptoms {
   lease_token: Int64;
   /** starts a complete list */

@@ -346,7 +346,7 @@ export const ChangeRecords: MessageType<ChangeRecords> = messageType('mesoctl.re
   { no: 2, name: "expected", label: 'repeated', kind: 'message', message: StoredRecord },
 ]);
 
-/** Atomically changes quotas, and records that an older leader must not ignore. */
+/** Changes team records and quotas atomically. An older leader must not ignore these records. */
 export interface ChangeTeams {
   records: ChangeRecords;
   quota?: UpdateQuota | undefined;
@@ -472,7 +472,10 @@ export interface StoreLimits {
   namespace_keys: number;
   namespaces: number;
   leases: number;
-  /** Limits on all namespaces of one owner and its peers. They are set only for teams, which no master before 0.3.0 can join. */
+  /**
+   * Combined limits for the namespaces of one owner and its `peers`. Set only for teams, which require all masters to
+   * run 0.3.0 or later.
+   */
   of_owner?: StoreTotals | undefined;
   /** usage of the leader's own namespaces; only used in error messages */
   internal?: StoreTotals | undefined;
@@ -491,7 +494,7 @@ export interface StoreTotals {
   bytes: Int64;
   namespaces: number;
   leases: number;
-  /** The accounts whose namespaces count together with the owner's. */
+  /** Other accounts whose namespaces count towards the same limits as the owner's. */
   peers?: string[] | undefined;
 }
 export const StoreTotals: MessageType<StoreTotals> = messageType('mesoctl.registry.v1.StoreTotals', () => [

@@ -74,7 +74,7 @@ export const PrivatePort: MessageType<PrivatePort> = messageType('mesoctl.scopes
   { no: 9, name: "dropped_packets", label: 'optional', kind: 'scalar', scalar: 'uint64' },
 ]);
 
-/** All that one agent enforces. */
+/** The complete set of private port rules that one agent enforces. */
 export interface PrivatePortRules {
   /** the ports of its tasks */
   served?: PrivatePort[] | undefined;

@@ -28,8 +28,8 @@ export interface User {
   created_at?: number | undefined;
   created_by?: string | undefined;
   /**
-   * The account has only the rights that teams give it. Responses show those rights. Its level is UNKNOWN_LEVEL if it
-   * is in no team, and always in the registry.
+   * If true, the account's permissions come only from its teams, and responses show those derived permissions. Its
+   * level is stored as UNKNOWN_LEVEL, which responses also show if it is in no team.
    */
   member?: boolean | undefined;
   /** further roles that a member may only view; "%" means all */

@@ -14,7 +14,7 @@ export interface SsoProvider {
   name_claim?: string | undefined;
   /** default: groups */
   groups_claim?: string | undefined;
-  /** Cluster-wide levels. Each entry is "group:NAME" or "sso/NAME". */
+  /** The identities that have each cluster-wide access level. Each entry is "group:NAME" or "sso/NAME". */
   admin?: string[] | undefined;
   operate?: string[] | undefined;
   view?: string[] | undefined;
@@ -34,7 +34,10 @@ export const SsoProvider: MessageType<SsoProvider> = messageType('mesoctl.sso.v1
 /** Replaces the provider. The leader first reads the discovery document of a new issuer. */
 export interface SetSso {
   provider: SsoProvider;
-  /** Empty for a public client. May be unset, to keep the secret, only if the issuer and the client id are unchanged. */
+  /**
+   * The OAuth client secret; empty for a public client. Leaving it unset keeps the stored secret, which is allowed only
+   * if the issuer and client id are unchanged.
+   */
   client_secret?: string | undefined;
 }
 export const SetSso: MessageType<SetSso> = messageType('mesoctl.sso.v1.SetSso', () => [

@@ -14,7 +14,10 @@ export interface Team {
   listen?: PortRange[] | undefined;
   /** percentage of each cluster-wide limit */
   share?: number | undefined;
-  /** The quota of the role NAME. It is stored in the quota table, and absent from events. SET_TEAM keeps it if unset. */
+  /**
+   * The quota of the team's top-level role. It is stored in the quota table, and omitted from events. If it is unset in
+   * SET_TEAM, the current quota is kept.
+   */
   quota?: Quota | undefined;
 }
 export const Team: MessageType<Team> = messageType('mesoctl.teams.v1.Team', () => [
@@ -74,7 +77,10 @@ export const DriverVolumes: MessageType<DriverVolumes> = messageType('mesoctl.te
   { no: 3, name: "options", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** Each entry is an account's name, or "group:" and a group of the identity provider. */
+/**
+ * A team's members by access level. Each entry is an account name, or "group:NAME" for a group of the identity
+ * provider.
+ */
 export interface Members {
   operate?: string[] | undefined;
   view?: string[] | undefined;
@@ -95,7 +101,7 @@ export const CiRule: MessageType<CiRule> = messageType('mesoctl.teams.v1.CiRule'
   { no: 2, name: "claims", label: 'map', key: 'string', kind: 'scalar', scalar: 'string' },
 ]);
 
-/** Both ends are included. */
+/** An inclusive range of ports. */
 export interface PortRange {
   begin: number;
   end: number;

@@ -66,7 +66,7 @@ export const Report_Group: MessageType<Report_Group> = messageType('mesoctl.usag
   { no: 3, name: "load", label: 'optional', kind: 'message', message: Load },
 ]);
 
-/** Without `since`, the response has `workloads`. With it, the response has `totals`. */
+/** Queries resource usage. Returns the current load in `workloads`, or historical `totals` if `since` is set. */
 export interface GetUsage {
   /** first day in UTC, as YYYY-MM-DD */
   since?: string | undefined;
