@@ -115,6 +115,8 @@ const HELD_PROJECTS =
   'a project\'s service with data waits for the next "mesoctl project deploy", unless its tasks of the snapshot still run';
 const EARLIER_IMAGES =
   'apps outside projects return to their images of the snapshot, even on upgraded data: stop the agents first, and scale such an app to 0 before they return';
+const LOST_IMAGES =
+  'built and pushed images are lost until you build or push them again, or copy image-blobs from an old work directory: mesoctl image list --cluster';
 
 /** Lists the consequences of the restore, one per line. */
 function dropTexts({ snapshot, name }: Plan): readonly string[] {
@@ -127,6 +129,7 @@ function dropTexts({ snapshot, name }: Plan): readonly string[] {
       : 'a new cluster ID is generated: agents re-register with their tasks once no master of the old cluster is reachable',
     'agents that have joined another restore of this cluster do not re-register: save a new snapshot once the agents are back',
     ...(snapshot.hasServices ? [LATER_APPS, HELD_PROJECTS, EARLIER_IMAGES] : []),
+    ...(snapshot.hasImages ? [LOST_IMAGES] : []),
     ...(snapshot.isSecured && snapshot.secretCount > 0 ? [secretsWarning(snapshot.secretCount)] : []),
     `${others} dropped: stop them; to rejoin, each needs an empty work directory, --join and "mesoctl master add"`,
     `${name} is the only master until then, so the cluster tolerates no master failure`,

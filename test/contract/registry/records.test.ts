@@ -95,6 +95,17 @@ test('a follower replicates records but cannot change them', async () => {
   await expect(follower.records.change([user('ann', '1')])).rejects.toMatchObject({ code: 'NOT_LEADER' });
 });
 
+test('a snapshot reports whether it lists images, which a restore loses', async () => {
+  const registry = open(temporary(), MASTER);
+  await registry.lead();
+  for (const kind of ['user', 'image'] as const) {
+    await registry.records.change([{ kind, id: 'a', value: Buffer.from('1') }]);
+    const file = join(temporary(), 'saved');
+    await registry.saveSnapshot(file);
+    expect(readSnapshot(file).hasImages).toBe(kind === 'image');
+  }
+});
+
 test('users and tokens work after a snapshot is restored on another machine', async () => {
   const registry = open(temporary(), MASTER);
   await registry.lead();

@@ -8,7 +8,12 @@ import { restoreSnapshot, type SnapshotRestoreResult } from '../../../raft/sqlit
 import type { SnapshotFileInfo } from '../../../raft/sqlite/snapshot-file.js';
 import { SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 import { registryDirectory, registryFile } from './registry-location.js';
-import { FORMAT_WITH_RECORDS_AND_STORE, FORMAT_WITH_SECRETS, MIGRATIONS } from './sqlite/registry-schema.js';
+import {
+  FORMAT_WITH_RECORDS_AND_STORE,
+  FORMAT_WITH_SECRETS,
+  FORMAT_WITH_TEAMS,
+  MIGRATIONS,
+} from './sqlite/registry-schema.js';
 import { verifySnapshot } from './sqlite/verify-snapshot.js';
 
 export interface RestoreTarget {
@@ -25,6 +30,8 @@ export interface RegistrySnapshot {
   readonly isSecured: boolean;
   /** Whether the built-in scheduler for apps and jobs has stored data in the cluster. */
   readonly hasServices: boolean;
+  /** Whether the snapshot lists built or pushed images. It never contains their layers. */
+  readonly hasImages: boolean;
   readonly secretCount: number;
   /** Restores the snapshot as the registry of a new cluster. Throws REFUSED, WORK_DIR_CORRUPT, NOT_ALLOWED or DISK. */
   restore(target: RestoreTarget): SnapshotRestoreResult;
@@ -44,8 +51,16 @@ export function readSnapshot(file: string, migrations: readonly Migration[] = MI
   const has = (rows: string) => info.format >= FORMAT_WITH_RECORDS_AND_STORE && countRows(file, rows) > 0;
   const isSecured = has("records WHERE kind IN ('authority', 'node', 'token', 'user')");
   const hasServices = has(`store_entries WHERE namespace = '${SERVICES_NAMESPACE}'`);
+  const hasImages = info.format >= FORMAT_WITH_TEAMS && has("teams WHERE kind = 'image'");
   const secretCount = info.format >= FORMAT_WITH_SECRETS ? countRows(file, "secrets WHERE kind = 'secret'") : 0;
-  return { info, isSecured, hasServices, secretCount, restore: (target) => restore(file, info, target, migrations) };
+  return {
+    info,
+    isSecured,
+    hasServices,
+    hasImages,
+    secretCount,
+    restore: (target) => restore(file, info, target, migrations),
+  };
 }
 
 /** Counts the rows of a query. A verified snapshot is a plain database with no writer. */
