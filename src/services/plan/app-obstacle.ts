@@ -214,17 +214,21 @@ function findAgentObstacle({ heldInstance, instances, spec }: AppFacts): Obstacl
 }
 
 function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
-  const { instances, lastFailure, reservations = [], spec, wait } = app;
+  const { instances, lastFailure, reservations = [], rollout, spec, wait } = app;
   if (wait === undefined) return undefined;
   const { delayLeftMs, fullAgents, offers, quotaLimit } = wait;
   if (delayLeftMs > 0) return findRecentFailure(app, now) ?? (lastFailure && toFailureObstacle(app, lastFailure));
+  const isUpdating = rollout?.state === 'rolling' && instances.some(({ configId }) => configId !== rollout.to);
   if (quotaLimit !== undefined)
     return {
       code: 'over-quota',
       cause: `it would exceed a quota limit of role ${spec.role}${quotaLimit && `: ${quotaLimit}`}`,
       advice: {
         ...adviseOnQuota(spec.role, 'limit-used'),
-        text: 'Request less, stop other work of the role, or ask for a higher limit.',
+        text:
+          spec.autoscale !== undefined && isUpdating
+            ? 'The update needs quota for one more instance, and waits while autoscaling uses it all. Ask for a higher limit, or deploy with an autoscale "max" below the number of running instances.'
+            : 'Request less, stop other work of the role, or ask for a higher limit.',
       },
     };
   const cause =

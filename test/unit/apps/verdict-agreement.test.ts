@@ -180,6 +180,16 @@ function asEarlierReport({ verdict, ...report }: AppReport) {
   };
 }
 
+test('an autoscaled app at its quota explains why its update waits', async () => {
+  const fixture = await startVerdictFixture();
+  const app = { cpus: 3, autoscale: { min: 1, max: 4, cpu: 0.5 } };
+  await deployed(app, (f) => f.run('web', 10_000))(fixture);
+  fixture.leader.hasQuota = true;
+  await deployed({ ...app, ...NEXT }, (f) => f.advance(10_000))(fixture);
+  const report = assertPresent(await fixture.services.app('/web', signal), 'the app must exist');
+  expect(JSON.stringify(explainAppState(report))).toContain('waits while autoscaling uses it all');
+});
+
 test.for(APPS)('an app is %s everywhere', async ([code, arrange, problem, earlierCode = code]) => {
   const fixture = await startVerdictFixture();
   await arrange(fixture);
