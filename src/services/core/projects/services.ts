@@ -16,13 +16,8 @@ import type { ConditionalJobChange, JobChange } from '../protocol/job-protocol.j
 import type { AppChange, AppChangeResult } from '../protocol/protocol.js';
 import { appFactsOf } from '../read/app-facts.js';
 import { deployedServiceOf } from '../read/projects.js';
+import { INSTANCES_PER_TOLERATED_FAILURE } from '../rollouts/stability.js';
 import type { ServicesContext } from '../step/context.js';
-
-/**
- * An app still counts as settled while one in this many instances is restarting. `rollouts/stability.ts` uses the same
- * ratio.
- */
-const INSTANCES_PER_TOLERATED_FAILURE = 10;
 
 export interface AppStatus {
   readonly verdict: Verdict;

@@ -14,7 +14,7 @@ import type { ServicesContext } from '../step/context.js';
  * One in this many instances may fail once without restarting the stability period, because a large app always has some
  * task restarting.
  */
-const INSTANCES_PER_TOLERATED_FAILURE = 10;
+export const INSTANCES_PER_TOLERATED_FAILURE = 10;
 /** The time that ingresses get to load new backends, so that a route works when its deployment reports success. */
 const ROUTE_PROPAGATION_MS = 2_000;
 
