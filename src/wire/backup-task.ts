@@ -20,6 +20,10 @@ export interface BackupVolume {
   /** The short id of the app's instance, or of the shared volume's copy. */
   readonly instance: string;
   readonly name: string;
+  /** An id that all copies of the same data share. A move changes `instance`, but not this id. */
+  readonly lineage?: string | undefined;
+  /** When this copy became the current one of its lineage, in Unix ms. */
+  readonly since?: number | undefined;
   /** The user of the volume's tasks, for mapping file owners. An empty name stands for the framework's user. */
   readonly user?: { readonly name: string; readonly isContainerRoot: boolean } | undefined;
 }

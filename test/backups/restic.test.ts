@@ -38,7 +38,14 @@ describe.each(isLong ? ['conda-forge', 'Debian'] : ['conda-forge'])('restic from
         log: () => undefined,
         sleep: async () => undefined,
       },
-      volumes: ['data', 'wal'].map((name) => ({ id: name, name, app: 'db', instance: '7f3a21bc' })),
+      volumes: ['data', 'wal'].map((name) => ({
+        id: name,
+        name,
+        app: 'db',
+        instance: '7f3a21bc',
+        lineage: 'a:b',
+        since: 5,
+      })),
       clone: () => requestClone(dir, new AbortController().signal),
       ...overrides,
     });
@@ -103,7 +110,9 @@ describe.each(isLong ? ['conda-forge', 'Debian'] : ['conda-forge'])('restic from
   step('marks a backup as incomplete if a later volume fails', async () => {
     cutAt = 1;
     await expect(backUp()).rejects.toThrow('connection to the agent was lost');
-    expect(await restic.snapshots()).toMatchObject([{ name: 'data', role: 'a,b&c', isComplete: false }]);
+    expect(await restic.snapshots()).toMatchObject([
+      { name: 'data', role: 'a,b&c', lineage: 'a:b', since: 5, isComplete: false },
+    ]);
   });
 
   step('removes the incomplete backup once a live lock has become stale', async () => {

@@ -2,7 +2,7 @@
 import { MesoError } from '../../base/error.js';
 import { groupBy } from '../../base/group-by.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { Snapshot } from '../../runtime/volumes/backup/restic.js';
+import { findSuccessor, type Snapshot } from '../../runtime/volumes/backup/restic.js';
 import { instanceReference, type VolumeRow } from '../../views/fields/services/volume-rows.js';
 import type { BackupScope, VolumeOwner } from './backup-scope.js';
 import { isCurrent, isOfInstance } from './volume-reference.js';
@@ -51,6 +51,7 @@ export function planRestore(
         target && !owner.app.includes(':') ? instanceReference(target) : owner.app,
       ),
     });
+  if (id === undefined) for (const step of steps) rejectReplacedCopy(step, all);
   if (steps.some(({ snapshots }) => snapshots.size > 0)) return steps;
   const what = `${id === undefined ? '' : ` ${id}`} of ${from ?? scope.name}${(id ?? from) ? '' : ` in role ${scope.role}`}`;
   throw new MesoError('NOT_FOUND', `the repository has no complete backup${what}`, {
@@ -59,6 +60,22 @@ export function planRestore(
       '--from APP for the backups of another name or role',
     ],
   });
+}
+
+/**
+ * Throws if the step restores a copy that another had replaced. A snapshot restore can put such a copy back into use,
+ * and each of the two may then have writes that the other lacks.
+ */
+function rejectReplacedCopy({ owner, snapshots, target }: RestoreStep, all: readonly Snapshot[]): void {
+  const [chosen] = snapshots.values();
+  const successor = chosen && findSuccessor(all, chosen);
+  if (chosen === undefined || successor === undefined) return;
+  const name = target && !owner.app.includes(':') ? instanceReference(target) : owner.app;
+  throw new MesoError(
+    'AMBIGUOUS',
+    `backup ${chosen.backup} of ${name} may be outdated: its data had moved to another copy, whose last backup is ${successor.backup}. Name the ID to restore`,
+    { suggestions: [successor, chosen].map(({ backup }) => sh`mesoctl volume restore ${name} ${backup}`) },
+  );
 }
 
 function sourceOf(app: string, name: string, from = name): string {

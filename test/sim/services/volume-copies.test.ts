@@ -1,6 +1,7 @@
 /** Tests that copies of a volume, from a cloned disk or a move, are not mistaken for each other. */
 import { expect, it } from 'vitest';
 import type { ServicesChange } from '../../../src/services/core/protocol/protocol.js';
+import { lineageOf } from '../../../src/services/core/state/backup-jobs.js';
 import type { ApiRequest } from '../../../src/services/http/api-request.js';
 import { listVolumes } from '../../../src/services/http/extension/volumes.js';
 import { type Footprint, ResidentSimulation, residentSpec } from './resident-simulation.js';
@@ -43,6 +44,20 @@ function startDatabase() {
   scale(1);
   return { sim, converge, request, scale, idOn, prepareMove, move, hosts };
 }
+
+it('keeps the lineage through moves, and starts another for a refilled copy', () => {
+  const { converge, idOn, move, request, scale, sim } = startDatabase();
+  const lineages = () => sim.core.view.reservationsOf('/db').map(lineageOf);
+  const count = (key: 'id' | 'since') => new Set(lineages().map((one) => one[key])).size;
+  scale(0);
+  move('a1', 'a2');
+  move('a2', 'a3');
+  sim.restart();
+  converge();
+  expect([count('id'), count('since')]).toEqual([1, 3]);
+  request({ type: 'finish-import', appId: '/db', instanceId: idOn('a1'), insteadOf: undefined });
+  expect(count('id')).toBe(2);
+});
 
 it('retains the copy of a deleted orphan on another agent', () => {
   const { converge, idOn, request, scale, sim } = startDatabase();

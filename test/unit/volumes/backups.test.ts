@@ -175,6 +175,17 @@ describe('a run with an earlier backup', () => {
     expect(await backUp({ timeMs: Date.UTC(2200, 0) })).toContain('--time=2200-01-01 00:00:00.001');
   });
 
+  it('fails for an empty volume that was created after the last backup', async () => {
+    const volumes = [{ id: 'w', app: 'db', instance: 'b', name: 'data', since: 5 }];
+    expect(await backUp({ entries: 1 }, { volumes })).toMatch(/^the new volume of db is empty.*restore backup b$/);
+    expect(await backUp({ entries: 1, timeMs: 6 }, { volumes })).toBe('');
+  });
+
+  it('records the lineage of the copy', async () => {
+    const volumes = [{ id: 'v', app: 'db', instance: 'a', name: 'data', lineage: 'x', since: 5 }];
+    expect(await backUp({}, { volumes })).toContain(',lineage=x,since=5,');
+  });
+
   it('refuses to create the repository', async () => {
     expect(await backUp({}, { createsRepository: true })).toBe('the repository already exists: omit --init');
   });
@@ -226,7 +237,7 @@ describe('a restore', () => {
         }) as VolumeRow,
     );
 
-  function stepsOf(ids: string, choice = {}, more: Partial<VolumeOwner> = {}) {
+  function stepsOf(ids: string, choice = {}, more: Partial<VolumeOwner> = {}, snapshots = all) {
     const owner = {
       app: 'db',
       volumeNames: ['data'],
@@ -236,7 +247,7 @@ describe('a restore', () => {
       hasOneVolume: true,
       ...more,
     };
-    return planRestore({ name: 'db', role: 'shop', secret: undefined, owners: [owner] }, all, choice);
+    return planRestore({ name: 'db', role: 'shop', secret: undefined, owners: [owner] }, snapshots, choice);
   }
   const plan = (...args: Parameters<typeof stepsOf>) =>
     stepsOf(...args).map(({ snapshots }) => snapshots.get('data')?.backup);
@@ -261,6 +272,18 @@ describe('a restore', () => {
       ['e1'],
       ['f1'],
     ]);
+  });
+
+  it('needs an ID if the newest backup is of a copy that another had replaced', () => {
+    const copy = (backup: string, since: number, lineage = 'x') => snapshot(backup, { lineage, since });
+    const forked = [copy('a2', 1), copy('b1', 2), copy('a1', 1)];
+    for (const ids of ['a', 'c', '']) expect(() => plan(ids, {}, {}, forked)).toThrow(/a2 .* outdated.* b1/);
+    expect([
+      plan('a', { id: 'a2' }, {}, forked),
+      plan('b', {}, {}, forked),
+      plan('a', {}, {}, [copy('a3', 3), ...forked]),
+      plan('a', {}, {}, [copy('a2', 1), copy('b1', 2, 'sibling')]),
+    ]).toEqual([['a2'], ['b1'], ['a3'], ['a2']]);
   });
 
   it('does not overwrite an intact instance after the loss of another', () => {

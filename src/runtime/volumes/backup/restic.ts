@@ -10,7 +10,7 @@ import { captureStderrTail, startProcess } from '../../process/start-process.js'
 import { type ResticSettings, redact } from './restic-settings.js';
 
 /** A restic snapshot, which holds the archive of one volume. */
-export interface Snapshot extends Pick<BackupVolume, 'app' | 'instance' | 'name'> {
+export interface Snapshot extends Pick<BackupVolume, 'app' | 'instance' | 'lineage' | 'name' | 'since'> {
   readonly snapshotId: string;
   /** The backup id, shared by the snapshots of all volumes that were cloned together. */
   readonly backup: string;
@@ -53,9 +53,18 @@ export function formatTags(values: Readonly<Record<string, string | number>>): s
 
 function parseSnapshot({ id, tags = [], time }: ResticSnapshot) {
   const values = Object.fromEntries(new URLSearchParams(tags.join('&')));
-  const { app = '', backup = '', instance = '', name = '', role = '' } = values;
-  const [bytes, parts] = [Number(values.bytes), Number(values.parts)];
-  return { app, backup, bytes, instance, name, parts, role, snapshotId: id, timeMs: Date.parse(time) };
+  const { app = '', backup = '', instance = '', lineage, name = '', role = '' } = values;
+  const [bytes, parts, since] = [Number(values.bytes), Number(values.parts), Number(values.since ?? 0)];
+  return { app, backup, bytes, instance, lineage, name, parts, role, since, snapshotId: id, timeMs: Date.parse(time) };
+}
+
+/** Returns the newest backup of a copy that has replaced the given one. `all` must be newest first. */
+export function findSuccessor(
+  all: readonly Snapshot[],
+  { instance, lineage, role, since = 0 }: Pick<Snapshot, 'instance' | 'lineage' | 'role' | 'since'>,
+): Snapshot | undefined {
+  const related = lineage ? all.filter((one) => one.isComplete && one.role === role && one.lineage === lineage) : [];
+  return related.find((one) => one.instance !== instance && (one.since ?? 0) > since);
 }
 
 export function resticStatusOf(error: unknown): unknown {

@@ -3,7 +3,15 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { formatBytes, formatElapsedMs } from '../../../base/text/format.js';
 import { type BackupPlan, KEEP_PERIODS } from '../../../wire/backup-task.js';
 import type { RemoteClone } from './clone-socket.js';
-import { formatTags, QUERY_TIMEOUT_MS, RESTIC_STATUS, type Restic, resticStatusOf, type Snapshot } from './restic.js';
+import {
+  findSuccessor,
+  formatTags,
+  QUERY_TIMEOUT_MS,
+  RESTIC_STATUS,
+  type Restic,
+  resticStatusOf,
+  type Snapshot,
+} from './restic.js';
 
 export interface BackupRun extends BackupPlan {
   readonly role: string;
@@ -35,11 +43,16 @@ export async function runBackup(run: BackupRun): Promise<void> {
   const earlier = all.filter(
     (one) => one.role === role && volumes.some(({ app, instance }) => one.app === app && one.instance === instance),
   );
+  for (const { app, backup } of volumes.flatMap((one) => findSuccessor(all, { ...one, role }) ?? []))
+    log(`Warning: this copy of ${app} may be outdated. Backup ${backup} is of a copy that had replaced it.`);
   const clone = await run.clone();
   const isEmpty = clone.sizes.every(({ entries }) => entries === 1);
   try {
     // Skip an empty first backup. In a rebuilt cluster it would become the newest one before the data is restored.
-    if (isEmpty && earlier.length === 0) return log('The volumes are still empty, so nothing was saved.');
+    if (isEmpty && earlier.length === 0) {
+      rejectEmptyReplacement(run, all);
+      return log('The volumes are still empty, so nothing was saved.');
+    }
     log(`Cloned the volumes with a pause of ${formatElapsedMs(clone.pauseMs)}.`);
     await saveClone(run, clone, earlier[0]?.timeMs ?? 0);
   } finally {
@@ -55,6 +68,20 @@ export async function runBackup(run: BackupRun): Promise<void> {
     if (!(error instanceof LockedError)) throw error;
     log(`Warning: old backups stay until the next run, because ${error.message}`);
   });
+}
+
+/**
+ * Throws if an empty volume had data in its last backup, and was created after it. A successful run would appear as a
+ * fresh backup of the lost data.
+ */
+function rejectEmptyReplacement({ role, volumes }: BackupRun, all: readonly Snapshot[]): void {
+  for (const { app, name, since = 0 } of volumes) {
+    const last = all.find((one) => one.isComplete && one.role === role && one.app === app && one.name === name);
+    if (last !== undefined && last.bytes > 0 && last.timeMs < since)
+      throw new Error(
+        `the new volume of ${app} is empty, so nothing was saved. If it replaces a lost one, restore backup ${last.backup}`,
+      );
+  }
 }
 
 /**
@@ -77,9 +104,9 @@ async function saveClone(run: BackupRun, clone: RemoteClone, previousMs: number)
     log("Warning: the previous backup is dated in the future, and so is this one. Check the agent's clock.");
   // Give all volumes one timestamp, later than the previous backup's, because retention and restores sort by it.
   const time = new Date(Math.max(Date.now(), previousMs + 1)).toISOString().replace('T', ' ').slice(0, -1);
-  for (const [index, { app, instance, name }] of volumes.entries()) {
+  for (const [index, { app, instance, lineage = '', name, since = 0 }] of volumes.entries()) {
     const bytes = clone.sizes[index]?.bytes ?? 0;
-    const tags = formatTags({ role, app, instance, name, backup, parts: volumes.length, bytes });
+    const tags = formatTags({ role, app, instance, lineage, since, name, backup, parts: volumes.length, bytes });
     const label = app.includes(':') ? app : `${app}/${instance}:${name}`;
     async function* withProgress(): AsyncGenerator<Buffer> {
       let [sent, loggedMs] = [0, performance.now()];

@@ -48,6 +48,8 @@ export interface Reservation {
   readonly importedVolumes?: readonly string[] | undefined;
   /** True once the data has moved to another reservation. No task starts here until an import replaces it. */
   readonly isOutdated?: true | undefined;
+  /** The id that this copy shares with those that it replaced, and when it did so, in Unix ms. See `lineageOf`. */
+  readonly lineage?: { readonly id: string; readonly since: number } | undefined;
   /** The cluster's number of snapshot restores when the data was last known to be current. Undefined means 0. */
   readonly restoreCount?: number | undefined;
   /**

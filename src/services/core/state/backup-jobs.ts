@@ -14,7 +14,7 @@ import {
 } from '../../../wire/backup-task.js';
 import { parseMaxPause } from '../../../wire/volume-transfer.js';
 import { uuidOf } from '../../api/records/instance-id.js';
-import type { ReservationStatus } from '../../api/records/reservations.js';
+import { type Reservation, type ReservationStatus, sharedVolumeIn } from '../../api/records/reservations.js';
 import { AGENT_ID_FIELD } from '../../placement/field-value.js';
 import { jobIdOfName } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -122,18 +122,25 @@ function hasData(reservation: ReservationStatus): boolean {
   return reservation.state === 'created' && hasCurrentData(reservation);
 }
 
+/** Returns the lineage of a copy. An instance that has never moved starts its own. A shared volume has only one. */
+export function lineageOf({ appId, createdAt, instanceId, lineage }: Reservation): NonNullable<Reservation['lineage']> {
+  return { id: sharedVolumeIn({ appId }) ?? lineage?.id ?? uuidOf(instanceId), since: lineage?.since ?? createdAt };
+}
+
 function toBackupVolume(
-  { appId, instanceId }: ReservationStatus,
+  reservation: ReservationStatus,
   id: string,
   name: string,
   owner: AppSpec | RunSpec,
 ): BackupVolume {
+  const { appId, instanceId } = reservation;
+  const { id: lineage, since } = lineageOf(reservation);
   // As in an export, the user and group ids of a pod's files are not translated.
   const user =
     'pod' in owner && owner.pod
       ? undefined
       : { name: hostUsersOf(owner)[0] ?? '', isContainerRoot: hasDockerSemantics(owner) };
-  return { id, app: appId.slice(1), instance: uuidOf(instanceId).slice(0, 8), name, user };
+  return { id, app: appId.slice(1), instance: uuidOf(instanceId).slice(0, 8), name, lineage, since, user };
 }
 
 function hostUsersOf(workload: AppSpec | RunSpec): readonly (string | undefined)[] {

@@ -44,8 +44,8 @@ export function putReservation(context: ServicesContext, reservation: Reservatio
 
 /** Returns the fields of a reservation that backup jobs depend on. A task relaunch changes none of them. */
 function backupInputsOf(reservation: Reservation): readonly unknown[] {
-  const { appId, isKept, isSpare, place, role, state } = reservation;
-  return [appId, role, state, isKept, isSpare, hasCurrentData(reservation), place.agentId, place.volumes];
+  const { appId, isKept, isSpare, lineage, place, role, state } = reservation;
+  return [appId, role, state, isKept, isSpare, lineage, hasCurrentData(reservation), place.agentId, place.volumes];
 }
 
 export function deleteReservationRecord(context: ServicesContext, reservation: Reservation): void {

@@ -20,6 +20,7 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { removeInstance } from '../instances/instances.js';
 import type { AppChangeResult, ServicesChange } from '../protocol/protocol.js';
+import { lineageOf } from '../state/backup-jobs.js';
 import { agentBlockingReason, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { findImportableVolume } from '../state/volume-sets.js';
@@ -261,12 +262,20 @@ function preferReservation(
   const usedUntil = wasSpare
     ? (replaced.usedUntil ?? 0) + 1
     : Math.max(now.unixMs, ...state.reservations.of(reservation.appId).map((one) => (one.usedUntil ?? 0) + 1));
+  const { id, since } = lineageOf(replaced ?? reservation);
+  // An outdated copy that is refilled without replacing another becomes a separate instance, with a new lineage.
+  const isSeparate = replaced === undefined && reservation.isOutdated === true;
+  const lineage = {
+    id: isSeparate ? `${uuidOf(reservation.instanceId)}-${now.unixMs}` : id,
+    since: Math.max(now.unixMs, since + 1),
+  };
   putReservation(context, {
     ...reservation,
     isImporting: undefined,
     isOutdated: undefined,
     insteadOf: undefined,
     importedVolumes: undefined,
+    lineage,
     restoreCount: state.restoreCount,
     usedUntil,
   });

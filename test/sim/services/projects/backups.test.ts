@@ -43,7 +43,12 @@ it('follows the volumes through a takeover, a stop, a move and the removal of th
   scenario.release({ action: 'stop' });
   expect(jobs().map(({ nextDueAt }) => nextDueAt)).toEqual(Array(4).fill(undefined));
   const other = scenario.copyOf('uploads')?.place.agentId === 'a1' ? 'a2' : 'a1';
+  const planned = () =>
+    [...listBackupPlans(world.core.jobs)].flatMap(([, { volumes }]) => volumes).find(({ name }) => name === 'uploads');
+  const { lineage, since = Number.NaN } = planned() ?? {};
   scenario.moveVolume('uploads', other);
+  expect(planned()?.lineage).toBe(lineage);
+  expect(planned()?.since).toBeGreaterThan(since);
   const moved = jobs().filter((job) => job.spec.description?.includes('uploads'));
   expect(moved.map((job) => job.spec.run.constraints)).toEqual([[['@agent', 'IS', other]]]);
   scenario.deploy({ ...spec, backup: undefined });
