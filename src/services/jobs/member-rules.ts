@@ -135,11 +135,11 @@ function concludeGang(run: Run, set: MemberSet, at: number): Run {
   const { cause, exitStatus, index, killedAfterGraceSeconds, place, state, taskId } = decisive;
   const taskEnd = assertPresent(decisive.taskEnd, 'an ended gang member must have the end of its task');
   const message = state === 'succeeded' ? decisive.message : `rank ${index}: ${decisive.message ?? taskEnd.state}`;
-  const isSeen = members.some((member) => member.taskEnd === undefined || !hasNeverRun(member, member.taskEnd));
+  const isSeen = members.some(mayHaveStarted);
   const ending = run.ending ?? (state === 'timed-out' ? state : undefined);
   const failedIndex = run.failedIndex === undefined ? undefined : index;
   const asSingle = { ...run, place, taskId, isSeen, ending, failedIndex };
-  const mayRestart = run.spec.run.retries > 0 || run.spec.run.preemptible === true || !members.some(mayHaveStarted);
+  const mayRestart = run.spec.run.retries > 0 || run.spec.run.preemptible === true || !isSeen;
   return endTask(asSingle, mayRestart ? taskEnd : { ...taskEnd, isExcused: undefined }, at, {
     exitStatus,
     cause,

@@ -76,6 +76,18 @@ describe('a gang', () => {
     expect([world.active, world.ends]).toEqual([[], ['failed']]);
   });
 
+  it.each([
+    ['REASON_TASK_KILLED_DURING_LAUNCH', 'running'],
+    [undefined, 'failed'],
+  ] as const)('with one refused ACCEPT, whose other members are killed with reason %s, is then %s', (reason, state) => {
+    let accepts = 0;
+    const world = new MemberSimulation({ fateOfAccept: () => (++accepts === 2 ? 'refused' : 'arrives') });
+    world.cluster.addAgent('a2', 100);
+    world.cluster.dying = new Set();
+    const [launched = -1] = world.start({ nodes: 2, cpus: 100 }).wait(1).active;
+    expect(world.end(launched, 'TASK_KILLED', { reason }).wait(120).ends).toEqual([state]);
+  });
+
   it('uses no attempt if it is preempted, even if another member reports its failure first', () => {
     const world = startGang({ preemptible: true });
     world.cluster.dying = new Set();

@@ -25,8 +25,9 @@ function holdHalf(cluster = new ClaimCluster(1)): ClaimCluster {
   return cluster;
 }
 
-it('gives a framework two seconds to use an offer that a claim needs', () => {
+it.each([0, 1])('gives a framework with %i claims two seconds to use an offer that a claim needs', (claims) => {
   const cluster = new ClaimCluster(1);
+  if (claims > 0) cluster.send(cluster.claimCall('b', 100));
   cluster.scheduler('b').call({ type: 'REVIVE' });
   cluster.harness.settle();
   cluster.claim('a', 4);

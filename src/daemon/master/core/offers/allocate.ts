@@ -54,11 +54,11 @@ export function requestQuotaAllocation(context: Context): void {
 }
 
 /**
- * Rescinds an agent's offers to free resources for a claim. It first gives frameworks without claims time to answer
- * their offers, because a launch on a rescinded offer is lost and not every framework retries.
+ * Rescinds an agent's offers to free resources for a claim. It first gives frameworks time to answer their offers,
+ * because a launch on a rescinded offer is lost. Not every framework retries, and a gang would start without a member.
  */
 function rescindForClaim(context: Context, { agentId, except }: ClaimRescind): void {
-  const { agents, frameworks } = context.state;
+  const { agents } = context.state;
   const offers = [...(agents.get(agentId)?.offers.values() ?? [])].filter(
     ({ frameworkId, role }) => frameworkId !== except?.frameworkId || role !== except.role,
   );
@@ -66,9 +66,7 @@ function rescindForClaim(context: Context, { agentId, except }: ClaimRescind): v
     for (const offer of offers) if (agents.get(agentId)?.offers.get(offer.id) === offer) rescindOffer(context, offer);
     context.allocation.requestNow(context.now.monotonicMs, agentId);
   };
-  const ages = offers
-    .filter(({ frameworkId }) => frameworks.get(frameworkId)?.claims.size === 0)
-    .map(({ madeAtUnixMs }) => Math.max(0, context.now.unixMs - madeAtUnixMs));
+  const ages = offers.map(({ madeAtUnixMs }) => Math.max(0, context.now.unixMs - madeAtUnixMs));
   const waitMs = OFFER_ANSWER_MS - Math.min(...ages);
   if (waitMs > 0) context.after(waitMs, rescind);
   else rescind();
