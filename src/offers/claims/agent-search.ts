@@ -25,11 +25,12 @@ const PREFERENCE = {
   planned: 1,
   chosenAndFree: 2,
   free: 3,
-  chosen: 4,
-  busy: 5,
-  stalled: 6,
-  maintenance: 7,
-  ofOtherClaim: 8,
+  freeOfLaterClaim: 4,
+  chosen: 5,
+  busy: 6,
+  stalled: 7,
+  maintenance: 8,
+  ofOtherClaim: 9,
 } as const;
 
 interface Position {
@@ -137,8 +138,10 @@ export class AgentSearch {
   #preference(agent: AgentState, hold: Hold | undefined, nth: number, isFree: boolean): number {
     const { overdueAgents, request } = this.claim;
     const isPlanned = nth <= (request.preferredAgents?.get(agent.id) ?? 0) && !overdueAgents.has(agent);
-    if (hold !== undefined && hold.claim !== this.claim)
-      return isPlanned && hold.claim.client === this.claim.client ? PREFERENCE.planned : PREFERENCE.ofOtherClaim;
+    if (hold !== undefined && hold.claim !== this.claim) {
+      if (hold.claim.client !== this.claim.client || !(isPlanned || isFree)) return PREFERENCE.ofOtherClaim;
+      return isPlanned ? PREFERENCE.planned : PREFERENCE.freeOfLaterClaim;
+    }
     if (nth <= (hold?.pinned ?? 0)) return PREFERENCE.pinned;
     if (isPlanned) return PREFERENCE.planned;
     if (this.context.hasMaintenance(agent.id)) return PREFERENCE.maintenance;

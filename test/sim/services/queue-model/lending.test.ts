@@ -1,6 +1,6 @@
 /** Ordinary runs beside another role's unused guarantee. The first scenario is the shrunk form of seed 9100400. */
 import { expect, it } from 'vitest';
-import { scenarioOf, submit } from './scenario.js';
+import { submit } from './scenario.js';
 import { Session } from './session.js';
 
 it("starts a run on a free agent whose offer is partly lent because of the role's own hold", async () => {
@@ -18,7 +18,24 @@ it("starts a run on a free agent whose offer is partly lent because of the role'
 });
 
 it("starts a gang on a free agent whose offer is too small because of the role's own holds", async () => {
-  const session = new Session(scenarioOf(9_300_100));
+  const steps = [
+    submit(0, { gpus: 1, rack: 0, seconds: 200 }),
+    submit(1, { gpus: 1, rack: 1, seconds: 48, limit: 400 }),
+    submit(5, { id: 'gang', cpus: 8, gpus: 8, nodes: 3 }),
+  ];
+  const session = new Session({ policy: { agents: Array(4).fill({ cpus: 32, gpus: 8 }), guarantee: 4 }, steps });
   await session.run();
-  expect(session.history).toContainEqual(expect.stringMatching(/^29\d\.\ds j15\[0] starts/));
+  expect(session.history).toContainEqual(expect.stringMatching(/^5\d\.\ds gang\[0] starts/));
+});
+
+it('gives the first run the quota that is held for a gang behind it', async () => {
+  const agents = [4, 8, 4].map((gpus) => ({ cpus: 4 * gpus, gpus }));
+  const steps = [
+    submit(0, { cpus: 2, gpus: 1, seconds: 225, limit: 900, nodes: 3 }),
+    submit(30, { role: 'c', cpus: 16, gpus: 4, nodes: 2, preemptible: true }),
+    submit(60, { id: 'first', role: 'c', priority: 90, cpus: 16, gpus: 4 }),
+  ];
+  const session = new Session({ policy: { agents, guarantee: 4 }, steps });
+  await session.run();
+  expect(session.history).toContainEqual(expect.stringMatching(/^6\d\.\ds first starts/));
 });
