@@ -59,6 +59,7 @@ export function appSpecOf(job: JobSpec): AppSpec {
     // Only tasks that can be preempted may borrow resources, and the master never preempts a task with a persistent
     // volume.
     borrows: (job.run.preemptible === true && !job.run.sharedVolumes?.length) || undefined,
+    uninterruptedMs: uninterruptedMsOf(job),
     ...commandOfRun(job.run),
     ...(job.run.interactive === 'terminal' && { tty: true }),
     instances: 1,
@@ -100,4 +101,14 @@ export function appSpecOf(job: JobSpec): AppSpec {
   };
   specs.set(job, spec);
   return spec;
+}
+
+/**
+ * Returns the time limit of a job whose runs should wait rather than be killed by maintenance. A scheduled run would be
+ * missed if it waited, and a preemptible run returns to the queue when it is killed.
+ */
+function uninterruptedMsOf({ run: { preemptible, timeoutSeconds }, schedules }: JobSpec): number | undefined {
+  return timeoutSeconds === undefined || preemptible === true || schedules.length > 0
+    ? undefined
+    : timeoutSeconds * 1000;
 }

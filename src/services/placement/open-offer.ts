@@ -27,6 +27,8 @@ export interface OpenOffer {
   readonly kinds: AcceptedReservationKinds;
   /** True if the agent is draining or avoided, or its maintenance is imminent. */
   readonly isLeaving: boolean;
+  /** The time until the agent's next maintenance, or infinity. */
+  readonly availableMs: number;
   /**
    * True if other offers are preferred: the agent recently failed to create a sandbox or has maintenance within a day,
    * or all offered ports are fixed or in cooldown.
@@ -84,6 +86,7 @@ export function openOffer(
     lacksScopeSupport: agent === undefined || agent.lacksScopeSupport === true,
     lacksContainerSettings: agent === undefined || agent.lacksContainerSettings === true,
     isLeaving: (agent !== undefined && isAgentLeaving(agent, at)) || leavesAt <= at + LEAVING_MS,
+    availableMs: leavesAt - at,
     isLastChoice:
       agent?.launchFault !== undefined ||
       leavesAt <= at + LEAVING_SOON_MS ||
@@ -92,14 +95,13 @@ export function openOffer(
   };
 }
 
-/** Whether the agent is draining or avoided, or its maintenance is too near to start a task there. */
-export function isAgentLeaving(agent: SchedulerAgent, at: number): boolean {
-  return at >= usableUntil(agent);
-}
-
-/** Returns the Unix time from which no task may start on the agent. */
-export function usableUntil({ isDraining, launchFault, unavailableAt = Infinity }: SchedulerAgent): number {
-  return isDraining || launchFault === 'avoided' ? -Infinity : unavailableAt - LEAVING_MS;
+/**
+ * Whether the agent is draining or avoided, or its maintenance is too near to start a task there at the Unix time `at`.
+ * `uninterruptedMs` is how long the task needs the agent.
+ */
+export function isAgentLeaving(agent: SchedulerAgent, at: number, uninterruptedMs = 0): boolean {
+  const { isDraining, launchFault, unavailableAt = Infinity } = agent;
+  return isDraining || launchFault === 'avoided' || at + Math.max(LEAVING_MS, uninterruptedMs) >= unavailableAt;
 }
 
 export function offeredAmountsOf(offer: mesos.Offer): ReturnType<RemainingOffer['free']> {

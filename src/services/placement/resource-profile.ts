@@ -48,6 +48,7 @@ export interface ResourceProfile {
   /** True if the app has a region or zone constraint. Other apps run only in the master's region. */
   readonly namesRegion: boolean;
   readonly borrows: true | undefined;
+  readonly uninterruptedMs: AppSpec['uninterruptedMs'];
   readonly mayWasteGpus: boolean;
   /** True for a run without GPUs. It may use GPU agents, but not the CPUs and memory that are kept for GPU work. */
   readonly sparesGpus: boolean;
@@ -102,6 +103,7 @@ function buildProfile(spec: AppSpec): ResourceProfile {
     needsContainerSettings: needsContainerSettings(spec) || usesClusterImage(spec),
     olderAgentNeeds: olderAgentNeedsOf(spec),
     borrows: spec.borrows,
+    uninterruptedMs: spec.uninterruptedMs,
     mayWasteGpus: isUnrestricted || spec.isRun === true,
     sparesGpus: !isUnrestricted && spec.isRun === true,
   };
@@ -197,7 +199,7 @@ export function offerRejectionReasonOf(
   if (offer.role !== profile.role || !isAccepted) return 'UnfulfilledRole';
   if (!agentSuitsProfile(profile, agentProperties, offer, region)) return 'UnfulfilledConstraint';
   if (!hasSharedVolumes(profile, offer)) return 'NoCorrespondingReservationFound';
-  if (offer.isLeaving) return 'AgentMaintenance';
+  if (offer.isLeaving || offer.availableMs <= (profile.uninterruptedMs ?? 0)) return 'AgentMaintenance';
   const free = usableAmountsOf(profile, offer);
   if (amounts.cpus > free.cpus) return 'InsufficientCpus';
   if (amounts.mem > free.mem) return 'InsufficientMemory';

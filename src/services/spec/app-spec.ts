@@ -33,6 +33,8 @@ export interface AppSpec extends ImageSettings {
   readonly isRun?: true | undefined;
   /** True for a job run (`isRun`) that may borrow resources that are guaranteed to other roles but unused. */
   readonly borrows?: true | undefined;
+  /** For a job run (`isRun`), how long its agent must be free of maintenance after the launch. */
+  readonly uninterruptedMs?: number | undefined;
   readonly cmd?: string | undefined;
   readonly args?: readonly string[] | undefined;
   /** The number of instances. With `allAgents` it is the number on each agent, which is 1. */

@@ -96,7 +96,7 @@ export class AgentLoads {
     const amounts = this.#ofApps.get(agent.id);
     if (amounts !== undefined) uses.push({ amounts, endsAt: Infinity });
     this.cost += 1 + uses.length;
-    return new Timeline(sizeOf(agent), uses, now.unixMs, agent.id);
+    return new Timeline(sizeOf(agent), uses, now.unixMs);
   }
 
   /**

@@ -304,12 +304,13 @@ export class ClaimManager implements ClaimHandler {
         (one) =>
           one.pool === pool &&
           one.candidate.profile.borrows === profile.borrows &&
+          one.candidate.profile.sparesGpus === profile.sparesGpus &&
           (one.candidate.nodes ?? 1) <= nodes &&
           covers(profile.amounts, one.candidate.profile.amounts),
       );
       if ((isCovered && !isPreempting) || !this.#isDue(context, candidate)) continue;
-      if (!isPreempting && selected.length > 0 && plan?.isBehindInQuota(candidate) === true) continue;
-      const claimant = this.#toClaimant(context, candidate, pool, selected.length === 0 || isPreempting === true);
+      if (!isPreempting && plan?.isBehindInQuota(candidate) === true) continue;
+      const claimant = this.#toClaimant(context, candidate, pool);
       if (claimant.agents.length >= nodes) selected.push(claimant);
       else if (known !== undefined && known.unusableAgents.size > 0) this.#skip(context, known, undefined);
       const isGeneral = claimant.isConfined || claimant.agents.length === pool.length;
@@ -318,23 +319,19 @@ export class ClaimManager implements ClaimHandler {
     return selected;
   }
 
-  #toClaimant(
-    context: ServicesContext,
-    candidate: ClaimCandidate,
-    pool: readonly SchedulerAgent[],
-    isFirst: boolean,
-  ): Claimant {
-    const { key, spec } = candidate;
+  #toClaimant(context: ServicesContext, candidate: ClaimCandidate, pool: readonly SchedulerAgent[]): Claimant {
+    const { key, profile, spec } = candidate;
     const { preferred = [], taken } = this.#plans.byRole.get(spec.role)?.adviseClaim(candidate) ?? {};
     const unusable = this.#find(spec.role, key)?.unusableAgents;
     const usable = pool.filter(
-      (agent) => !isAgentLeaving(agent, context.now.unixMs) && unusable?.has(agent.id) !== true,
+      (agent) =>
+        !isAgentLeaving(agent, context.now.unixMs, profile.uninterruptedMs) && unusable?.has(agent.id) !== true,
     );
     const pinned = this.pinnedAgentsOf(spec.role, key);
     const left = usable.filter(
       (agent) =>
-        (isFirst || taken?.has(agent.id) !== true) &&
-        (pinned?.has(agent.id) === true || !this.#plans.loads.isKeptForGpus(context, candidate, agent)),
+        pinned?.has(agent.id) === true ||
+        (taken?.has(agent.id) !== true && !this.#plans.loads.isKeptForGpus(context, candidate, agent)),
     );
     return {
       candidate,

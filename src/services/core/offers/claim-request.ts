@@ -174,7 +174,12 @@ export function factsOf(status: claims.ClaimStatus | undefined): ClaimFacts {
     return ['EXCEEDS_LIMIT', 'QUOTA_LIMIT', 'QUOTA_HEADROOM'].includes(reason) ? { refusal: 'always' } : {};
   }
   if (reason === 'LONG_RUNNING' || agents.length === 0) return {};
-  const pinnedAgents = new Set(agents.flatMap(({ agent_id, pinned }) => (pinned === true ? agent_id.value : [])));
+  // A master of an earlier release does not set `pinned`, but reports the victims.
+  const pinnedAgents = new Set(
+    agents
+      .filter(({ pinned, tasks = [] }) => pinned ?? tasks.some(({ preempted }) => preempted))
+      .map(({ agent_id }) => agent_id.value),
+  );
   return {
     claimed: new Map(
       agents.map(({ agent_id, expected_at, shortfall = [] }) => [
@@ -183,8 +188,7 @@ export function factsOf(status: claims.ClaimStatus | undefined): ClaimFacts {
       ]),
     ),
     pinnedAgents,
-    // A master of an earlier release reports only the victims.
-    isPreempting: pinnedAgents.size > 0 || agents.some(({ tasks = [] }) => tasks.some(({ preempted }) => preempted)),
+    isPreempting: pinnedAgents.size > 0,
   };
 }
 

@@ -63,7 +63,7 @@ export class RolePlan {
   #hasRefused = false;
   /** The resources whose limits do not suffice for all slots at once. */
   #scarce: readonly (keyof ScalarMilliAmounts)[] = [];
-  /** True if work under a limit throttles the runs behind it, or may start without a slot. */
+  /** True if work may start outside its slot, as after preemption, or throttles the runs behind it under a limit. */
   #isUnpredictable = false;
   /** When the pause after failed steering ends, in monotonic ms. */
   #steersFrom = 0;
@@ -176,12 +176,13 @@ export class RolePlan {
    */
   #workOf(candidate: ClaimCandidate, pool: Work['agents'], { factsOf }: PlanSources): Work | undefined {
     const { id, isApp, key, limitMs, nodes = 1, priority, profile } = candidate;
-    const { claimed, isPreempting, isThrottling, pinnedAgents, refusal } = factsOf(candidate);
+    const { claimed, isPreempting, isThrottling, refusal } = factsOf(candidate);
     const need = { amounts: profile.amounts, nodes };
     // Refused work has no slot, but takes its turn once the limits have room, even if it has given up its claim.
     const mayStartUnplanned =
       refusal === 'always' && this.limits.earliest(need, 0, this.context.now.unixMs, Infinity) < Infinity;
     this.#isUnpredictable ||= (isThrottling === true || mayStartUnplanned) && this.limits.appliesTo(profile);
+    this.#isUnpredictable ||= isPreempting === true;
     if (this.limits.isExceededBy(need)) return undefined;
     if (pool.length < nodes || refusal === 'always' || (refusal === 'services' && !this.#withheld.isEmpty))
       return undefined;
@@ -194,7 +195,7 @@ export class RolePlan {
       candidate,
       rejected ? chosen.filter((agent) => !rejected.has(agent.id)) : chosen,
     );
-    const { amounts, sparesGpus } = profile;
+    const { amounts, sparesGpus, uninterruptedMs } = profile;
     return {
       id,
       priority,
@@ -203,8 +204,7 @@ export class RolePlan {
       sparesGpus,
       agents,
       claimed,
-      pinnedAgents,
-      isPreempting,
+      uninterruptedMs,
       durationMs: slotDurationOf(isApp, limitMs),
     };
   }

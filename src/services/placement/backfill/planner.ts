@@ -2,7 +2,7 @@
 import { groupBy } from '../../../base/group-by.js';
 import { HOLD_TIMEOUT } from '../../../offers/claims/claim.js';
 import { SCALAR_NAMES } from '../capacity.js';
-import { isAgentLeaving, usableUntil } from '../open-offer.js';
+import { isAgentLeaving } from '../open-offer.js';
 import type { ScalarMilliAmounts } from '../resource-profile.js';
 import type { SchedulerAgent } from '../scheduler-agent.js';
 import { competeFor, type RoleLimits } from './role-limits.js';
@@ -26,8 +26,8 @@ export interface Work extends Load {
   readonly agents: readonly SchedulerAgent[];
   /** The agents that the master holds for it, by id. */
   readonly claimed?: ReadonlyMap<string, unknown> | undefined;
-  /** True if tasks are being preempted for this work. It then does not yield to start times promised to later work. */
-  readonly isPreempting?: boolean | undefined;
+  /** See `AppSpec.uninterruptedMs`. */
+  readonly uninterruptedMs?: number | undefined;
   /** True for a placeholder for the work beyond the planning depth. It gets no agents or start time. */
   readonly isBeyondDepth?: boolean | undefined;
 }
@@ -51,6 +51,8 @@ export interface Slot {
   readonly agents: readonly SchedulerAgent[];
   readonly start: number;
   readonly isDue: boolean;
+  /** For a gang with an unknown start, the time until which tasks with time limits block one of its agents. */
+  readonly notBefore?: number | undefined;
   /** The latest start that later plans will give it. */
   readonly promise?: number | undefined;
   /** The id of a later run in the queue whose promised start keeps this work from starting earlier. */
@@ -75,7 +77,7 @@ interface PlanInput {
   timelineOf(agent: SchedulerAgent): Timeline;
 }
 
-type Place = Pick<Slot, 'agents' | 'start' | 'waitWindow'>;
+type Place = Pick<Slot, 'agents' | 'notBefore' | 'start' | 'waitWindow'>;
 
 /** Whether one work can delay the other through a quota limit, on whichever agents they run. */
 type SharesLimit = (a: Work, b: Work) => boolean;
@@ -83,7 +85,6 @@ type SharesLimit = (a: Work, b: Work) => boolean;
 interface Lane {
   readonly agent: SchedulerAgent;
   readonly timeline: Timeline;
-  readonly usableUntil: number;
   /** The earliest start on this agent that the current search has found. */
   start: number;
 }
@@ -153,7 +154,7 @@ function matchPrevious({ previous, work: all }: PlanInput, sharesLimit: SharesLi
       slot.work.durationMs === work.durationMs &&
       agents.length === slot.agents.length;
     const isValid = isSame && work.isBeyondDepth !== true && !contested.mayDelay(work, agents);
-    if (!isValid || work.isPreempting === true) contested.add(work);
+    if (!isValid) contested.add(work);
     return slot && { ...slot, agents, promise: isValid ? slot.promise : undefined };
   });
 }
@@ -264,13 +265,14 @@ class Attempt {
       if (isKept && place.start > Math.max(now, old.start) && this.#fitsFrom(old, old.start + LAUNCH_MS)) place = old;
       const isDue = place.start <= now && (place !== old || this.#fitsFrom(old, now));
       this.#reserve(work, place, 1);
-      return { work, rank, agents: place.agents, start: place.start, waitWindow: place.waitWindow, isDue };
+      const { agents, notBefore, start, waitWindow } = place;
+      return { work, rank, agents, start, notBefore, waitWindow, isDue };
     });
   }
 
   #fitsFrom({ agents, start, work }: Slot, from: number): boolean {
     const fits = ({ agent, timeline }: Lane) =>
-      !isAgentLeaving(agent, start) && timeline.fits(work, from, start + work.durationMs);
+      !isAgentLeaving(agent, start, work.uninterruptedMs) && timeline.fits(work, from, start + work.durationMs);
     return (
       from >= this.input.now &&
       this.#lanesOf(agents).every(fits) &&
@@ -278,8 +280,9 @@ class Attempt {
     );
   }
 
-  #reserve(work: Work, { agents, start }: Place, count: number): void {
-    for (const { timeline } of this.#lanesOf(agents)) timeline.reserve(work, start, start + work.durationMs, count);
+  #reserve(work: Work, { agents, notBefore, start }: Place, count: number): void {
+    for (const { timeline } of this.#lanesOf(agents))
+      timeline.reserve(work, start, start + work.durationMs, count, notBefore);
     if (agents.length > 0) this.#limits.reserve(work, start, start + work.durationMs, count);
   }
 
@@ -290,11 +293,14 @@ class Attempt {
     if (known !== NOWHERE) return known;
     const isOver = waitWindow !== undefined && now >= waitWindow.until;
     const cutoff = isOver ? waitWindow.until : waitWindow?.cutoff;
-    const place = this.#search(work, this.#chooseUnknown(work, lanes, cutoff), Infinity);
-    if (place === NOWHERE || (waitWindow !== undefined && !isOver)) return { ...place, waitWindow };
+    const chosen = this.#chooseUnknown(work, lanes, cutoff);
+    const place = this.#search(work, chosen, Infinity);
+    const notBefore =
+      chosen.length > 1 ? Math.max(...chosen.map(({ timeline }) => timeline.soonestFor(work, now))) : undefined;
+    if (place === NOWHERE || (waitWindow !== undefined && !isOver)) return { ...place, notBefore, waitWindow };
     const since = waitWindow?.since ?? now;
     const lastsMs = Math.min(HOLD_TIMEOUT.maxMs, Math.max(HOLD_TIMEOUT.firstMs, 2 * (now - since)));
-    return { ...place, waitWindow: { since, until: now + lastsMs, cutoff } };
+    return { ...place, notBefore, waitWindow: { since, until: now + lastsMs, cutoff } };
   }
 
   /** Chooses the agents for an unknown start: those with the fewest slots to wait for, the claimed ones, then those that lack least. */
@@ -306,8 +312,8 @@ class Attempt {
     for (const lane of lanes) {
       const { agent, timeline } = lane;
       const isClaimed = claimed?.has(agent.id) === true;
-      if (isAgentLeaving(agent, now) || (cutoff !== undefined && !isClaimed && !timeline.fitsBesideOlder(work, cutoff)))
-        continue;
+      if (isAgentLeaving(agent, now, work.uninterruptedMs)) continue;
+      if (cutoff !== undefined && !isClaimed && !timeline.fitsBesideOlder(work, cutoff)) continue;
       const turns = Math.round((timeline.earliest(work, durationMs, now, Infinity) - now) / UNLIMITED_MS);
       let cost = 100 * Math.max(1, turns) + (isClaimed ? 0 : 10 + 10 * Math.min(1, turns));
       for (const name of SCALAR_NAMES)
@@ -335,12 +341,13 @@ class Attempt {
   /** Finds the first time at which the work fits on enough of the lanes at once. */
   #searchAgents(work: Work, lanes: readonly Lane[], first: number, horizon: number): Place {
     const { now } = this.input;
-    const { durationMs, nodes } = work;
+    const { durationMs, nodes, uninterruptedMs } = work;
     for (let from = first, latest = horizon; from < Infinity; ) {
       const found: Lane[] = [];
       for (const lane of lanes) {
         if (from === first || lane.start < from) lane.start = lane.timeline.earliest(work, durationMs, from, latest);
-        if (lane.start === Infinity || (horizon < Infinity && lane.start >= lane.usableUntil)) continue;
+        if (lane.start === Infinity || (horizon < Infinity && isAgentLeaving(lane.agent, lane.start, uninterruptedMs)))
+          continue;
         found.push(lane);
         if (nodes === 1) latest = lane.start;
       }
@@ -371,7 +378,6 @@ class Attempt {
         const lane = this.#lanes.get(agent) ?? {
           agent,
           timeline: this.input.timelineOf(agent),
-          usableUntil: usableUntil(agent),
           start: Infinity,
         };
         this.#lanes.set(agent, lane);

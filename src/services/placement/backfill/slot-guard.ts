@@ -22,7 +22,8 @@ interface GuardInput {
    * and memory that are kept for the GPUs. `too-small`: it should wait for another agent.
    */
   gpuRuleOf(demand: PlacementDemand, agentId: string): 'none' | 'reserve' | 'too-small';
-  pinnedAgentsOf(claimKey: string | undefined): Load['pinnedAgents'];
+  /** Returns the ids of the agents on which tasks were preempted for the claim. */
+  pinnedAgentsOf(claimKey: string | undefined): ReadonlySet<string> | undefined;
 }
 
 /** Returns the length of the slot of an app's instance, or of a run's task that terminates within `limitMs`. */
@@ -59,6 +60,8 @@ export class SlotGuard implements PlanGuard {
   }
 
   allows(demand: PlacementDemand, agentId: string): boolean {
+    // Work always starts where tasks were preempted for it. Otherwise the victims would restart and be preempted again.
+    if (this.input.pinnedAgentsOf(demand.traits?.claimKey)?.has(agentId) === true) return true;
     const profile = resourceProfileOf(demand.spec);
     const gpuRule = profile.sparesGpus ? this.input.gpuRuleOf(demand, agentId) : 'none';
     if (gpuRule === 'too-small') return false;
@@ -66,10 +69,8 @@ export class SlotGuard implements PlanGuard {
     if (!isPlanned && !this.#isWithinLimits(demand)) return false;
     const slots = isPlanned ? [] : this.#slotsToRespect(demand, this.#byAgent.get(agentId));
     if (slots.length === 0 && gpuRule === 'none') return true;
-    const { amounts, sparesGpus } = profile;
-    const load = { amounts, sparesGpus, pinnedAgents: this.input.pinnedAgentsOf(demand.traits?.claimKey) };
     const fits =
-      this.#timelineWith(agentId, slots)?.fits(load, this.input.now, this.#toUse(demand, profile).endsAt) ?? true;
+      this.#timelineWith(agentId, slots)?.fits(profile, this.input.now, this.#toUse(demand, profile).endsAt) ?? true;
     this.hasRefused ||= !fits;
     return fits;
   }
@@ -145,7 +146,8 @@ export class SlotGuard implements PlanGuard {
     if (known?.slots.length === slots.length && known.slots.every((slot, i) => slot === slots[i]))
       return known.timeline;
     const timeline = this.input.timelineOf(agentId, this.#added.get(agentId) ?? []);
-    for (const { start, work } of slots) timeline?.reserve(work, start, start + work.durationMs);
+    for (const { notBefore, start, work } of slots)
+      timeline?.reserve(work, start, start + work.durationMs, 1, notBefore);
     this.#timelines.set(agentId, { slots, timeline });
     return timeline;
   }

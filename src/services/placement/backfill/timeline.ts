@@ -11,8 +11,6 @@ export interface Load {
   readonly amounts: ScalarMilliAmounts;
   /** True for a run that must not use the CPUs and memory that are kept for GPU work (`GPU_RESERVE`). */
   readonly sparesGpus?: boolean | undefined;
-  /** The ids of the agents on which it may start now despite that reserve, because tasks were preempted for it. */
-  readonly pinnedAgents?: ReadonlySet<string> | undefined;
 }
 
 export interface Use extends Load {
@@ -55,7 +53,6 @@ export class Timeline {
     private readonly total: ScalarMilliAmounts,
     private readonly uses: readonly Use[],
     private readonly now: number,
-    private readonly agentId = '',
   ) {
     const { cpus, disk, gpus, mem } = total;
     const [spareCpus, spareMem] = [cpus * (1 - GPU_RESERVE), mem * (1 - GPU_RESERVE)];
@@ -80,7 +77,7 @@ export class Timeline {
     for (let i = 0, step: Step | undefined = steps[0]; step !== undefined && start <= latest; step = steps[++i]) {
       const until = steps[i + 1]?.at ?? Infinity;
       if (until <= start) continue;
-      if (!this.#holds(step, load, start)) start = until;
+      if (!this.#holds(step, load)) start = until;
       // A slot with an unknown start may be due at any time, so the load must also fit beside it.
       else if (until >= start + durationMs && (until > this.#unknownStart || start + durationMs <= this.#unknownFrom))
         return start;
@@ -100,21 +97,24 @@ export class Timeline {
     return new Timeline(total, uses.filter(stays), now).fits(load, now, now);
   }
 
-  /** Adds a slot, or with a `count` of -1 removes one that has a known start. */
-  reserve(load: Load, start: number, end: number, count = 1): void {
+  /**
+   * Adds a slot, or with a `count` of -1 removes one that has a known start. A slot with an unknown start cannot become
+   * due before `notBefore`.
+   */
+  reserve(load: Load, start: number, end: number, count = 1, notBefore = 0): void {
     if (!isKnownTime(start, this.now)) {
       this.#unknownStart = Math.min(start, this.#unknownStart || start);
-      const from = this.#unlimitedFrom ?? this.now;
-      if (from < this.#unknownFrom) this.#unknownFrom = Math.min(this.#unknownFrom, this.#soonestFor(load, from));
+      const from = Math.max(notBefore, this.#unlimitedFrom ?? this.now);
+      if (from < this.#unknownFrom) this.#unknownFrom = Math.min(this.#unknownFrom, this.soonestFor(load, from));
     } else if (!isKnownTime(end, this.now)) this.#unlimitedFrom = Math.min(start, this.#unlimitedFrom ?? start);
     for (const step of this.#steps.slice(this.#split(start), this.#split(end))) {
       this.#take(step, load, count);
-      if (this.#sparesGpus(load, start)) step.sparing += count;
+      if (load.sparesGpus === true) step.sparing += count;
     }
   }
 
   /** Returns the first time from `from` at which the running tasks with time limits leave room for the load. */
-  #soonestFor({ amounts }: Load, from: number): number {
+  soonestFor({ amounts }: Load, from: number): number {
     const limited = this.uses.filter(({ endsAt }) => isKnownTime(endsAt, this.now));
     return new Timeline(this.total, limited, this.now).earliest({ amounts }, 0, from, Infinity);
   }
@@ -129,17 +129,9 @@ export class Timeline {
     return index + 1;
   }
 
-  /**
-   * Whether the load must stay out of the GPU reserve. It is exempt only if it starts now, on an agent where tasks were
-   * preempted for it.
-   */
-  #sparesGpus({ pinnedAgents, sparesGpus }: Load, start: number): boolean {
-    return sparesGpus === true && (start > this.now || pinnedAgents?.has(this.agentId) !== true);
-  }
-
-  #holds(step: Step, load: Load, start: number): boolean {
+  #holds(step: Step, load: Load): boolean {
     if (!covers(step, load.amounts)) return false;
-    if (!this.#sparesGpus(load, start) && step.sparing === 0) return true;
+    if (load.sparesGpus !== true && step.sparing === 0) return true;
     return (
       this.#beyondReserve(load, 'cpus') <= Math.max(0, step.spareCpus) &&
       this.#beyondReserve(load, 'mem') <= Math.max(0, step.spareMem)

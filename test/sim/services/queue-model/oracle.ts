@@ -58,6 +58,12 @@ function mayUse(job: Job, machine: Machine, { machines }: Snapshot): boolean {
   return machinesFor(job, machines).length > 0 && (job.rack ?? machine.rack) === machine.rack && holds(machine, [job]);
 }
 
+/** Whether the job must not start on the machine now, because maintenance begins within its time limit. */
+export function wouldOutlast(job: Job, { unavailableAt }: Machine, { now, policy }: Pick<Snapshot, 'now' | 'policy'>) {
+  const end = now + limitOf(job, policy);
+  return !job.preemptible && end < Infinity && end >= (unavailableAt ?? Infinity);
+}
+
 export function holds(machine: Size, loads: readonly Size[]): boolean {
   return RESOURCES.every((name) => sumOf(loads, (load) => load[name]) <= machine[name]);
 }
@@ -112,6 +118,7 @@ export function findHarmlessMachines(job: Job, ahead: readonly Waiting[], snapsh
     const present = tasks.filter((task) => task.machine === machine);
     if (
       !usable.includes(machine) ||
+      wouldOutlast(job, machine, snapshot) ||
       !fits(
         machine,
         present.map((task) => task.job),

@@ -19,6 +19,7 @@ import {
   type Snapshot,
   sumOf,
   type Waiting,
+  wouldOutlast,
 } from './oracle.js';
 import { GRACE_SECONDS, type Job, type Scenario, type Size, type Step } from './scenario.js';
 
@@ -343,8 +344,8 @@ export class Session {
     const runs = [...this.#runs.values()];
     const isPaused = ({ queued, units }: Run) =>
       queued?.reason.type === 'backoff' || units.some(({ readyAt }) => readyAt > now);
-    if (tasks.length > 0 || (runs.length > 0 && usable.length < machines.length) || runs.some(isPaused))
-      this.#busyAt = now;
+    const isHealthy = usable.length === machines.length && machines.every(({ outage }) => outage === undefined);
+    if (tasks.length > 0 || (runs.length > 0 && !isHealthy) || runs.some(isPaused)) this.#busyAt = now;
     if (now <= this.#busyAt + SECONDS.toStart) return;
     const stuck = runs.find(({ job }) => machinesFor(job, machines).length > 0 && isWithinLimits(job, [], snapshot));
     if (stuck !== undefined) this.#fail('eventual start', `${stuck.job.id} waits in an idle cluster`, stuck);
@@ -373,6 +374,8 @@ export class Session {
     const gpus = sumOf(agents, (agent) => agent.gpus) - guarantee;
     check('what the guarantee leaves', { gpus }, (task) => task.job.role !== 'b' && !task.job.preemptible);
     if ((job.rack ?? machine.rack) !== machine.rack) this.#fail('limits', `${job.id} is in the wrong rack`);
+    if (wouldOutlast(job, machine, { now: this.lab.now, policy: this.scenario.policy }))
+      this.#fail('limits', `${job.id} starts too shortly before maintenance`);
     // A loop of launches would keep the cluster busy forever.
     if (this.counts.tasks > 200 * this.scenario.steps.length) this.#fail('eventual start', 'the launches do not end');
   }
