@@ -34,7 +34,8 @@ const MAX_VOLUME_NAME_LENGTH = 63;
 const FILE_NAME = /[^/]\.[a-z]{2,5}$/;
 /** Omits the name, because `environment: $NAME` is a common mistake that puts the value in its place. */
 const UNSET_VARIABLE = 'the variable that "environment" names is not set: export it, or set it in .env';
-const STATELESS_REMEDY = 'a global service or one with canaries has no volumes, so mount an absolute path of the agent';
+const STATELESS_REMEDY =
+  'a service that is global, autoscaled or has canaries has no volumes, so mount an absolute path of the agent';
 const BIND_REMEDY = 'Use a named volume for data, or an absolute path of the agent';
 
 /** Converts the mounts of one project. A local directory that any service writes to becomes a shared volume. */
