@@ -293,6 +293,7 @@ export class ClaimTable implements AllocatorClaims {
       this.#toServe.delete(claim);
       updatePauses(claim, this.#nowMs);
       for (const hold of claim.holds.values()) this.#fill(hold);
+      this.#takeQuotaOfLaterClaims(claim);
       this.#holding.serve(claim, agentIds, this.#nowMs);
       yield claim.holds.size * HOLD_COST;
     }
@@ -302,25 +303,21 @@ export class ClaimTable implements AllocatorClaims {
     this.#toFill.delete(hold);
     const isRecalled = hold.claim.request.borrows === true && this.ledger.lending.isDue;
     if (hold.isPaused || isRecalled || (!this.ledger.tree.quota.isEmpty && hold.canSaveQuota)) this.#empty(hold);
-    hold.lacksQuota = !this.#holding.fill(hold) && !this.#fillBeforeLaterHolds(hold);
+    hold.lacksQuota = !this.#holding.fill(hold);
     // Quota can become free on any agent, so a hold that it restricts is tried again in every pass.
     if (hold.lacksQuota) this.#toServe.add(hold.claim);
   }
 
-  /**
-   * Fills the hold with the quota of its claimant's later claims, if those still wait for tasks. They keep the rest.
-   * Returns whether that was enough.
-   */
-  #fillBeforeLaterHolds(hold: Hold): boolean {
-    const { client, position } = hold.claim;
+  /** Gives the claim's free agents the quota that is held for its client's later claims, if those still wait for tasks. */
+  #takeQuotaOfLaterClaims({ client, holds, position }: Claim): void {
+    const lacking = [...holds.values()].filter((hold) => hold.lacksQuota && hold.shortfall === 0);
+    if (lacking.length === 0) return;
     const later = [...(this.#byClient.get(client)?.values() ?? [])]
       .filter((other) => other.position > position && other.pinned === 0 && other.hasHold((one) => one.shortfall > 0))
       .flatMap((other) => [...other.holds.values()]);
-    if (later.length === 0 || hold.shortfall > 0) return false;
-    for (const other of later) this.#holding.empty(other);
-    const isFilled = this.#holding.fill(hold);
-    for (const other of later) this.#touch(other);
-    return isFilled;
+    if (later.length === 0) return;
+    for (const hold of later) this.#holding.empty(hold);
+    for (const hold of [...lacking, ...later]) this.#fill(hold);
   }
 
   /** Returns as many claims to review as the rate limit allows, the least recently reviewed first. */

@@ -45,10 +45,14 @@ interface Account {
   isSorted?: boolean;
 }
 
+/** How often obstacles are checked in an unchanged cluster, because maintenance windows come closer. */
+const RECHECK_MS = 60_000;
+
 export class AccountLimiter {
   readonly #accounts = new Map<string | undefined, Account>();
   readonly #changed = new Set<Account>();
   #capacity: ClusterCapacity | undefined;
+  #recheckAt = 0;
   #refusals = 0;
 
   constructor(private readonly queue: Pick<RunQueue, 'delete' | 'update'>) {}
@@ -114,7 +118,9 @@ export class AccountLimiter {
   /** Redistributes each changed account's limits among its runs. Called once per step, before placement. */
   run(host: JobSchedulerContext): void {
     const capacity = this.#accounts.size === 0 ? undefined : host.capacity;
-    for (const account of capacity === this.#capacity ? [] : this.#accounts.values()) {
+    const isDue = capacity !== this.#capacity || host.now.monotonicMs >= this.#recheckAt;
+    if (isDue) this.#recheckAt = host.now.monotonicMs + RECHECK_MS;
+    for (const account of isDue ? this.#accounts.values() : []) {
       for (const entry of account.line) entry.obstacle = findObstacle(entry, host);
       account.isSorted = false;
       this.#changed.add(account);
@@ -172,7 +178,7 @@ function findObstacle({ needs, run: { id, spec } }: Entry, host: JobSchedulerCon
   const { nodes, role } = spec.run;
   return (
     needs.find(({ budget, milli }) => milli * (nodes ?? 1) > toMilli(budget.hold.limit))?.budget.hold ??
-    host.capacity.whyTooFewAgents(resourceProfileOf(appSpecOf(spec)), nodes) ??
+    host.capacity.whyTooFewAgents(resourceProfileOf(appSpecOf(spec)), host.now.unixMs, nodes) ??
     // The empty key matches no claim, so this returns a reason only if the leading master does not support claims.
     host.claims.reasonOf({ id, key: '', nodes, role })
   );

@@ -325,9 +325,9 @@ export class RunQueue implements QueueView, JobQueueHooks {
   }
 
   #reasonOf(entry: Entry, group: Group): WaitReason {
-    const { capacity, claims } = this.#deps.host;
+    const { capacity, claims, now } = this.#deps.host;
     const { id, spec } = entry.run;
-    const shortage = capacity.whyTooFewAgents(group.profile, spec.run.nodes);
+    const shortage = capacity.whyTooFewAgents(group.profile, now.unixMs, spec.run.nodes);
     if (shortage !== undefined) return shortage;
     const claim = claims.reasonOf({ id, key: group.key, role: spec.run.role, nodes: spec.run.nodes });
     return claim ?? { type: 'offers', message: this.describeRejections(id) };
@@ -349,7 +349,7 @@ function createGroup({ avoided, run }: Entry, since: number): Group {
   const profile = resourceProfileOf(appSpecOf(run.spec));
   const priority = priorityOf(run.spec.run);
   const counted = hasCountedConstraints(constraints) && [run.jobId, constraints];
-  const needsKey = JSON.stringify([nodes, limitMsOf(run), counted, avoided]) + profile.key;
+  const needsKey = JSON.stringify([nodes, limitMsOf(run), profile.uninterruptedMs, counted, avoided]) + profile.key;
   return { key: JSON.stringify([priority, run.account]) + needsKey, needsKey, profile, priority, since, runs: [] };
 }
 

@@ -76,6 +76,8 @@ interface ProfileCapacity {
   readonly tasks: number;
   /** Host names of the agents counted in `agents` that are draining or unreachable. */
   readonly outOfService: readonly string[];
+  /** The agents counted in `agents` that have a maintenance window, the latest window first. */
+  readonly withMaintenance: readonly SchedulerAgent[];
 }
 
 /** A snapshot of the agents' sizes. Agents that are away or draining count, because they usually return. */
@@ -109,19 +111,28 @@ export class ClusterCapacity {
       outOfService: suitable
         .filter((agent) => (agent.isDraining || agent.isUnreachable === true) && countOnAgent(profile, agent) > 0)
         .map(({ host }) => host),
+      withMaintenance: suitable
+        .filter((agent) => agent.unavailableAt !== undefined && countOnAgent(profile, agent) > 0)
+        .sort((a, b) => (b.unavailableAt ?? 0) - (a.unavailableAt ?? 0)),
     };
     if (this.#byProfile.size >= MAX_CACHED_PROFILES) this.#byProfile.clear();
     this.#byProfile.set(profile.key, capacity);
     return capacity;
   }
 
-  /** Returns a reason if the cluster is known to have fewer than `nodes` agents in service that could hold a task. */
-  whyTooFewAgents(profile: ResourceProfile, nodes = 1): WaitReason | undefined {
-    const { agents, largest, outOfService, suitable } = this.of(profile);
-    if (!this.isKnown || agents - outOfService.length >= nodes) return undefined;
+  /** Returns a reason if the cluster is known to have fewer than `nodes` agents that could hold a task from the time `at`. */
+  whyTooFewAgents(profile: ResourceProfile, at: number, nodes = 1): WaitReason | undefined {
+    const { agents, largest, outOfService, suitable, withMaintenance } = this.of(profile);
+    if (!this.isKnown) return undefined;
     if (agents < nodes) return { type: 'too-large', agents, suitable, largest };
-    const others = outOfService.length > 1 ? `and ${outOfService.length - 1} more are` : 'is';
-    return { type: 'offers', isOutage: true, message: `${outOfService[0]} ${others} out of service` };
+    if (agents - outOfService.length < nodes) {
+      const others = outOfService.length > 1 ? `and ${outOfService.length - 1} more are` : 'is';
+      return { type: 'offers', isOutage: true, message: `${outOfService[0]} ${others} out of service` };
+    }
+    const neededWithMaintenance = nodes - (agents - withMaintenance.length);
+    const { host, unavailableAt = Infinity } = withMaintenance[neededWithMaintenance - 1] ?? {};
+    if (profile.uninterruptedMs === undefined || at + profile.uninterruptedMs < unavailableAt) return undefined;
+    return { type: 'offers', isOutage: true, message: `its --kill-after reaches into the maintenance of ${host}` };
   }
 
   /** Returns the agents that would accept a task at the time `at` if they were empty. */

@@ -48,6 +48,7 @@ export interface ResourceProfile {
   /** True if the app has a region or zone constraint. Other apps run only in the master's region. */
   readonly namesRegion: boolean;
   readonly borrows: true | undefined;
+  /** It is not part of `key`, so that runs with different time limits share the cached lists of agents. */
   readonly uninterruptedMs: AppSpec['uninterruptedMs'];
   readonly mayWasteGpus: boolean;
   /** True for a run without GPUs. It may use GPU agents, but not the CPUs and memory that are kept for GPU work. */
@@ -103,11 +104,10 @@ function buildProfile(spec: AppSpec): ResourceProfile {
     needsContainerSettings: needsContainerSettings(spec) || usesClusterImage(spec),
     olderAgentNeeds: olderAgentNeedsOf(spec),
     borrows: spec.borrows,
-    uninterruptedMs: spec.uninterruptedMs,
     mayWasteGpus: isUnrestricted || spec.isRun === true,
     sparesGpus: !isUnrestricted && spec.isRun === true,
   };
-  return { key: JSON.stringify(profile), ...profile };
+  return { key: JSON.stringify(profile), ...profile, uninterruptedMs: spec.uninterruptedMs };
 }
 
 function olderAgentNeedsOf(spec: AppSpec): ResourceProfile['olderAgentNeeds'] {

@@ -129,7 +129,7 @@ export type WaitReason =
   | { readonly type: 'no-claims'; readonly message: string }
   /**
    * The run is first in the queue and has no claim yet. `message` says why recent offers did not match. If `isOutage`
-   * is set, it instead says which required agents are out of service.
+   * is set, it instead says which required agents are out of service or due for maintenance.
    */
   | { readonly type: 'offers'; readonly isOutage?: true | undefined; readonly message?: string | undefined };
 

@@ -7,23 +7,16 @@
 import { CLAIM_LIMITS } from '../../../wire/claims.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type { WaitReason } from '../../api/records/queues.js';
+import type { Pins } from '../../placement/backfill/slot-guard.js';
 import { covers } from '../../placement/backfill/timeline.js';
-import { isAgentLeaving } from '../../placement/open-offer.js';
 import type { PlacementDemand, RoleClaim } from '../../placement/placement.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { ClaimCandidate, ClaimsView } from '../protocol/job-hooks.js';
 import type { ClaimRequest } from '../protocol/protocol.js';
 import type { ClaimHandler, ServicesContext } from '../step/context.js';
-import {
-  buildClaimRequest,
-  type ClaimFacts,
-  claimStateOf,
-  factsOf,
-  narrowAgents,
-  waitReasonOf,
-} from './claim-request.js';
+import { buildClaimRequest, type ClaimFacts, claimStateOf, factsOf, pinsIn, waitReasonOf } from './claim-request.js';
+import { type Claimant, LimitWait, listSteeringClaimants, toClaimant, withSteering } from './claimants.js';
 import { listAppClaimCandidates, listAppTaskPriorities } from './demand.js';
-import { type Claimant, LimitWait, listSteeringClaimants, withSteering } from './limit-claims.js';
 import type { PlanManager } from './plan-manager.js';
 import { countAllowedTasks, nextThrottle, type RunThrottle } from './run-throttle.js';
 
@@ -67,7 +60,7 @@ interface Claim {
   readySince?: number | undefined;
   status?: claims.ClaimStatus | undefined;
   /** Derived from `status`, because placement reads it for each offer. */
-  pinnedAgents?: ClaimFacts['pinnedAgents'];
+  pins?: Pins;
   error?: string | undefined;
 }
 
@@ -137,8 +130,8 @@ export class ClaimManager implements ClaimHandler {
     return this.#claims.get(role)?.find(({ candidate }) => candidate.key === key);
   }
 
-  pinnedAgentsOf(role: string, key: string | undefined): ClaimFacts['pinnedAgents'] {
-    return this.#find(role, key)?.pinnedAgents;
+  pinsOf(role: string, key: string | undefined): Pins | undefined {
+    return this.#find(role, key)?.pins;
   }
 
   forPlacement(context: ServicesContext): ReadonlyMap<string, RoleClaim> {
@@ -310,35 +303,13 @@ export class ClaimManager implements ClaimHandler {
       );
       if ((isCovered && !isPreempting) || !this.#isDue(context, candidate)) continue;
       if (!isPreempting && plan?.isBehindInQuota(candidate) === true) continue;
-      const claimant = this.#toClaimant(context, candidate, pool);
+      const claimant = toClaimant(context, this.#plans, candidate, pool, known);
       if (claimant.agents.length >= nodes) selected.push(claimant);
       else if (known !== undefined && known.unusableAgents.size > 0) this.#skip(context, known, undefined);
       const isGeneral = claimant.isConfined || claimant.agents.length === pool.length;
       if (isGeneral && !isPreempting && candidate.mustNotPreempt !== true) ahead.push({ candidate, pool });
     }
     return selected;
-  }
-
-  #toClaimant(context: ServicesContext, candidate: ClaimCandidate, pool: readonly SchedulerAgent[]): Claimant {
-    const { key, profile, spec } = candidate;
-    const { preferred = [], taken } = this.#plans.byRole.get(spec.role)?.adviseClaim(candidate) ?? {};
-    const unusable = this.#find(spec.role, key)?.unusableAgents;
-    const usable = pool.filter(
-      (agent) =>
-        !isAgentLeaving(agent, context.now.unixMs, profile.uninterruptedMs) && unusable?.has(agent.id) !== true,
-    );
-    const pinned = this.pinnedAgentsOf(spec.role, key);
-    const left = usable.filter(
-      (agent) =>
-        pinned?.has(agent.id) === true ||
-        (taken?.has(agent.id) !== true && !this.#plans.loads.isKeptForGpus(context, candidate, agent)),
-    );
-    return {
-      candidate,
-      preferred,
-      agents: narrowAgents(context, candidate, left),
-      isConfined: left.length < usable.length,
-    };
   }
 
   /** Time in launch backoff does not count as waiting, or each restart of a crashing app would displace a claim. */
@@ -483,9 +454,9 @@ export class ClaimManager implements ClaimHandler {
 
   /** Returns a fingerprint of the claim state that affects the plan, to detect changes. */
   #digestOf(context: ServicesContext, claim: Claim): string {
-    const { claimed = [], pinnedAgents = [], ...facts } = factsOf(statusForPlanOf(claim));
+    const { claimed = [], ...facts } = factsOf(statusForPlanOf(claim));
     const general = [claim.error, this.#unsupported, this.#recovering?.size, this.#skipped.size];
-    return JSON.stringify([[...claimed], [...pinnedAgents], facts, countAllowedTasks(context, claim), general]);
+    return JSON.stringify([[...claimed], facts, countAllowedTasks(context, claim), general]);
   }
 
   #handleStatus(context: ServicesContext, claim: Claim, response: claims.ClaimStatus): void {
@@ -502,7 +473,7 @@ export class ClaimManager implements ClaimHandler {
     // A steering claim is confined to a few agents, so its refusal says nothing about the work.
     if (claim.steersTo !== undefined) return;
     claim.status = status;
-    claim.pinnedAgents = factsOf(status).pinnedAgents;
+    claim.pins = pinsIn(status);
     const limits = this.#plans.byRole.get(role)?.limits;
     const isPlanned = claim.limitWait.isPlanned(context, limits, claim.candidate, claim.count);
     claim.isWaitPlanned = isPlanned && status.state === 'WAITING' && status.reason === 'QUOTA_LIMIT';

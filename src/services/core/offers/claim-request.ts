@@ -5,6 +5,7 @@ import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
 import type { ClaimProgress, WaitReason } from '../../api/records/queues.js';
+import type { Pins } from '../../placement/backfill/slot-guard.js';
 import { SCALAR_NAMES } from '../../placement/capacity.js';
 import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
 import { AGENT_ID_FIELD, agentConstraintValue, constraintValuesOf } from '../../placement/field-value.js';
@@ -154,8 +155,6 @@ function restrictTo(
 export interface ClaimFacts {
   /** The agents that the master holds for the claim, by id, and when it expects each to be free. */
   readonly claimed?: ReadonlyMap<string, number | undefined> | undefined;
-  /** The ids of the claimed agents on which preemption has freed resources for the claim, or is freeing them. */
-  readonly pinnedAgents?: ReadonlySet<string> | undefined;
   /** True from the time that tasks are preempted for the claim until its work launches. */
   readonly isPreempting?: boolean | undefined;
   /** True if the claim throttles the runs behind it in the queue, or is about to. */
@@ -174,12 +173,6 @@ export function factsOf(status: claims.ClaimStatus | undefined): ClaimFacts {
     return ['EXCEEDS_LIMIT', 'QUOTA_LIMIT', 'QUOTA_HEADROOM'].includes(reason) ? { refusal: 'always' } : {};
   }
   if (reason === 'LONG_RUNNING' || agents.length === 0) return {};
-  // A master of an earlier release does not set `pinned`, but reports the victims.
-  const pinnedAgents = new Set(
-    agents
-      .filter(({ pinned, tasks = [] }) => pinned ?? tasks.some(({ preempted }) => preempted))
-      .map(({ agent_id }) => agent_id.value),
-  );
   return {
     claimed: new Map(
       agents.map(({ agent_id, expected_at, shortfall = [] }) => [
@@ -187,9 +180,17 @@ export function factsOf(status: claims.ClaimStatus | undefined): ClaimFacts {
         shortfall.length === 0 ? 0 : toUnixMs(expected_at),
       ]),
     ),
-    pinnedAgents,
-    isPreempting: pinnedAgents.size > 0,
+    isPreempting: agents.some(isPinned),
   };
+}
+
+export function pinsIn({ agents = [] }: claims.ClaimStatus): Pins {
+  return new Map(agents.filter(isPinned).map(({ agent_id, pieces }) => [agent_id.value, pieces]));
+}
+
+/** A master of an earlier release does not set `pinned`, but it reports the victims. */
+function isPinned({ pinned, tasks = [] }: claims.ChosenAgent): boolean {
+  return pinned ?? tasks.some(({ preempted }) => preempted);
 }
 
 export function waitReasonOf(status: claims.ClaimStatus): WaitReason {

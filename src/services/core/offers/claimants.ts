@@ -1,11 +1,15 @@
-/** How the claims of a role follow its plan under a quota limit (src/services/placement/backfill/DESIGN.md#quota-limits). */
+/** Chooses the agents that waiting work claims, so that its claim follows the plan and the role's quota limits. */
 
 import type { Slot } from '../../placement/backfill/planner.js';
 import type { Need, RoleLimits } from '../../placement/backfill/role-limits.js';
+import type { Pins } from '../../placement/backfill/slot-guard.js';
 import { isKnownTime } from '../../placement/backfill/timeline.js';
+import { isAgentLeaving } from '../../placement/open-offer.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { ServicesContext } from '../step/context.js';
+import { narrowAgents } from './claim-request.js';
+import type { PlanManager } from './plan-manager.js';
 
 /** How long a refusal may outlast its cause: two repeated calls, since each response describes the previous call. */
 const STALE_REFUSAL_MS = 12_000;
@@ -22,6 +26,33 @@ export interface Claimant {
    * The value identifies those agents.
    */
   readonly steersTo?: string | undefined;
+}
+
+/** Selects the agents of `pool` that the candidate may claim. `claim` is its current claim, whose pinned agents stay. */
+export function toClaimant(
+  context: ServicesContext,
+  { byRole, loads }: PlanManager,
+  candidate: ClaimCandidate,
+  pool: readonly SchedulerAgent[],
+  claim: { readonly pins?: Pins; readonly unusableAgents: ReadonlySet<string> } | undefined,
+): Claimant {
+  const { role, uninterruptedMs } = candidate.profile;
+  const { preferred = [], taken, waitMs = 0 } = byRole.get(role)?.adviseClaim(candidate) ?? {};
+  const isPinned = ({ id }: SchedulerAgent) => (claim?.pins?.get(id) ?? 0) > 0;
+  const usable = pool.filter(
+    (agent) =>
+      !isAgentLeaving(agent, context.now.unixMs + (isPinned(agent) ? 0 : waitMs), uninterruptedMs) &&
+      claim?.unusableAgents.has(agent.id) !== true,
+  );
+  const left = usable.filter(
+    (agent) => isPinned(agent) || (taken?.has(agent.id) !== true && !loads.isKeptForGpus(context, candidate, agent)),
+  );
+  return {
+    candidate,
+    preferred,
+    agents: narrowAgents(context, candidate, left),
+    isConfined: left.length < usable.length,
+  };
 }
 
 export function listSteeringClaimants(

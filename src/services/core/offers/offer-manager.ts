@@ -244,7 +244,7 @@ export class OfferManager implements OfferHandler {
     const offeredRoles = new Set(offers.map(roleOf));
     const planned = [...this.plans.byRole].filter(([role]) => offeredRoles.has(role));
     const plans = new Map(
-      planned.map(([role, plan]) => [role, plan.createGuard((key) => this.claims.pinnedAgentsOf(role, key))]),
+      planned.map(([role, plan]) => [role, plan.createGuard((key) => this.claims.pinsOf(role, key))]),
     );
     const tasksPerOffer = new Map(
       Array.from(offeredRoles, (role) => [role, this.#demand.tasksPerOffer(context, role)]),

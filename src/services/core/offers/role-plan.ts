@@ -3,7 +3,7 @@ import { groupBy } from '../../../base/group-by.js';
 import type { PlannedStart } from '../../api/records/queues.js';
 import { estimateOf, hasGpus, overlaps, planWork, type Slot, type Work } from '../../placement/backfill/planner.js';
 import { competeFor, RoleLimits } from '../../placement/backfill/role-limits.js';
-import { SlotGuard, slotDurationOf } from '../../placement/backfill/slot-guard.js';
+import { type Pins, SlotGuard, slotDurationOf } from '../../placement/backfill/slot-guard.js';
 import { covers, isKnownTime, type Timeline, type Use } from '../../placement/backfill/timeline.js';
 import { SCALAR_NAMES } from '../../placement/capacity.js';
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
@@ -28,6 +28,8 @@ const OFFER_WAIT_MS = 3_000;
 const STEER_MS = { after: 500, pause: 60_000 };
 /** How long work is not planned on agents whose offers placement has rejected. */
 const REJECTED_MS = 30_000;
+/** The time that a claim allows for its victims to terminate. It is the default of `--preemption-grace`. */
+const PREEMPTION_MS = 120_000;
 const MIN_TIMER_MS = 1_000;
 const MAX_NAMED_HOSTS = 10;
 
@@ -38,6 +40,15 @@ interface PlanSources {
   readonly apps: readonly ClaimCandidate[];
   readonly offered: Offered;
   factsOf(candidate: ClaimCandidate): ClaimFacts;
+}
+
+interface ClaimAdvice {
+  /** The ids of the agents that the claim should prefer, one for each task. */
+  readonly preferred: readonly string[];
+  /** The ids of the agents on which the work would delay a slot ahead of it. */
+  readonly taken: ReadonlySet<string>;
+  /** How long the launch may have to wait for victims. It is 0 if the work has room already. */
+  readonly waitMs: number;
 }
 
 export class RolePlan {
@@ -263,13 +274,13 @@ export class RolePlan {
     return counts;
   }
 
-  createGuard(pinnedAgentsOf: (claimKey: string | undefined) => ClaimFacts['pinnedAgents']): SlotGuard {
+  createGuard(pinsOf: (claimKey: string | undefined) => Pins | undefined): SlotGuard {
     const { context, loads, ranks } = this;
     return new SlotGuard({
       now: context.now.unixMs,
       slots: this.#slots,
       ranks,
-      pinnedAgentsOf,
+      pinsOf,
       readLimits: () => loads.limitsOf(context, this.role),
       timelineOf: (agentId, added) => {
         const agent = context.state.agents.get(agentId);
@@ -314,25 +325,22 @@ export class RolePlan {
 
   /* -------------------------------------------------------------- claims and explanations */
 
-  /**
-   * Returns the agents that the candidate's claim should prefer, one entry for each task, and those on which it would
-   * delay an earlier slot.
-   */
-  adviseClaim({ isApp, key, limitMs }: ClaimCandidate): { preferred: readonly string[]; taken: ReadonlySet<string> } {
+  adviseClaim({ isApp, key, limitMs }: ClaimCandidate): ClaimAdvice {
     const now = this.context.now.unixMs;
     const idsOf = (slots: readonly Slot[]) => slots.flatMap(({ agents }) => agents.map(({ id }) => id));
     const own = this.#slots.filter(({ work }) => this.#claimKeyOf(work) === key);
     const rank = own[0]?.rank ?? this.ranks.get(key) ?? 0;
-    const end = now + slotDurationOf(isApp, limitMs);
+    const isWithheld = own[0] !== undefined && this.#withheld.blocks(own[0].work);
+    const waitMs = own[0]?.isDue === true || isWithheld ? 0 : PREEMPTION_MS;
+    const end = now + waitMs + slotDurationOf(isApp, limitMs);
     const ahead = this.#slots.filter(
       (slot) => slot.rank < rank && !slot.isDue && (slot.start < end || slot.waitWindow !== undefined),
     );
     const taken = new Set(isApp === true || own[0]?.isDue === true ? [] : idsOf(ahead));
     // The role's own holds may be why a free agent's offer was too small or partly lent, so the master must choose.
-    if (this.#rejected.has(key) || (own[0] !== undefined && this.#withheld.blocks(own[0].work)))
-      return { taken, preferred: [] };
+    if (this.#rejected.has(key) || isWithheld) return { taken, waitMs, preferred: [] };
     // A due slot that needs a claim is probably on an agent that others use.
-    return { taken, preferred: idsOf(own.filter(({ isDue, start }) => !isDue && isKnownTime(start, now))) };
+    return { taken, waitMs, preferred: idsOf(own.filter(({ isDue, start }) => !isDue && isKnownTime(start, now))) };
   }
 
   /**

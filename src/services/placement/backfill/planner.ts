@@ -270,9 +270,15 @@ class Attempt {
     });
   }
 
+  /** Whether the agent still accepts the work at `start`. An unknown start may come at once, so it counts as now. */
+  #mayStart({ uninterruptedMs }: Work, agent: SchedulerAgent, start: number): boolean {
+    const { now } = this.input;
+    return !isAgentLeaving(agent, isKnownTime(start, now) ? start : now, uninterruptedMs);
+  }
+
   #fitsFrom({ agents, start, work }: Slot, from: number): boolean {
     const fits = ({ agent, timeline }: Lane) =>
-      !isAgentLeaving(agent, start, work.uninterruptedMs) && timeline.fits(work, from, start + work.durationMs);
+      this.#mayStart(work, agent, start) && timeline.fits(work, from, start + work.durationMs);
     return (
       from >= this.input.now &&
       this.#lanesOf(agents).every(fits) &&
@@ -312,9 +318,10 @@ class Attempt {
     for (const lane of lanes) {
       const { agent, timeline } = lane;
       const isClaimed = claimed?.has(agent.id) === true;
-      if (isAgentLeaving(agent, now, work.uninterruptedMs)) continue;
       if (cutoff !== undefined && !isClaimed && !timeline.fitsBesideOlder(work, cutoff)) continue;
-      const turns = Math.round((timeline.earliest(work, durationMs, now, Infinity) - now) / UNLIMITED_MS);
+      const start = timeline.earliest(work, durationMs, now, Infinity);
+      if (!this.#mayStart(work, agent, start)) continue;
+      const turns = Math.round((start - now) / UNLIMITED_MS);
       let cost = 100 * Math.max(1, turns) + (isClaimed ? 0 : 10 + 10 * Math.min(1, turns));
       for (const name of SCALAR_NAMES)
         if (amounts[name] > 0) cost += Math.max(0, 1 - timeline.freeNow[name] / amounts[name]);
@@ -341,13 +348,12 @@ class Attempt {
   /** Finds the first time at which the work fits on enough of the lanes at once. */
   #searchAgents(work: Work, lanes: readonly Lane[], first: number, horizon: number): Place {
     const { now } = this.input;
-    const { durationMs, nodes, uninterruptedMs } = work;
+    const { durationMs, nodes } = work;
     for (let from = first, latest = horizon; from < Infinity; ) {
       const found: Lane[] = [];
       for (const lane of lanes) {
         if (from === first || lane.start < from) lane.start = lane.timeline.earliest(work, durationMs, from, latest);
-        if (lane.start === Infinity || (horizon < Infinity && isAgentLeaving(lane.agent, lane.start, uninterruptedMs)))
-          continue;
+        if (lane.start === Infinity || !this.#mayStart(work, lane.agent, lane.start)) continue;
         found.push(lane);
         if (nodes === 1) latest = lane.start;
       }

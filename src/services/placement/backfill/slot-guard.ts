@@ -5,6 +5,9 @@ import { LAUNCH_MS, type Slot } from './planner.js';
 import type { RoleLimits } from './role-limits.js';
 import { type Load, type Timeline, UNLIMITED_MS, type Use } from './timeline.js';
 
+/** By agent id, how many tasks of a claim preemption has made room for. The guard counts them down as they are placed. */
+export type Pins = Map<string, number>;
+
 interface GuardInput {
   readonly now: number;
   readonly slots: readonly Slot[];
@@ -22,8 +25,7 @@ interface GuardInput {
    * and memory that are kept for the GPUs. `too-small`: it should wait for another agent.
    */
   gpuRuleOf(demand: PlacementDemand, agentId: string): 'none' | 'reserve' | 'too-small';
-  /** Returns the ids of the agents on which tasks were preempted for the claim. */
-  pinnedAgentsOf(claimKey: string | undefined): ReadonlySet<string> | undefined;
+  pinsOf(claimKey: string | undefined): Pins | undefined;
 }
 
 /** Returns the length of the slot of an app's instance, or of a run's task that terminates within `limitMs`. */
@@ -61,7 +63,7 @@ export class SlotGuard implements PlanGuard {
 
   allows(demand: PlacementDemand, agentId: string): boolean {
     // Work always starts where tasks were preempted for it. Otherwise the victims would restart and be preempted again.
-    if (this.input.pinnedAgentsOf(demand.traits?.claimKey)?.has(agentId) === true) return true;
+    if ((this.input.pinsOf(demand.traits?.claimKey)?.get(agentId) ?? 0) > 0) return true;
     const profile = resourceProfileOf(demand.spec);
     const gpuRule = profile.sparesGpus ? this.input.gpuRuleOf(demand, agentId) : 'none';
     if (gpuRule === 'too-small') return false;
@@ -78,6 +80,8 @@ export class SlotGuard implements PlanGuard {
   placed(demand: PlacementDemand, agentId: string): void {
     const slot = this.#dueSlotOf(demand.id, agentId) ?? this.#nextSlotOf(demand.id);
     if (slot !== undefined) this.launched.add(slot);
+    const pins = this.input.pinsOf(demand.traits?.claimKey);
+    pins?.set(agentId, (pins.get(agentId) ?? 0) - 1);
     append(this.#added, agentId, this.#toUse(demand, resourceProfileOf(demand.spec)));
     this.#timelines.delete(agentId);
     for (const [key, { fits }] of this.#leavesQuota) if (fits) this.#leavesQuota.delete(key);

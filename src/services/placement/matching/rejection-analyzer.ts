@@ -66,11 +66,12 @@ export class RejectionAnalyzer {
   }
 
   #analyzeProfile(profile: ResourceProfile) {
-    const known = this.#byProfile.get(profile.key);
+    const key = profile.key + (profile.uninterruptedMs ?? '');
+    const known = this.#byProfile.get(key);
     if (known !== undefined) return known;
     const reasons = this.#offers.map((offer) => offerRejectionReasonOf(profile, offer, this.#pass.region));
     const found = { reasons, analysis: this.#summarize(reasons) };
-    this.#byProfile.set(profile.key, found);
+    this.#byProfile.set(key, found);
     return found;
   }
 

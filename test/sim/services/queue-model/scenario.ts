@@ -66,7 +66,7 @@ const AGENTS = [
 ];
 
 /** Returns a step of a written scenario. The job is named after its time. */
-export function submit(at: number, { seconds = 20, ...job }: Partial<Job>): Step {
+export function submit(at: number, { seconds = 20, ...job }: Partial<Job>): Job & Step {
   const owner = { role: 'a', account: 'ann', priority: 50 };
   return { at, do: 'submit', id: `j${at}`, ...owner, cpus: 1, gpus: 0, seconds, limit: seconds + 5, ...job };
 }
