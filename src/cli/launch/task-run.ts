@@ -124,6 +124,7 @@ export class TaskRun {
   /** Results of the finished tasks, in order of completion. */
   readonly #ends: TaskRunResult[] = [];
   #lastEndMs = 0;
+  /** Whether an agent that matches `--where` has been offered. */
   #hasHadOffer = false;
   #failure: Error | undefined;
   /** The last printed reason for a lost connection, so that retries do not repeat it. */
@@ -248,15 +249,17 @@ export class TaskRun {
   }
 
   /**
-   * Adds the GPU_RESOURCES capability if all active agents have GPUs. Without that capability, the master withholds
-   * their offers.
+   * Adds the GPU_RESOURCES capability if all active agents that match `--where` have GPUs. Without that capability,
+   * the master withholds their offers.
    */
   async #fallBackToGpuAgents(): Promise<void> {
     const { capabilities = [], ...framework } = frameworkOf(this.#options);
     if (capabilities.some(({ type }) => type === 'GPU_RESOURCES')) return;
     const { signal } = this.#finished;
     const check = async (operator: OperatorClient) => {
-      const agents = (await operator.getAgents()).filter(({ active, deactivated }) => active && deactivated !== true);
+      const agents = (await operator.getAgents()).filter(
+        ({ active, agent_info, deactivated }) => active && deactivated !== true && this.#matchesWhere(agent_info),
+      );
       const hasOnlyGpuAgents =
         agents.length > 0 && agents.every(({ total_resources = [] }) => availableScalar(total_resources, 'gpus') > 0);
       if (!hasOnlyGpuAgents || this.#hasHadOffer || signal.aborted) return;
@@ -275,8 +278,12 @@ export class TaskRun {
     }
   }
 
+  #matchesWhere(agent: mesos.AgentInfo | mesos.Offer): boolean {
+    return this.#options.launch.parts.some(({ need }) => need.where?.accepts(agent) !== false);
+  }
+
   async #onOffers(offers: readonly mesos.Offer[]): Promise<void> {
-    this.#hasHadOffer ||= offers.length > 0;
+    this.#hasHadOffer ||= offers.some((offer) => this.#matchesWhere(offer));
     const waiting = new Map(this.#waiting().map((progress) => [progress.part, progress]));
     const filled = await this.#fill(offers, [...waiting.keys()]);
     const unused: mesos.OfferID[] = [];

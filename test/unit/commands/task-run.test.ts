@@ -1,6 +1,7 @@
 /** The framework of `task launch` against a master that misbehaves on purpose. */
 import { describe, expect, it } from 'vitest';
 import { parseTaskRequest } from '../../../src/cli/launch/request/task-request.js';
+import { parseAgentFilter } from '../../../src/cli/launch/request/where-request.js';
 import { buildLaunchSpec } from '../../../src/cli/launch/requested-launch.js';
 import { TaskRun, type TaskRunOptions } from '../../../src/cli/launch/task-run.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
@@ -151,12 +152,14 @@ describe('TaskRun', () => {
   it.concurrent.for([
     { gpus: [4, 8], fallsBack: true },
     { gpus: [4, 0], fallsBack: false },
+    { gpus: [4, 0], where: 'hostname=h4', fallsBack: true },
+    { gpus: [4, 0], where: 'hostname~h.', fallsBack: false },
     { gpus: [], fallsBack: false },
   ])(
-    'requests GPU agents only if there are no others: $gpus',
-    async ({ fallsBack, gpus }, { expect, onTestFinished }) => {
+    'requests GPU agents only if there are no others: $gpus $where',
+    async ({ fallsBack, gpus, where }, { expect, onTestFinished }) => {
       const agents = gpus.map((value) => ({
-        agent_info: { hostname: 'h' },
+        agent_info: { hostname: `h${value}` },
         active: true,
         version: '1',
         total_resources: [{ name: 'gpus', type: 'SCALAR' as const, scalar: { value } }],
@@ -166,6 +169,16 @@ describe('TaskRun', () => {
           openStream(response);
           const subscribed = { framework_id: { value: 'fw' }, heartbeat_interval_seconds: 15 };
           response.write(encodeRecord(encodeProtobuf(scheduler.Event, { type: 'SUBSCRIBED', subscribed })));
+          const excluded = {
+            id: { value: 'o' },
+            framework_id: { value: 'fw' },
+            agent_id: { value: 'S' },
+            hostname: 'cpu',
+          };
+          if (where)
+            response.write(
+              encodeRecord(encodeProtobuf(scheduler.Event, { type: 'OFFERS', offers: { offers: [excluded] } })),
+            );
         } else if (path === '/api/v1') {
           response.writeHead(200, { 'Content-Type': 'application/x-protobuf' });
           response.end(encodeProtobuf(OperatorResponse, { type: 'GET_AGENTS', get_agents: { agents } }));
@@ -173,7 +186,8 @@ describe('TaskRun', () => {
       });
       onTestFinished(() => master.close());
       const interrupt = new AbortController();
-      const { run } = runAll(master, { interrupt: interrupt.signal });
+      const launch = buildLaunchSpec({ ...SLEEP, where: where ? parseAgentFilter([where]) : undefined });
+      const { run } = runAll(master, { interrupt: interrupt.signal, launch });
       await expect
         .poll(() => master.seen.map(({ call, path }) => call.type ?? path), { timeout: 20_000 })
         .toContain(fallsBack ? 'UPDATE_FRAMEWORK' : '/api/v1');

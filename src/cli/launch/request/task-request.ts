@@ -25,7 +25,7 @@ const URI_OPTION = /,(cache|executable|no-extract|as=[^,]+)$/;
 export interface AgentFilter {
   readonly texts: readonly string[];
   readonly constraints: OfferConstraints_RoleConstraints;
-  accepts(offer: mesos.Offer): boolean;
+  accepts(agent: Pick<mesos.Offer, 'attributes' | 'domain' | 'hostname'>): boolean;
 }
 
 export interface TaskRequest extends RequestedResources {
