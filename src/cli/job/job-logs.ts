@@ -55,8 +55,9 @@ function selectRun(target: string, { runs, spec: { id } }: JobReport, { index, r
 }
 
 function hasStarted(run: Run): boolean {
-  const { members, startedAt } = run;
-  return members ? startedAt !== undefined || members.waiting < members.total : lastTaskOf(run) !== undefined;
+  const { members, startedAt, state } = run;
+  if (members === undefined) return lastTaskOf(run) !== undefined;
+  return startedAt !== undefined || (state !== 'waiting' && members.waiting < members.total);
 }
 
 function hasIndex(array: string | undefined, index: number): boolean {

@@ -153,7 +153,7 @@ export class RunWatch {
     for (const rank of ranks)
       if (rank.agentId !== undefined && rank.state !== 'waiting' && rank.state !== 'starting')
         this.#readLogs(rank.taskId, rank.index);
-    this.#hasStarted ||= this.#logs.size > 0 || members?.waiting !== members?.total;
+    this.#hasStarted ||= this.#logs.size > 0 || (state !== 'waiting' && members?.waiting !== members?.total);
     if (!this.#waitsWithoutLimit && !isRunBlocked(run))
       this.#placementTimer ??= setTimeout(() => this.#onTimeout(), clampTimerDelay(this.#session.cluster.timeoutMs));
     if (this.#isLate && !this.#hasStarted && state === 'waiting') throw this.#notPlacedError(run, awaitedSecret);

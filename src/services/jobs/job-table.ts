@@ -9,6 +9,7 @@ import type { JobRecord, JobsView } from '../core/protocol/job-protocol.js';
 import { addToHistory, removeFromHistory } from './history.js';
 import { MemberTable } from './member-table.js';
 import { RunQueue } from './run-queue.js';
+import { withMemberCounts } from './stopped-indexes.js';
 
 const NONE: ReadonlyMap<string, Run> = new Map();
 const NO_MEMBERS: ReadonlyMap<number, Run> = new Map();
@@ -139,7 +140,7 @@ export class JobTable implements JobsView {
   }
 
   #withCounts(run: Run): Run {
-    return { ...run, members: this.members.of(run).counts };
+    return withMemberCounts(run, this.members.of(run));
   }
 
   /** Updates a finished run with information from a late status update. */

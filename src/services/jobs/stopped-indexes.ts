@@ -27,6 +27,13 @@ export function countFreshMembers(run: Run, set: MemberSet): number {
   return left === 0 ? 0 : left - stopped.count + stopped.positionOf(set.indexes.at(set.created));
 }
 
+/** Returns the run with its current counts. A stopped index counts as stopped even before it has a record. */
+export function withMemberCounts(run: Run, set: MemberSet): Run {
+  const { counts } = set;
+  const noted = counts.total - set.created - countFreshMembers(run, set);
+  return { ...run, members: { ...counts, waiting: counts.waiting - noted, stopped: counts.stopped + noted } };
+}
+
 /**
  * Parses `text` as the array indexes to stop. Returns their live members, and the run with the indexes that have no
  * member yet added to `stoppedIndexes`. Returns an error message if the request is invalid.
@@ -49,5 +56,8 @@ export function selectIndexesToStop(
   if (noted.length > MAX_NOTED_INDEXES)
     return `${refusal}: more than ${MAX_NOTED_INDEXES} of them have not started. Stop the run, and submit the indexes that you need`;
   const stoppedIndexes = formatArrayIndexes(noted.sort((a, b) => a - b)) || undefined;
-  return { run: { ...run, stoppedIndexes }, live: own.flatMap((index) => set.live.get(index) ?? []) };
+  return {
+    run: withMemberCounts({ ...run, stoppedIndexes }, set),
+    live: own.flatMap((index) => set.live.get(index) ?? []),
+  };
 }

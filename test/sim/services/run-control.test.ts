@@ -19,6 +19,18 @@ it('never starts a stopped index, also after a takeover, and a retry runs only t
   expect(world.succeed().newest).toMatchObject({ state: 'succeeded', members: { total: 6 } });
 });
 
+it('counts an index as stopped before its turn, also in the queue, after a takeover and in the history', () => {
+  const world = new MemberSimulation().start({ array: '1-10%2' });
+  stop(world, '7-9');
+  stop(world, '8-10');
+  const counts = { active: 2, stopped: 4, waiting: 4 };
+  expect(world.newest.members).toMatchObject(counts);
+  expect(world.core.jobs.queue.find(world.newest.id)?.needs.count).toBe(4);
+  expect(world.takeOver().newest.members).toMatchObject(counts);
+  world.answerTo({ type: 'stop-run', jobId: 'report', runId: world.newest.id });
+  expect(world.wait(10).newest).toMatchObject({ state: 'stopped', members: { stopped: 6, waiting: 4 } });
+});
+
 it('does not blame a failed index for those that the user stopped', () => {
   const world = new MemberSimulation().start({ array: '0-2' });
   stop(world, '2');
