@@ -24,6 +24,20 @@ export function adviseOnRun(run: Run, queued: QueuedRun | undefined): Advice | u
   return { text: 'Wait.', commands: [members === undefined ? sh`mesoctl job logs -f ${jobId}` : show] };
 }
 
+/**
+ * Returns the advice for a failed run while another run of its job, such as its retry, is active. The job's name then
+ * selects the active run, so the commands identify the failed one by its ID.
+ */
+export function adviseOnEarlierFailure(run: Run): { text: string; commands: string[] } {
+  return {
+    text: `Another run is active, so wait for its outcome. ${suggestSetting(run) ?? ''}`.trim(),
+    commands: [
+      sh`mesoctl why job ${run.jobId}`,
+      sh`mesoctl job ${hasLog(run) && !run.isAgentLost ? 'logs' : 'show'} ${run.id}`,
+    ],
+  };
+}
+
 function adviseOnQueue({ jobId, reason, role }: QueuedRun, isPreemptible: boolean): Advice {
   const step = (text: string, ...commands: string[]) => ({ text, commands });
   const queue = sh`mesoctl job queue --role ${role}`;

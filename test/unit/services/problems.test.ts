@@ -294,3 +294,18 @@ test.each([
   const [, symptom] = generateSymptoms(viewOf({ instances: [{}] }).view, jobs, NOW);
   expect(symptom).toMatchObject({ code: 'run-failed', severity });
 });
+
+test.each<[readonly Run['state'][], string]>([
+  [['failed'], 'mesoctl job retry report'],
+  [['running', 'failed'], 'mesoctl job show report.failed'],
+  [['waiting', 'failed'], 'mesoctl job show report.failed'],
+])('the symptom of an array with the runs %j ends with the advice %s', (states, command) => {
+  const jobs = {
+    jobs: new Map([['report', jobOf(false)]]),
+    runsOf: () =>
+      runsOf(states, 0).map((run) => ({ ...run, id: `report.${run.state}`, jobId: 'report', failedIndex: 1 })),
+    queue: { find: () => undefined },
+  } as unknown as JobsView;
+  const [, symptom] = generateSymptoms(viewOf({ instances: [{}] }).view, jobs, NOW);
+  expect(symptom?.advice?.commands?.at(-1)).toBe(command);
+});

@@ -14,6 +14,7 @@ import type { Verdict } from '../../api/verdict.js';
 import { adviseOnBlocker, adviseOnFailure } from '../../plan/app-advice.js';
 import { type AppFacts, findObstacle, type Obstacle, RECENT_FAILURE_MS } from '../../plan/app-obstacle.js';
 import { findLongestStreak } from '../../plan/app-verdict.js';
+import { adviseOnEarlierFailure } from '../../plan/run-advice.js';
 import { verdictOf } from '../../plan/verdict.js';
 import { effectiveRolloutPolicy } from '../../spec/app-traits.js';
 import { projectNameOf } from '../../spec/project-spec.js';
@@ -228,7 +229,8 @@ function findJobSymptom(view: ServicesView, jobs: JobsView, job: Job, now: numbe
     role: job.spec.run.role,
     user: hostUserOf(job.spec.run),
   };
-  const run = jobs.runsOf(job.spec.id).find((one) => {
+  const runs = jobs.runsOf(job.spec.id);
+  const run = runs.find((one) => {
     if (problem.code === 'run-failed' || problem.code === 'backup-stale')
       return isRunFinished(one) && one.state !== 'skipped';
     const queued = problem.code === 'unplaced' ? jobs.queue.find(one.id) : undefined;
@@ -237,7 +239,9 @@ function findJobSymptom(view: ServicesView, jobs: JobsView, job: Job, now: numbe
   if (run === undefined) return symptom;
   const queued = jobs.queue.find(run.id);
   const verdict = verdictOf({ kind: 'run', run: { ...run, queued } });
-  const advised = { ...symptom, advice: { text: verdict.advice, commands: [...verdict.try] } };
+  const isEarlierFailure = problem.code === 'run-failed' && !runs.every(isRunFinished);
+  const advice = isEarlierFailure ? adviseOnEarlierFailure(run) : { text: verdict.advice, commands: [...verdict.try] };
+  const advised = { ...symptom, advice };
   if (queued?.reason.type === 'limit') {
     const { count, cpus, disk, gpus, isGang, mem } = queued.needs;
     const tasks = isGang ? count : 1;
