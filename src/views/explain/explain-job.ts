@@ -9,12 +9,16 @@ import { dueTimeText } from '../../services/api/messages/due-time.js';
 import { describePlan, shortRunName } from '../../services/api/messages/queue-messages.js';
 import { findDecidingRun } from '../../services/api/records/jobs.js';
 import type { JobReport, RunReport } from '../../services/api/reports.js';
+import type { Response_List } from '../../wire/gen/mesoctl-api.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { isRunActive, isSuspended, memberCountsText, runMessageText } from '../fields/services/job.js';
 import { explainUnavailableSecret } from '../fields/services/secret-explanations.js';
 import { explainPlacement } from './explain-placement.js';
 import { type ExplainClient, explainVerdict, withEvidence } from './explanation.js';
 import { explainImpairedTasks } from './impaired-tasks.js';
+
+/** The maximum number of tasks that an array or gang has at a time. */
+const MAX_LIVE_TASKS = 1_000;
 
 export async function explainJob(
   report: JobReport,
@@ -34,6 +38,7 @@ async function queryCluster(
   signal: AbortSignal,
 ): Promise<WhyExplanation | undefined> {
   const { jobId, members, notBefore = 0, queued, spec, state, taskId } = run;
+  if (state === 'starting') return explainUnreachableTasks(run, client, signal);
   if (state === 'running')
     return (
       (await explainUnreachableTasks(run, client, signal)) ??
@@ -68,24 +73,42 @@ async function explainOtherClaims(
 }
 
 /**
- * Describes a run's unreachable tasks. The run's report omits them, so this queries the master. A master of 0.1.0
- * rejects the call.
+ * Describes a run's tasks on unreachable or disconnected agents. The run's report omits them, so this queries the
+ * master. A master of 0.1.0 rejects the call.
  */
 async function explainUnreachableTasks(
-  { id, jobId }: RunReport,
+  { id, jobId, members }: RunReport,
   client: ExplainClient,
   signal: AbortSignal,
 ): Promise<WhyExplanation | undefined> {
+  const listTasks = (filter: string, limit: number) =>
+    client.callExtension({ type: 'LIST', list: { kind: 'TASKS', limit, filter } }, { signal }).catch(() => undefined);
   const filter = `state=unreachable task=${id}`;
-  const response = await client
-    .callExtension({ type: 'LIST', list: { kind: 'TASKS', limit: 1, filter } }, { signal })
-    .catch(() => undefined);
-  const count = response?.list?.total ?? 0;
-  if (count === 0) return undefined;
+  const count = (await listTasks(filter, 1))?.list?.total;
+  if (count === undefined) return undefined;
+  if (count === 0) {
+    const live = await listTasks(`state=staging,starting,running,killing task=${id}`, MAX_LIVE_TASKS);
+    return live?.list && explainDisconnectedAgent(live.list, members?.active ?? 1);
+  }
   return {
     summary: `It has ${formatCountWithNoun(count, 'task')} whose agent is unreachable. Such a task counts as failed after 10 minutes.`,
     first_step: 'Check the agent. If it will not return, mark it with "mesoctl agent gone".',
     commands: [sh`mesoctl task list --filter ${filter}`, sh`mesoctl job show ${jobId}`],
+  };
+}
+
+/** Covers the time until the master marks a lost agent unreachable, during which its tasks keep their last state. */
+function explainDisconnectedAgent(
+  { awaited_agents = 0, objects, total }: Response_List,
+  expectedTasks: number,
+): WhyExplanation | undefined {
+  const agent = objects.agents?.find(({ state }) => state === 'DISCONNECTED');
+  // A new leader does not know the tasks of an agent that has not reregistered.
+  if (agent === undefined && (awaited_agents === 0 || total >= expectedTasks)) return undefined;
+  return {
+    summary: `That is only the last known state, because its agent${agent?.hostname ? ` ${agent.hostname}` : ''} is disconnected.`,
+    first_step: 'Check the agent, and restart it if it is not running.',
+    commands: ["mesoctl agent list --filter '!state=ACTIVE'"],
   };
 }
 

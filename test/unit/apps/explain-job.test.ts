@@ -19,6 +19,28 @@ test('why job reports unreachable tasks of a run, and works if the master cannot
   expect((await explain()).summary).toContain('train is running');
 });
 
+test.each([
+  ['running', 'DISCONNECTED', 0, true],
+  ['starting', 'DISCONNECTED', 0, true],
+  ['running', undefined, 1, true],
+  ['running', 'ACTIVE', 1, false],
+  ['starting', undefined, 0, false],
+] as const)(
+  'why job doubts a %s run whose agent is %s, with %i awaited agents: %s',
+  async (state, agentState, awaited_agents, isInDoubt) => {
+    const job = jobOf('train', 'failed', 1);
+    const runs = job.runs.map((run) => ({ ...run, state, endedAt: undefined }));
+    const agents = agentState ? [{ state: agentState, hostname: 'node-1' }] : [];
+    const callExtension = vi
+      .fn()
+      .mockResolvedValueOnce({ list: { total: 0 } })
+      .mockResolvedValueOnce({ list: { total: agents.length, objects: { agents }, awaited_agents } });
+    const client = { accessToAgent: vi.fn(), callExtension, find: vi.fn().mockResolvedValue({}), why: vi.fn() };
+    const { summary } = await explainJob(withJobVerdict({ ...job, runs }), client, 0, new AbortController().signal);
+    expect(summary.includes('is disconnected')).toBe(isInDoubt);
+  },
+);
+
 test('a claim whose agents were used up is described as pending', () => {
   const reason = { type: 'claim', state: 'holding', held: 0, awaited: [] } as const;
   expect(describeWaitReason({ ...QUEUED_GANG, reason })).toMatch(/: the master is choosing agents$/);
