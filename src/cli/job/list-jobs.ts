@@ -25,7 +25,7 @@ export function listJobs(flags: ServicesListFlags & { readonly mine?: boolean })
       recordOf: ({ report }) => jobToJson(report),
       empty: {
         text: flags.mine ? 'You have no jobs.' : 'No jobs yet.',
-        hint: 'Try: mesoctl job schedule report --cron "0 2 * * *" -- ./report',
+        hint: 'Try: mesoctl job schedule report --cron "0 2 * * *" -- /opt/report',
       },
       explain: 'mesoctl why job',
     },

@@ -46,6 +46,12 @@ export function runJob(
   given: readonly string[],
   flags: JobRunFlags & BatchFlags & RunConditionFlags,
 ): Promise<number> {
+  // Slurm's `-t 30` would otherwise create a job named 30 without a time limit.
+  if (flags.tty && !flags.interactive && /^\d[\d:-]*$/.test(name ?? ''))
+    throw invalidFlagError(
+      '-t',
+      `allocates a terminal. Use --kill-after for a time limit, or -it for a job named ${name}`,
+    );
   const id = name === undefined ? undefined : parseJobName(name);
   const settings = parseBatchFlags(flags);
   const hasCommand = input.words.length > 0 || input.image !== undefined;

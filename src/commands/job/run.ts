@@ -19,10 +19,10 @@ export default class JobRun extends BaseCommand {
     'mesoctl job run report',
     'mesoctl job run -d --cpus 4 --mem 16G --output train-%j.out -- python3 train.py',
     "mesoctl job run -it --gpus 1 --cpus 4 --mem 16G --where 'gpu_model~A100.*' -- bash",
-    'mesoctl job run import --retries 3 --mem 2G -- ./import --all',
-    "mesoctl job run render --array 0-999%50 -- './render $MESOCTL_ARRAY_INDEX'",
-    'mesoctl job run merge --after render -- ./merge',
-    'mesoctl job run train --nodes 4 --gpus 8 --cpus 32 --mem 256G --kill-after 6h -- ./train',
+    'mesoctl job run import --retries 3 --mem 2G --workdir "$PWD" -- ./import --all',
+    `mesoctl job run render --array 0-999%50 --workdir "$PWD" -- './render $MESOCTL_ARRAY_INDEX'`,
+    'mesoctl job run merge --after render --workdir "$PWD" -- ./merge',
+    'mesoctl job run train --nodes 4 --gpus 8 --cpus 32 --mem 256G --kill-after 6h --workdir "$PWD" -- ./train',
   ];
   static override usage = '[NAME] [flags] [-- COMMAND [ARG...]]';
   static override helpExtras = {

@@ -16,9 +16,9 @@ export default class JobSchedule extends BaseCommand {
     'A run that --cron starts waits for an agent as long as --catch-up allows. --max-wait applies to its retries.',
   ].join('\n');
   static override examples = [
-    'mesoctl job schedule report --cron "0 2 * * *" --timezone Europe/Berlin -- ./report',
+    'mesoctl job schedule report --cron "0 2 * * *" --timezone Europe/Berlin --workdir "$PWD" -- ./report',
     'mesoctl job schedule report --cron "0 4 * * 1" --overlap forbid',
-    'mesoctl job schedule summary --after extract --after clean -- ./summary',
+    'mesoctl job schedule summary --after extract --after clean --workdir "$PWD" -- ./summary',
   ];
   static override usage = 'NAME --cron PATTERN|--after JOB [flags] [-- COMMAND [ARG...]]';
   static override helpExtras = {

@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest';
+import { runJob } from '../../../src/cli/job/run-job.js';
+import JobRun from '../../../src/commands/job/run.js';
+import JobSchedule from '../../../src/commands/job/schedule.js';
+
+it.each(['30', '1-12', '01:00:00'])("job run does not take Slurm's -t %s for a job name", (time) => {
+  const flags = { tty: true, detach: true } as never;
+  expect(() => runJob(time, { words: ['true'] } as never, [], flags)).toThrow('--kill-after');
+});
+
+it('the job examples with a relative program set a working directory', () => {
+  const relative = [...JobRun.examples, ...JobSchedule.examples].filter((example) => example.includes('./'));
+  expect(relative.filter((example) => !example.includes('--workdir'))).toEqual([]);
+});
