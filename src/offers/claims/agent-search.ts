@@ -25,7 +25,8 @@ const PREFERENCE = {
   planned: 1,
   chosenAndFree: 2,
   free: 3,
-  freeOfLaterClaim: 4,
+  /** The piece fits now, but a later claim of the same client holds the agent, or it has a maintenance window. */
+  lastFree: 4,
   chosen: 5,
   busy: 6,
   stalled: 7,
@@ -140,11 +141,13 @@ export class AgentSearch {
     const isPlanned = nth <= (request.preferredAgents?.get(agent.id) ?? 0) && !overdueAgents.has(agent);
     if (hold !== undefined && hold.claim !== this.claim) {
       if (hold.claim.client !== this.claim.client || !(isPlanned || isFree)) return PREFERENCE.ofOtherClaim;
-      return isPlanned ? PREFERENCE.planned : PREFERENCE.freeOfLaterClaim;
+      return isPlanned ? PREFERENCE.planned : PREFERENCE.lastFree;
     }
     if (nth <= (hold?.pinned ?? 0)) return PREFERENCE.pinned;
     if (isPlanned) return PREFERENCE.planned;
-    if (this.context.hasMaintenance(agent.id)) return PREFERENCE.maintenance;
+    // A framework that plans, and so sets `position`, excludes the agents whose maintenance is too near.
+    if (this.context.hasMaintenance(agent.id))
+      return isFree && request.position !== undefined ? PREFERENCE.lastFree : PREFERENCE.maintenance;
     const isChosen = nth <= (hold?.pieces ?? 0);
     if (isFree) return isChosen ? PREFERENCE.chosenAndFree : PREFERENCE.free;
     if (overdueAgents.has(agent)) return PREFERENCE.stalled;

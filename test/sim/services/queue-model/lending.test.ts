@@ -20,7 +20,7 @@ it("starts a run on a free agent whose offer is partly lent because of the role'
 it("starts a gang on a free agent whose offer is too small because of the role's own holds", async () => {
   const steps = [
     submit(0, { gpus: 1, rack: 0, seconds: 200 }),
-    submit(1, { gpus: 1, rack: 1, seconds: 48, limit: 400 }),
+    submit(1, { gpus: 1, rack: 1, seconds: 50, limit: 400 }),
     submit(5, { id: 'gang', cpus: 8, gpus: 8, nodes: 3 }),
   ];
   const session = new Session({ policy: { agents: Array(4).fill({ cpus: 32, gpus: 8 }), guarantee: 4 }, steps });
@@ -38,4 +38,16 @@ it('gives the first run the quota that is held for a gang behind it', async () =
   const session = new Session({ policy: { agents, guarantee: 4 }, steps });
   await session.run();
   expect(session.history).toContainEqual(expect.stringMatching(/^6\d\.\ds first starts/));
+});
+
+it('moves a hold and its quota to a free agent whose maintenance is far enough away', async () => {
+  const steps = [
+    submit(0, { gpus: 4, rack: 0, seconds: 30 }),
+    submit(1, { gpus: 1, rack: 0, seconds: 200 }),
+    { at: 2, do: 'maintain', agent: 1, seconds: 30 } as const,
+    submit(3, { gpus: 8 }),
+  ];
+  const session = new Session({ policy: { agents: Array(2).fill({ cpus: 32, gpus: 8 }), guarantee: 4 }, steps });
+  await session.run();
+  expect(session.history).toContainEqual(expect.stringMatching(/^3\d\.\ds j3 starts on n1/));
 });

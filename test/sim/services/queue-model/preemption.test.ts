@@ -45,8 +45,8 @@ it('promises no start on resources that are held until a slow victim has termina
     submit(1, { ...VICTIM, cpus: 4 }),
     submit(2, { ...VICTIM, id: 'slow', cpus: 4, quirk: 'stubborn' }),
     submit(3, { id: 'claimant', cpus: 8 }),
-    // This step makes the model read the estimates just after the first victim has terminated.
-    submit(10, { cpus: 100 }),
+    // These runs never fit. Their steps make the model check the estimates between the ends of the two victims.
+    ...[10, 18].map((at) => submit(at, { cpus: 100, priority: 1 })),
   ];
   const events = await play(Array(2).fill({ cpus: 8, gpus: 0 }), steps);
   expect(events.slice(2, 5)).toEqual(['victim preempted', 'slow preempted', 'claimant starts']);
