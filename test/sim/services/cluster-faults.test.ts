@@ -86,6 +86,16 @@ describe('a wrong definition', () => {
     expect(failed.length).toBeLessThanOrEqual(launches);
   });
 
+  it.each([2, 3])('is not blamed on any of %i agents when its missing image is pushed', (agents) => {
+    let isMissing = true;
+    const { problems, sim } = clusterWith(Array(agents).fill(1), NO_IMAGE, () => isMissing);
+    sim.deploy('/web', { cpus: 1, instances: 1 });
+    sim.advance(55_000);
+    isMissing = false;
+    sim.advance(55_000);
+    expect([sim.tasksOf('web').length, problems()]).toEqual([1, []]);
+  });
+
   it('fails although the other agent stays full', () => {
     const { runOf, sim } = clusterWith([1, 1], NO_IMAGE, (_, id) => id.startsWith('typo'));
     sim.submit('long');

@@ -52,6 +52,8 @@ interface Failure extends FailedLaunch {
   isAvoided: boolean;
   /** True if the agent is known to be the cause. */
   isProven: boolean;
+  /** False while the failure is attributed to the workload. */
+  isExcused: boolean;
 }
 
 interface LaunchFailureDeps {
@@ -80,14 +82,17 @@ export class LaunchFailures {
       rounds: 0,
       isAvoided: false,
       isProven: false,
+      isExcused: false,
     };
     this.#failures.set(workId, ofWork.set(agentId, failure));
     const isNewRound = !failure.isAvoided;
     if (isNewRound) failure.rounds++;
     const isExcused = evidence === undefined || blamesAgent(failure, ofWork, evidence);
+    failure.isExcused = isExcused;
     failure.isProven = evidence?.hasStarted ?? true;
     if (isNewRound) this.#avoid(deps, failure);
-    if (!isExcused) for (const one of ofWork.values()) Object.assign(one, { isAvoided: false, isProven: false });
+    if (!isExcused)
+      for (const one of ofWork.values()) Object.assign(one, { isAvoided: false, isProven: false, isExcused });
     if (isNewRound === isExcused) deps.avoidanceChanged(failure);
     return isExcused;
   }
@@ -105,11 +110,15 @@ export class LaunchFailures {
 
   /**
    * Records that a task has started, which clears its agent's failures. An agent that is still avoided keeps them,
-   * because that task was launched before the failure.
+   * because that task was launched before the failure. Failures that were attributed to the workload are cleared on all
+   * agents, because their cause, such as a missing image, has been corrected.
    */
   started(deps: LaunchFailureDeps, workId: string, agentId: string): void {
     if (this.#failures.size === 0) return;
-    for (const failure of this.#failures.get(workId)?.values() ?? []) failure.isProven = true;
+    for (const failure of this.#failures.get(workId)?.values() ?? []) {
+      if (failure.isExcused) failure.isProven = true;
+      else this.#forget(deps, failure);
+    }
     for (const id of [ALL_WORK, workId]) {
       const failure = this.#failures.get(id)?.get(agentId);
       if (failure?.isAvoided === false) this.#forget(deps, failure);
