@@ -193,7 +193,9 @@ function remediesOf(app: AppFacts): readonly string[] {
   const { deployments, isFirstVersion, projectUndo, rollout } = app;
   const isLocked = deployments.length > 0;
   if (lacksClusterImage(app) && (isFirstVersion || !isLocked)) return [WHY];
-  if (isFirstVersion && projectUndo === undefined) return [WHY, `app set${isLocked ? ' --force' : ''} -- COMMAND`];
+  const lacksImage = app.instances.some(({ failures }) => failures?.code === 'image-unavailable');
+  if (isFirstVersion && projectUndo === undefined)
+    return [WHY, `app set${isLocked ? ' --force' : ''} ${lacksImage ? '--image IMAGE' : '-- COMMAND'}`];
   return [WHY, isLocked && rollout !== undefined && isUpdate(rollout) ? 'app abort' : 'app rollback'];
 }
 

@@ -190,6 +190,13 @@ test('an autoscaled app at its quota explains why its update waits', async () =>
   expect(JSON.stringify(explainAppState(report))).toContain('waits while autoscaling uses it all');
 });
 
+test('a new app whose image is missing is advised to change the image', async () => {
+  const fixture = await startVerdictFixture();
+  await deployed({}, (f) => f.fail('web', 3, IMAGE))(fixture);
+  const report = await fixture.services.app('/web', signal);
+  expect(report?.verdict.try.at(-1)).toBe('mesoctl app set web --force --image IMAGE');
+});
+
 test.for(APPS)('an app is %s everywhere', async ([code, arrange, problem, earlierCode = code]) => {
   const fixture = await startVerdictFixture();
   await arrange(fixture);
