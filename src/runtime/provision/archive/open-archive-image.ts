@@ -69,11 +69,13 @@ export async function readArchive(
 }
 
 async function openFiles(directory: string, name: string, stagingDir: string): Promise<ArchiveFiles> {
-  const archive = join(directory, `${name}.tar`);
-  if (exists(archive)) return TarFiles.open(archive, stagingDir);
-  const unpacked = join(directory, name);
-  if (exists(unpacked)) return new DirectoryFiles(unpacked);
-  throw new ImageFailure(`not found in ${directory}`, `docker save ${name} -o ${archive}`);
+  const path = join(directory, name);
+  // A name without a tag means the tag `latest`, so the file may have either spelling.
+  for (const one of [path, path.endsWith(':latest') ? path.replace(/:latest$/, '') : `${path}:latest`]) {
+    if (exists(`${one}.tar`)) return TarFiles.open(`${one}.tar`, stagingDir);
+    if (exists(one)) return new DirectoryFiles(one);
+  }
+  throw new ImageFailure(`not found in ${directory}`, `docker save ${name} -o ${path}.tar`);
 }
 
 function exists(path: string): boolean {
