@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { describeApp } from '../../../src/cli/app/show-app.js';
-import { formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
+import { describeChange, formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
 import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { withAppVerdict } from '../../../src/services/compat/add-verdicts.js';
@@ -9,7 +9,7 @@ import { appRow } from '../../../src/views/fields/services/app-rows.js';
 import { unmountedVolumeWarnings } from '../../../src/views/fields/services/app-volumes.js';
 import { appChangePrompt } from '../../../src/views/fields/services/change-prompts.js';
 import { residentSpec } from '../../sim/services/resident-simulation.js';
-import { specOfAppSet } from '../apps/flag-specs.js';
+import { specOfAppRun, specOfAppSet } from '../apps/flag-specs.js';
 
 const ID = 'db.instance-7f3a0000-1';
 const VERSION = '2026-01-02T10:00:00.000Z';
@@ -97,6 +97,25 @@ it('suggests commands that end the wait at the outdated copy of a move', () => {
     first_step: expect.stringContaining('export it to a file'),
     commands: ['mesoctl volume export db/7f3a0000 FILE', 'mesoctl volume import db/7f3a0000 FILE --replace'],
   });
+});
+
+it.each([
+  ['other:/data', true],
+  ['other:/data/', true],
+  ['/srv/db:/data', true],
+  ['pgdata:/data:ro', false],
+  ['wal:/data/wal', false],
+])('warns if --volume %s takes the place of a volume (%s)', (volume, warns) => {
+  const spec = specOfAppRun('db', { words: [], env: [], image: 'postgres', role: 'db', volumes: ['pgdata:/data'] });
+  const { text } = describeChange(reportOf({}, { spec }), specOfAppSet(spec, { volumes: [volume] }));
+  expect(text.includes('replaces the volume pgdata at /data')).toBe(warns);
+});
+
+it('warns if a shared volume is renamed', () => {
+  const mounting = (volume: string) =>
+    ({ ...residentSpec('/shop/db'), sharedVolumes: [{ volume, containerPath: '/files', mode: 'RW' }] }) as const;
+  const { text } = describeChange(reportOf({}, { spec: mounting('shop:old') }), mounting('shop:new'));
+  expect(text).toContain('shop:new replaces the volume shop:old at /files');
 });
 
 it('warns of the volumes that a rollback has unmounted', () => {

@@ -1,5 +1,6 @@
 /** Summarizes a change to an app in one line, such as `mem 256 -> 512. Restarts 3 instances, new ones first.` */
 
+import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { replaceControlChars } from '../../../base/text/sanitize.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -40,7 +41,28 @@ export function describeChange(report: AppReport | undefined, after: AppSpec, di
   if (words === '') return describeUnchanged(report);
   const restart =
     digests !== '' || needsNewTasks(before, wanted) ? restartText(report, wanted) : noRestartText(before, wanted);
-  return { text: [`${words}.`, restart, ownershipWarning(before, wanted)].filter(Boolean).join(' '), hasChanges: true };
+  const warnings = [ownershipWarning(before, wanted), ...replacedVolumeWarnings(before, wanted)];
+  return { text: [`${words}.`, restart, ...warnings].filter(Boolean).join(' '), hasChanges: true };
+}
+
+/** Returns a warning for each new mount at the path of a persistent or shared volume, whose data the app then misses. */
+function replacedVolumeWarnings(before: AppSpec, after: AppSpec): readonly string[] {
+  const old = groupBy(mountSourcesOf(before), ({ path }) => path);
+  return mountSourcesOf(after).flatMap(({ path, source }) => {
+    const sources = old.get(path)?.map((one) => one.source) ?? [];
+    const volume = sources.find((one) => !one.startsWith('/'));
+    if (volume === undefined || sources.includes(source)) return [];
+    return replaceControlChars(`Warning: ${source} replaces the volume ${volume} at ${path}, and no data is copied.`);
+  });
+}
+
+/** Lists the volume name or host path that each mount shows. */
+function mountSourcesOf({ container, sharedVolumes = [] }: AppSpec) {
+  const mount = (path: string, source: string) => ({ path: path.replace(/\/$/, ''), source });
+  return [
+    ...(container?.volumes ?? []).flatMap((one) => ('hostPath' in one ? mount(one.containerPath, one.hostPath) : [])),
+    ...sharedVolumes.map(({ containerPath, volume }) => mount(containerPath, volume)),
+  ];
 }
 
 /** Returns a warning if an app with volumes changes its host user, which may lose access to the files. Otherwise ''. */
