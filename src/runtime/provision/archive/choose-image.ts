@@ -11,7 +11,9 @@ export interface ArchivedImage extends ResolvedImage {
 /** Returns the image with that name, or the archive's only image regardless of its name. Throws ImageFailure. */
 export function chooseImage<T extends { readonly names: readonly string[] }>(images: readonly T[], name: string): T {
   const wanted = plainName(name);
-  const named = images.find(({ names }) => names.some((own) => plainName(own) === wanted));
+  const find = (plain: string) => images.find(({ names }) => names.some((own) => plainName(own) === plain));
+  // podman and buildah give a local image the registry `localhost`.
+  const named = find(wanted) ?? find(`localhost/${wanted}`);
   const [only, ...others] = images;
   const chosen = named ?? (others.length === 0 ? only : undefined);
   if (chosen !== undefined) return chosen;

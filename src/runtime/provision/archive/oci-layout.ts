@@ -50,13 +50,12 @@ function namesIn(bytes: Buffer, wanted: string): readonly (readonly string[])[] 
     readonly manifests: readonly { readonly annotations?: Readonly<Record<string, unknown>> | null }[];
   };
   const repository = wanted.replace(/(:[^/:]*|@.*)$/, '');
-  return manifests.map(({ annotations }) =>
-    NAMES.flatMap((key) => {
-      const name = annotations?.[key];
-      if (typeof name !== 'string') return [];
-      return /[/:]/.test(name) ? [name] : [`${repository}:${name}`];
-    }),
-  );
+  return manifests.map(({ annotations }) => {
+    const names = NAMES.map((key) => annotations?.[key]).filter((name): name is string => typeof name === 'string');
+    // Docker and containerd write both forms, and images of different repositories can have the same tag.
+    const fullNames = names.filter((name) => /[/:]/.test(name));
+    return fullNames.length > 0 ? fullNames : names.map((tag) => `${repository}:${tag}`);
+  });
 }
 
 async function findManifest(
