@@ -10,6 +10,7 @@ import { startProcess } from '../../runtime/process/start-process.js';
 import type { BuildKeys } from '../../services/api/documents.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { type BuilderKind, toBuilderOptions } from './build-arguments.js';
+import { inspectDockerfile } from './dockerfile.js';
 
 export interface BuilderFlags {
   readonly builder?: string | undefined;
@@ -19,11 +20,11 @@ export interface BuilderFlags {
 const KINDS = ['docker', 'podman', 'buildah'] as const;
 const COMMAND_TIMEOUT_MS = 6 * 3_600_000;
 /**
- * Environment variables for every builder. They select Docker's image format (OCI has no HEALTHCHECK), enable buildah's
- * layer cache, and disable buildx attestations. Unlike options, variables also reach a podman that is installed as
- * `docker`. `--timestamp` is avoided: fixed file times would break ETags and Python's bytecode caches.
+ * Environment variables for every builder. They select Docker's image format (OCI has no HEALTHCHECK) and disable
+ * buildx attestations. Unlike options, variables also reach a podman that is installed as `docker`.
+ * `--timestamp` is avoided: fixed file times would break ETags and Python's bytecode caches.
  */
-const ENVIRONMENT = { BUILDAH_FORMAT: 'docker', BUILDAH_LAYERS: 'true', BUILDX_NO_DEFAULT_ATTESTATIONS: '1' };
+const ENVIRONMENT = { BUILDAH_FORMAT: 'docker', BUILDX_NO_DEFAULT_ATTESTATIONS: '1' };
 
 /**
  * Calls `use` with the local image builder, or throws BAD_INPUT if none is installed. Afterwards, or on a signal, stops
@@ -79,12 +80,14 @@ export class Builder {
   async build(
     name: string,
     keys: BuildKeys & { readonly context: string },
-    variables: NodeJS.ProcessEnv,
+    secrets: NodeJS.ProcessEnv,
     use: (image: string) => Promise<void>,
   ): Promise<void> {
     const [idFile, inlineFile] = [join(this.#directory, 'id'), join(this.#directory, 'Dockerfile')];
     if (keys.dockerfile_inline !== undefined) writeFileSync(inlineFile, keys.dockerfile_inline);
-    const options = toBuilderOptions(keys.dockerfile_inline ? { ...keys, dockerfile: inlineFile } : keys, this.kind);
+    const { isCacheSafe, needsBuildKit, path = keys.dockerfile } = inspectDockerfile(keys);
+    const options = toBuilderOptions({ ...keys, dockerfile: keys.dockerfile_inline ? inlineFile : path }, this.kind);
+    const variables = { ...secrets, BUILDAH_LAYERS: `${isCacheSafe}`, ...(needsBuildKit && { DOCKER_BUILDKIT: '1' }) };
     // Docker gets a unique temporary tag, because the id in its --iidfile depends on its image store.
     const tag = this.kind === 'docker' ? `${name}:${randomUUID()}` : undefined;
     options.push(`--tag=${name}`, tag ? `--tag=${tag}` : `--iidfile=${idFile}`, ...(this.isQuiet ? ['--quiet'] : []));

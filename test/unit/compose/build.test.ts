@@ -1,8 +1,10 @@
 /** The key `build` in Compose files and native documents, up to the options of the builder. */
+import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { toBuilderOptions, withAbsolutePaths } from '../../../src/cli/image/build-arguments.js';
+import { withBuilder } from '../../../src/cli/image/builder.js';
 import { findBuilds, readBuildKeys, withBuiltImage } from '../../../src/services/api/documents.js';
 import { parseDefinitionFile } from '../../../src/views/operations/parse-definitions.js';
 import { type ConvertOptions, convertFile, errorsOf, writeProject } from './compose-directory.js';
@@ -110,4 +112,23 @@ test.each([
   ).toEqual([[repository, { args: { V: '1.10', N: '2' } }, read('image: a')]]);
   expect(() => read('build: ., image: a')).toThrow('build: cannot be combined with "image"');
   expect(() => read('build: {contxt: .}')).toThrow(/^f line 1.*build.contxt.*"context".*$/);
+});
+
+test.each<[Record<string, string>, string]>([
+  [
+    { Dockerfile: '# RUN --mount=target=/a\nRUN echo $((1<<2))', Containerfile: '' },
+    'cache=true buildkit=0 Dockerfile',
+  ],
+  [{ Dockerfile: 'RUN --mount=type=cache,target=/a make' }, 'cache=true buildkit=1 Dockerfile'],
+  [{ Dockerfile: 'RUN --mount=type=ssh \\\n --mount=type=bind,target=/a make' }, 'cache=false buildkit=1 Dockerfile'],
+  [{ Containerfile: 'RUN --mount=from=stage,target=/a make' }, 'cache=false buildkit=1 Containerfile'],
+  [{ Dockerfile: "RUN <<'END'\nmake\nEND" }, 'cache=false buildkit=1 Dockerfile'],
+  [{ Dockerfile: 'COPY . /', 'Dockerfile.dockerignore': '.env' }, 'cache=true buildkit=1 Dockerfile'],
+])('%j is built with %s', async (files, expected) => {
+  const script = '#!/bin/sh\necho cache=$BUILDAH_LAYERS buildkit=$DOCKER_BUILDKIT $(basename -- "$2") >"$0.$1"';
+  const context = dirname(writeProject('', { ...files, 'docker.sh': script }));
+  await withBuilder({ builder: join(context, 'docker.sh'), quiet: true }, (builder) =>
+    builder.build('web', { context }, { DOCKER_BUILDKIT: '0' }, async () => undefined),
+  );
+  expect(readFileSync(join(context, 'docker.sh.build'), 'utf8').trim()).toBe(expected);
 });

@@ -1,0 +1,35 @@
+/** Reads a build's Dockerfile, to avoid the defaults with which a builder would silently make the wrong image. */
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { BuildKeys } from '../../services/api/documents.js';
+import { isRemoteContext } from './build-arguments.js';
+
+interface DockerfileInfo {
+  /** The path of a local Dockerfile. As in Compose, `Dockerfile` is preferred, unlike in podman and buildah. */
+  readonly path: string | undefined;
+  /** Docker's legacy builder has no mounts or here-documents, and copies what `Dockerfile.dockerignore` excludes. */
+  readonly needsBuildKit: boolean;
+  /**
+   * Whether podman and buildah may use their layer cache. Many versions reuse a step although its bind mount or
+   * here-document has changed (buildah issues 5400, 5656 and 6609). A remote Dockerfile may have such steps.
+   */
+  readonly isCacheSafe: boolean;
+}
+
+/** Describes the Dockerfile of a build whose local paths are absolute. */
+export function inspectDockerfile(keys: BuildKeys & { readonly context: string }): DockerfileInfo {
+  const { context, dockerfile, dockerfile_inline: inline } = keys;
+  const candidates = dockerfile ? [dockerfile] : ['Dockerfile', 'Containerfile'].map((name) => join(context, name));
+  const isFile = (one: string) => existsSync(one) && statSync(one).isFile();
+  const path = inline || isRemoteContext(context) ? undefined : candidates.find(isFile);
+  const text = (inline || (path ? readFileSync(path, 'utf8') : '')).replaceAll(/^\s*#.*/gm, '');
+  const mounts: readonly string[] = text.match(/--mount=\S+/g) ?? [];
+  // The default type of a mount is bind.
+  const hasBindMount = mounts.some((mount) => !/\btype=(cache|secret|ssh|tmpfs)\b/.test(mount));
+  const hasHereDocument = /<<-?\s*["']?([\w.-]+).*^\t*\1$/ms.test(text);
+  return {
+    path,
+    needsBuildKit: mounts.length > 0 || hasHereDocument || (path !== undefined && existsSync(`${path}.dockerignore`)),
+    isCacheSafe: text !== '' && !hasBindMount && !hasHereDocument,
+  };
+}
