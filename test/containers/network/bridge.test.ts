@@ -460,8 +460,23 @@ describe('the bridge network', () => {
     ]);
   });
 
+  it('takes neither a conditional drop nor a rate limiter for a catch-all rule', async () => {
+    const limiter = ['-N RATE', '-A RATE -p tcp -j RETURN', '-A RATE -j DROP', '-A FORWARD -j RATE'];
+    for (const args of [...limiter, '-A FORWARD -i lo -m comment --comment local -j DROP'])
+      machine.shell(`iptables ${args}`);
+    expect(await agent.ask('diagnose')).toEqual([]);
+  });
+
   it.each([
     ['a final catch-all rule', 'iptables -A FORWARD -j REJECT'],
+    ['a catch-all rule with a comment', 'iptables -A FORWARD -m comment --comment "999 drop all" -j DROP'],
+    ['a catch-all rule before another rule', 'iptables -A FORWARD -j REJECT; iptables -A FORWARD -i lo -j ACCEPT'],
+    ['a catch-all rule in another chain', 'iptables -N LAST; iptables -A LAST -j DROP; iptables -A FORWARD -j LAST'],
+    [
+      'a catch-all rule of nftables that logs',
+      `nft 'add table inet wall; add chain inet wall forward { type filter hook forward priority 0; }
+        add rule inet wall forward log prefix "no way " flags all counter drop comment "the rest"'`,
+    ],
     ['a final rule of iptables-legacy', 'iptables-legacy -A FORWARD -j DROP; iptables-legacy -P FORWARD DROP'],
     [
       'a table that names the bridge only for input',

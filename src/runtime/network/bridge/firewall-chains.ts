@@ -40,7 +40,10 @@ interface ListedChain {
   readonly policy?: string | undefined;
 }
 
-const CATCH_ALL = /^(-A \S+ -j (DROP|REJECT)\b.*|(counter \S+ \d+ \S+ \d+ )?(drop|reject\b.*))$/;
+/** Matches the parts of a rule that select no packets: its chain, comment, counter and logging. */
+const NON_CONDITION =
+  /^-A \S+|(-m comment --)?comment \S+|\bcounter( packets \d+ bytes \d+| name \S+)?|\blog( (prefix|level|group|snaplen|queue-threshold|flags( tcp| ip)?) \S+)*(?= )/g;
+const QUOTED = /"(?:[^"\\]|\\.)*"/g;
 /** Matches the chains and sets to which a rule refers. */
 const REFERENCE = /(?:(?:-j|-g|jump|goto) |@)([\w.-]+)/g;
 
@@ -111,8 +114,22 @@ function describeChain(
   return {
     name,
     manager: MANAGERS.find(([, pattern]) => names.some((chain) => pattern.test(chain)))?.[0],
-    dropsBy: CATCH_ALL.test(foreignRulesOf(name).at(-1) ?? '') ? 'rule' : byPolicy,
+    dropsBy: hasCatchAll(name, foreignRulesOf) ? 'rule' : byPolicy,
     namesBridge: names.flatMap(foreignRulesOf).some((rule) => rule.includes(NAME_PREFIX)),
     rules: rulesOf(name),
   };
+}
+
+/** Whether the chain has an unconditional rule that drops packets, itself or through another chain. */
+function hasCatchAll(chain: string, rulesOf: (name: string) => readonly string[], isBaseChain = true): boolean {
+  for (const listed of rulesOf(chain)) {
+    const rule = listed.replaceAll(QUOTED, '""').replaceAll(NON_CONDITION, '').trim();
+    if (/^(-j (DROP|REJECT)|drop|reject)( |$)/.test(rule)) return true;
+    // A chain that returns some packets, such as a rate limiter, leaves the decision to its caller.
+    if (/^(-j ACCEPT|accept)$/.test(rule) || (!isBaseChain && /(-j RETURN|\breturn)$/.test(rule))) return false;
+    // The recursion ends, because the kernel refuses loops of chains.
+    const target = /^(?:-j|-g|jump|goto) (\S+)$/.exec(rule)?.[1];
+    if (target !== undefined && hasCatchAll(target, rulesOf, false)) return true;
+  }
+  return false;
 }

@@ -150,5 +150,5 @@ function formatRemedy(
     iptables === undefined
       ? [rules.nft.map((rule) => `nft 'insert rule ${table} ${name} ${rule} accept'`), '/etc/nftables.conf']
       : [rules.iptables.map((rule) => `${iptables} -I ${name} ${rule} -j ACCEPT`), '/etc/iptables/rules.v4'];
-  return `${run(commands)}, and add the same rules to the file that the firewall loads at boot, such as ${file}`;
+  return `${run(commands)}, and add only these rules to the file that the firewall loads at boot, such as ${file}`;
 }
