@@ -1,6 +1,6 @@
 /** Deploys the recipe of docs/logs.md with a real rsyslog, and checks what its collector receives. */
 import { once } from 'node:events';
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -86,4 +86,25 @@ step('each line arrives once across a log rotation and a restart of the shipper'
   await waitForLine('web', '1510');
   const numbers = linesOf('web').map(Number);
   expect(numbers.sort((a, b) => a - b)).toEqual(Array.from({ length: 1510 }, (_, i) => i + 1));
+});
+
+step('the shipper sends 200 sandboxes after an outage of the collector', async () => {
+  const { port } = collector.address() as AddressInfo;
+  collector.close();
+  const file = join(dir, 'shipper.yaml');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('cmd: ', 'cmd: ulimit -Sn 1024 && '));
+  await app('deploy', file);
+  for (let task = 0; task < 200; task++) {
+    const sandbox = join(agentOf(cluster).workDir, `slaves/old/frameworks/f/executors/batch.${task}/runs/a-b`);
+    mkdirSync(sandbox, { recursive: true });
+    writeFileSync(join(sandbox, 'stdout'), Array.from({ length: 20 }, (_, line) => `${task} ${line}\n`).join(''));
+    writeFileSync(join(sandbox, 'stderr'), '');
+  }
+  // rsyslog starts a new queue file after each megabyte.
+  await until(
+    'the lines are queued',
+    () => readdirSync(join(dir, 'state')).filter((name) => /^pending\.\d/.test(name)).length > 2,
+  );
+  collector.listen(port, '127.0.0.1');
+  await until('every line arrives', () => new Set(linesOf('batch')).size === 4000);
 });
