@@ -205,6 +205,18 @@ it('chooses the roles of a repository, and shares it beyond a team only on reque
   expect(await push(ADMIN, 'shop/web', A, { roles: ['blog', 'shop'] })).toMatchObject(hasRoles('blog', 'shop'));
 });
 
+const SHOP_CI: Caller = { ...SHOP, roles: ['shop/ci', 'shop/test'] };
+
+it.each<[string, Caller, string, string | undefined, string[]]>([
+  ['the roles of a pusher with a part of its team', SHOP_CI, 'shop/web', undefined, ['shop/ci', 'shop/test']],
+  ["the workload's role, if the pusher has a part of its team", SHOP_CI, 'shop/web', 'shop/ci', ['shop/ci']],
+  ["the team of the workload's role", ADMIN, 'web', 'shop/ci', ['shop', 'shop/%']],
+  ["the workload's role, if the default roles exclude it", ADMIN, 'web', 'blog', ['blog']],
+  ['all roles of a pusher without a team', { ...BLOG, roles: ['blog', 'wiki'] }, 'web', 'blog', ['blog', 'wiki']],
+])('gives a new repository to %s', async (_, caller, name, for_role, roles) => {
+  expect(await start().push(caller, name, A, { for_role })).toMatchObject({ image: { roles } });
+});
+
 it('prunes neither tagged nor used images, nor one that awaits its deployment', async () => {
   const { files, pass, push, store } = start();
   await push(SHOP, 'web:1', layerOf('tagged'));

@@ -2,6 +2,7 @@
 
 import { expect, it, vi } from 'vitest';
 import { previousReleaseOf } from '../../../../src/services/api/records/app-versions.js';
+import type { JobChange } from '../../../../src/services/core/protocol/job-protocol.js';
 import { appStatusOf, findJobProblem } from '../../../../src/services/core/read/problems.js';
 import { listBackupPlans } from '../../../../src/services/core/state/backup-jobs.js';
 import type { AppSpec, HealthCheck } from '../../../../src/services/spec/app-spec.js';
@@ -143,6 +144,49 @@ it('lets one run at a time create the repository', () => {
   for (const jobId of ids) world.submitJobChange({ type: 'run-job', jobId, env: { [BACKUP_INIT_VARIABLE]: 'true' } });
   world.settle();
   expect(ids.map((id) => world.core.jobs.runsOf(id).length)).toEqual([1, 0, 0, 0]);
+});
+
+function startWithOneJob() {
+  const { jobs, world } = start({ ...project([sharing('db', ['data'])], { data: 10 }), backup });
+  const job = jobs()[0]?.spec ?? expect.unreachable();
+  function ask(change: JobChange) {
+    const id = world.submitJobChange(change);
+    world.settle();
+    return world.jobAnswers.get(id);
+  }
+  return { ask, job, jobId: job.id, world };
+}
+
+const refusal = (status: number, text: string) => ({ status, message: expect.stringContaining(text) });
+
+it('lets a client stop and retry a backup, but not run two at once', () => {
+  const { ask, jobId, world } = startWithOneJob();
+  expect(ask({ type: 'run-job', jobId })?.type).toBe('run');
+  expect(ask({ type: 'run-job', jobId })).toMatchObject(refusal(409, 'already running'));
+  const runId = world.core.jobs.runsOf(jobId)[0]?.id ?? expect.unreachable();
+  expect(ask({ type: 'stop-run', jobId, runId })?.type).not.toBe('refused');
+  world.run(5);
+  expect(ask({ type: 'retry-run', jobId, runId })?.type).toBe('run');
+  expect(ask({ type: 'retry-run', jobId, runId })).toMatchObject(refusal(409, 'already running'));
+});
+
+it('lets no client change, copy or depend on a backup job', () => {
+  const { ask, job, jobId } = startWithOneJob();
+  const plain = { id: 'report', labels: {}, schedules: [], run: runSpec({ role: job.run.role }) };
+  const changes: JobChange[] = [
+    { type: 'put-job', spec: { ...plain, id: jobId } },
+    { type: 'put-job', spec: { ...job, id: 'copy' } },
+    { type: 'delete-job', jobId, stopsRuns: true },
+    { type: 'switch-job', jobId, isEnabled: false },
+    { type: 'run-job', jobId, spec: job },
+    { type: 'run-job', jobId, args: ['id'] },
+    { type: 'run-job', jobId, env: { A: '1' } },
+    { type: 'run-job', jobId, settings: { priority: 1 } },
+  ];
+  for (const change of changes)
+    expect(ask(change), JSON.stringify(change)).toMatchObject(refusal(409, 'cannot change the backup job'));
+  const dependent = { ...plain, dependencies: [jobId] };
+  expect(ask({ type: 'put-job', spec: dependent })).toMatchObject(refusal(422, 'cannot depend on a backup job'));
 });
 
 it('reports a refused backup job as a problem of its app, until the cause is removed', () => {
