@@ -31,6 +31,8 @@ export interface BackupVolume {
 export interface BackupPlan {
   /** The volumes that are cloned together. */
   readonly volumes: readonly BackupVolume[];
+  /** The lineages that these volumes may have replaced. Undefined if they are unknown, as in a rebuilt cluster. */
+  readonly predecessors?: readonly string[] | undefined;
   readonly maxPauseMs: number;
   /** The number of backups to keep for each period in `KEEP_PERIODS`. */
   readonly keep?: Readonly<Record<string, number | undefined>> | undefined;

@@ -5,6 +5,7 @@ import { sh } from '../../base/text/shell-word.js';
 import type { Snapshot } from '../../runtime/volumes/backup/restic.js';
 import { isRunFinished } from '../../services/api/records/jobs.js';
 import { textColumn } from '../../views/fields/field.js';
+import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
 import { BACKUP_INIT_VARIABLE } from '../../wire/backup-task.js';
 import { followNewRun, type JobRunFlags } from '../job/run-job.js';
 import { openConsole } from '../output/console.js';
@@ -23,7 +24,7 @@ export function backUpVolumes(reference: string, flags: JobRunFlags & { readonly
     });
     if (scope.secret === undefined) throw noBackupKeyError(scope);
     const rows = scope.owners.flatMap((owner) => owner.rows);
-    const held = rows.find(({ mayBeOutdated }) => mayBeOutdated);
+    const held = findHeldVolume(rows);
     if (held !== undefined)
       throw new MesoError(
         'REFUSED',
@@ -51,6 +52,12 @@ export function backUpVolumes(reference: string, flags: JobRunFlags & { readonly
     }
     return failure;
   });
+}
+
+/** Finds a volume whose backup waits for the choice of a copy. The spares of a running app have no backups anyway. */
+export function findHeldVolume(rows: readonly VolumeRow[]): VolumeRow | undefined {
+  const running = new Set(rows.filter(({ state }) => state === 'in-use').map(({ appId }) => appId));
+  return rows.find((row) => row.mayBeOutdated && !(row.state === 'spare' && running.has(row.appId)));
 }
 
 export async function listBackups(

@@ -100,11 +100,11 @@ function assign(
     });
   const existing = Array.from(groupBy(usable.length > 0 ? usable : lost, instanceReference).values(), ([row]) => row);
   const ownOf = (row: VolumeRow | undefined) => backups.find(([one]) => row && isOfInstance(row, one?.instance));
-  const spare = backups.filter(
-    (backup) =>
-      !owner.allRows.some((row) => isCurrent(row) && ownOf(row) === backup) &&
-      !existing.some((row) => ownOf(row) === backup),
-  );
+  // Copies from before a move hold the data of the same instance, so each lineage is assigned only once.
+  const lineageOf = ([one]: readonly Snapshot[] = []) => one?.lineage || one?.instance;
+  const taken = new Set([...owner.allRows.filter(isCurrent), ...existing].map((row) => lineageOf(ownOf(row))));
+  const unassigned = backups.filter((backup) => !taken.has(lineageOf(backup)));
+  const spare = Array.from(groupBy(unassigned, (backup) => lineageOf(backup)).values(), ([newest]) => newest);
   let targets = Array.from({ length: Math.max(existing.length, isChosen ? 1 : instances) }, (_, i) => existing[i]);
   if (isChosen && targets.length > 1) targets = targets.filter(ownOf);
   if (targets.length === 0)

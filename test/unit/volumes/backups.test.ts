@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { VolumeOwner } from '../../../src/cli/volume/backup-scope.js';
+import { findHeldVolume } from '../../../src/cli/volume/backup-volume.js';
 import { planRestore } from '../../../src/cli/volume/restore-plan.js';
 import type { CheckEndedEvent, CheckRequest } from '../../../src/daemon/agent/core/protocol.js';
 import { BackupTasks } from '../../../src/daemon/agent/shell/backup-tasks.js';
@@ -128,6 +129,19 @@ it.each([
   expect(result.kind).toBe(kind);
 });
 
+it.each([
+  ['in-use', 'spare', '/db', false],
+  ['in-use', 'waiting', '/db', true],
+  ['spare', 'spare', '/db', true],
+  ['in-use', 'spare', '/shop:data', true],
+])('the backup of a volume (%s) waits for a possibly outdated one (%s, %s): %s', (own, state, appId, waits) => {
+  const rows = [
+    { appId: '/db', state: own },
+    { appId, state, mayBeOutdated: true },
+  ] as unknown as VolumeRow[];
+  expect(findHeldVolume(rows) !== undefined).toBe(waits);
+});
+
 describe('a run with an earlier backup', () => {
   /** Returns the commands that change the repository, and the error. */
   async function backUp({ entries = 2, timeMs = 0, unreadable = [] as string[] }, more: Partial<BackupRun> = {}) {
@@ -153,7 +167,9 @@ describe('a run with an earlier backup', () => {
         save: async (args) => void lines.push(`backup ${args.join(' ')}`),
         async snapshots(onUnreadable) {
           onUnreadable?.(unreadable);
-          return [{ ...volume, role: 'shop', timeMs, isComplete: true, backup: 'b', snapshotId: 's', bytes: 1 }];
+          return [
+            { ...volume, lineage: 'x', role: 'shop', timeMs, isComplete: true, backup: 'b', snapshotId: 's', bytes: 1 },
+          ];
         },
       },
       ...more,
@@ -179,6 +195,12 @@ describe('a run with an earlier backup', () => {
     const volumes = [{ id: 'w', app: 'db', instance: 'b', name: 'data', since: 5 }];
     expect(await backUp({ entries: 1 }, { volumes })).toMatch(/^the new volume of db is empty.*restore backup b$/);
     expect(await backUp({ entries: 1, timeMs: 6 }, { volumes })).toBe('');
+  });
+
+  it('compares an empty volume only with the instances that it may have replaced', async () => {
+    const volumes = [{ id: 'w', app: 'db', instance: 'b', name: 'data', since: 5 }];
+    expect(await backUp({ entries: 1 }, { volumes, predecessors: [] })).toBe('');
+    expect(await backUp({ entries: 1 }, { volumes, predecessors: ['x'] })).toMatch(/restore backup b$/);
   });
 
   it('records the lineage of the copy', async () => {
@@ -284,6 +306,12 @@ describe('a restore', () => {
       plan('a', {}, {}, [copy('a3', 3), ...forked]),
       plan('a', {}, {}, [copy('a2', 1), copy('b1', 2, 'sibling')]),
     ]).toEqual([['a2'], ['b1'], ['a3'], ['a2']]);
+  });
+
+  it('gives no other instance the backup from before a move', () => {
+    const moved = [snapshot('b1', { lineage: 'x', since: 2 }), snapshot('a1', { lineage: 'x', since: 1 })];
+    expect(plan('bc', {}, {}, moved)).toEqual(['b1', undefined]);
+    expect(plan('de', {}, {}, [...moved, snapshot('c1', { lineage: 'y' })])).toEqual(['b1', 'c1']);
   });
 
   it('does not overwrite an intact instance after the loss of another', () => {

@@ -74,9 +74,10 @@ export async function runBackup(run: BackupRun): Promise<void> {
  * Throws if an empty volume had data in its last backup, and was created after it. A successful run would appear as a
  * fresh backup of the lost data.
  */
-function rejectEmptyReplacement({ role, volumes }: BackupRun, all: readonly Snapshot[]): void {
+function rejectEmptyReplacement({ predecessors, role, volumes }: BackupRun, all: readonly Snapshot[]): void {
+  const former = all.filter(({ lineage = '' }) => predecessors?.includes(lineage) ?? true);
   for (const { app, name, since = 0 } of volumes) {
-    const last = all.find((one) => one.isComplete && one.role === role && one.app === app && one.name === name);
+    const last = former.find((one) => one.isComplete && one.role === role && one.app === app && one.name === name);
     if (last !== undefined && last.bytes > 0 && last.timeMs < since)
       throw new Error(
         `the new volume of ${app} is empty, so nothing was saved. If it replaces a lost one, restore backup ${last.backup}`,

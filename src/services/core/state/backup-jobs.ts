@@ -36,6 +36,7 @@ interface BackupUnit {
   readonly settings: BackupSettings;
   readonly reservation: ReservationStatus;
   readonly volumes: readonly BackupVolume[];
+  readonly predecessors?: BackupPlan['predecessors'];
   readonly workloads: readonly (AppSpec | RunSpec)[];
   /** True if the workload is stopped. It then gets no scheduled backups, which would only displace older ones. */
   readonly isStopped: boolean;
@@ -82,14 +83,17 @@ function* instanceUnitsOf(view: ServicesView): Iterable<BackupUnit> {
     const settings = backupSettingsOf(view, spec);
     if (settings === undefined || isDeleting) continue;
     const isStopped = spec.instances === 0;
-    for (const reservation of view
-      .reservationsOf(spec.id)
-      .filter((one) => hasData(one) && (isStopped || !one.isSpare))) {
+    const all = view.reservationsOf(spec.id);
+    const lost = all.flatMap((one) => (one.state === 'lost' && hasCurrentData(one) ? lineageOf(one).id : [])).sort();
+    const oldestSince = Math.min(...all.filter(hasData).map((one) => lineageOf(one).since));
+    for (const reservation of all.filter((one) => hasData(one) && (isStopped || !one.isSpare))) {
+      // An instance that has joined older ones was added by scaling, unless it replaces a lost one.
+      const predecessors = lineageOf(reservation).since > oldestSince ? lost : undefined;
       const volumes = (reservation.place.volumes ?? [])
         .filter((one) => persistentVolumesOf(spec).some(({ containerPath }) => containerPath === one.containerPath))
         .map(({ containerPath, id }) => toBackupVolume(reservation, id, containerPath, spec));
       if (volumes.length > 0)
-        yield { name: spec.id.slice(1), settings, reservation, volumes, workloads: [spec], isStopped };
+        yield { name: spec.id.slice(1), settings, reservation, volumes, predecessors, workloads: [spec], isStopped };
     }
   }
 }
@@ -149,10 +153,10 @@ function hostUsersOf(workload: AppSpec | RunSpec): readonly (string | undefined)
 }
 
 function buildJob({ teams }: ServicesView, unit: BackupUnit): JobSpec {
-  const { isStopped, name, reservation, volumes } = unit;
+  const { isStopped, name, predecessors, reservation, volumes } = unit;
   const { cron, keep, max_pause, secret, timezone } = unit.settings;
   const { place, role } = reservation;
-  const plan: BackupPlan = { volumes, maxPauseMs: parseMaxPause(max_pause) as number, keep };
+  const plan: BackupPlan = { volumes, predecessors, maxPauseMs: parseMaxPause(max_pause) as number, keep };
   const users = unit.workloads.flatMap(hostUsersOf);
   const schedule = { timezone, overlap: 'forbid', catch_up: MAX_DELAY_SECONDS, enabled: !isStopped } as const;
   return {
