@@ -1,7 +1,9 @@
 /** Detects forward steps of the wall clock, so that irreversible decisions can wait for a possible correction. Pure. */
 import type { Instant } from './clock.js';
 
-/** The smallest difference between the progress of the two clocks that counts as a step. */
+/**
+ * The minimum amount by which the wall clock must gain on the monotonic clock between two readings to count as a step.
+ */
 const MIN_STEP_MS = 60_000;
 
 /** How long the wall clock must run without a forward step before a record is deleted because of its age. */

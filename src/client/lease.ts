@@ -28,9 +28,9 @@ export interface LeaseOptions {
   /** Called after each failed attempt with the reason: another process holds the lease, or no master can grant it. */
   readonly onWaiting?: ((reason: MesoError) => void) | undefined;
   /**
-   * Returns a grace period of 0 to 30,000 ms, which lets the lease survive process pauses. The leader keeps the lease,
-   * and this process waits for a renewal, for that long beyond the TTL. `lost` may then abort after another process has
-   * acquired the lease, so fence every write with `id`, and await `confirm` before every read.
+   * Returns a grace period of 0 to 30,000 ms, which lets the lease survive process pauses. For that long beyond the
+   * TTL, the leader keeps the lease and this process waits for a renewal. `lost` may then abort only after another
+   * process has acquired the lease, so fence every write with `id`, and await `confirm` before every read.
    */
   readonly graceMs?: (() => number) | undefined;
 }
@@ -114,7 +114,8 @@ class HeldLease implements Lease {
   #timer: NodeJS.Timeout | undefined;
   readonly #graceMs: LeaseOptions['graceMs'];
   /**
-   * Number of renewals sent since the last response. Used instead of elapsed time, which would include process pauses.
+   * Number of renewals started since the last successful one. With a grace period, the timeout is based on this count,
+   * because elapsed time would include process pauses.
    */
   #unanswered = 0;
   /** Resolves at the next renewal, or when the lease is lost. */

@@ -1,6 +1,7 @@
 /**
- * Client for the master's v1 operator API and the mesoctl extension API. Mutating calls are not retried; a lost
- * response is reported as OUTCOME_UNKNOWN. See src/wire/proto/DESIGN.md#operator-calls.
+ * Client for the master's v1 operator API and the mesoctl extension API. A mutating call is not retried unless it is
+ * known to be idempotent; its lost response is reported as OUTCOME_UNKNOWN. See
+ * src/wire/proto/DESIGN.md#operator-calls.
  */
 import type { Agent, IncomingMessage } from 'node:http';
 import { MesoError, type MesoErrorCode } from '../base/error.js';

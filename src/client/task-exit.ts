@@ -58,7 +58,10 @@ export function findProcessEnd({ message }: Pick<mesos.TaskStatus, 'message'>): 
 
 const SIGNAL_BASE = 128;
 
-/** Returns the exit status as a shell reports it, which is 128 plus the number of a terminating signal. */
+/**
+ * Returns the exit status as a shell reports it: the exit code, or 128 plus the signal number if a signal terminated
+ * the process. Undefined if the message gives neither.
+ */
 export function exitStatusOf(status: Pick<mesos.TaskStatus, 'message'>): number | undefined {
   const found = findProcessEnd(status);
   if (found === undefined) return undefined;

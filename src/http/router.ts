@@ -1,8 +1,7 @@
 /**
- * Finds the route of a path in the manner of libprocess: trailing components are cut off until one matches, because
- * clients rely on it (`POST /api/v1/operator` reaches `/api/v1`, `POST /slaves/<id>` reaches `/slaves`). An optional
- * process name in front (`/master`, `/slave(1)`) changes nothing. `/` matches only itself.
- * See src/wire/proto/DESIGN.md#requests-and-answers.
+ * Finds the route of a path as libprocess does: trailing components are removed until a route matches. Clients rely on
+ * this (`POST /api/v1/operator` reaches `/api/v1`, `POST /slaves/<id>` reaches `/slaves`). A leading process name
+ * (`/master`, `/slave(1)`) is ignored. `/` matches only itself. See src/wire/proto/DESIGN.md#requests-and-answers.
  */
 import { unescape as unescapePath } from 'node:querystring';
 import { assert } from '../base/assert.js';

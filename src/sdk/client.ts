@@ -128,8 +128,8 @@ export class Client {
   }
 
   /**
-   * Follows the events, and yields each page that has events or `reset`. `reset` means that events were missed, so read
-   * the state again. Pass a page's `cursor` as `after` to resume.
+   * Follows the events, and yields each page that has events or `reset`. `reset` means that events were missed, so the
+   * caller must read the state again. Pass a page's `cursor` as `after` to resume.
    */
   async *events(
     query: Pick<RequestOf<'listEvents'>, 'after' | 'project'> & CallOptions = {},

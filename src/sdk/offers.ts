@@ -46,7 +46,7 @@ export class OfferResources {
   }
 }
 
-/** What an offer needs from its driver. */
+/** The part of the scheduler driver that an `Offer` uses to send its response. */
 export interface OfferDriver {
   /** The offers that are accepted or declined when the next event is requested. */
   readonly due: Set<Offer>;

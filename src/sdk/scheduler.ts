@@ -109,7 +109,9 @@ export class Scheduler {
     this.#watch(this.#client.message({ value: agentId }, { value: executorId }, data));
   }
 
-  /** Sends any other call once. Rejects with CONNECTION_LOST between subscriptions. */
+  /**
+   * Sends a scheduler call once, without retries. Rejects with CONNECTION_LOST while the framework is not subscribed.
+   */
   call(call: scheduler.Call): Promise<void> {
     for (const { task_id } of call.kill ? [call.kill] : (call.reconcile?.tasks ?? []))
       this.#sendLaunchOf(task_id.value);
@@ -270,7 +272,7 @@ export class Scheduler {
   }
 
   #sendUntilConfirmed(key: string, send: () => Promise<void>): void {
-    // Deleting the key first keeps the calls in order.
+    // Delete the key first, so that the new call moves to the end of the map and retries keep the order of the calls.
     this.#unconfirmed.delete(key);
     this.#unconfirmed.set(key, send);
     this.#watch(send().then(() => this.#unconfirmed.get(key) === send && this.#unconfirmed.delete(key)));

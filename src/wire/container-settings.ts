@@ -25,7 +25,7 @@ export const UNCONFINED_SYSCTL_MESSAGE =
 
 export type SysctlNamespace = keyof typeof SYSCTLS;
 
-/** Returns the namespace to which a sysctl is confined, or undefined if it could affect the whole machine. */
+/** Returns the namespace to which a sysctl is confined, or undefined if the sysctl is not one that Docker accepts. */
 export function namespaceOfSysctl(name: string): SysctlNamespace | undefined {
   return (Object.keys(SYSCTLS) as SysctlNamespace[]).find((namespace) => SYSCTLS[namespace].test(name));
 }

@@ -12,7 +12,10 @@ export function parseMachineName(reported = ''): string | undefined {
   return isHostname(reported) && !/^localhost(\.|$)|^[\d.]+$/i.test(reported) ? reported.toLowerCase() : undefined;
 }
 
-/** Returns an agent's display name: `node@10.0.0.2`, or `node@10.0.0.2:5052` if its port is not the default. */
+/**
+ * Returns an agent's display name: `node@10.0.0.2`, or `node@10.0.0.2:5052` if its port is not the default. Undefined
+ * if the agent has no machine name.
+ */
 export function qualifiedMachineName({
   hostname = '',
   machine_name,

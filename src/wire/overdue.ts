@@ -2,7 +2,10 @@
 
 import type * as api from './gen/mesoctl-api.js';
 
-/** How long a task may take to start, a role stay below its guarantee, or an offer be held, before it is a problem. */
+/**
+ * How long a task may take to start, or a role stay below its guarantee, before that is a problem. A held offer is
+ * overdue after this time at the latest (`offerOverdueAt`).
+ */
 export const OVERDUE_THRESHOLD_SECONDS = 60;
 /** Minimum age at which an offer is flagged as held too long, even if half of its lifetime has already passed. */
 const MIN_OFFER_HOLD_SECONDS = 30;

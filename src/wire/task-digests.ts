@@ -1,7 +1,7 @@
 /**
  * Builds task digests, which are compact reconciliation responses. They travel in MESSAGE events, because the v1 schema
- * is fixed and they must stay in order with status updates. A digest has an empty agent id, so executors cannot forge
- * one: the master sets that id in their messages.
+ * is fixed and they must stay in order with status updates. An empty agent id marks a digest. Executors cannot forge
+ * one, because the master fills in the agent id of their messages.
  */
 import type { Rejection } from '../base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from './codec.js';

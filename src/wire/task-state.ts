@@ -45,7 +45,8 @@ const FAILURE_STATES: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>([
 ]);
 
 /**
- * Whether a task terminated in failure. A killed task has `healthy: false` only if its health check caused the kill.
+ * Whether a task terminated in failure. This includes a kill caused by its health check, which is reported as
+ * TASK_KILLED with `healthy: false`.
  */
 export function isTaskFailure({ healthy, state }: Pick<mesos.TaskStatus, 'healthy' | 'state'>): boolean {
   return FAILURE_STATES.has(state) || (state === 'TASK_KILLED' && healthy === false);

@@ -15,7 +15,10 @@ type SsoFlags = Partial<
     Record<'secret' | 'json', boolean | undefined>
 >;
 
-/** Changes the given settings and keeps the others. An empty value resets a setting. */
+/**
+ * Changes the given settings and keeps the others. An empty value resets an optional setting. By default, prompts for
+ * the client secret if the issuer or the client id changes.
+ */
 export async function setSso(flags: SsoFlags, session: AccountSession): Promise<void> {
   const { client, console } = session;
   const before: Partial<SsoProvider> = (await callSso({ type: 'GET_SSO' }, session)).provider ?? {};

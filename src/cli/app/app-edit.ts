@@ -26,7 +26,7 @@ export interface AppEditInput extends Omit<ContainerInput, 'secrets'>, TaskSecre
 
 /**
  * Parses the flags into a function that returns an edited copy of a document. Parsing and editing both throw BAD_INPUT
- * naming the invalid flag.
+ * for an invalid flag. Parsing also throws it if no change is given.
  */
 export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv): (app: AppDocument) => AppDocument {
   const { alias, image, imageSemantics, route, scope, volumes, volumeSize, words } = input;

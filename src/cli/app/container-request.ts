@@ -111,7 +111,7 @@ function applyImageFlags(document: Workload, input: ContainerInput): void {
   if (imageSemantics === 'mesos') document.host_user = hostUser;
 }
 
-/** Sets the command as `cmd` (a shell line) or `args`. With an entrypoint, it is always `args`. */
+/** Sets `cmd` if the words are a shell line and the document has no entrypoint. Otherwise sets `args`. */
 function setCommand(document: Workload, words: readonly string[]): void {
   const { shell, value } = commandFromArgs(words);
   const hasEntrypoint =

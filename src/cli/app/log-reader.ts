@@ -47,7 +47,10 @@ export class LogReader {
     await lines.flush();
   }
 
-  /** Prints the output of all tasks since `sinceMs`, oldest task first. With `follow`, also follows live tasks. */
+  /**
+   * Prints the output of all tasks since `sinceMs`, oldest task first. With `--follow`, live tasks are read last and in
+   * the background.
+   */
   async readSince(searches: readonly TaskSearch[], sinceMs: number): Promise<void> {
     const { flags, out, session } = this;
     const found = await findTasksSince(searches, sinceMs, session, out.printMessage);

@@ -46,7 +46,7 @@ export function applyVolumeFlags(document: Workload, { volumes = [], volumeSize 
       foreign.push({ containerPath: path, hostPath: name, mode });
     }
   }
-  // A persistent volume whose mount was replaced is mounted in the sandbox instead, so that its data is kept.
+  // A persistent volume that has lost its last mount is mounted in the sandbox instead, so that its data is kept.
   for (const [name, keys] of persistent)
     if (![...mounts.values()].some((one) => one.size && one.name === name)) mounts.set(name, keys);
   for (const one of mounts.values()) if (one.size && resized.includes(one.name ?? '')) one.size = SIZE.format(size);

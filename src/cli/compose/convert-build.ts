@@ -86,8 +86,8 @@ function convertSecret(name: string, project: Project, { fail }: Diagnostics): J
 }
 
 /**
- * Makes a relative path relative to the project's directory. `at` identifies the file that contains the path, which can
- * be in another directory after `include` or `extends`.
+ * Rewrites a relative path so that it is relative to the project's directory. `at` is the field that holds the path. It
+ * identifies the source file, which can be in another directory after `include` or `extends`.
  */
 function rebase(path: string, at: FieldPath, { options, originOf }: Project): string {
   if (isRemoteContext(path) || /^[/~]/.test(path)) return path;

@@ -71,7 +71,10 @@ export function instancesOf({ keys: { deploy, scale = 1, [EXTENSION_KEY]: overri
   return given === 'all' ? given : Number(isJsonObject(given) ? given.max : given) || 0;
 }
 
-/** Whether the service is global, or has several instances and a placement rule. If so, it cannot share a volume. */
+/**
+ * Whether the service is global, or has several instances and a rule that may spread them over agents. Such a service
+ * cannot share a volume.
+ */
 export function isSpread(service: Service): boolean {
   const { deploy, [EXTENSION_KEY]: overrides = {} } = service.keys;
   const { max_replicas_per_node, preferences } = deploy?.placement ?? {};

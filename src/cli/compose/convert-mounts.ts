@@ -21,7 +21,7 @@ type Mount = NonNullable<ComposeService['volumes']>[number] & {
   readonly report: Diagnostics;
   /** The absolute path of the source, if it is on the user's machine. */
   readonly local: string | undefined;
-  /** True if the service cannot have volumes, because it is global or has canaries. */
+  /** True if the service cannot have volumes, because it is global, has canaries or is autoscaled. */
   readonly isStateless: boolean;
 };
 
@@ -38,7 +38,10 @@ const STATELESS_REMEDY =
   'a service that is global, autoscaled or has canaries has no volumes, so mount an absolute path of the agent';
 const BIND_REMEDY = 'Use a named volume for data, or an absolute path of the agent';
 
-/** Converts the mounts of one project. A local directory that any service writes to becomes a shared volume. */
+/**
+ * Converts the mounts of one project. A local directory that any service mounts as writable becomes a volume, shared by
+ * the services that mount it and can have volumes.
+ */
 export class MountConverter {
   /** The project's volumes by name. `source` identifies the data, and `report` is where it is declared. */
   readonly volumes = new Map<string, { readonly keys: Json; readonly source: string; readonly report: Diagnostics }>();

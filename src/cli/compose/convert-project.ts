@@ -85,7 +85,8 @@ function convertService(context: ServiceContext, mounts: MountConverter): Json {
   const build = convertBuild(context);
   const converted = {
     ...(kind === 'job' && { kind }),
-    // `unbuilt` is a placeholder that is removed below. Validating the overrides requires an image.
+    // Validating the overrides requires an image, so a service with `build` gets the placeholder `unbuilt`, which is
+    // removed below.
     ...(build === undefined ? { image: convertImage(ownImage, context) } : { image: 'unbuilt', build }),
     ...convertCommand(context),
     ...withoutEmpty({
@@ -153,8 +154,9 @@ function convertContainer({ report, service: { keys } }: ServiceContext): Json {
 }
 
 /**
- * Returns the container's host name. A single instance with a writable volume gets a stable default, because programs
- * such as RabbitMQ store their data under the host name.
+ * Returns the container's host name. The default contains the instance id, except for a single-instance app with a
+ * writable volume, because programs such as RabbitMQ store their data under the host name. On the host network there is
+ * no default.
  */
 function convertHostname({ report, service }: ServiceContext, volumes: Json): string | undefined {
   const { hostname } = service.keys;

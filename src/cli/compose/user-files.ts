@@ -18,7 +18,10 @@ function attempt<T>(read: () => T): T | Rejection {
   }
 }
 
-/** Returns the type of `path`, or undefined if it is missing. Other errors yield `file`, so the read reports them. */
+/**
+ * Returns the type of `path`, or undefined if it is missing. After any other error it returns `file`, so that the
+ * caller tries to read the path and reports that error.
+ */
 export function typeOfPath(path: string): 'directory' | 'file' | undefined {
   const isDirectory = attempt(() => statSync(path, { throwIfNoEntry: false })?.isDirectory());
   if (isDirectory === undefined) return undefined;

@@ -96,13 +96,16 @@ function reloadOnChange<Value>(path: string, read: () => Value): () => Value {
       const now = versionOf(path);
       if (now !== undefined && now !== version) [value, version] = [read(), now];
     } catch {
-      // The file is being rewritten. The next call reads it again.
+      // Keeps the previous value, because the file may be in the middle of a rewrite. The next call tries again.
     }
     return value;
   };
 }
 
-/** Returns the file's modification time. Undefined if it is missing, or is a pipe, which can be read only once. */
+/**
+ * Returns the modification time of a regular file. Returns undefined for a missing path or any other type, such as a
+ * pipe, which can be read only once.
+ */
 function versionOf(path: string): number | undefined {
   const found = statSync(path, { throwIfNoEntry: false });
   return found?.isFile() ? found.mtimeMs : undefined;

@@ -12,7 +12,10 @@ export function isRemoteContext(context: string): boolean {
   return /^([a-z][\w+-]*:\/\/|git@|github\.com\/)/.test(context);
 }
 
-/** Makes every local path absolute. The Dockerfile is relative to the build context, other paths to `directory`. */
+/**
+ * Makes every local path absolute. The Dockerfile is resolved against the build context, and the other paths against
+ * `directory`.
+ */
 export function withAbsolutePaths(keys: BuildKeys, directory: string): BuildKeys & { readonly context: string } {
   const locate = (path: string, base = directory) =>
     isRemoteContext(path) || isRemoteContext(base) ? path : resolve(base, path.replace(/^~(?=\/|$)/, homedir));

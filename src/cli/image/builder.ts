@@ -116,8 +116,8 @@ export class Builder {
   }
 
   /**
-   * Exports an image, overwriting the previous export, and returns the path. With `omitted`, the export is an OCI
-   * layout in which those layers are empty files.
+   * Exports an image, overwriting the previous export, and returns the path. With `omitted`, which needs podman or
+   * buildah, the export is an OCI layout in which those layers are empty files.
    */
   async export(image: string, omitted?: readonly string[]): Promise<string> {
     const path = join(this.#directory, 'image');

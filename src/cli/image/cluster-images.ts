@@ -71,8 +71,8 @@ export async function pruneClusterImages(
 }
 
 /**
- * Returns the uses of old images that `--keep-earlier` does not protect: all but the newest `count` non-current images
- * of each app or job. `rows` must be newest first within each repository.
+ * Returns the uses of earlier images that exceed `--keep-earlier`: all but the newest `count` per app or job and
+ * repository. Returns none if `count` is undefined. `rows` must be newest first within each repository.
  */
 function findExpiredUses(rows: readonly Row[], count: number | undefined): ReadonlySet<Use> {
   const earlier = rows.flatMap(({ uses }) => uses.filter(({ isCurrent }) => !isCurrent));
@@ -80,7 +80,10 @@ function findExpiredUses(rows: readonly Row[], count: number | undefined): Reado
   return new Set([...histories.values()].flatMap((uses) => uses.slice(count ?? uses.length)));
 }
 
-/** Removes a tag. Also removes the image if it has no other tag and is not in use. */
+/**
+ * Deletes an image by digest, or removes a tag and then the image if it is unused and has no other tag. Throws REFUSED
+ * if an app or job depends on `name`. `--force` ignores all uses by apps and jobs.
+ */
 export async function deleteClusterImage(name: string, flags: Flags & { readonly force: boolean }, session: Session) {
   const { digest, tag = 'latest' } = parseImageArgument(name);
   const image = await findClusterImage(name, session);

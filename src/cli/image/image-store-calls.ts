@@ -14,8 +14,8 @@ export function callImageStore(call: api.Call, { client, timeoutMs }: ClusterSes
 }
 
 /**
- * Rewrites an image store error for the user: uses only the master's reason, which already names the operation, or
- * suggests an upgrade if the master has no image store.
+ * Rewrites an image store error for the user. Suggests an upgrade if the master has no image store. Otherwise shortens
+ * the message to the master's reason, if there is one, unless the error calls for a login.
  */
 export function explainStoreError(error: MesoError): MesoError {
   const { code, details, suggestions } = error;

@@ -57,7 +57,7 @@ export async function pushImage(
   return push.run().finally(() => push.progress.end());
 }
 
-/** Commits the image if the masters have all its layers, and otherwise returns the missing ones. */
+/** Commits the image and returns it if the masters have all its layers. Otherwise returns the missing layers. */
 export async function requestPush(
   config: Buffer,
   layer_sizes: SizedBlob[],

@@ -40,8 +40,8 @@ export function findPathGuards(routes: readonly (HttpAddress & Protection)[]): r
   const byHost = groupBy(routes, ({ host }) => host);
   return [...byHost].flatMap(([host, own]) => {
     if (own.every(({ path }) => path === '')) return [];
-    // Collects the middleware chains of the routes that can receive this host's requests, most specific host first. A
-    // route without a path catches all remaining requests, which stops the search.
+    // Collects the middleware chains of the routes that can receive this host's requests, most specific host first. The
+    // search stops at a route that catches all remaining requests: it has no path and covers this host's schemes.
     const chains = new Set<string>();
     for (const pattern of hostPatternsOf(host)) {
       const reachable = byHost.get(pattern)?.filter(({ role }) => role === own[0].role) ?? [];

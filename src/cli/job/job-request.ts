@@ -48,7 +48,7 @@ export function withJobFlags(before: JobDocument, input: JobInput, env: NodeJS.P
     job.volumes = undefined;
     setForeignSetting(job, 'volumes', undefined);
   }
-  // A job that joins a scope moves to the scope's default network.
+  // A job that had no scope moves to the default network of its new scope.
   if (scope && job.scope === undefined) {
     job.network = undefined;
     setForeignSetting(job, 'networks', undefined);

@@ -76,8 +76,9 @@ export function runJob(
       send(session, (signal) => native.submitRun({ ...request, after, interactive, ...attachmentOf(flags) }, signal));
     return followNewRun(session, flags, async () => {
       const args = input.words.length === 0 ? undefined : jobRunArgs(input.words);
-      // A run request can override only `env` and `args`. A job with output files needs a full document for a new
-      // command too, because in an image that command must be set as `cmd`.
+      // Without a full document, a run request can override the job's `env` and `args` but no other task setting. A job
+      // with output files needs the document even if only its command changes, because with an image, output files
+      // require `cmd` instead of `args`.
       const needsDocument =
         given.some((flag) => flag !== 'env' && flag !== 'env-file') || (args && (stored?.output ?? stored?.error));
       if (stored !== undefined && !needsDocument) return submit({ job: id, args, env, ...settings });
@@ -126,7 +127,8 @@ export function retryJob(target: string, flags: JobRunFlags): Promise<number> {
 }
 
 function attachmentOf({ detach, tty }: JobRunFlags) {
-  // `attached` makes the task wait for a log reader. It is false on a terminal, which receives the output directly.
+  // `attached` makes the task wait for a log reader. It is false with `--detach`, and with `--tty` on a terminal, which
+  // receives the output directly.
   return { attached: !detach && !(tty && process.stdout.isTTY), attached_ranks: MAX_RELAYED_RANKS };
 }
 

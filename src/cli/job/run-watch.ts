@@ -211,7 +211,10 @@ export class RunWatch {
     this.#logs.set(taskId, logs);
   }
 
-  /** Returns 0 for a successful run, or else its command's exit status. Throws if a failed run has no such status. */
+  /**
+   * Returns 0 for a successful run, or else its command's exit status. Throws if a successful run's output is
+   * incomplete, or if a failed run has no non-zero exit status.
+   */
   #statusOf(run: RunReport): number {
     const { exitStatus, failedIndex, jobId, spec, state, verdict } = run;
     if (spec.run.array !== undefined) this.#session.console.printMessage(`${jobId}: ${memberCountsText(run)}.`);

@@ -78,8 +78,8 @@ function validateTrigger(flags: JobScheduleFlags): void {
 }
 
 /**
- * Replaces the job's trigger with `--cron` or `--after`. Settings that the flags omit come from its first existing
- * schedule.
+ * Replaces the job's trigger with `--cron` or `--after`. With `--cron`, settings that the flags omit come from the
+ * job's first existing schedule.
  */
 function setTrigger(job: JobDocument, flags: JobScheduleFlags, isSuspended: boolean): void {
   const { after, cron, overlap, timezone } = flags;

@@ -30,7 +30,10 @@ export interface JobStopFlags extends JobDeleteFlags {
 /** Maximum number of indexes of an array job that can be active at once. */
 const MAX_ACTIVE_INDEXES = 1_000;
 
-/** Stops `target`, which is JOB/RUN, JOB for all its active runs, or undefined for all jobs. Returns the exit status. */
+/**
+ * Stops `target`: one run (JOB/RUN) or a job's active runs (JOB). Without a target, `--mine` is required and all of the
+ * user's runs are stopped. Returns the exit status.
+ */
 export function stopJob(target: string | undefined, flags: JobStopFlags): Promise<number> {
   const { index, mine } = flags;
   if (target === undefined && (mine !== true || index !== undefined))

@@ -113,8 +113,8 @@ interface RunOptions extends LaunchOptions {
 }
 
 /**
- * Fetches the default role and user of the caller's account, each set only if the account has exactly one. Errors are
- * ignored here, because the framework's subscription reports them.
+ * Fetches defaults from the caller's account: its only user and, if `givenRole` is `*`, its only role or team. Errors
+ * are ignored here, because the framework's subscription reports them.
  */
 async function fetchAccountDefaults({ access, masters }: ResolvedCluster, givenRole: string): Promise<AccountDefaults> {
   if (access?.authorities === undefined) return {};

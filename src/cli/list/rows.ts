@@ -53,8 +53,8 @@ function* idsOf<R>(rows: readonly R[], idOf: (row: R) => string): Generator<stri
 }
 
 /**
- * Returns the columns to print. Agent lists gain a version column while any row differs from the leader's version, to
- * show upgrade progress, and a GPU column if a row has GPUs.
+ * Returns the columns to print. Unless `isUntruncated` is set, an agent list gains a GPU column if a row has GPUs, and
+ * a version column while any agent's version differs from the leader's.
  */
 export function selectColumnsToPrint<N extends TableName>(
   { table }: EntityType<N>,

@@ -45,8 +45,8 @@ async function fetchFromLeader({ client, timeoutMs }: Session): Promise<ProblemL
 }
 
 /**
- * Fetches app and job problems directly from the scheduler if the leader's list lacks them, for example because the
- * leader or the scheduler runs an older release.
+ * Fetches app and job problems directly from the scheduler if the leader's list lacks them, as with an older release.
+ * Skips this if the list reports a problem with the scheduler itself.
  */
 async function addUnreported(list: ProblemList, flags: ServicesSessionFlags, session: Session): Promise<ProblemList> {
   const { apps_unknown, problems = [], total } = list;

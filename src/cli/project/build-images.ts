@@ -120,8 +120,8 @@ function locate({ at, source }: Target, why: string, ...below: string[]): string
 }
 
 /**
- * Predicts the role that will run the image. Returns undefined for a default role, which needs no explicit repository
- * access.
+ * Predicts the role that will run the image: the document's role, else the result of `fetchDefaultRole`, else the
+ * currently deployed role. Returns undefined if none is set.
  */
 async function findRole(target: Target, session: ServicesSession): Promise<string | undefined> {
   const role =

@@ -1,4 +1,7 @@
-/** Implements `project deploy`, and `app deploy` of a project. The command stores the secrets, and the scheduler does everything else. */
+/**
+ * Implements `project deploy`, and `app deploy` of a project. The command builds the images and stores the secrets, and
+ * the scheduler runs the release.
+ */
 
 import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun, formatMegabytes } from '../../base/text/format.js';

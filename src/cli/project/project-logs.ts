@@ -101,8 +101,9 @@ export function tasksOfRun(run: Run | undefined, label: string): LabelledTaskId[
 }
 
 /**
- * Returns a service's running tasks, or its last task if none is running. `earlier` holds each app's report from the
- * previous poll, to also find a task that has failed since then.
+ * For a job, returns the tasks of its latest run. For an app, returns its running tasks, or the last terminated ones if
+ * none is running. `earlier` holds each app's report from the previous poll, to also find a task that has failed since
+ * then.
  */
 async function fetchTasksOf(
   { id, kind, name }: ProjectService,

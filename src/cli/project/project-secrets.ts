@@ -21,8 +21,8 @@ export interface SecretPlan {
 }
 
 /**
- * Determines which secrets would change, with dry runs. Also chooses the project's role, because the secrets need it
- * before the project is stored. `currentRole` is the role of the deployed project.
+ * Determines which secrets would change, with dry runs. Also chooses the project's role, because a new secret is stored
+ * with that role before the project is. `currentRole` is the role of the deployed project.
  */
 export async function planSecrets(
   { name: project, secrets: values, source }: LocalProject,

@@ -136,8 +136,8 @@ export function requireSameProject(
 }
 
 /**
- * If `sent` rejects, prefixes each error line that mentions a service with that service's source position. Services are
- * found by searching the message, because conflict errors have no field path.
+ * If `sent` rejects with an error that has no field paths, such as a conflict, prefixes each line of the message that
+ * mentions a service with that service's source position.
  */
 export function withServiceLines<Response>({ name, source }: LocalProject, sent: Promise<Response>): Promise<Response> {
   return sent.catch((error) => {

@@ -71,7 +71,7 @@ export function runWhyProject(name: string | undefined, flags: WhyAppFlags & Tas
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async (session) => {
     const { name: id, release, verdict: current } = await fetchProject(reference, session);
-    // After a rollback the services are healthy, so the failed release is explained instead.
+    // If the services are healthy but the last release has not succeeded, as after a rollback, explains that release.
     const verdict = current.state === 'ok' && release.verdict.state !== 'ok' ? release.verdict : current;
     const explanation = explainVerdict(verdict);
     const json = { ...whyExplanationToJson({ kind: 'project', id, state: release.state }, explanation), verdict };

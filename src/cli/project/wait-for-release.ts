@@ -53,7 +53,10 @@ class ReleaseWait {
   readonly #end = new AbortController();
   readonly #progress: Progress;
   readonly #migrations: LogReader;
-  /** The problems that have been reported, and the tasks whose output has been printed. */
+  /**
+   * Keys of what must not be printed again: reported problems, printed output and its tasks, and finished migration
+   * runs.
+   */
   readonly #shown = new Set<string>();
 
   constructor(
@@ -73,7 +76,11 @@ class ReleaseWait {
     this.#migrations = new LogReader(session, { follow: true, stdout: true, stderr: true }, out);
   }
 
-  /** Returns 0 once the release has succeeded or paused, or the exit status after a signal. Throws if it fails, and at the timeout. */
+  /**
+   * Returns 0 once the release has succeeded, paused, or been aborted by this command, or the exit status after a
+   * signal. Throws if the release fails. Also throws at the timeout, unless only the stability period remains and no
+   * task has failed.
+   */
   async follow(): Promise<number> {
     const { interrupts, timeoutMs } = this.change;
     const timer = setTimeout(() => this.#timeout.abort(), clampTimerDelay(timeoutMs));
@@ -203,7 +210,8 @@ class ReleaseWait {
     const hasFailed = verdict.state === 'failed';
     const isUpdated = step.kind === 'app' && step.change === 'update' && step.state === 'applied';
     const isCause = hasFailed && step.state === 'applying' && step.id === verdict.subject.name;
-    // The step's message is omitted if the release has failed or paused, because the verdict already includes it.
+    // The step's message is printed only while the release is pending. After a failure or a pause, the verdict includes
+    // it.
     const outcome =
       (isCause && 'failed') ||
       (isUpdated && OUTCOMES[action]) ||

@@ -3,7 +3,7 @@ import { MesoError } from '../../base/error.js';
 import type { LogFollower } from '../../client/log-follower.js';
 import type { Sandbox } from '../sandbox/open-sandbox.js';
 
-/** Rethrows the error, unless it is the response of an older agent to a call that it does not know. */
+/** Rethrows the error unless its status is 400, 404 or 501, with which older agents respond to an unknown call. */
 export function ignoreUnknownCall(error: unknown): undefined {
   if (error instanceof MesoError && [400, 404, 501].includes(Number(error.details.status))) return undefined;
   throw error;

@@ -121,7 +121,10 @@ async function hintAtOther({ names, sandbox, session }: LogJob, source: FileSour
   session.console.hint(`Nothing on ${name}. Try: ${sh`mesoctl task logs ${sandbox.task.task_id.value} --${other}`}`);
 }
 
-/** Returns a reader from the start of the log, or from `since`. */
+/**
+ * Returns a reader that starts at `since`. It starts at the beginning of the log without `since`, or if the agent has
+ * recorded no times.
+ */
 async function openLog({ interrupt, printMessage, sandbox, since }: LogJob, name: LogStreamName) {
   const reader = since === undefined ? undefined : await openLogSince(sandbox, name, since, interrupt);
   if (since !== undefined && reader === undefined)

@@ -63,7 +63,7 @@ const TOO_NEW = 'this client is older than the cluster';
 
 /**
  * Checks a downgrade to the release that the cluster is upgrading from. That release is not recorded, so once no node
- * runs it, every earlier release is checked.
+ * runs it, the earlier releases are reported newest first, up to the first impossible downgrade.
  */
 export function checkDowngrades(
   kind: 'masters' | 'agents',

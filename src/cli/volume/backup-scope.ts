@@ -23,7 +23,9 @@ export interface VolumeOwner {
   readonly allRows: readonly VolumeRow[];
   /** True if the owner has a single volume. A single-volume backup is then restored even if the names differ. */
   readonly hasOneVolume: boolean;
-  /** How many instances a restore creates if there are none. */
+  /**
+   * The minimum number of instances after a restore of the newest backups. The restore creates any that are missing.
+   */
   readonly instances: number;
   /** The id of the agent that holds the app's shared volumes. */
   readonly agentId?: string | undefined;

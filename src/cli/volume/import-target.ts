@@ -64,7 +64,10 @@ export async function withImportTarget<T>(
   );
 }
 
-/** Creates the volumes of an instance for an import, and deletes them again if `fill` rejects. */
+/**
+ * Creates the volumes of an instance for an import, and passes them to `fill`. Tries to delete them again if their
+ * creation or `fill` fails.
+ */
 export async function withNewReservation<T>(
   {
     agent,

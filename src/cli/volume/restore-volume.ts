@@ -71,7 +71,10 @@ export function restoreVolumes(reference: string, id: string | undefined, flags:
   });
 }
 
-/** Creates an instance's volumes on the first agent that the scheduler accepts. Agents with fewer volumes come first. */
+/**
+ * Creates an instance's volumes on the agent `wanted`, or else on the agent of the app's shared volumes. Without
+ * either, tries the active agents, those with the fewest volumes first.
+ */
 async function createInstance(
   owner: VolumeOwner,
   wanted: string | undefined,

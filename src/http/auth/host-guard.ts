@@ -17,7 +17,8 @@ export interface HostGuard {
 
 /**
  * Creates a guard that accepts IP literals, `localhost`, subdomains of `mesos`, the names of the cluster certificates
- * (`mesoctl.internal` and its subdomains), and `names`. Case, a trailing dot and the port are ignored.
+ * (`mesoctl.internal` and its subdomains), and `names`. Case, a trailing dot and the port are ignored. A request
+ * without a Host header is also accepted.
  */
 export function createHostGuard(names: Iterable<string>): HostGuard {
   const allowed = new Set(['localhost']);

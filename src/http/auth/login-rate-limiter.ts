@@ -17,7 +17,7 @@ export class LoginRateLimiter {
   readonly #pairs = new Tally();
   readonly #addresses = new Tally();
 
-  /** `maxFailures` is the limit for each name and address within a minute. */
+  /** `maxFailures` is the number of failures allowed per minute for each pair of name and address. */
   constructor(private readonly maxFailures = MAX_FAILURES) {}
 
   /**

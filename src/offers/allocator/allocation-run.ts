@@ -61,7 +61,7 @@ export class AllocationRun {
   #offers: OfferDecision[] = [];
   /** Offer decisions not yet returned to the caller: agent slot -> client slot -> tagged resources. */
   readonly #held = new Map<number, Map<number, Resources>>();
-  /** The lent part of the decisions for the agent that is being visited. */
+  /** The lent resources in each client's offer decision, for the agent that is being visited. */
   readonly #lent = new Map<FrameworkRoleClient, Resources>();
   readonly #offeredShared = new Map<number, Resources>();
   readonly #offerAmounts: CategorizedQuantitiesBuffer;
@@ -133,8 +133,8 @@ export class AllocationRun {
   }
 
   /**
-   * Sorts the unvisited agents, least allocated first, if any client has an offer budget. The budget limits that client
-   * to the first few agents, so the order matters.
+   * Sorts the unvisited agents, least allocated first, if a client with an offer budget can still receive offers. The
+   * budget limits that client to the first few agents, so the order matters. Sorts at most once.
    */
   #orderForBudgets(): void {
     if (this.#isSorted || !this.context.ledger.hasOpenBudget) return;

@@ -107,7 +107,7 @@ export class Lending implements AllocatorLending {
     }
   }
 
-  /** Returns what borrowers use in the subtree, within or beyond its guarantee. */
+  /** Returns the total usage of borrower tasks in the role's subtree, including the part that its guarantee covers. */
   usedBy({ path }: RoleNode, index: number): number {
     return this.#used.get(path)?.get(index) ?? 0;
   }
@@ -150,7 +150,7 @@ export class Lending implements AllocatorLending {
     return resources.subtract(shrinkQuotaResources(resources, allowance, this.names));
   }
 
-  /** Returns how much of all guarantees is on loan. O(top-level roles). */
+  /** Returns the total amount that is lent from all guarantees. O(top-level roles). */
   onLoan(index: number): number {
     const lacking = this.tree.quota.required.get(index) - this.#free(index);
     if (lacking <= 0 || !this.isActive) return 0;

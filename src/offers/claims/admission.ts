@@ -40,7 +40,7 @@ export function findAdmissionBlocker(
 ): ClaimBlocker | undefined {
   const { client } = claim;
   const yielded = yieldedUse(claim);
-  // Claims at later positions give way at their next review.
+  // Ignore unpinned claims at later positions, because they give way to this claim at their next review.
   const others = [...claims].filter(
     (other) => other !== claim && other.holds.size > 0 && (other.position <= claim.position || other.pinned > 0),
   );
@@ -115,7 +115,10 @@ export function spareHeadroom(ledger: Ledger, claim: Claim, claims: readonly Cla
   return spare;
 }
 
-/** See `AllocatorClaims.spareOrdinary`. Pieces on reservations need no quota, so those resources are left to the holds. */
+/**
+ * Implements `AllocatorClaims.spareOrdinary`. Omits each resource of which the role has reservations, because a piece
+ * on reserved resources needs no quota.
+ */
 export function spareOrdinary(
   { lending, names }: Ledger,
   { client: { role }, holds, request }: Claim,
@@ -129,7 +132,7 @@ export function spareOrdinary(
   return spare;
 }
 
-/** Returns the unused guarantees that the claim must leave, by name index. */
+/** Returns the amounts that the claim must leave free for the unused guarantees of other roles, by name index. */
 function headroomAgainst({ lending }: Ledger, { client, request }: Claim): Float64Array {
   const { values } = headroomOfOthers(client.role);
   return request.borrows === true && client.borrows

@@ -16,10 +16,16 @@ const STALLED_AFTER_MS = 3_600_000;
  */
 const BACKFILLED_STALLED_AFTER_MS = 24 * STALLED_AFTER_MS;
 
-/** A search reads the tasks of at most this many busy agents. It rates the others by their shortfall. */
+/**
+ * A search estimates the waiting time of at most this many positions on busy agents. Further busy positions get an
+ * infinite wait, and are compared by shortfall.
+ */
 const MAX_TIMED_POSITIONS = 1000;
 
-/** The kinds of positions for a piece, best first. Within a kind, the known end of the wait decides, then the shortfall. */
+/**
+ * The kinds of positions for a piece, best first. Within a kind, the shorter expected wait wins, then the smaller
+ * shortfall.
+ */
 const PREFERENCE = {
   pinned: 0,
   planned: 1,
@@ -128,7 +134,10 @@ export class AgentSearch {
     return { ...position, waitMs: Number.POSITIVE_INFINITY };
   }
 
-  /** Rates the agent for its `nth` piece, with a lower bound of the wait. */
+  /**
+   * Rates the agent for its `nth` piece without reading its tasks. `waitMs` is a lower bound, which `#withWait`
+   * refines.
+   */
   #position(agent: AgentState, hold: Hold | undefined, unused: readonly number[], nth: number): Position {
     const shortfall = this.claim.piece.shortfall(unused, nth);
     const preference = this.#preference(agent, hold, nth, shortfall === 0);

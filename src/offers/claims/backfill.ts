@@ -1,4 +1,4 @@
-/** The backfill rule of a framework without a plan, as the simulator models it. Pure. */
+/** The backfill rule that the simulator applies for a framework that does not plan its own placements. Pure. */
 
 /**
  * Whether a task may start on resources that are held for a claim. It must be certain to terminate before the claim is

@@ -6,7 +6,10 @@ import { Resources } from '../resources/resources.js';
 import { Piece } from './piece.js';
 import type { ClaimBlocker, ClaimRequest, ClaimStatus } from './types.js';
 
-/** How long a claim holds resources for tasks with no known end: at its first attempt, and at most. */
+/**
+ * How long a claim holds resources while it waits for tasks with no known end. `firstMs` applies to the first attempt,
+ * and `maxMs` caps later attempts.
+ */
 export const HOLD_TIMEOUT = { firstMs: 600_000, maxMs: 86_400_000 };
 
 /** The number of pieces on each chosen agent. */
@@ -38,7 +41,10 @@ export class Claim {
   isBackfilled = false;
   /** The time of the last search for agents. Undefined if the claim is new or has lost an agent. */
   reviewedAtMs: number | undefined;
-  /** The first of the latest reviews that all found room for the whole gang. */
+  /**
+   * The time since which every review has found free resources for the whole gang. Undefined if the last review did
+   * not.
+   */
   freeSinceMs: number | undefined;
   /** Increases with each change that invalidates a search in progress. */
   revision = 0;
@@ -167,7 +173,7 @@ function yieldsToService(claim: Claim, other: Claim): boolean {
   return claim.isExtended && claim.request.isLongRunning !== true && other.request.isLongRunning === true;
 }
 
-/** Orders claims by guarantee, then by position, then by share, then by age. */
+/** Orders guaranteed claims first, then by ascending position and share, then oldest first. */
 export function compareClaims(a: Claim, b: Claim): number {
   let order = Number(b.rank.isGuaranteed) - Number(a.rank.isGuaranteed) || a.position - b.position;
   const depth = Math.max(a.rank.shares.length, b.rank.shares.length);
@@ -205,9 +211,12 @@ export class Hold {
   checksOffers = true;
   /** The shortfall at the last pass. `progressAtMs` is the time at which it last decreased. */
   lastShortfall = Number.POSITIVE_INFINITY;
-  /** Whether the agent stays chosen but nothing is held on it. */
+  /** Whether holding is paused: the agent remains assigned to the claim, but none of its resources are held. */
   isPaused = false;
-  /** When the held resources were last offered to another framework, and to each client. */
+  /**
+   * `sharedAtMs` is when the held resources were last offered to another framework, or offers were rescinded for that
+   * purpose. `offeredAtMs` is when each client was last offered them.
+   */
   sharedAtMs = Number.NEGATIVE_INFINITY;
   readonly offeredAtMs = new WeakMap<FrameworkRoleClient, number>();
 

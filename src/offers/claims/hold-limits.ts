@@ -12,8 +12,8 @@ import type { RunningUse } from './types.js';
 const EXCLUSIVE_MS = 90_000;
 const SHARED_MS = 30_000;
 /**
- * How long a framework must be below its fair share to count as underserved. It dips briefly whenever one of its tasks
- * finishes, which must not cost a claim its progress.
+ * How long a framework must be below its fair share to count as underserved. A framework's share dips briefly whenever
+ * one of its tasks finishes, and such a dip must not make a claim give up held resources.
  */
 const BELOW_SHARE_MS = 5000;
 const SHARE_INTERVAL_MS = 1000;
@@ -23,7 +23,10 @@ const EPSILON = 1e-9;
 export interface UnderservedClient {
   readonly client: FrameworkRoleClient;
   readonly sinceMs: number;
-  /** The share that it lacks, less the held resources that it has been offered since the last measurement. */
+  /**
+   * How far the client is below its fair share, minus the share of the held resources offered to it since the last
+   * measurement.
+   */
   deficit: number;
 }
 
@@ -73,7 +76,8 @@ export class FairShareGuard {
       if (!client.active) continue;
       const holds = [...(this.claims.get(client)?.values() ?? [])].flatMap((claim) => [...claim.holds.values()]);
       const held = Resources.sum(holds.map((hold) => hold.held));
-      // This is a lower bound, because the ledger separates offers from use only for roles.
+      // `used` is a lower bound: the ledger tracks offered amounts only per role, so the whole role's offers are
+      // subtracted from this client's charge.
       const used = ledger.dominantShare((index) => {
         const offered = ledger.tree.chargedOf(role, index) - role.allocated.get(index) - (role.held?.get(index) ?? 0);
         return ledger.chargedTo(client, index) - offered - held.scalarMilli(ledger.names.names[index] ?? '');
@@ -93,7 +97,9 @@ export function updatePauses(claim: Claim, nowMs: number): void {
   claim.holdingSinceMs ??= nowMs;
   const waitedMs = nowMs - claim.holdingSinceMs;
   if (waitedMs < claim.timeoutMs) return;
-  // Tasks that started during the pause have not been waited for yet. An estimate that has long passed is no known end.
+  // Keep waiting for a task that started after the timeout expired (unless the claim is a gang, only up to the age
+  // `HOLD_TIMEOUT.maxMs`). Also keep waiting for a task whose expected end is known and less than
+  // `HOLD_TIMEOUT.firstMs` in the past.
   const isAwaited = ({ ageMs, leftMs }: RunningUse) =>
     ageMs < Math.min(waitedMs - claim.timeoutMs, claim.request.together ? Infinity : HOLD_TIMEOUT.maxMs) ||
     (Number.isFinite(leftMs) && leftMs > -HOLD_TIMEOUT.firstMs);
@@ -103,7 +109,7 @@ export function updatePauses(claim: Claim, nowMs: number): void {
   for (const hold of holds.values()) hold.isPaused = claim.request.together ? overdue.size > 0 : overdue.has(hold);
   for (const { agent } of overdue) overdueAgents.set(agent, nowMs);
   if (overdue.size > 0) return;
-  // The tasks did terminate, so the next attempt allows for tasks of that length.
+  // If any agents were overdue, raise the timeout, so that the next attempt can wait for tasks that run this long.
   if (overdueAgents.size > 0) claim.timeoutMs = Math.min(HOLD_TIMEOUT.maxMs, 2 * waitedMs);
   claim.holdingSinceMs = nowMs;
   overdueAgents.clear();

@@ -93,13 +93,15 @@ export class Holding {
       const isFree = group.every((hold) => hold.isEnough(hold.unused));
       if (mayOffer && isFree) this.#offerReady(group, nowMs);
       else for (const hold of group) hold.obstructedSinceMs = undefined;
-      // Free pieces are shared only if the claimant has had its chance, or cannot take them.
+      // Protect free pieces from sharing while the claimant can take them and has had no ready offer for them. Protect
+      // pieces that are not yet free only if they are pinned.
       const isProtected = (hold: Hold) =>
         isFree ? mayOffer && hold.readyOffers === 0 && !claim.hasHold((one) => one.lacksQuota) : hold.pinned > 0;
       const isShared = underserved.length > 0 && !group.every(isProtected) && !this.guard.tryExclude(group, nowMs);
       for (const hold of group) {
         if (!isShared || nowMs - hold.sharedAtMs >= SHARED_OFFER_MS) this.#rescindFromOthers(hold);
-        // A framework with a plan may use a ready offer for other work, and must not wait for the next one.
+        // A framework that plans its own placements gets backfill offers whenever it is active. It may spend a ready
+        // offer on other work, and must not have to wait for the next ready offer.
         const mayBackfill = claim.request.position === undefined ? mayOffer && !isFree : claim.client.active;
         const backfill = () => mayBackfill && this.#offerBackfill(hold, agentIds, nowMs);
         if (isShared) this.#share(hold, underserved, backfill, nowMs);
@@ -124,7 +126,8 @@ export class Holding {
           unused.filter((entry) => isResourceVisible(client, entry)),
         ),
     );
-    // A task also needs the rest of the agent, such as its ports, so offers of that are rescinded too.
+    // If some of the agent's unused resources are in offers, rescind all its offers first. A task needs more than the
+    // held resources, for example ports.
     if (takers.length > 0 && !hold.secured.isEmpty && !hold.held.add(agent.available).contains(unused)) {
       if (nowMs - Math.max(hold.sharedAtMs, offer?.atMs ?? -Infinity) < SHARED_OFFER_MS) return;
       hold.sharedAtMs = nowMs;
@@ -238,7 +241,8 @@ export class Holding {
     if (ledger.tree.quota.isEmpty) return resources;
     const quota = new AllocationRunQuotaState(ledger);
     const allowance = isPinned ? quota.remainingLimits(role) : quota.allowance(role, borrows);
-    // What a borrower has released may still be lent.
+    // Cap a pinned claim that does not borrow at its ordinary allowance, because the resources that a borrower has
+    // released may belong to another role's guarantee.
     for (const [index, milli] of isPinned && !borrows ? allowance.entries() : [])
       if (ledger.lending.restricts(index))
         allowance[index] = Math.min(milli, ledger.lending.ordinaryAllowance(role, index));

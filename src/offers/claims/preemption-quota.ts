@@ -54,7 +54,7 @@ export class PreemptionQuota {
         consumed.set(kind.name, (consumed.get(kind.name) ?? 0) + pieces * milli);
   }
 
-  /** Returns how many pieces need no lent resources. */
+  /** Returns how many pieces the claim can take without using lent resources. */
   piecesWithoutLoan(): number {
     return this.#piecesIn(this.#spareOrdinary);
   }
@@ -79,8 +79,9 @@ export class PreemptionQuota {
   }
 
   /**
-   * Returns whether the victim's role may lose `resources`, in addition to `earlier`. A borrower is not protected while its
-   * role is above the guarantee of a lent resource, or a large task could keep a loan forever.
+   * Returns whether the victim's role may lose `resources`, in addition to `earlier`. Normally the role must keep its
+   * guarantee. A borrower may also be preempted whenever its role exceeds its guarantee of a resource that the claimant
+   * has lent. Otherwise a large task could keep a loan forever.
    */
   mayLose(
     { borrows, role }: { readonly borrows?: boolean; readonly role: string },

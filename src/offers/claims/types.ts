@@ -36,7 +36,9 @@ export interface ClaimRequest extends ClaimKey {
   readonly isLongRunning?: boolean | undefined;
   /** Returns the resources of an agent's tasks that never finish. It is called during `allocate`. */
   readonly longRunningOn: (agentId: string) => Resources;
-  /** Returns an agent's other tasks and its executors. It is called during `allocate`. */
+  /**
+   * Returns an agent's executors, and its tasks that `longRunningOn` does not cover. It is called during `allocate`.
+   */
   readonly usesOn: (agentId: string, nowMs: number) => readonly RunningUse[];
 }
 
@@ -129,7 +131,11 @@ export interface AllocatorClaims {
    * resources of which other roles have unused guarantees.
    */
   spareHeadroom(key: ClaimKey): ReadonlyMap<string, number>;
-  /** Like `spareHeadroom`, for the resources that borrowers use. Preempting a borrower does not add to it. */
+  /**
+   * Returns how much the claim may take without borrowing, by resource name, in thousandths. Lists only resources that
+   * lending restricts and of which the role has no reservations, and none for a claim that borrows. Preempting a
+   * borrower does not raise these amounts.
+   */
   spareOrdinary(key: ClaimKey): ReadonlyMap<string, number>;
   /** Whether `pin` would succeed. */
   canPin(key: ClaimKey, pieces: ReadonlyMap<string, number>, victims: Resources): boolean;

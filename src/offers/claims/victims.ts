@@ -13,7 +13,7 @@ export interface Candidate {
   readonly role: string;
   readonly priority: number;
   readonly startedAtMs: number;
-  /** Whether it may use lent resources. */
+  /** Whether the workload may use lent resources. */
   readonly borrows?: boolean;
   /** The role-tagged resources that it would release, by agent id. */
   readonly uses: ReadonlyMap<string, Resources>;

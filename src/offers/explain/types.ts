@@ -76,7 +76,7 @@ export interface ExplainQuery {
 export interface ExplainViewer {
   seesRole(role: string): boolean;
   seesQuota(role: string): boolean;
-  /** Whether the caller may view what the framework has under that role. */
+  /** Whether the caller may view the framework's offers and resources in that role. */
   seesOffer(client: { readonly frameworkId: string; readonly role: string }): boolean;
 }
 

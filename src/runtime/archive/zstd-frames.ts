@@ -14,8 +14,8 @@ const CHECKSUM_FLAG = 0x04;
 const RLE_BLOCK = 1;
 
 /**
- * Yields one chunk for each block, and drops skippable frames and final zeros. Throws ArchiveFailure if the stream ends
- * inside a frame.
+ * Yields one chunk for each block, and drops skippable frames and trailing zeros. Throws ArchiveFailure if the stream
+ * ends inside a frame or has other data between frames.
  */
 export async function* splitZstdFrames(source: ByteStream): AsyncGenerator<Buffer> {
   const reader = new ByteReader(source);

@@ -87,7 +87,8 @@ function notReady(missing: string, remedy: string): NvidiaUnavailable {
 }
 
 /**
- * Like `findNvidiaDriver`, but throws DEVICE_MISSING if a later attempt may succeed, and otherwise ISOLATION_MISSING.
+ * Like `findNvidiaDriver`, but throws if the driver is unavailable. The code is DEVICE_MISSING if a later attempt may
+ * succeed, and otherwise ISOLATION_MISSING.
  */
 export function requireNvidiaDriver(indexes?: readonly number[], root?: string): NvidiaDriver {
   const driver = findNvidiaDriver(root, indexes);

@@ -6,7 +6,7 @@
  * named scope, a file lists only the containers that use it. A container gets a private file if it may write to the
  * file or needs different entries.
  *
- * Invariant: a file exists as long as a container has exactly its set of networks.
+ * Invariant: a file exists as long as at least one container uses it.
  */
 
 import { createHash } from 'node:crypto';
@@ -121,7 +121,7 @@ export class HostsFileManager {
     await Promise.all([this.#background, ...Array.from(this.#files.values(), ({ file }) => file.flush())]);
   }
 
-  /** Counts the member as a user of the file `name`, which is opened if necessary. */
+  /** Records that the member uses the hosts file `name`, and opens that file if necessary. */
   #use(member: NetworkMember, name: string): ManagedFile {
     const managed = this.#files.get(name) ?? {
       name,

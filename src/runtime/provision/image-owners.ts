@@ -7,13 +7,13 @@ import { matchesRolePattern } from '../../security/rules/matching.js';
 /** The roles or role patterns that own an image. Undefined if every role may use it, and empty if none may. */
 export type ImageOwners = readonly string[] | undefined;
 
-/** The party that an image is pulled for. */
+/** The roles for which an image is pulled, and whether the request has its own credentials. */
 export interface PullRequester {
   /** The role of the task, or the roles that the caller's account is bound to. Empty if there is no such role. */
   readonly roles: readonly string[];
   /**
-   * Whether the request supplies its own registry credentials. The agent's credentials do not count, because all roles
-   * share them.
+   * Whether the request supplies its own registry credentials, or is for a cluster image, which the masters authorize
+   * by role. False if only the agent's credentials are used, because all roles share them.
    */
   readonly hasCredentials: boolean;
 }

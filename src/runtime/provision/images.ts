@@ -159,7 +159,10 @@ export interface ImageProvisioner {
   /** Loads the store and releases the images of all containers except these. Call it before the first `provide`. */
   recover(containerIds: ReadonlySet<string>): Promise<void>;
   pull(request: Omit<ImageRequest, 'containerId'>, signal: AbortSignal): Promise<StoredImage>;
-  /** Describes the cached image that the roles may use. Throws IMAGE_FAILED if the name is invalid. */
+  /**
+   * Describes the cached image. Returns undefined if it is not cached or the roles may not use it. Throws IMAGE_FAILED
+   * if the name is invalid.
+   */
   findCached(request: ImageLookupRequest): ImageSummary | undefined;
   /** Describes an image without pulling it. Throws IMAGE_FAILED, caused by an ImageRefusal if a retry cannot help. */
   lookUp(request: ImageLookupRequest, signal: AbortSignal): Promise<ImageSummary>;

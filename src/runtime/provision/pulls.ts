@@ -83,8 +83,8 @@ export class ImagePuller {
     signal: AbortSignal,
   ): Promise<ListedImage> {
     const configs = taskConfigsOf(request);
-    // Concurrent pulls with the same key share one download. With credentials, the key includes the roles, because the
-    // pull records only its requester as an owner of the image.
+    // Concurrent pulls with the same key share one download. For a pull with credentials or of a cluster image, the key
+    // includes the roles, because the pull records only its requester as an owner of the image.
     const secret = createHash('sha256')
       .update(JSON.stringify(configs.length === 0 && !isClusterImage(name) ? [] : [configs, request.roles]))
       .digest('hex');
@@ -149,7 +149,8 @@ export class ImagePuller {
 
   #requesterOf(request: PullRequest): PullRequester {
     const isArchive = this.#options.registry.startsWith('/');
-    // The masters authorize each pull of a cluster image by role, so it counts as a pull with credentials.
+    // Treat a cluster image like an image pulled with credentials, because the masters authorize each pull of it by
+    // role.
     const hasCredentials = isClusterImage(request.name) || (!isArchive && taskConfigsOf(request).length > 0);
     return { roles: request.roles ?? [], hasCredentials };
   }

@@ -53,8 +53,8 @@ export function createSandbox(options: CreateSandboxOptions): string {
     replaceLink(latestRunLink(workDir, ids), ids.containerId);
     return sandbox;
   } catch (error) {
-    // Only mkdir errors count as a fault that affects every task. ENAMETOOLONG and chown errors do not, because a
-    // single task can cause them with its id or its user.
+    // Report a fault that affects every task only for mkdir errors other than ENAMETOOLONG. A single task can cause
+    // ENAMETOOLONG with its id, and a chown error with its user.
     const { code, syscall } = error as NodeJS.ErrnoException;
     throw sandboxError(sandbox, error, syscall === 'mkdir' && code !== 'ENAMETOOLONG');
   }

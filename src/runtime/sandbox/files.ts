@@ -157,7 +157,10 @@ export class SandboxFiles {
     });
   }
 
-  /** Returns an offset for `readOutput` that is at or before the first output written since `sinceMs`. */
+  /**
+   * Returns an offset for `readOutput` that is at or before the first output written since `sinceMs`. Returns undefined
+   * if an older release rotated the log without recording offsets.
+   */
   findLogOffset(
     virtualPath: string,
     sinceMs: number,

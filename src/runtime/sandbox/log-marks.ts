@@ -16,7 +16,10 @@ const MAX_LINE_BYTES = 64 * 1024;
 /** Tolerance for comparing modification times, which some file systems round down to a second. */
 const MTIME_RESOLUTION_MS = 1_000;
 
-/** Returns the file of a log's marks. It is in the executor's directory, where tasks cannot write. */
+/**
+ * Returns the path of a log's marks file, which is in the executor's directory, where tasks cannot write. Undefined if
+ * `sandboxDir` is not below an executor's directory.
+ */
 function marksPath(sandboxDir: string, name: string): string | undefined {
   const [, executorDir] = /^(.*?\/slaves\/[^/]+\/frameworks\/[^/]+\/executors\/[^/]+)\/runs\//.exec(sandboxDir) ?? [];
   return executorDir && `${executorDir}/${basename(sandboxDir)}.${name}.marks`;
@@ -53,8 +56,9 @@ export async function mayHaveChangedSince(path: string, sinceMs: number): Promis
 }
 
 /**
- * Returns the offset of a line that starts at or before the first output since `sinceMs`. Returns undefined if the log
- * was rotated by an older release, which does not record offsets.
+ * Returns the offset of a line that starts at or before the first output since `sinceMs`, or the log's size if the log
+ * has not changed since then. Returns undefined if the log was rotated by an older release, which does not record
+ * offsets.
  */
 export async function findLogOffset(sandbox: FileHandle, name: string, sinceMs: number): Promise<number | undefined> {
   const directory = procFdPath(sandbox);

@@ -287,8 +287,8 @@ static void reset_scheduling(void) {
 }
 
 /*
- * Re-executes this program from a read-only mount. A task's process is a fork of this one, so until its exec, a
- * container could otherwise overwrite the host's binary through /proc/PID/exe.
+ * Re-executes this program from a read-only mount. Otherwise a container could overwrite the host's binary through
+ * /proc/PID/exe, because a task's process runs this binary between fork and exec.
  */
 void reexec_read_only(char *const argv[]) {
   struct statvfs info;

@@ -5,8 +5,8 @@
 /* Serves the agent on descriptor 3 until it disconnects. Returns the process's exit status. */
 int serve(char *const *arguments);
 /*
- * Re-executes this program from a read-only mount. Returns if it already runs from such a mount, or lacks permission to
- * create the mount.
+ * Re-executes this program from a read-only mount. Returns only if the program already runs from such a mount, or if
+ * the mount or the exec fails.
  */
 void reexec_read_only(char *const argv[]);
 

@@ -69,7 +69,8 @@ const REQUIRED_ISOLATORS: readonly (readonly [
     ({ requests, within }) => [requests, within?.size?.requests].some((one) => (one?.gpus ?? 0) > 0),
   ],
   ['limits.cpus', 'cgroups/cpu', (spec) => limitsOn(spec).some(({ cpus }) => Number.isFinite(cpus))],
-  // Team tasks are exempt, because the masters give them a finite limit even if they asked for none.
+  // A finite memory limit requires cgroups/mem, except for team tasks: the masters give those a finite limit even if
+  // they asked for none.
   ['limits.mem', 'cgroups/mem', (spec) => !spec.team && limitsOn(spec).some(({ memMb }) => Number.isFinite(memMb))],
 ];
 

@@ -65,7 +65,7 @@ export async function prepareContainerVolumes(
 ): Promise<LaunchContribution> {
   const { sandboxDir, volumes: persistent = [] } = spec;
   const inMemory = (spec.docker?.tmpfs ?? []).map(([containerPath, { gid = 0, uid = 0, ...tmpfs }]): ResolvedVolume => {
-    // Set the tmpfs owner only if the agent runs as root. Otherwise the container has only one user.
+    // Set the tmpfs owner only if the agent runs as root. Under an unprivileged agent, the container has only one user.
     const ids = isAgentRoot ? toHostOwner({ uid, gid }) : undefined;
     return { source: '', containerPath, readOnly: false, tmpfs: { ...tmpfs, uid: ids?.uid, gid: ids?.gid } };
   });

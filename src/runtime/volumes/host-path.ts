@@ -45,7 +45,8 @@ export async function resolveOrCreateHostPath(given: string, rules: HostPathRule
   const requireAccess = async (path: string) => {
     const { hostUser: user, isDriverVolume } = rules;
     if (user === undefined) return;
-    // The owner and group of a persistent volume need no search permission on the restricted directory above it.
+    // If the path is in a persistent volume below a restricted directory, require the user to be the volume's owner or
+    // in its group. Search permission is then checked only from the volume downwards.
     const volume = await findRestrictedVolume(path);
     const owner = volume === undefined ? undefined : await stat(volume).catch(() => ({ uid: 0, gid: 0 }));
     if (owner !== undefined && !isOwnedBy(owner, user) && !isInGroupOf(owner, user))

@@ -77,8 +77,9 @@ export class VolumeDirectories {
   }
 
   /**
-   * Sets the owner of a volume's top directory, not recursively, and returns its path. Throws DISK if it is missing,
-   * because recreating it would hide the data loss. `user` is the host user of the task.
+   * Returns a volume's path. If `owner` is given, first makes it the owner of the top directory, not recursively.
+   * Throws DISK if the volume cannot be used. A missing directory is not recreated, because that would hide the data
+   * loss. `user` is the host user of the task.
    */
   async acquire(
     volume: Volume,

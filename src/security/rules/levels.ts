@@ -127,7 +127,8 @@ function isWithinRoles(account: AccountCaller, action: Action, object: ActionObj
   if (roles === undefined || !isMesosAction(action)) return true;
   if (!belongsToRoles(action)) return onlyReads(action, object.value);
   if (DIVIDES_CLUSTER.has(action)) return false;
-  // Ownership alone suffices for a `framework` account, or if the object has no roles. Otherwise check the roles.
+  // For an action in `OWNER_ACTIONS`, owning the object suffices if the account has the level `framework` or the object
+  // has no roles. Otherwise check the roles.
   const isOwn = OWNER_ACTIONS.has(action) && object.owner !== undefined && object.owner === account.principal;
   if (isOwn && (account.level === 'framework' || !object.roles?.length)) return true;
   const ofRule = MESOS_ACTIONS[action].object === 'roles' && object.value !== undefined ? [object.value] : undefined;

@@ -34,7 +34,10 @@ export function shareOf(max: number, others: number): number {
   return Math.floor(Math.max(0, max - others) * SHARE);
 }
 
-/** Whether the account is bound to `role`, so that what the role has counts against the account's share. */
+/**
+ * Whether the account is bound to `role`, so that the role's usage counts against the account's share. False for an
+ * unbound caller.
+ */
 export function isBoundTo(boundRoles: BoundRoles, role: string): boolean {
   return boundRoles?.some((pattern) => matchesRolePattern(pattern, role)) === true;
 }

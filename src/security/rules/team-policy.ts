@@ -65,8 +65,9 @@ const COMMAND_RULES: FieldRules<mesos.CommandInfo> = {
 };
 
 /**
- * Returns what fetching a URI needs. Only HTTP(S) and absolute paths are allowed: other schemes run a command with the
- * agent's environment, and a relative path is below --frameworks-home.
+ * Returns the permissions needed to fetch a URI. Only HTTP(S) and absolute paths, with or without `file://`, are
+ * allowed. Other schemes would run a command with the agent's environment, and a relative path would read from
+ * --frameworks-home.
  */
 function needsOfUri(uri: string): Needs {
   const path = uri.replace(/^file:\/\/(localhost(?=\/))?/i, '').replace(/#sha256=[^#]*$/i, '');
@@ -188,8 +189,8 @@ export function needsOfTask(
 }
 
 /**
- * Returns the needs of a Docker parameter. Those that require a Docker Engine are forbidden. The others, such as `user`
- * and `sysctl`, act only within the container's namespaces.
+ * Returns the needs of a Docker parameter. Parameters that require a Docker Engine are forbidden, as are the ulimits
+ * nice and rtprio. The others, such as `user` and `sysctl`, need no grant, because they act only within the container.
  */
 function needsOfDockerParameter(parameter: mesos.Parameter): Needs {
   const { key, value } = parameter;
@@ -322,8 +323,8 @@ export function isVolumeClaimedBy(name: string, pattern: string): boolean {
 }
 
 /**
- * Returns the network for a container that specifies none: the default network `usual` if the team may use it, and
- * otherwise the first network in the team's policy.
+ * Returns the network for a container that specifies none: the default network `usual` if the team's policy lists it or
+ * lists no networks, and otherwise the first network in the policy.
  */
 export function defaultTeamNetwork(policy: Pick<teams.TeamPolicy, 'networks'> | undefined, usual: string): string {
   const { networks = [] } = policy ?? {};

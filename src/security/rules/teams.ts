@@ -38,8 +38,9 @@ export function teamsOf(teams: Teams, roles: readonly string[]): readonly Team[]
 }
 
 /**
- * Returns an error clause if `firstPart` is the name of a team that an account with `boundRoles` does not operate. A
- * team's name is reserved as the first segment of app, group, job, project and secret names.
+ * Returns an error clause if `firstPart` is the name of a team that an account with `boundRoles` does not operate. An
+ * unbound account may use any name. A team's name is reserved as the first segment of app, group, job, project, secret
+ * and image names.
  */
 export function whyNameIsReserved(
   teams: Teams,

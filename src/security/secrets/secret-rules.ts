@@ -7,7 +7,10 @@ export const SECRET_LIMITS = {
   valueBytes: 64 * 1024,
   /** Retained versions of one secret. A new version evicts the oldest. */
   versions: 10,
-  /** Further versions of one secret that are retained for the releases of its project. */
+  /**
+   * Maximum number of versions of one secret that are retained beyond `versions`, because releases of its project use
+   * them.
+   */
   pinnedVersions: 40,
   /** Total size of the role names of one secret. */
   roleBytes: 1_024,

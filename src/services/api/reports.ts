@@ -269,8 +269,9 @@ export type StayReason =
   | 'no-other-agent';
 
 /**
- * The steps that precede draining a deactivated agent. `move` replaces the agent's instances on other agents.
- * `withdraw` stops the remaining instances if other instances can take their traffic.
+ * The steps that precede draining a deactivated agent. `move` replaces its movable instances with new ones on other
+ * agents. `withdraw` gracefully stops the remaining ready instances of apps that have a drain time, if an instance on
+ * another agent can take their traffic.
  */
 export type EvacuationAction = 'move' | 'withdraw';
 

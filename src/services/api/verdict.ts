@@ -1,6 +1,9 @@
 /** The outcome of an app, a change, a job or a run (docs/verdicts.md). `plan/verdict.ts` decides it, and clients only display it. */
 
-/** All verdict states. The list never changes, so clients should act on the state; later releases may add codes. */
+/**
+ * All verdict states. Clients should act on the state rather than the code, because later releases may add codes but
+ * never states.
+ */
 export const VERDICT_STATES = ['ok', 'paused', 'pending', 'failed'] as const;
 
 export type VerdictState = (typeof VERDICT_STATES)[number];

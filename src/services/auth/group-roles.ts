@@ -1,7 +1,6 @@
 /**
- * Computes the roles of a group. They are the union of: the roles of its descendant apps; the roles of any role-bound
- * account that created the group or a subgroup; the role of the project with the same name; and the group's name, if it
- * enforces that role. Pure.
+ * Computes the roles of each group: those of its apps, its subgroups and the project with the same name. A group that
+ * enforces a role adds that role; any other group adds the roles to which its creator was bound. Pure.
  */
 
 import type { Group } from '../core/model/records.js';

@@ -42,7 +42,10 @@ export function ownerOf(workload: Workload): WorkloadOwner {
   return { role, users: pod?.containers.map((container) => container.user || common) ?? [common] };
 }
 
-/** Returns the role and the users of all services of a release. A caller must be allowed to see each service. */
+/**
+ * Returns the release's role and the users of all its services, so that only a caller who may see every service sees
+ * the release.
+ */
 export function ownerOfRelease({ plan: { spec } }: Release): WorkloadOwner {
   const users = Object.values(spec.services).flatMap((service) => ownerOf(workloadOf(service)).users);
   return { role: spec.role, users: [...new Set(users)] };

@@ -58,7 +58,10 @@ export function dnsChangeOfInstance(view: ServicesView, instance: Instance): Dns
   return { key, task, isGuess };
 }
 
-/** Returns the DNS update for a job run, which has its agent's address and no ports. */
+/**
+ * Returns the DNS update for a job run. A running run is published with its agent's address and no ports; an ending
+ * run, or one in any other state, is removed.
+ */
 export function dnsChangeOfRun(run: Run): DnsTaskChange {
   const { ending, id: key, jobId, place, state, taskId } = run;
   if (state !== 'running' || ending !== undefined || place === undefined) return { key };

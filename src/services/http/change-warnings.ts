@@ -54,8 +54,8 @@ export function jobChangeWarnings(changes: readonly JobChange[], view: JobsView,
 }
 
 /**
- * Warns about workloads that this change makes run as the host's root by default. The warning is conditional, because
- * only the agent knows the image's USER.
+ * Warns about workloads that this change makes run as the host's root by default. The warning says "unless it sets
+ * USER", because only the agent knows the image's USER.
  */
 function rootWarnings(changed: readonly Changed[]): string[] {
   const ids = changed

@@ -109,8 +109,9 @@ export function checkJobChanges(
 }
 
 /**
- * Refuses a client's change of a backup job, other than starting or stopping a run. Also refuses concurrent runs, which
- * would prune each other's snapshots.
+ * Refuses a client's change of a backup job, except to stop or retry a run, or to start one without overrides other
+ * than `--init`. Also refuses a dependency on a backup job, and concurrent runs, which would prune each other's
+ * snapshots.
  */
 function protectBackupJobs(change: JobChange, { table }: JobRequestContext): JobChangeResult | undefined {
   if (change.isOwn || change.type === 'stop-run') return undefined;
@@ -358,8 +359,9 @@ function prepareRun(
 }
 
 /**
- * Returns an error if one more waiting run would exceed the cluster's limit or the caller's share. Another role's runs
- * count only up to the largest share, because schedules and dependencies can start runs beyond it.
+ * Returns an error if one more waiting run would exceed the cluster's limit or the caller's share of it. Each other
+ * role adds at most the largest possible share to the total, because schedules and dependencies can create runs beyond
+ * a share.
  */
 function findExceededQueueLimit(table: JobTable, ownRole: string, boundRoles: BoundRoles): string | undefined {
   const largestShare = shareOf(WAITING_RUNS.max, 0);

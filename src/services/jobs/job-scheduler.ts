@@ -334,7 +334,9 @@ export class JobScheduler implements JobSchedulerHooks {
     if (job !== undefined) this.#arm(job);
   }
 
-  /** Deletes a temporary job. It stays while other jobs depend on it, or while the clock may be wrong. */
+  /**
+   * Deletes a temporary job, or postpones the deletion while other jobs depend on the job or the clock may be wrong.
+   */
   #expire(jobId: string, host: JobSchedulerContext): void {
     const change = { type: 'delete-job', jobId, stopsRuns: false } as const;
     if (this.#unsettledMs === 0 && this.#apply(change, this.#requestContext(host)).type === 'done') return;

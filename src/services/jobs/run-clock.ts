@@ -10,8 +10,8 @@ const DEFAULT_GRACE_SECONDS = 3;
 export const RUN_DEADLINE_SETTLE_MS = 10 * 60_000;
 
 /**
- * Returns the run with any expired deadline applied. Deadlines are suspended while `postponedMs` is positive.
- * `describeMiss` explains a missed start deadline.
+ * Returns the run with any expired deadline applied, or with a start time in the future reset to `now`. Deadlines are
+ * suspended while `postponedMs` is positive. `describeMiss` explains a missed start deadline.
  */
 export function applyRunDeadlines(
   run: Run,
@@ -59,8 +59,8 @@ function isAheadOfClock(run: Run, now: number): boolean {
 }
 
 /**
- * Returns when the run's time limit, which all attempts share, expires. While a task downloads its image or files, only
- * the launch timeout applies.
+ * Returns when the run's time limit, which all attempts share, expires. Returns Infinity if there is no limit, or if
+ * the task is not launched yet or is still downloading its image or files.
  */
 function limitOf(run: Run): number {
   const { isDownloading, place, spec, spentMs = 0 } = run;

@@ -61,7 +61,10 @@ export class RunTracker {
   readonly #launching = new Map<string, number>();
   /** Runs whose task is being killed because its launch timed out, with the message to record. */
   readonly #stalled = new Map<string, string>();
-  /** When the lease of each interactive run was last renewed, in monotonic ms. A takeover renews all. */
+  /**
+   * When the lease of each interactive run was last renewed, in monotonic ms. A scheduler that takes over renews all
+   * leases.
+   */
   readonly #renewed = new Map<string, number>();
   /** The members that the queue was last told may start, by run id. */
   readonly #startable = new Map<string, StartableMembers>();
@@ -175,8 +178,8 @@ export class RunTracker {
   }
 
   /**
-   * Records a successful or failed launch if the status shows one. Returns true if the launch failed because of the
-   * agent, so that it does not count as an attempt.
+   * Records a successful or failed launch if the status shows one. Returns true if the failure is attributed to the
+   * agent and must not use up one of the run's attempts.
    */
   recordLaunch(unit: Run, place: InstancePlacement, status: mesos.TaskStatus, host: JobSchedulerContext): boolean {
     if (unit.state !== 'starting') return false;
@@ -184,8 +187,8 @@ export class RunTracker {
     if (status.state === 'TASK_RUNNING') host.launches.started(run.id, place.agentId);
     if (!isFailedLaunch(status)) return false;
     const { nodes } = run.spec.run;
-    // For a gang, members that started elsewhere do not show that this agent is at fault, because each attempt restarts
-    // all members.
+    // Normally, a task of the run that started elsewhere suggests that this agent caused the failure. Ignore that
+    // evidence for a gang, whose other members start again on every attempt.
     const hasStarted = nodes === undefined && run.startedAt !== undefined;
     const units = nodes === undefined ? unitsOf(run, this.#table) : [];
     const isExcused = host.launches.failed(
@@ -193,8 +196,8 @@ export class RunTracker {
       place,
       status,
     );
-    // A Docker Engine failure still counts as an attempt, because the command may have started just before Docker
-    // stopped responding.
+    // If the agent had already reported the task, a Docker Engine failure uses up an attempt, because the command may
+    // have started just before Docker stopped responding.
     return isExcused && !(unit.isSeen === true && parseFailureCause(status) === 'docker-engine');
   }
 

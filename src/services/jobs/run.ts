@@ -159,7 +159,7 @@ function hasLostAgent({ reason, state }: TaskEnd): boolean {
   return state === 'TASK_UNREACHABLE' || state === 'TASK_GONE_BY_OPERATOR' || state === 'TASK_UNKNOWN';
 }
 
-/** Whether the cluster ended the task: by a drain, or because its agent was lost or has rebooted. */
+/** Whether the task ended because of a drain, the loss or reboot of its agent, or the termination of its executor. */
 function isInterrupted(end: TaskEnd): boolean {
   const { reason, state } = end;
   if (hasLostAgent(end) || state === 'TASK_GONE' || state === 'TASK_LOST') return true;

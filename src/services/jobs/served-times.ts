@@ -33,7 +33,7 @@ export function withServedTime(job: Job, at: number, isSkipped: boolean, nextDue
   return { ...job, served: served.toSpliced(index + 1, 0, { first: at, last: at }).slice(-MAX_RANGES) };
 }
 
-/** Sets the job's next due time to `at`, or to the first later one that has not been served. */
+/** Sets the job's next due time to `at`. If `at` has been served, uses the first later due time that has not. */
 export function withNextDueTime(job: Job, at: number | undefined, nextDue: NextDueTimeFn): Job {
   const range = at === undefined ? undefined : findRange(job, at);
   return range === undefined

@@ -32,7 +32,10 @@ export interface PlacementDemand {
   readonly pinned?: ReadonlyMap<string, WaitingTask> | undefined;
   /** Ids of agents on which `waiting` tasks must not be placed. */
   readonly avoidedAgents?: ReadonlySet<string> | undefined;
-  /** Placements of this configuration's instances, excluding `departing`. They may be omitted if no constraint counts them. */
+  /**
+   * Placements of this configuration's instances, excluding `departing`. The list may be incomplete if no constraint
+   * depends on where other instances run.
+   */
   readonly placed: readonly InstancePlacement[];
   /** The number of placed instances, including any that `placed` omits. Defaults to the length of `placed`. */
   readonly placedCount?: number | undefined;

@@ -51,7 +51,10 @@ export interface ResourceProfile {
   /** It is not part of `key`, so that runs with different time limits share the cached lists of agents. */
   readonly uninterruptedMs: AppSpec['uninterruptedMs'];
   readonly mayWasteGpus: boolean;
-  /** True for a run without GPUs. It may use GPU agents, but not the CPUs and memory that are kept for GPU work. */
+  /**
+   * True for a run without GPUs, unless its `GPU_LABEL` is `unrestricted`. The run may use GPU agents, but not the CPUs
+   * and memory that are kept for GPU work.
+   */
   readonly sparesGpus: boolean;
   /** True if the app requires Docker Engine. */
   readonly needsEngine: boolean;

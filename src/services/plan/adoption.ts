@@ -21,8 +21,9 @@ import type { PlannedObject } from './plan-state.js';
 const UNLIMITED_GRACE = { grace: 'unlimited' };
 
 /**
- * Whether a service's change is postponed, so that it keeps running. That is so if 0.2.0 deployed it from a Compose
- * file, only the newer conversion rules cause the difference, and no release has changed it since.
+ * Whether a service's change is postponed, so that the service keeps running. This requires that 0.2.0 deployed it from
+ * a Compose file, that only the newer conversion rules cause the difference, and that the last release to apply the
+ * service, if any, also postponed this change.
  */
 export function isDeferred(name: string, planned: PlannedObject, releases: readonly Release[]): boolean {
   const { before, imageDigests = {}, spec } = planned;

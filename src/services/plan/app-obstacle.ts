@@ -253,8 +253,8 @@ function findQueueObstacle(app: AppFacts, now: number): Obstacle | undefined {
 }
 
 /**
- * Finds an instance that fails a check or is being killed. The code is `unhealthy` only if its task has been ready and
- * no change is in progress.
+ * Finds an instance that fails a check or is being killed. The code is `unhealthy` only for a failed check of a task
+ * that has been ready, while no change is in progress. Otherwise it is `starting`.
  */
 function findCheckObstacle({ heldInstance, instances, isUnproven, rollout, spec }: AppFacts): Obstacle | undefined {
   const isChanging = isUnproven || rollout?.state === 'rolling' || rollout?.state === 'returning';

@@ -48,8 +48,8 @@ export function judgeApp(app: AppFacts, now: number): Verdict {
 }
 
 /**
- * Returns the verdict of the change that created `version`. A later version that keeps the definition of the tasks,
- * such as scaling, continues a change instead of superseding it.
+ * Returns the verdict of the change that created `version`. A later version that leaves the task definition unchanged,
+ * such as one that only scales the app, continues that change instead of superseding it.
  */
 export function judgeChange({ rollout, verdict, versions }: ChangeFacts, version: string): Verdict {
   const { name } = verdict.subject;
@@ -150,8 +150,8 @@ function judgeHaltedRollout(app: AppFacts): Finding | undefined {
 }
 
 /**
- * Returns the longest failure streak of the current configuration's instances. A `run-failed` streak is final, so it
- * takes precedence.
+ * Returns the longest failure streak of the current configuration's instances. A `run-failed` streak is returned
+ * regardless of its length, because it is final.
  */
 export function findLongestStreak({ instances, rollout }: AppFacts, now: number): FailureStreak | undefined {
   let longest: FailureStreak | undefined;

@@ -8,7 +8,7 @@ import type { FailureStreak } from '../api/records/instances.js';
 export const DEFAULT_STABILITY_PERIOD_MS = 10_000;
 /** Number of consecutive failures that make a loop. */
 export const LOOP_FAILURES = 3;
-/** The failure of a task that had been ready for this long begins a new streak. */
+/** The failure of a task that became ready and ran for at least this long begins a new streak. */
 const STREAK_RESET_MS = 60_000;
 const MAX_MESSAGE_CHARS = 300;
 const PREEMPTION_DELAY_MS = { first: 10 * 60_000, max: 24 * 3_600_000 };
@@ -41,7 +41,7 @@ interface InstanceWithStreak {
 }
 
 /**
- * Returns the instance's failure streak. Undefined if the instance is stopping or lost, or if its task became ready and
+ * Returns the instance's failure streak. Undefined if it has none, is stopping or lost, or if its task became ready and
  * has run for `recoveryMs`. `now` is in Unix ms.
  */
 export function currentStreakOf(

@@ -67,8 +67,8 @@ export interface ServiceImages {
 }
 
 /**
- * The plan of a project's next release. `objects` has the definitions of the document, also for a service whose change
- * is deferred.
+ * The plan of a project's next release. `objects` holds the definitions from the document, even for a service whose
+ * change is deferred.
  */
 export interface ProjectPlan
   extends Plan,

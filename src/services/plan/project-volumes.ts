@@ -56,8 +56,8 @@ export function planVolumes(
       errors.push({ at: ['volumes', name, 'per_instance'], why });
     }
     for (const { at, kind, path, service } of users) {
-      // With `per_instance`, an additional app is meant to start with an empty volume. That is an error only if an app
-      // that has data no longer mounts the volume.
+      // With `per_instance`, an app that newly mounts the volume is meant to get an empty one. Report hidden data only
+      // if an app that has data no longer mounts the volume.
       const others = owned.filter(
         (one) => keys.per_instance !== true || !users.some((user) => user.service === one.service),
       );

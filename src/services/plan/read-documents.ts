@@ -8,7 +8,7 @@ import { prefixWarningPaths, type SpecWarning } from '../spec/warnings.js';
 
 /** An app, pod or job of a request. `at` is its path in the request, and `id` its stored id. */
 export type Definition = AppOrJobDefinition & {
-  /** The definition as the request has it. */
+  /** The definition as written in the request. */
   readonly written: unknown;
 };
 

@@ -48,8 +48,8 @@ export function judgeProject(facts: ReleaseFacts): Verdict {
   const own = services.get(culprit);
   if (release.steps[culprit]?.state === 'kept' && own?.subject.kind === 'app' && own.state !== 'ok')
     return judgeRelease(facts);
-  // Apps always affect the project's verdict, and jobs only if they have failed. A failed migration must also still be
-  // due, because its run may belong to an obsolete definition.
+  // Apps always affect the project's verdict, and jobs only if they have failed. A failed migration job affects it only
+  // while that migration is due, because the run may otherwise belong to an obsolete definition.
   const counts = (id: string, { state, subject }: Verdict) => {
     const { migration, state: progress } = release.steps[id] ?? {};
     const isDue =

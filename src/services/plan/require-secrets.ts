@@ -22,7 +22,7 @@ import type { PlannedObject } from './plan-state.js';
 const MAX_DEPTH = 6;
 
 interface SecretUse extends SecretReference {
-  /** The reference as the definition has it. */
+  /** The reference as written in the definition. */
   readonly source: string;
   readonly role: string;
   readonly planned: PlannedObject;
@@ -34,8 +34,9 @@ export function secretNamesOf(objects: readonly PlannedObject[]): readonly strin
 }
 
 /**
- * Throws NOT_FOUND with a field for each unusable secret. `visible` must have only the secrets that the caller may see, so
- * that a hidden secret is reported like one that does not exist. `pending` secrets count as set.
+ * Throws NOT_FOUND with a field error for each use of an unusable secret. `visible` must contain only the secrets that
+ * the caller may see, so that a hidden secret is reported like a missing one. `pending` secrets are treated as already
+ * stored.
  */
 export function requireUsableSecrets(
   objects: readonly PlannedObject[],
@@ -45,7 +46,8 @@ export function requireUsableSecrets(
   const secrets = new Map(visible.map((secret) => [secret.name, secret]));
   for (const { name, roles, version: given } of pending) {
     const { version: newest = 0, versions = [] } = secrets.get(name) ?? {};
-    // Version numbers continue after a secret is deleted, so prefer the number that the client supplies.
+    // Prefer the version that the client supplies. `newest + 1` is wrong for a secret that was deleted, because its
+    // numbering continues when it is created again.
     const version = given ?? newest + 1;
     secrets.set(name, { name, roles, version, versions: [{ version, created_at: 0 }, ...versions] });
   }

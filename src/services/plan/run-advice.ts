@@ -119,7 +119,10 @@ function adviseOnOutcome(run: Run): Advice {
     : { text: suggestSetting(run) ?? 'Run it now if it is still needed.', commands: [sh`mesoctl job run ${jobId}`] };
 }
 
-/** Returns the setting to change, or undefined if only the log can explain the termination. */
+/**
+ * Returns advice for a run that failed or could not start, usually a setting to change. Undefined if there is no
+ * specific remedy.
+ */
 function suggestSetting(run: Run): string | undefined {
   const { cause, dueAt, id, isUnschedulable, jobId, killedAfterGraceSeconds: grace, place, spec, state } = run;
   if (isUnschedulable === true) return 'A longer wait would not help: change what the job requests, or the cluster.';

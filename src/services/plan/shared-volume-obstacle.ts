@@ -14,7 +14,7 @@ const code = 'volume-unavailable';
 
 /**
  * Returns why the volume has not yet been created or grown to `size` MB, or undefined if there is nothing to wait for.
- * Pending growth is ignored while the volume's agent makes no offers.
+ * Pending growth is ignored while the volume's agent is unavailable (`current.obstacle`).
  */
 export function findCreationObstacle({ current, otherCopy, shortage, volume }: SharedVolumeStatus, size = 0) {
   if (current === undefined && otherCopy !== undefined) {

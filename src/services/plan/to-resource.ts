@@ -66,8 +66,8 @@ export function toAppSummary(report: AppReport): AppSummary {
 
 /**
  * Converts an app report to its `/mesoctl/v2` resource. `report` must be the detailed single-app report, with instances
- * and file contents. Instances whose version differs from `current`, the app's `lastConfigChangeAt`, are outdated. A
- * report contains that version only as its rollout's target.
+ * and file contents. Instances whose version differs from `current`, the app's `lastConfigChangeAt`, are outdated.
+ * Reports lack that field, so it defaults to the rollout's target.
  */
 export function toAppResource(report: AppReport, current = report.rollout?.to): AppResource {
   const { endedTasks = [], instances = [], spec } = report;
@@ -161,8 +161,8 @@ export function toRunSummary(run: RunReport): RunSummary {
 }
 
 /**
- * Converts a run report to its `/mesoctl/v2` resource. For an array or gang run, the tasks come from the given page of
- * members. Other runs ignore the page.
+ * Converts a run report to its `/mesoctl/v2` resource. The tasks come from the given page of members for an array or
+ * gang, and from the run's attempts otherwise.
  */
 export function toRunResource(run: RunReport, { members, next }: RunMembersPage): RunResource {
   return {
@@ -174,7 +174,7 @@ export function toRunResource(run: RunReport, { members, next }: RunMembersPage)
   };
 }
 
-/** Returns one task per attempt, oldest first, for a run that is neither an array nor a gang. */
+/** Returns one task for each recorded attempt, oldest first, for a run that is neither an array nor a gang. */
 export function toRunTasks(run: Run): readonly TaskResource[] {
   const { earlierTasks = [], ending, endedAt, place, startedAt } = run;
   const earlier = earlierTasks.map(toEndedTask).reverse();

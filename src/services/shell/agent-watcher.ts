@@ -108,7 +108,8 @@ export class AgentWatcher {
   }
 
   #handleEvent(event: extension.Event): void {
-    // The framework subscribes only after SUBSCRIBED, so no run starts before the limits are known.
+    // The scheduler's framework subscribes only after this stream's SUBSCRIBED event, so no run starts before the
+    // limits are known.
     if (event.type === 'SUBSCRIBED' || event.type === 'RUN_LIMITS_UPDATED')
       this.#options.post({ kind: 'run-limits', limits: event.run_limits ?? [] });
     switch (event.type) {

@@ -24,8 +24,8 @@ export class DriverVolumeGate {
   ) {}
 
   /**
-   * Registers each stored app's role as the owner of its driver volumes. No owners are recorded for apps that were
-   * deployed under an earlier release or while the cluster was unsecured.
+   * Registers each stored app's role as the owner of its driver volumes. This is needed for apps deployed under an
+   * earlier release or while the cluster was unsecured, whose volumes have no recorded owner yet.
    */
   async adoptStoredVolumes(): Promise<void> {
     if (this.#hasAdopted) return;

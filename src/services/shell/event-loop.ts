@@ -66,7 +66,8 @@ export class EventLoop {
   }
 
   /**
-   * Resolves once the core has handled the events posted so far. Each tick of Node's event loop runs at least one step.
+   * Resolves once the core has handled the events posted so far. It waits one tick of Node's event loop per queued
+   * step, because each tick runs at least one step.
    */
   async whenHandled(): Promise<void> {
     for (let left = this.#loop.queueLength; left > 0; left -= MAX_STEP_EVENTS) await nextTurn();

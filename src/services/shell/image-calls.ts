@@ -60,7 +60,10 @@ export class ImageCalls {
     }
   }
 
-  /** Pulls the definition's images on the given agents. Resolves to the first failure, or to undefined. */
+  /**
+   * Pulls the definition's images on the given agents, and resolves to the first failure's message, if any. Ignores the
+   * outcome NO_AGENT, and all failures of a workload that may fetch its registry credentials at launch.
+   */
   async pull({ agentIds, imageDigests, spec }: PullEffect, termEnded: AbortSignal): Promise<string | undefined> {
     const signal = AbortSignal.any([termEnded, AbortSignal.timeout(PULL_TIMEOUT_MS + RESPONSE_MARGIN_MS)]);
     const pulls = imagesOf(spec).flatMap((image) => {

@@ -1,8 +1,7 @@
 /**
  * Leader election among services processes. The lease holder schedules; standbys track its address to forward requests.
- *
- * Invariant: `lead` starts only while this process holds the lease. It continues through a pause, and if another process
- * has acquired the lease meanwhile, the masters reject its writes, launches and renewals.
+ * Invariant: `lead` starts only while this process holds the lease. It keeps running after the process was paused; if
+ * another process acquired the lease meanwhile, the masters reject this process's writes, launches and renewals.
  */
 
 import { BackOff, nextBackoffMs } from '../../base/backoff.js';
@@ -78,9 +77,9 @@ export class Leadership {
   }
 
   /**
-   * Acquires the lease and runs one scheduling term. Returns the heap usage before the term, in MB. The lease and any
-   * caught error reference the term's state, so they must not outlive this method, or they would prevent garbage
-   * collection.
+   * Acquires the lease and runs one scheduling term. Returns the heap usage before the term in MB, or Infinity if no
+   * term began. The lease and any caught error must not outlive this method, because they would keep the term's state
+   * from being garbage collected.
    */
   async #attempt(backOff: BackOff): Promise<number> {
     const { logger, signal } = this.#options;
@@ -130,7 +129,10 @@ export class Leadership {
     }
   }
 
-  /** Doubles the TTL after repeated losses, because a slower failover is better than terms that are too short for any work. */
+  /**
+   * Doubles the TTL after repeated losses of the lease, and resets it after an isolated loss. A slower failover is
+   * better than terms that are too short for any work.
+   */
   #adaptTtl(): void {
     const { monotonicMs } = systemClock.now();
     this.#ttlMs = monotonicMs - this.#lostAtMs < REPEATED_LOSS_MS ? nextBackoffMs(this.#ttlMs, MAX_TTL_MS) : TTL_MS;

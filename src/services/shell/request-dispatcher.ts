@@ -177,7 +177,8 @@ export class RequestDispatcher implements ActiveScheduler {
   }
 
   async supportsReleases(): Promise<boolean> {
-    // Skip the check if a project exists. Otherwise, losing agents could make clients deploy it as separate apps.
+    // Skip the check if a project exists. Otherwise the loss of the upgraded agents could make clients deploy that
+    // project as separate apps.
     return this.view.projects.size > 0 || (await this.#options.gate?.checkReleases('a project')) === undefined;
   }
 
@@ -278,8 +279,8 @@ export class RequestDispatcher implements ActiveScheduler {
 }
 
 /**
- * Returns an error if a definition exceeds the memory limit and has grown. The store limits only the compressed size,
- * but each version in a history is held in memory and encoded again at every change.
+ * Returns an error if a definition exceeds the memory limit and is new or has grown. The store limits only the
+ * compressed size, but each version in a history is held in memory and encoded again at every change.
  */
 function validateMemory(id: string, spec: SpecWithFiles, before: SpecWithFiles | undefined): string | undefined {
   const { bytes } = measureDefinition(spec);

@@ -186,7 +186,7 @@ export async function runSchedulingTerm(
     await Promise.race([failed, hasTeams.promise.then(nextTurn)]);
     onReady(dispatcher);
     pollUsage(operator, signal, (workloads) => {
-      // Drop usage reported under a different role, because the id may just have been reused by another role.
+      // Drop usage whose role is not the workload's current role. It may belong to a deleted workload with the same id.
       const roleOf = (id: string) => (machine.view.apps.get(id)?.spec ?? machine.jobs.jobs.get(id)?.spec.run)?.role;
       const current = workloads.filter(({ id, role }) => role === roleOf(id));
       post({ kind: 'usage', usage: new Map(current.map(({ id, load }) => [id, load])) });

@@ -43,7 +43,10 @@ export function pinnedName(digests: ImageDigests | undefined, name: string): str
   return digest === undefined ? name : `${name}@${digest}`;
 }
 
-/** Returns the entries of `digests` for the images that the definition uses, or undefined if there are none. */
+/**
+ * Returns the entries of `digests` for the images that the definition uses, or undefined if there are none.
+ * `omitsAlwaysPulled` leaves out the images that are always pulled.
+ */
 export function selectPins(
   spec: SpecWithImages,
   digests: ImageDigests | undefined,

@@ -37,7 +37,10 @@ export class InstanceJournal {
   #nextNumber = 0;
   #bytes = 0;
   #maxBytes = 0;
-  /** The number of instances that recent steps would have written without the journal. It halves at each `tick`. */
+  /**
+   * The number of instances that recent steps would have written without the journal, plus `PAGE_LOAD` per page. It
+   * halves at each `tick`.
+   */
   #load = 0;
 
   constructor(pages: InstancePages) {

@@ -69,7 +69,10 @@ async function fetchDetail(
   };
 }
 
-/** Selects the tasks whose logs are shown: the one that the verdict names, then the services' tasks round-robin. */
+/**
+ * Selects the tasks whose logs are shown, taking them from the services in turn. The task that the verdict names is put
+ * first if it would otherwise be missing.
+ */
 async function fetchLogTasks(
   services: ProjectSource,
   project: ProjectResource,
@@ -92,7 +95,7 @@ async function fetchLogTasks(
     .sort(([a], [b]) => a - b)
     .slice(0, MAX_FOLLOWED_TASKS)
     .map(([, task]) => task);
-  // Add the task that the verdict names if it is missing, which happens if a rollback removed its service.
+  // Add the task that the verdict names if it is missing, for example because a rollback removed its service.
   const { name, task } = causeOf(project).subject;
   const key = task && taskRowKey(frameworkId, task);
   if (key && !tasks.some((one) => one.key === key))

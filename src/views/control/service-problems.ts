@@ -27,7 +27,10 @@ const NO_SERVICES: ServicesStatus = { total: 0, first: [] };
 /** Sentinel status after a denied request. It stops further requests, each of which would add to the audit log. */
 const FORBIDDEN: ServicesStatus = { ...NO_SERVICES };
 
-/** Polls the scheduler once. On failure, returns `before` with the error. */
+/**
+ * Polls the scheduler once. If access is denied, returns `FORBIDDEN`. On any other failure, returns `before` with the
+ * error.
+ */
 export async function fetchServiceProblems(
   { connect }: ServiceProblemsSource,
   signal: AbortSignal,

@@ -9,8 +9,8 @@ import { collectTaskWarnings } from '../fields/services/task-warnings.js';
 import { toEvidence, withEvidence } from './explanation.js';
 
 /**
- * Appends the app's warnings to the explanation. A warning's advice does not replace the verdict's, unless the app is
- * only stabilizing or a secret is unavailable, which must be fixed first.
+ * Appends the app's warnings to the explanation. The first warning's advice is used only if the verdict has none or is
+ * `stabilizing`. Any advice on an unavailable or outdated secret takes precedence over both.
  */
 export function withAppWarnings(report: AppReport, explanation: WhyExplanation): WhyExplanation {
   const ofTasks = collectTaskWarnings(report).map(({ commands, message, remedy }) =>

@@ -76,8 +76,8 @@ function maintenanceText({ instances = [], wait }: AppReport): string | undefine
 }
 
 /**
- * Describes the last task failure. Returns undefined if the verdict is about that failure, or if a later definition was
- * deployed successfully.
+ * Describes the last task failure, if any. Returns undefined if the verdict is about that failure, or if there is no
+ * rollout and no instance has the failed version.
  */
 function lastFailureText({ instances = [], lastFailure, rollout, verdict }: AppReport): string | undefined {
   if (lastFailure === undefined || lastFailure.taskId === verdict.subject.task) return undefined;

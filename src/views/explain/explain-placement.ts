@@ -45,7 +45,10 @@ const OWN_RULES: ReadonlySet<OfferRejectionReason> = new Set([
 const WITH_ROOM: ReadonlySet<string> = new Set(['AVAILABLE', 'DRF_ORDER', 'FILTERED', 'OFFERED', 'SUPPRESSED']);
 const SIGNS: Readonly<Record<string, string>> = { IS: '=', CLUSTER: '=', LIKE: '~' };
 
-/** Explains why the app waits for resources. Returns undefined if it does not. */
+/**
+ * Explains why the app waits for resources. Returns undefined if the master has nothing to add, for example if the app
+ * is not waiting, is in backoff or has `instances: all`.
+ */
 export async function explainAppPlacement(
   client: Client,
   { reservations = [], spec, verdict, wait }: AppReport,

@@ -22,7 +22,7 @@ export interface AwaitedChange {
   readonly name: string;
   /** The version that the change created. The default is the app's version when the wait begins. */
   readonly version?: string | undefined;
-  /** The kind of change. An unchanged app (`none`) is awaited only if its previous change has not succeeded. */
+  /** The kind of change. For `none` (an unchanged app), the wait is skipped if `ChangeWait.#isAtRest` is true. */
   readonly change?: string | undefined;
   /**
    * Polled before the wait, for a change that the scheduler starts by itself. Returns true once the change has started,
@@ -146,7 +146,8 @@ class ChangeWait {
       version ??= first?.version;
       verdict = first?.verdict;
       if (change.change === 'none' && (await this.#isAtRest(name, verdict))) return undefined;
-      // A failure from before this command is ignored until another task fails, because its cause may be fixed.
+      // If the app has already failed and a retry is due soon, that failure is ignored, because its cause may have been
+      // fixed.
       const staleTask = await this.#findStaleFailure(name, first);
       const explained = new Set<VerdictCode>();
       for (let app = first; verdict !== undefined; verdict = app?.verdict) {
@@ -233,7 +234,10 @@ class ChangeWait {
     return true;
   }
 
-  /** Whether an unchanged app needs no wait: it is ok, or it has ready instances and its last deployment succeeded. */
+  /**
+   * Whether an unchanged app needs no wait. That is so if its verdict is ok, or if it is pending but the app has ready
+   * instances, has finished its last deployment successfully, and is neither stabilizing nor rolling back.
+   */
   async #isAtRest(name: string, verdict: Verdict | undefined): Promise<boolean> {
     if (verdict?.state !== 'pending') return verdict?.state === 'ok';
     const report = await this.#report(name);

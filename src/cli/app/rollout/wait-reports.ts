@@ -81,7 +81,8 @@ export async function describeLastOutput(task: string | undefined, cluster: Serv
 }
 
 /**
- * Merges the errors' messages into one error. The code TASK_FAILED takes precedence over other codes, such as TIMEOUT.
+ * Merges the errors' messages into one error, based on the first TASK_FAILED error or else the first error. An error
+ * that is not a MesoError is returned unchanged, unless a TASK_FAILED error precedes it.
  */
 export function combineErrors(errors: readonly unknown[]): unknown {
   const first = errors.find((error) => !(error instanceof MesoError) || error.code === 'TASK_FAILED') ?? errors[0];

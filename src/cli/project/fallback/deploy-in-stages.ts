@@ -214,8 +214,8 @@ function specOf({ value }: SourceDocument): AppSpec | undefined {
 }
 
 /**
- * Returns steps that stop the apps to be pruned and free their routes and aliases. Each step runs in the first stage in
- * which another app needs such a route or alias. The apps are deleted only after the last stage.
+ * Returns a step for each app to be pruned whose route, alias or name another app takes over. The step stops the app
+ * and frees its routes and aliases, in the first stage that needs them. The app is deleted only after the last stage.
  */
 async function releaseSteps(
   pruned: readonly AppReport[],

@@ -18,8 +18,8 @@ export function findDeniedVolumeAction(
   access: VolumeAccess,
   { creator = '', role }: { readonly role: string; readonly creator?: string | undefined },
 ): Action | undefined {
-  // `access_sandboxes` gets no user, so only an --acls rule for any user matches. A volume's Unix user is known only
-  // from the disk, and the transfer checks it later.
+  // `access_sandboxes` is checked without a Unix user, so it matches only --acls rules that cover all users. The
+  // volume's user is known only from the disk, so the transfer checks it later.
   const values = { view_roles: role, create_volumes: role, destroy_volumes: creator, access_sandboxes: undefined };
   return VOLUME_ACTIONS[access].find(
     (action) => !exchange.approves(action, { value: values[action], owner: creator, roles: [role], users: [] }),

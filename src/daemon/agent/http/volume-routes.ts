@@ -210,8 +210,8 @@ function knownVolumes({ transfers }: AgentHandlerContext, view: AgentView): read
 }
 
 /**
- * Returns a volume's size. A shared volume cannot grow, so plain disk with the same reservation role and labels counts
- * as part of it.
+ * Returns a volume's size in MB. A shared volume cannot grow, so if its reservation has labels, plain disk reserved
+ * with the same role and labels is added to its size.
  */
 function sizeMbOf(volume: mesos.Resource, disks: readonly mesos.Resource[]): number {
   const reservationOf = ({ reservations }: mesos.Resource) => reservations?.at(-1);

@@ -60,8 +60,8 @@ export class DockerEngineImages {
   }
 
   /**
-   * Pulls the container's image unless its role may use a cached one. `sandboxDir` has the task's fetched files, if any. Throws the errors of
-   * `pullDockerImage`.
+   * Pulls the container's image, unless `roles` may use a cached copy and no pull is forced. `sandboxDir` has the
+   * task's fetched files, if any. Throws the errors of `pullDockerImage`.
    */
   async provide(
     container: mesos.ContainerInfo,
@@ -93,9 +93,9 @@ export class DockerEngineImages {
   }
 
   /**
-   * Describes the image in Docker's cache, if `roles` may use it. `isLocal` marks an image that was built or loaded
-   * locally, and so has no digest in its repository. The result omits the digest, because Docker with containerd's
-   * store assigns digests to local images too.
+   * Describes the image in Docker's cache. Returns undefined if it is missing, `roles` may not use it, or its
+   * repository is being pulled with credentials. `isLocal` marks an image that Docker cannot find by a digest of its
+   * repository. The result omits the digest, because with containerd's store it may be that of a locally built image.
    */
   async findCached({ name, roles }: ImageLookupRequest, signal: AbortSignal): Promise<ImageSummary | undefined> {
     const { engine } = this.#options;

@@ -44,7 +44,10 @@ export async function detectAgentInfo(
   return info;
 }
 
-/** Returns `gpu_model`, such as A100-SXM4-80GB, unless --attributes sets it. Different models are joined by slashes. */
+/**
+ * Returns the `gpu_model` attribute, such as A100-SXM4-80GB, with different models joined by slashes. The result is
+ * empty if no model is known or --attributes sets that attribute.
+ */
 export function detectAttributes(
   { attributes = [] }: mesos.AgentInfo,
   gpus: readonly Pick<Gpu, 'model'>[],

@@ -156,8 +156,8 @@ export class LaunchPreparer {
   }
 
   /**
-   * Resolves the owner for a task's directories. Only root can chown; a non-root agent's tasks run as the agent or fail
-   * in the containerizer.
+   * Resolves the owner for a task's directories. Returns undefined, which means the agent's own user, unless `user` is
+   * given, user switching is enabled and the agent runs as root.
    */
   async idsOf(user: string | undefined): Promise<UserIds | undefined> {
     const canChown = this.#options.config.switchUser && process.getuid?.() === 0;

@@ -63,7 +63,8 @@ export async function recoverContainerStates(
 /** Returns the role of each checkpointed container, by container id. A nested container has that of its root. */
 export function readContainerRoles({ containers, executors, tasks }: CheckpointState): ReadonlyMap<string, string> {
   const roles = new Map<string, string>();
-  // An executor with neither resources nor tasks has no known role, so its container id serves as a unique one.
+  // If the executor's resources name no role, its container id serves as a role that no other executor shares. The next
+  // loop replaces it if the executor has tasks.
   for (const { container_id: id, executor_info } of executors)
     roles.set(id.value, executor_info?.resources?.[0]?.allocation_info?.role ?? id.value);
   for (const { container_id: id, task_info } of tasks)

@@ -92,8 +92,9 @@ export function affectsRights({ kind }: RecordKey): boolean {
 type Records = Pick<RecordStore, 'all' | 'get'>;
 
 /**
- * Converts an account to a caller. Returns undefined if it cannot log in: it is a member without a team, its level is
- * from a later version, or an earlier version let it take the services principal's name.
+ * Converts an account to a caller. Returns undefined if the account has no rights, such as a member without a team or
+ * an account with a level from a later version. Also returns undefined if it has the services principal's name, which
+ * earlier versions allowed.
  */
 export function accountToCaller(
   records: Records,
@@ -127,7 +128,10 @@ function rightsOf(records: Records, { user }: security.StoredUser, token?: secur
   };
 }
 
-/** Returns an account as the API shows it. A member has the rights that its teams give it now. */
+/**
+ * Returns an account as the API shows it. A team member or an external account is shown with its current derived
+ * rights.
+ */
 export function publicUser(records: Records, stored: security.StoredUser): security.User {
   const user = { ...stored.user, has_password: stored.password !== undefined };
   const rights = user.member === true || user.external !== undefined ? rightsOf(records, stored) : undefined;

@@ -399,9 +399,8 @@ export class MasterAccounts implements Accounts {
 }
 
 /**
- * Returns an error message if one more token would exceed the share of the cluster's token limit that the account or
- * one of its teams may use. Tokens of other accounts count too if those accounts have a role in common with this
- * account.
+ * Returns an error message if one more token would exceed the account's share, or one of its teams' shares, of the
+ * cluster's token limit. The account's usage includes the tokens of all accounts with a role that its own roles cover.
  */
 export function findExceededTokenShare(records: RecordStore, account: security.StoredUser): string | undefined {
   const { roles = [] } = publicUser(records, account);
@@ -436,7 +435,8 @@ function changeRights(before: security.User, wanted: security.SetUser): security
     roles: roles === undefined ? before.roles : (roles.names ?? []),
     run_as: run_as === undefined ? before.run_as : (run_as.names ?? []),
   };
-  // Require both a level and roles: a level alone would give a former team member rights on the whole cluster.
+  // Unless the member becomes an admin, require both a level and roles: a level alone would give it rights on the whole
+  // cluster.
   if (before.member === true && (level ?? roles ?? run_as) !== undefined && level !== 'ADMIN' && !(level && roles))
     return reject(
       'invalid',

@@ -78,8 +78,9 @@ export class TeamRecords implements TeamPlanner {
   }
 
   /**
-   * Returns the local accounts to store as team members: a new account for each unknown name, and each existing account
-   * that is bound only to this team's roles.
+   * Returns the local accounts to store as team members: a new account for each unknown name, and each listed
+   * non-framework account that is bound only to this team's roles. Returns `conflict` for a reserved name, a non-admin
+   * with other rights of its own, or too many accounts.
    */
   #planAccounts(team: Team, origin: AccountOrigin): readonly StoredUser[] | Rejection {
     const accounts: StoredUser[] = [];

@@ -145,10 +145,11 @@ export type MasterEvent =
 
 /**
  * The contents of the durable registry (src/wire/proto/DESIGN.md#registry). Its operations behave as follows:
- * - `admit_agent` and `admit_framework` are rejected if the id exists or is tombstoned.
+ * - `admit_agent` is rejected if the agent is admitted, unreachable or gone.
+ * - `admit_framework` is rejected for a tombstoned id, and overwrites an existing entry.
  * - `update_agent` and `update_framework` replace the info and are rejected for an unknown id. The latter also clears
  *   `disconnectedAt`.
- * - `mark_agent_unreachable` moves an admitted agent, and `mark_agent_gone` an admitted or unreachable one.
+ * - `mark_agent_unreachable` applies to an admitted agent, and `mark_agent_gone` to an admitted or unreachable one.
  * - `mark_agent_reachable` admits an unreachable or unknown agent, and is rejected for a gone one.
  * - `remove_framework` leaves a tombstone, even for an unregistered id. `prune` ignores absent ids.
  * - `drain_agent` and `deactivate_agent` apply to admitted and unreachable agents until `reactivate_agent`, or until

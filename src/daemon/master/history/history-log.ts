@@ -62,7 +62,7 @@ export class HistoryLog {
   readonly unwritten = new Map<string, Uint8Array | undefined>();
   readonly deliveries = new Map<string, history.DeliveryState>();
   readonly evictedUntil: Map<string, number>;
-  /** When a problem last opened, changed or was resolved. */
+  /** When a problem last opened, changed or was resolved, or the clock was last set back. */
   lastTransitionAt = 0;
   readonly #partitions = new Map<string, Partition>();
   readonly #open = new Map<string, Entry>();
@@ -226,8 +226,8 @@ export class HistoryLog {
   }
 
   /**
-   * Returns the history that matches `request` and is visible to `viewer`. `hostOf` looks up an agent's advertised
-   * host, which the entries do not store.
+   * Returns the history that matches `request` and is visible to `viewer`. The subject filter does not apply to changes
+   * that have no framework. `hostOf` looks up an agent's advertised host, which the entries do not store.
    */
   query(
     request: history.GetHistory,

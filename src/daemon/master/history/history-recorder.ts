@@ -18,8 +18,8 @@ const STATE_KEY = 'state';
 /** How often an idle leader writes the history state, so that the next leader can tell when recording stopped. */
 const HEARTBEAT_SECONDS = 60;
 /**
- * The shortest leaderless period that is recorded as a gap. A shorter period fits between two runs of problem
- * detection.
+ * The shortest leaderless period that is recorded as a gap. A shorter period is ignored, because it fits between two
+ * runs of problem detection.
  */
 const MIN_GAP_SECONDS = 5;
 const MAX_TITLE_CHARS = 400;

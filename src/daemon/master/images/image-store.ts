@@ -162,7 +162,11 @@ export class ImageStore {
     return visible.map((image) => ({ ...this.catalog.describe(image), copies: copiesOf(image) }));
   }
 
-  /** Deletes images and returns them. `keep` must include the images that tasks use. */
+  /**
+   * Deletes the untagged images that are not in `keep`, and returns them. With `name`, first removes the matching tags,
+   * and considers only that image. Without `name`, also keeps the images that a deployment may be about to use. `keep`
+   * must include the images that tasks use.
+   */
   prune({ keep, name }: images.PruneImages, caller: Caller): Promise<images.ClusterImage[] | Rejection> {
     return this.#decisions.run(async () => {
       const candidates = this.#select(name, caller, 'change_secrets');
@@ -237,7 +241,10 @@ export class ImageStore {
     return this.#options.approver.approves(caller, action, { roles: this.catalog.repository(repository).roles });
   }
 
-  /** Authorizes a push, and reserves space for the blobs whose sizes are known. */
+  /**
+   * Authorizes a push. Once the sizes of all missing blobs are known, checks the limits and reserves space for those
+   * blobs.
+   */
   async #plan(push: ParsedPush, caller: Caller): Promise<PushPlan | Rejection> {
     const { approver, clock, config, registry } = this.#options;
     const { configBlob, exposed_ports, layers, repository, tag } = push;
@@ -274,8 +281,8 @@ export class ImageStore {
   }
 
   /**
-   * Returns a blob's size if the caller has uploaded it or may run an image that contains it, and otherwise undefined.
-   * Knowing a digest must not give access to the blob.
+   * Returns a blob's size if the caller has uploaded it to `repository` or may run an image that contains it. Otherwise
+   * returns undefined, so that a caller that only knows the digest must upload the blob before using it.
    */
   #provenSizeOf(digest: string, repository: string, caller: Caller): number | undefined {
     const reservation = this.#reservations.get(reservationKey(imageIdOf({ repository, digest }), caller));
@@ -350,8 +357,8 @@ export class ImageStore {
   }
 
   /**
-   * Rejects unless all masters support the image store. Once the registry has the new format it admits no older master,
-   * so a master that is down does not block a push.
+   * Rejects unless all masters are known to support the image store, or the registry format already requires that
+   * support. The second case lets a push succeed while a master is down.
    */
   async #checkMasters(): Promise<Rejection | undefined> {
     const { registry } = this.#options;

@@ -83,8 +83,8 @@ export class BlobReplication {
   }
 
   /**
-   * Asks every voting master to fetch the blobs. Resolves to true as soon as a majority has them, and to false if the
-   * copies are still in progress.
+   * Asks every voting master to fetch the blobs. Resolves to true as soon as a majority has them, to false if the
+   * copies are still in progress, and to a rejection if too many masters failed for a majority.
    */
   async copyToMajority(blobs: readonly SizedBlob[]): Promise<boolean | Rejection> {
     const voters = (await this.#members()).filter(({ role }) => role === 'voter');

@@ -90,8 +90,8 @@ export class Notifier {
   }
 
   /**
-   * Sends a test message. Success clears the receiver's backoff, so that a failed delivery is retried without further
-   * delay.
+   * Sends a test message, or returns a failure if the receiver was just tested. Success clears the receiver's backoff,
+   * so that a failed delivery is retried without further delay.
    */
   async test(stored: StoredReceiver): Promise<DeliveryFailure | undefined> {
     const [{ now }, { monotonicMs }] = [this.deps.history, this.deps.clock.now()];
@@ -109,8 +109,8 @@ export class Notifier {
 
   /** Posts a message to the receiver. Without a message, only checks the receiver's secret and destination. */
   async post({ receiver }: StoredReceiver, message?: Message): Promise<DeliveryFailure | undefined> {
-    // For a cluster-wide receiver, resolve the URL secret in the default role. If a team controlled that secret, it
-    // could redirect the notifications of the whole cluster to itself.
+    // For a cluster-wide receiver, require a URL secret that the default role may use. A team's own secret would let
+    // that team redirect the notifications of the whole cluster.
     const { format, role = DEFAULT_ROLE, url_secret: name } = receiver;
     const secret = this.deps.secrets.resolve({ name }, role);
     if (isRejection(secret)) return { error: secret.message };

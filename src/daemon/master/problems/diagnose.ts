@@ -81,8 +81,9 @@ function markPlanned({ planned }: MachineCauses, symptom: Symptom): Symptom {
 }
 
 /**
- * Enriches each symptom from earlier evaluations and task failures. It adds the original start time (which restarts in
- * a crash loop would reset), the unreachable agent on which the task last ran, and any unavailable image registry.
+ * Enriches each symptom from earlier evaluations and task failures. A symptom with unchanged severity keeps its
+ * original start time, which a crash loop would otherwise reset. A waiting symptom without agents gets the unreachable
+ * agent on which its task last ran. Any unavailable image registry is also added.
  */
 function withHistory({ before, view }: Observation, symptoms: readonly Symptom[]): Symptom[] {
   const known = new Map([...before.values()].flatMap((problem) => problem.symptoms ?? []).map((one) => [one.id, one]));

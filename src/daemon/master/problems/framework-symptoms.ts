@@ -81,8 +81,8 @@ function* ofFailures({ now, view }: Observation): Generator<FrameworkSymptom> {
   const start = now - FAILURE_WINDOW_SECONDS;
   for (const [key, group] of view.taskEvidence.failures) {
     const { agentId, at, frameworkId, isAgentLost, role, taskId, user } = group;
-    // Skip old failures. Also skip tasks lost with an agent that is not listed as unreachable, which is taken as a
-    // deliberate removal.
+    // Skip old failures. Also skip tasks lost with an agent that is not listed as unreachable, because that agent is
+    // assumed to have been removed on purpose.
     if (at <= start || (isAgentLost && !view.unreachableAgents.has(agentId))) continue;
     const recent = [...group.counts].filter(([second]) => second > start);
     const count = recent.reduce((sum, [, one]) => sum + one, 0);

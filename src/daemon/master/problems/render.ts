@@ -53,12 +53,15 @@ export function renderProblem(problem: Problem, viewer?: ProblemViewer): Problem
   };
 }
 
-/** Returns the visible problems, root causes first. */
+/** Returns the visible problems, sorted by `compareProblems`. */
 export function renderProblems(problems: Iterable<Problem>, viewer?: ProblemViewer): Problem[] {
   return [...problems].flatMap((problem) => renderProblem(problem, viewer) ?? []).sort(compareProblems);
 }
 
-/** Orders by severity, then cause, then apps first, then oldest first, since a failure precedes its consequences. */
+/**
+ * Orders by severity, then by cause, then apps first. Among the remaining ties, the oldest comes first, because a
+ * failure precedes its consequences.
+ */
 export function compareProblems(a: Problem, b: Problem): number {
   return (
     compareSeverity(a, b) ||

@@ -98,7 +98,8 @@ export class TermProblems {
 
   /**
    * Merges `found` with the problems from before a leader or scheduler change, which stay open until `#holdEndOf`. A
-   * new problem that only repeats their symptoms is dropped, unless its cause is MACHINE.
+   * found problem replaces the inherited problem with the same id, unless it has fewer symptoms. A new problem that
+   * only repeats inherited symptoms is dropped, unless its cause is MACHINE.
    */
   #withInherited({ before, now, view }: Observation, found: readonly Problem[]): ReadonlyMap<string, Problem> {
     const open = new Map<string, Problem>();

@@ -240,8 +240,8 @@ export class SecretStore {
   }
 
   /**
-   * Returns `wanted`, trimmed to fit the storage limits. Its least important versions are dropped as needed, so that a
-   * secret can still be rotated at the limit.
+   * Returns `wanted`, trimmed to fit the storage limits, or a rejection if it cannot fit. Its least important versions
+   * are dropped as needed, so that a secret can still be rotated at the limit.
    */
   #fitIntoLimits(
     name: string,

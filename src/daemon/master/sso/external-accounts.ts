@@ -19,7 +19,9 @@ import { SEALED_RECORDS } from '../secrets/secret-records.js';
 import type { CiJob } from './ci-tokens.js';
 import type { Person } from './oidc-client.js';
 
-/** The lifetime and number of a person's tokens. A login beyond `maxCount` evicts the account's oldest token. */
+/**
+ * The lifetime and maximum number of a person's tokens. A login beyond `maxCount` evicts the account's oldest token.
+ */
 const PERSON_TOKENS = { ttlSeconds: 12 * 3_600, maxCount: 50 };
 const CI_TOKENS = { ttlSeconds: 30 * 60, maxCount: 200 };
 const MAX_CI_LOGINS_PER_TEAM = 5_000;
@@ -149,8 +151,8 @@ function findOrCreate(
     .flatMap((one) => [one, one + suffix])
     .find((one) => USER_NAME.test(one) && records.get('user', one) === undefined);
   if (name === undefined) return reject('conflict', `Cannot create the account: the name ${names[0]} is taken`);
-  // Store UNKNOWN_LEVEL, because the real level is derived on each request. A master that cannot derive it then rejects
-  // the account.
+  // Store UNKNOWN_LEVEL, because the real level is derived on each request. A master that cannot derive the level sees
+  // UNKNOWN_LEVEL and rejects the account.
   return { account: createTokenId(), user: { name, level: 'UNKNOWN_LEVEL', created_at: nowMs / 1000, external } };
 }
 

@@ -41,7 +41,7 @@ export class LoginRefresher {
     private readonly connect: () => Promise<Pick<OidcClient, 'identify' | 'provider' | 'refresh'> | Rejection>,
   ) {}
 
-  /** The last refresh error of any signed-in account, or undefined if there is none. */
+  /** The error of one signed-in account whose last refresh failed, or undefined if there is no such account. */
   get error(): string | undefined {
     return this.#signedIn()
       .map((stored) => this.#attempts.get(stored)?.error)
@@ -104,8 +104,8 @@ export class LoginRefresher {
   }
 
   /**
-   * Fetches a person's current groups from the provider. Returns undefined if the account has no refresh token, or has
-   * changed meanwhile.
+   * Fetches a person's current groups from the provider. Returns undefined if the account has no readable refresh
+   * token, belongs to another issuer, or has changed since `stored` was read.
    */
   async #fetchGroups(stored: StoredUser): Promise<readonly string[] | Rejection | undefined> {
     const client = await this.connect();

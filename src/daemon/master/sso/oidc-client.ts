@@ -1,7 +1,7 @@
 /**
- * The requests to an OpenID Connect provider. Import this module only dynamically, because it loads `openid-client`.
- *
- * A rejection has the code `unauthenticated` if the provider has refused the grant, and `unavailable` otherwise.
+ * The requests to an OpenID Connect provider. Import this module only dynamically, because it loads `openid-client`. A
+ * rejection has the code `unauthenticated` if the grant is refused or does not match the sign-in, `conflict` if the
+ * provider has no device flow, and `unavailable` otherwise.
  */
 import * as oidc from 'openid-client';
 import { type Rejection, reject } from '../../../base/rejection.js';

@@ -70,8 +70,8 @@ export class InternalStore {
 
   /**
    * Returns a client's limits, raised by the usage of the internal namespaces so that this usage does not count against
-   * the client. Raising the limits lets masters of all releases reach the same result when they apply the client's
-   * write.
+   * the client. The limits are raised instead of changing how usage is counted, so that masters of all releases reach
+   * the same result when they apply the client's write.
    */
   exemptFrom(limits: registry.StoreLimits): registry.StoreLimits {
     const { bytes, namespaces } = this.#used;

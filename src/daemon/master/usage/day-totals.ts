@@ -29,7 +29,10 @@ export function addTotal(totals: DayTotals, key: string, amounts: Amounts): void
   totals.set(key, addAmounts(totals.get(key) ?? emptyAmounts(), amounts));
 }
 
-/** Merges the smallest rows of the teams that exceed their max-min fair share of the limit. No amount is dropped. */
+/**
+ * Fits the totals into `MAX_DAY_BYTES` by merging the smallest rows of each team that exceeds its max-min fair share of
+ * that limit. No amount is dropped.
+ */
 export function limitTotals(totals: DayTotals): DayTotals {
   if (bytesOf(totals) <= MAX_DAY_BYTES) return totals;
   const byTeam = groupBy([...totals], ([key]) => topLevelRole(key.split('\n', 1)[0] ?? ''));

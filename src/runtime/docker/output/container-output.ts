@@ -119,8 +119,8 @@ export class ContainerOutput {
   }
 
   /**
-   * Copies Docker's log until the container has exited. If the log cannot be read, reports a gap in the output and
-   * returns false.
+   * Copies Docker's log until the container has exited or is removed, or `close` is called. If Docker repeatedly
+   * refuses to read the log, reports a gap in the output and returns false.
    */
   async #copyLog(files: OutputFiles): Promise<boolean> {
     const { container, engine } = this.#options;

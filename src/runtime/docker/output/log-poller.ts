@@ -51,8 +51,8 @@ export class LogPoller {
   }
 
   /**
-   * Copies the new entries among the last `tail`. Returns false, and copies nothing, unless the tail begins before
-   * `#anchor`.
+   * Copies the new entries among the last `tail`. Returns false, and copies nothing, unless the tail contains `#anchor`
+   * and at least one earlier entry.
    */
   async #copyTail(read: ReadLog, tail: number): Promise<boolean> {
     if (this.#anchor === undefined) return false;

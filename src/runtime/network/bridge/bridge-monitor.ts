@@ -93,7 +93,10 @@ export class BridgeMonitor {
     return (await this.checkFirewalls()).dns === undefined ? this.dns.addressIn(subnet) : undefined;
   }
 
-  /** Updates the agent's exceptions in the host's firewall, and logs new problems. Never rejects. */
+  /**
+   * Updates the agent's exceptions in the host's firewall, logs new problems, and returns all problems. The result is
+   * cached until the next poll. Never rejects.
+   */
   checkFirewalls(): Promise<FirewallProblems> {
     this.#firewallCheck ??= this.#findFirewallProblems().then((problems) => {
       for (const kind of Object.keys(problems) as (keyof FirewallProblems)[])

@@ -22,11 +22,11 @@ export interface FirewallChain {
   /** The firewall that generates the chain from its own configuration. */
   readonly manager: 'firewalld' | 'ufw' | undefined;
   /**
-   * Whether the chain's policy or a catch-all rule drops the packets that no rule accepts. Undefined if they are not
+   * What drops the packets that no rule accepts: the chain's policy or a catch-all rule. Undefined if they are not
    * dropped.
    */
   readonly dropsBy: 'policy' | 'rule' | undefined;
-  /** Whether a rule that the chain can reach names a mesoctl bridge. Rules that agents have added do not count. */
+  /** Whether a rule that the chain can reach names a mesoctl bridge. Rules that agents have added are ignored. */
   readonly namesBridge: boolean;
   /** The chain's own rules, as printed by iptables or nft. */
   readonly rules: readonly string[];

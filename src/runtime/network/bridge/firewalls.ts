@@ -25,7 +25,7 @@ export interface HostFirewalls {
 const LIMIT_SOURCES =
   'start the agent with --published-port-sources and the subnets of the masters, agents, ingresses and clients';
 
-/** Finds a firewall that drops forwarded container traffic, and to which the agent makes no exception. */
+/** Finds a firewall that drops forwarded container traffic, and to which the agent may not add exceptions. */
 export function findForwardingBlock(host: HostFirewalls): BridgeProblem | undefined {
   const chain = host.chains.find((one) => blocks(one, 'forward') && !mayOverride(one, host));
   if (chain === undefined) return undefined;
@@ -91,7 +91,10 @@ function buildExceptions({ rules }: FirewallChain, bridge: string): readonly str
   ];
 }
 
-/** Whether the chain drops container traffic at `hook`. A chain that names a mesoctl bridge is assumed not to. */
+/**
+ * Whether the chain drops container traffic at `hook`. A chain that names a mesoctl bridge is assumed to allow that
+ * traffic.
+ */
 function blocks(chain: FirewallChain, hook: FirewallChain['hook']): boolean {
   return chain.hook === hook && chain.dropsBy !== undefined && !chain.namesBridge;
 }
@@ -104,7 +107,10 @@ function mayOverride({ dropsBy, iptables, manager }: FirewallChain, host: HostFi
   return iptables !== undefined && manager === undefined && dropsBy === 'policy' && !findBypassedChain(host);
 }
 
-/** Finds a chain that filters incoming traffic, which published ports bypass unless their sources are limited. */
+/**
+ * Finds an input chain that drops traffic by default. Published ports bypass such a chain. Returns undefined if there
+ * is none, or if --published-port-sources protects those ports.
+ */
 function findBypassedChain({ chains, limitsSources }: HostFirewalls): FirewallChain | undefined {
   return limitsSources ? undefined : chains.find(({ dropsBy, hook }) => hook === 'input' && dropsBy !== undefined);
 }

@@ -83,7 +83,7 @@ export class ImageList {
     return this.all().find(({ names }) => names.includes(name)) ?? this.all().find(hasDigest);
   }
 
-  /** Returns the last digest that `roles` have seen for a tag. */
+  /** Returns the latest digest recorded for a tag, among the entries on which `roles` may rely. */
   findDigestOf(tag: string, roles: readonly string[]): string | undefined {
     return [...this.all()]
       .sort((a, b) => a.pulledAtMs - b.pulledAtMs)

@@ -22,7 +22,7 @@ async function main(signal: AbortSignal): Promise<void> {
     ...JSON.parse(plan),
     role,
     createsRepository: Boolean(process.env[BACKUP_INIT_VARIABLE]),
-    // Tie restic to this process. If it outlived this process, it would save a truncated archive.
+    // Kill restic when this process exits. Otherwise restic would see EOF on stdin and save a truncated archive.
     restic: new Restic(settings, { signal, start: startProcessTiedToParent }),
     clone: () => requestClone('.', signal),
     sleep: (ms) => delay(ms, undefined, { signal }),

@@ -34,8 +34,8 @@ interface ResticSnapshot {
  */
 export const RESTIC_STATUS = { failed: 1, noRepository: 10, locked: 11, notInstalled: 127 };
 /**
- * Matches the proxy and CA variables that restic inherits. A backup task has none, because the agent builds its
- * environment.
+ * Matches the proxy and CA variables that restic inherits from this process. In a backup task they are not set, because
+ * the agent builds the task's environment.
  */
 const NETWORK_VARIABLE = /^((HTTPS?|NO)_PROXY|(https?|no)_proxy|SSL_CERT_(FILE|DIR))$/;
 const TAG = 'mesoctl';
@@ -140,7 +140,8 @@ export class Restic {
     const { signal, start = startProcess } = this.options;
     signal?.throwIfAborted();
     const { HOME = '/', PATH = '/usr/bin:/bin', SSH_AUTH_SOCK = '', TMPDIR = '/tmp' } = process.env;
-    // Inherit a network variable only if the settings have it in neither upper nor lower case. restic reads both.
+    // Inherit a network variable only if the settings do not define it in upper or lower case. restic reads both
+    // spellings, so an inherited value could override the setting.
     const network = Object.entries(process.env).flatMap(([name, value = '']) =>
       NETWORK_VARIABLE.test(name) && !(name.toLowerCase() in this.settings || name.toUpperCase() in this.settings)
         ? [[name, value] as const]

@@ -59,7 +59,7 @@ export class VolumeClones {
   readonly #stagings = new Set<Staging>();
   /** The volumes that are being cloned, by the id of each container that uses them. */
   readonly #copying = new Map<string, readonly Volume[]>();
-  /** When each container's last pause ended, by `performance.now`. Infinity while it lasts. */
+  /** When each container's last pause ended, as a `performance.now` time. Infinity while the container is paused. */
   readonly #thawedAt = new Map<string, number>();
 
   constructor(options: VolumeClonesOptions) {

@@ -42,7 +42,10 @@ interface Transfer {
   readonly user: VolumeUser | undefined;
   /** The uids and gids of the users in `TransferRequest.runAs`. Undefined if the transfer is not restricted. */
   readonly readers: readonly UserIds[] | undefined;
-  /** Whether a restricted caller was admitted only because the volume is still empty and belongs to root. */
+  /**
+   * Whether the caller is restricted, and the volume is still empty and belongs to root. The check of the volume's
+   * owner is then skipped.
+   */
   readonly isUnclaimed: boolean;
   readonly signal: AbortSignal;
 }
@@ -168,7 +171,11 @@ export class VolumeTransfers {
     }
   }
 
-  /** For a caller restricted to the users in `runAs`, throws unless they include `user` and the volume's owner. */
+  /**
+   * For a caller restricted to the users in `runAs`, throws unless they include `user` and the volume's owner. The
+   * owner is not checked if the volume is empty and belongs to root, or if one of those users runs with the agent's own
+   * ids.
+   */
   async #authorize(
     staging: ImportStaging,
     { runAs, user }: Pick<TransferRequest, 'runAs' | 'user'>,

@@ -241,7 +241,8 @@ export class SchedulerConnection {
 
   #recordResponse({ headers, status }: HttpResponse): void {
     if (status >= 500) this.#markLost();
-    // Detect support for idempotency keys from the header. Skip a 404 without it, because unknown APIs never send it.
+    // Detect support for idempotency keys from the header. Ignore a 404 without the header, because the response for an
+    // unknown route never has it.
     else if (status !== 404 || STATUS_HEADER in headers) this.#honoursKeys = STATUS_HEADER in headers;
   }
 

@@ -88,7 +88,10 @@ function describeUnchanged(report: AppReport): DescribedChange {
   return { text: `no changes.${warning}`, hasChanges: false };
 }
 
-/** Lists the differences by their native keys, such as `mem 256 -> 512, env +MODE`. Returns '' if there are none. */
+/**
+ * Lists the differences by their native keys, such as `mem 256 -> 512, env +MODE`. Differences beyond `MAX_CHANGES` are
+ * only counted. Returns '' if there are none.
+ */
 export function formatAppSpecDiff(before: AppSpec, after: AppSpec): string {
   const [old, now] = [comparedFieldsOf(before), comparedFieldsOf(after)];
   const changed = Object.keys({ ...old, ...now }).filter((key) => !isDeepEqual(old[key], now[key]));

@@ -3,8 +3,8 @@ import { parseUtcOffset } from '../../../base/text/utc-offset.js';
 import type { Schedule } from '../../spec/job-spec.js';
 
 /**
- * Formats a due time as `2027-01-01 03:00:00 +01:00`. Uses the time zone of the job's first active schedule, so that
- * the result matches the cron pattern.
+ * Formats a due time as `2027-01-01 03:00:00 +01:00`. Uses the time zone of the job's first enabled schedule, or else
+ * of its first schedule, so that the result matches the cron pattern. The default is UTC.
  */
 export function dueTimeText(unixMs: number, schedules: readonly Schedule[]): string {
   const { timezone: timeZone = 'UTC' } = schedules.find(({ enabled }) => enabled) ?? schedules[0] ?? {};

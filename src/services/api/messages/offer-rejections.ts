@@ -5,7 +5,10 @@ import type { RunSpec } from '../../spec/job-spec.js';
 import { usesSecretsOrFiles } from '../../spec/secrets/secret-references.js';
 import type { FullAgents, OfferRejectionCount, OfferRejectionReason } from '../records/queues.js';
 
-/** Returns the reasons that declined an offer. Offers for other roles are left out if there is another reason. */
+/**
+ * Returns the reasons for which at least one offer was declined. `UnfulfilledRole` is left out if there is another
+ * reason.
+ */
 export function relevantRejections(rejects: readonly OfferRejectionCount[] = []): readonly OfferRejectionCount[] {
   const all = rejects.filter(({ declined }) => declined > 0);
   return all.length > 1 ? all.filter(({ reason }) => reason !== 'UnfulfilledRole') : all;

@@ -99,7 +99,10 @@ export function describeWaitReason({ needs, reason, role, since }: QueuedRun): s
   }
 }
 
-/** Returns sentences about where and when the run is planned, if it is. */
+/**
+ * Describes where and when the run is planned to start. Returns undefined if the run has no plan, or if its claim is
+ * blocked by QUOTA_HEADROOM.
+ */
 export function describePlan(
   { estimatedStartAt, plan, reason }: QueuedRun,
   now: number,

@@ -22,8 +22,8 @@ export function withInferredHealth(versions: readonly App[], rollout: Rollout | 
 }
 
 /**
- * Returns the newest version that has passed its stability period. Skips the versions from before the app's first
- * persistent volume, because their tasks would run without the data.
+ * Returns the newest version that has passed its stability period. If `versions[0]` has persistent volumes, skips the
+ * versions that have none, because their tasks would run without the data.
  */
 export function findLastHealthyVersion(versions: readonly App[]): App | undefined {
   const needsVolumes = hasPersistentVolumes(versions[0]?.spec ?? {});
@@ -31,8 +31,9 @@ export function findLastHealthyVersion(versions: readonly App[]): App | undefine
 }
 
 /**
- * Returns the newest healthy version that differs from the current one in more than its instance count and backup
- * settings. An app kept at zero instances has no healthy versions, so it falls back to any earlier release.
+ * Returns the newest healthy version that differs from the current one in more than its scaling and backup settings. If
+ * there is none and the app has zero instances, returns the newest differing version, because a version without
+ * instances cannot become healthy.
  */
 export function previousReleaseOf([current, ...older]: readonly App[]): App | undefined {
   const releaseOf = (app: App | undefined) => [

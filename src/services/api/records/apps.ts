@@ -16,7 +16,7 @@ export interface App {
   readonly version: string;
   /** Counts the app's versions from 1. It may be absent, so read it through `withVersionNumbers`. */
   readonly number?: number | undefined;
-  /** The version that created the app. Undefined if an earlier release created it. */
+  /** The version that created the app. Undefined if an older mesoctl release created the app. */
   readonly createdAt?: string | undefined;
   readonly lastScalingAt: string;
   /** Identifies the task configuration. Tasks started with another value are outdated. */
@@ -25,7 +25,10 @@ export interface App {
   readonly isDeleting: boolean;
   /** True if the deletion keeps the app's persistent volumes. */
   readonly keepsVolumes?: true | undefined;
-  /** True until this configuration has passed its stability period. Undefined in versions that an earlier release stored. */
+  /**
+   * True until this configuration has passed its stability period. Undefined in versions that an older mesoctl release
+   * stored.
+   */
   readonly isUnproven?: boolean | undefined;
   /** Why this version's deployment did not succeed. Set only after a newer version has replaced it. */
   readonly failure?: ChangeFailure | undefined;

@@ -25,7 +25,10 @@ export interface Instance {
   readonly appId: string;
   /** Launch counter. It starts at 1 and increases with each new task of the instance. */
   readonly incarnation: number;
-  /** The configuration that the task runs, or will run if the instance is waiting. The store and the reports name it `version`. */
+  /**
+   * The configuration that the task runs, or will run if the instance is waiting. The store and the reports call this
+   * field `version`.
+   */
   readonly configId: ConfigId;
   readonly phase: InstancePhase;
   readonly phaseSince: number;
@@ -171,7 +174,10 @@ export interface TaskFailure {
   readonly state: TaskState;
   readonly message: string;
   readonly cause?: FailureCause | undefined;
-  /** The configuration that the task ran. Marathon's API, the reports and the store use this name. */
+  /**
+   * The configuration that the task ran. The field is called `version` to match Marathon's API, the reports and the
+   * store.
+   */
   readonly version: ConfigId;
   readonly at: number;
 }

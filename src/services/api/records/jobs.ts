@@ -69,7 +69,10 @@ export interface Run {
         readonly hasDefinition?: true | undefined;
       }
     | undefined;
-  /** The account that the run is charged to. Undefined for anonymous callers and for runs of earlier releases. */
+  /**
+   * The account that the run is charged to. Undefined for anonymous callers and for runs that an older mesoctl release
+   * created.
+   */
   readonly account?: string | undefined;
   /**
    * The unmet conditions that block the run. Undefined if there are none, never empty. A blocked run keeps the state
@@ -220,7 +223,7 @@ export function findDecidingRun<One extends Run>(runs: readonly One[]): One | un
   return runs.find(({ state }) => state !== 'skipped') ?? runs[0];
 }
 
-/** Returns whether the run's current task has a log. A task that was never launched has none. */
+/** Returns whether the run's current task has a log. A task that was never placed, or whose launch failed, has none. */
 export function hasLog({ cause, place, startedAt }: Run): boolean {
   const hasFailedLaunch = cause === 'launch' || (cause === 'docker-engine' && startedAt === undefined);
   return place !== undefined && !hasFailedLaunch;

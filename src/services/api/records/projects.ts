@@ -21,7 +21,7 @@ export interface Release {
   readonly state: (typeof RELEASE_STATES)[number];
   /** A step for every service of the project, by app or job id. Each comes after the steps of its dependencies. */
   readonly steps: Readonly<Record<string, ReleaseStep>>;
-  /** The images that have last run on each volume, in this release or an earlier one. */
+  /** For each volume, the images that last used it, in this release or an earlier one. */
   readonly writers?: readonly VolumeWriter[] | undefined;
   readonly restore?: ProjectRestore | undefined;
   /** Why the release cannot leave the `preparing` state yet. */
@@ -88,7 +88,7 @@ export interface ReleaseStep {
   /** Whether the job's run is still due or has succeeded. Set only for a job that another service needs. */
   readonly migration?: 'due' | 'succeeded' | undefined;
   readonly runId?: string | undefined;
-  /** Number of consecutive failures that do not count as a crash loop, because a dependency was not ready. */
+  /** Number of consecutive failures that crash-loop detection ignores, because a dependency was not ready. */
   readonly excusedFailures?: number | undefined;
 }
 

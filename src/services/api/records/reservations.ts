@@ -36,8 +36,8 @@ export interface Reservation {
   /** True if only the data is retained, because the app was deleted or has no volumes of its own. */
   readonly isKept?: true | undefined;
   /**
-   * Pods only: total reserved CPUs. Shows whether an offer holds the whole reservation, because the tasks and the
-   * executor exit separately.
+   * Pods only: total reserved CPUs, used to check whether an offer holds the whole reservation. An offer may hold only
+   * a part, because the tasks and the executor exit separately.
    */
   readonly cpus?: number | undefined;
   /** True while an import is unfinished. No task starts on the reservation meanwhile. */
@@ -110,7 +110,7 @@ export function sharedVolumeIn({ appId = '' }: { readonly appId?: string | undef
   return appId.includes(':') ? appId.slice(1) : undefined;
 }
 
-/** Whether the reservation is retained although no app has its `appId`. */
+/** Whether the reservation is retained even if no app has its `appId`. */
 export function outlivesApp(reservation: Partial<Pick<Reservation, 'appId' | 'isKept'>>): boolean {
   return reservation.isKept === true || sharedVolumeIn(reservation) !== undefined;
 }

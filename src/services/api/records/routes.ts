@@ -96,8 +96,8 @@ export interface TaskEndpoint {
 }
 
 /**
- * Whether ACME can issue a certificate for the host. The HTTP-01 challenge cannot validate wildcards, and public CAs do
- * not issue for single labels or private addresses.
+ * Whether to try ACME for the host. Excludes single labels, IP addresses and wildcards, which the HTTP-01 challenge
+ * cannot validate.
  */
 export function isAcmeHost(host: string): boolean {
   return /^[^*]+\.[a-z]/.test(host);

@@ -74,8 +74,8 @@ function autoscaleApp(context: ServicesContext, appEntry: AppEntry, range: Autos
 function findHold({ state }: ServicesContext, { app, instanceIndex, rollout }: AppEntry, waiting: number) {
   if (app.spec.instances === 0) return 'the app is stopped';
   if (!state.framework.isConnected) return 'the scheduler is not connected to a master';
-  // Allow autoscaling during a rollout if instances await placement. The app can then only shrink, which may free
-  // resources that the rollout needs.
+  // Allow autoscaling during a rolling update (except for its canary phase) if instances await placement. The app can
+  // then only shrink, which may free resources that the rollout needs.
   if (waiting > 0 && rollout?.state === 'rolling' && rollout.isPromoted !== false) return undefined;
   if (isRolloutActive(rollout) || state.lockOf(app.spec.id) !== undefined || isBeingReleased(state, app))
     return 'a deployment is in progress';

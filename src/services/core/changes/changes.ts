@@ -184,8 +184,8 @@ function predictOutcomes(context: ServicesContext, { apps }: AppsChange): readon
 }
 
 /**
- * Returns an error if the id is within another role's project, or if the change would turn an app into a pod or vice
- * versa. Apps and pods share one id space, and an app client could not read a pod's version history, nor the reverse.
+ * Returns an error if a new app, or one that changes its role, has an id within another role's project, or if the
+ * change would turn an app into a pod or vice versa. The latter would leave a version history that mixes both formats.
  */
 function clashOf({ state }: ServicesContext, { id, spec }: AppChange): string | undefined {
   const before = state.apps.get(id);
@@ -198,8 +198,8 @@ function clashOf({ state }: ServicesContext, { id, spec }: AppChange): string | 
 }
 
 /**
- * Refuses a priority above the role's limit. An unchanged priority passes, so that an app that predates the limit can
- * still be scaled and updated.
+ * Refuses a priority above the role's limit. An app that keeps its role and priority passes, so that an app that
+ * predates the limit can still be scaled and updated.
  */
 function validatePriority(
   { runLimits, state }: ServicesContext,
@@ -325,8 +325,8 @@ function depthsOf(
 }
 
 /**
- * Returns each app's spec with service ports assigned, or an error message. No ports stay allocated after an error or a
- * dry run.
+ * Returns each app's spec with service ports assigned, or an error message. An error or a dry run leaves the port
+ * allocations unchanged.
  */
 function allocateServicePorts(
   { state, options }: ServicesContext,

@@ -33,10 +33,10 @@ export function toBackend(view: ServicesView, instance: Instance): Backend | und
 }
 
 /**
- * Returns the backends of an app. Backends on disconnected agents are omitted unless they are the majority (like
- * Envoy's panic threshold): the agents may have lost only the master, and the remaining backends could not carry the
- * whole load. If `allowsUnready` is set and no instance is ready, uses the instances that a status update has reported
- * as running.
+ * Returns the app's serving backends. If none is serving, uses the formerly ready instances that await their first
+ * check after a takeover and, with `allowsUnready`, all that a status update has reported as running. Backends on
+ * disconnected agents are omitted unless they are the majority (like Envoy's panic threshold): the agents may have lost
+ * only the master, and the rest could not carry the whole load.
  */
 export function backendsOf(view: ServicesView, appId: string, allowsUnready = false): readonly Backend[] {
   const running = [...view.instancesOf(appId).values()].flatMap((instance) => toBackend(view, instance) ?? []);

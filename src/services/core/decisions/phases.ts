@@ -61,9 +61,9 @@ export function phaseOf(input: PhaseInput, secrets: Pick<SecretCatalogView, 'fin
   if (state === 'blocked') return { ...common, name: 'held', total: instancesBefore };
   if (state === 'paused') return { ...common, name: 'held', total: spec.instances };
   const previousSpec = previous === undefined ? undefined : input.appOf(previous)?.spec;
-  // Decide whether the previous configuration may launch instances. An app with persistent volumes gives free volumes
-  // to the new configuration, unless only the previous one has its secrets. An 'unknown' secret does not count, because
-  // the secret list arrives shortly after a takeover.
+  // The previous configuration may launch instances, unless the app has persistent volumes, which go to the new one. If
+  // the new one lacks a secret, the previous one may launch in either case, provided that it has its own secrets. It
+  // does not while the secret's status is 'unknown', because the secret list arrives shortly after a takeover.
   const restores =
     missing === undefined
       ? !isResidentApp(spec)
@@ -95,8 +95,8 @@ export function minReadyInstances(spec: AppSpec): number {
 }
 
 /**
- * Returns the maximum number of instances during a rollout. It exceeds `maximumOverCapacity` by one if the rollout
- * could not progress otherwise.
+ * Returns the maximum number of instances during a rollout. The limit from `maximumOverCapacity` is raised by one if
+ * the rollout could not progress otherwise.
  */
 export function maxRunningInstances(spec: AppSpec): number {
   const limit = Math.floor(roundFloatError(spec.instances * (1 + spec.upgradeStrategy.maximumOverCapacity)));

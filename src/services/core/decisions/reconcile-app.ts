@@ -90,7 +90,10 @@ function countsOf(instances: InstancesByStatus, isOld: boolean): PossibleCounts 
   };
 }
 
-/** Whether old instances remain after this decision. Those without a reachable task are removed as soon as they are surplus. */
+/**
+ * Whether instances of old configurations remain after this decision. Surplus instances that are waiting or unreachable
+ * do not remain, because stopping removes them immediately.
+ */
 function keepsOldInstances({ current }: Phase, targetsById: ByConfiguration<Target>, index: InstanceIndex): boolean {
   return [...targetsById].some(([id, { stopDownTo }]) => {
     const instances = index.of(id);
@@ -117,8 +120,8 @@ function stopAll(all: readonly InstancesByStatus[], why: KillReason, limit: numb
 
 /**
  * Scales down an app with persistent volumes before its update continues. Instances are chosen by the age of their
- * volumes, regardless of configuration, because the choice decides which data stays in use. Returns undefined if there
- * is no surplus.
+ * volumes, regardless of configuration, because the choice decides which data stays in use. Returns undefined unless
+ * such an app is in the `moving` phase, has a surplus and still has old instances.
  */
 function scaleDownResidents(
   { app: { spec }, instanceIndex, phase, reservations }: ReconcileInput,
@@ -136,7 +139,8 @@ function scaleDownResidents(
 
 /**
  * Selects instances to stop on agents entering maintenance. A ready instance stops only when enough other instances are
- * ready to meet the desired count. An unready instance stops only if its replacement can launch.
+ * ready to meet the desired count. An unready instance stops at once, unless its status is unconfirmed, or the app both
+ * lacks a secret and has too few ready instances.
  */
 function stopLeaving({ lacksSecret, wanted }: Phase, all: readonly InstancesByStatus[]): ReconcileDecision['end'] {
   const leaving = all.flatMap((instances) => [...instances.leaving.values()]);

@@ -280,7 +280,10 @@ export function removeInstance(
   publishInstanceChange(context, instance, condition);
 }
 
-/** Requeues an instance with the next incarnation after its task has terminated. If it is `finished`, that incarnation never launches. */
+/**
+ * Requeues an instance with the next incarnation after its task has terminated. A `finished` instance is requeued too,
+ * but never launches again.
+ */
 export function requeueInstance(
   context: ServicesContext,
   appEntry: AppEntry,

@@ -4,7 +4,10 @@
  */
 import type { ServicesContext } from '../step/context.js';
 
-/** Raises an incarnation or task number to at least the restore time in Unix seconds, so that it is unused. */
+/**
+ * Raises an incarnation or task number to at least the restore time in Unix seconds, so that no task from before the
+ * restore has it. `restoredAt` is in Unix ms.
+ */
 export function unusedTaskNumber(number: number, restoredAt = 0): number {
   return Math.max(number, Math.floor(restoredAt / 1000));
 }

@@ -10,7 +10,10 @@ import type { InstancePlacement } from '../../api/records/instances.js';
 const MAX_VOLUMES = 5;
 const MAX_PATH_LENGTH = 200;
 
-/** Adds the image details from a status update to `place`. Returns the same object if there is nothing to add. */
+/**
+ * Adds the image details from a status update to `place`. Returns `place` itself if it already has details or the
+ * update has none.
+ */
 export function withImageInfoFromStatus(
   place: InstancePlacement | undefined,
   { labels }: TaskStatus,

@@ -1,5 +1,5 @@
 /**
- * The records of the core that no report contains. The others are in `api/records`. HTTP handlers read both kinds
+ * The core's internal record types. Those of API reports are in `api/records`. HTTP handlers read both kinds
  * (`view.ts`), and the store persists the durable ones. Records are immutable, so a reader may keep one and compare it
  * with `===`.
  *
@@ -41,8 +41,8 @@ export interface ArchiveEntry {
 export interface AgentUpdate {
   readonly agentId: string;
   /**
-   * The configuration to run on the agent, named `version` in stored records. The update is void once the app has
-   * another configuration.
+   * The id of the configuration to run on the agent (not an app version, despite the name). The update no longer
+   * applies once the app's configuration changes.
    */
   readonly version: ConfigId;
   /**

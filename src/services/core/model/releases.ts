@@ -34,9 +34,9 @@ export function findReleaseOf({ projects }: Projects, { lastConfigChangeAt, spec
 }
 
 /**
- * Returns the CLI commands that undo the latest release's change to the app, or undefined if the app does not run that
- * release. Unlike an app-level rollback, they keep the project's services consistent and never start an old image on
- * upgraded data.
+ * Returns the CLI commands that undo the latest release's change to the app: an empty list if none applies, or
+ * undefined if the app does not run that release. Unlike an app-level rollback, they keep the project's services
+ * consistent and never start an old image on upgraded data.
  */
 export function projectUndoOf(view: Projects, app: App): readonly string[] | undefined {
   const release = findReleaseOf(view, app);
@@ -158,7 +158,11 @@ export function releasesInEffect(project: Project): readonly Release[] {
   });
 }
 
-/** Returns the release that a rollback restores. The default is the last successful definition other than the current one. */
+/**
+ * Returns the release that a rollback restores. The default is the last successful release whose definition differs
+ * from the current one. If the current release has not succeeded, the default is the release that it was restoring, or
+ * else the last successful definition.
+ */
 export function rollbackTargetOf(project: Project, requested?: number): Release | undefined {
   if (requested !== undefined) return project.find(({ number }) => number === requested);
   const isDefining = ({ plan }: Release) =>

@@ -49,7 +49,10 @@ export class ScopeIndex {
     return this.#claims.get(appId) ?? [];
   }
 
-  /** Replaces an app's claims, and returns its addresses. A claim that does not fit into its scope is left out. */
+  /**
+   * Replaces an app's claims, and returns its addresses. Omits claims beyond `SCOPE_WIRE_LIMITS.services`, and those
+   * for which no address is left.
+   */
   set(appId: string, claims: readonly ScopeClaim[], stored: ScopeAddresses, subnet: Subnet): ScopeAddresses {
     this.#remove(appId);
     const own: AddressedClaim[] = [];

@@ -1,4 +1,7 @@
-/** What the scheduler's own tasks use on each agent and of each quota limit, and which agents each kind of work may be planned on. */
+/**
+ * Tracks how much of each agent and each quota limit the scheduler's own tasks use, and which agents each resource
+ * profile can use.
+ */
 import { toMilli } from '../../../offers/resources/resource-value.js';
 import { isStrictSubroleOf } from '../../../offers/resources/roles.js';
 import { hasGpus } from '../../placement/backfill/planner.js';
@@ -74,7 +77,8 @@ export class AgentLoads {
       if (!includes(role) || queue?.roles.includes(role) !== true) return [];
       const total = buildTaskSize((name) => {
         const value = quota.limits?.[name]?.value ?? Infinity;
-        // The master adds a claim to the role's tasks, and each can be as large as the cluster.
+        // Ignore a limit of at least twice the cluster's size. The master checks the sum of the role's tasks and its
+        // claim, and neither can exceed the cluster's size.
         return value < 2 * capacity.total[name] ? toMilli(value) : Infinity;
       });
       if (SCALAR_NAMES.every((name) => total[name] === Infinity)) return [];
@@ -114,12 +118,16 @@ export class AgentLoads {
     return (
       isKeptWithout() ||
       isKeptWithout((run) => isOutranked(run) && run.preemptible === true) ||
-      // Only the master knows whether the whole role is preemptible, and what a guarantee may take from other roles.
+      // Also assume the widest possible preemption, because only the master knows whether the whole role is
+      // preemptible, and what a guarantee may take from other roles.
       isKeptWithout((run) => isOutranked(run) || (run.role !== profile.role && run.preemptible === true))
     );
   }
 
-  /** Returns the connected agents that could hold a task. Equal results are the same object. */
+  /**
+   * Returns the connected agents that could hold a task. Omits those on which it would take resources set aside for
+   * GPUs, provided that `nodes` other agents have room beside their apps. Equal results are the same object.
+   */
   poolOf({ capacity }: ServicesContext, profile: ResourceProfile, nodes = 1): Pool {
     if (capacity !== this.#capacity || this.#pools.size > MAX_CACHED_POOLS) this.#pools.clear();
     this.#capacity = capacity;

@@ -25,7 +25,9 @@ const CLAIM_AFTER_MS = 5_000;
 const REPEAT_MS = 5_000;
 /** A new or larger claim is repeated early, because the leader preempts only for what two calls have claimed. */
 const CONFIRM_MS = 1_000;
-/** Minimum interval between two reviews of the queues. It grows to 1 ms for each agent, up to `CONFIRM_MS`. */
+/**
+ * Minimum interval between two reviews of the queues. Larger clusters use 1 ms per agent instead, up to `CONFIRM_MS`.
+ */
 const REVIEW_MS = 250;
 /** How long work whose claim cannot be served is skipped. The longer time applies if a retry would undo progress. */
 const SKIP_MS = { min: 30_000, max: 600_000 };
@@ -42,7 +44,10 @@ interface Claim {
   /** The count of the last call; 0 before the first. */
   count: number;
   maxCount: number;
-  /** True if the last call lowered the count to 1. A refusal in its response is still about the larger claim. */
+  /**
+   * True if the last call lowered the count to 1. Each response describes the previous call, so a refusal then applies
+   * to the earlier, larger count.
+   */
   hasShrunk?: boolean;
   repeatAt: number;
   /** When the claim was created or last led to a launch, in monotonic ms. */
@@ -217,7 +222,10 @@ export class ClaimManager implements ClaimHandler {
     if (this.#reviewAt < Number.POSITIVE_INFINITY) context.stepAt(Math.max(this.#reviewAt, this.#notBefore));
   }
 
-  /** After a reconnection, holds back the runs behind a waiting gang. No plan protects it until agents are known. */
+  /**
+   * After a reconnection, holds back the runs behind a waiting gang, because no plan can protect the gang until the
+   * agents are known.
+   */
   #updateRecovery(context: ServicesContext): void {
     const { connectedForMs, now, offerManager, options } = context;
     const queue = options.jobs?.queue;
@@ -272,7 +280,10 @@ export class ClaimManager implements ClaimHandler {
     }).slice(0, this.#maxClaims);
   }
 
-  /** Whether the candidate may claim and has waited long enough. New work usually starts without a claim. */
+  /**
+   * Whether the candidate may claim and has waited long enough. The wait avoids claims for new work, which usually
+   * starts without one.
+   */
   #isDue(context: ServicesContext, candidate: ClaimCandidate): boolean {
     return this.#hasWaited(context, candidate) && this.#mayClaim(context, candidate);
   }
@@ -288,7 +299,8 @@ export class ClaimManager implements ClaimHandler {
     for (const candidate of [...apps, ...runs].sort((a, b) => b.priority - a.priority)) {
       const { key, nodes = 1, profile } = candidate;
       if (selected.length === this.#maxClaims) break;
-      // Its claim would hold the quota that the work ahead waits for. After a reconnection, any claim may be the first.
+      // Skip a throttled candidate, because its claim would hold quota that the work ahead waits for. The first
+      // claimant is never skipped, because after a reconnection any claim's response ends the throttle.
       if (isHeldBack(candidate) && selected.length > 0) continue;
       const pool = this.#plans.loads.poolOf(context, profile, nodes);
       const known = this.#find(role, key);
@@ -470,7 +482,8 @@ export class ClaimManager implements ClaimHandler {
     claim.error = undefined;
     if (!this.isSupported) offerManager.reconsiderOffers();
     this.isSupported = true;
-    // A steering claim is confined to a few agents, so its refusal says nothing about the work.
+    // Ignore the status of a steering claim. It covers only a few agents, so a refusal does not mean that the work
+    // cannot start.
     if (claim.steersTo !== undefined) return;
     claim.status = status;
     claim.pins = pinsIn(status);
@@ -525,7 +538,10 @@ function firstByRole(apps: readonly ClaimCandidate[], accepts: (app: ClaimCandid
   return byRole;
 }
 
-/** Whether the work still waits. A wait for its account's limit counts, or a refused run would claim again at once. */
+/**
+ * Whether the work is still waiting. That includes a run held by its account's limit, because otherwise a refused run
+ * would claim again at once.
+ */
 function isWaiting({ jobs, options }: ServicesContext, candidate: ClaimCandidate): boolean {
   const { id, key, spec } = candidate;
   if (candidate.countWaiting() > 0 || options.jobs?.queue.candidateOf(spec.role, key)?.id === id) return true;
@@ -557,7 +573,9 @@ function statusForPlanOf(claim: Claim): claims.ClaimStatus | undefined {
   return claim.isWaitPlanned === true ? undefined : relevantStatusOf(claim);
 }
 
-/** Returns the claim's status, or undefined for a refusal that the role's earlier claims or slots may have caused. */
+/**
+ * Returns the claim's status, if it has one. Omits a refusal that the role's earlier claims or slots may have caused.
+ */
 function relevantStatusOf({ isConfined, position, status }: Claim): claims.ClaimStatus | undefined {
   if (status?.state !== 'WAITING') return status;
   const lacksAgents = status.reason === 'TOO_LARGE' || status.reason === 'LONG_RUNNING';

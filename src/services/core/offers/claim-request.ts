@@ -36,7 +36,9 @@ interface ClaimOptions {
   readonly preferred: readonly string[];
 }
 
-/** Returns those of `pool` that the work's volumes and other tasks allow. That is `pool` itself if they allow all. */
+/**
+ * Returns the agents of `pool` that the work may use, given its volumes, its other tasks and the agents that it avoids.
+ */
 export function narrowAgents(
   { state }: ServicesContext,
   candidate: ClaimCandidate,
@@ -167,7 +169,7 @@ export function factsOf(status: claims.ClaimStatus | undefined): ClaimFacts {
   if (status === undefined) return {};
   const { agents = [], claim, reason = '', state } = status;
   if (state === 'WAITING') {
-    // A claim for fewer of these independent tasks may still be served.
+    // Report no refusal for several independent tasks, because a claim for fewer of them may still be served.
     if (claim.together !== true && (claim.count ?? 1) > 1) return {};
     if (reason === 'LONG_RUNNING') return { refusal: 'services' };
     return ['EXCEEDS_LIMIT', 'QUOTA_LIMIT', 'QUOTA_HEADROOM'].includes(reason) ? { refusal: 'always' } : {};

@@ -69,7 +69,10 @@ export function listSteeringClaimants(
   });
 }
 
-/** Returns `steering`, followed by those of `others` that preempt or cannot hold its quota. */
+/**
+ * Returns the steering claimants, followed by those of `others` for which the quota also has room. Work that is
+ * preempting always keeps its ordinary claim and gets no steering claim.
+ */
 export function withSteering(
   limits: RoleLimits,
   steering: readonly Claimant[],

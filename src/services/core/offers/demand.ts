@@ -92,8 +92,8 @@ export function buildAppPlacementDemands(
 }
 
 /**
- * Returns the first apps in the order of placement that can fill `slots` with `limit` instances each. There are at least
- * `MIN_APPS_PER_PASS`, because some may be at their own launch limit.
+ * Returns the first apps in placement order that together fill `slots`, with up to `limit` instances each. Returns at
+ * least `MIN_APPS_PER_PASS` apps if there are that many, because some may be at their own launch limit.
  */
 export function firstAppsFor(slots: number, apps: readonly AppEntry[], limit: number): readonly AppEntry[] {
   if (apps.length <= MIN_APPS_PER_PASS) return apps;

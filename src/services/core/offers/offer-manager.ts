@@ -38,7 +38,9 @@ const MIN_INSTANCES_PER_APP = 20;
 const REFUSE_SECONDS = 120;
 /** How long an offer that was neither accepted nor declined is held for new demand. */
 const OFFER_HOLD_MS = 5_000;
-/** How long an offer for a due slot is held for the rest of the slot's offers, beyond the interval of REVIVE. */
+/**
+ * How long an offer for a due slot is held while the slot's other offers arrive. The REVIVE interval is added to it.
+ */
 const SLOT_HOLD_MS = 250;
 /** Maximum number of unused offers held while REVIVE is rate-limited. */
 const MAX_SPARE_OFFERS = 200;
@@ -181,7 +183,8 @@ export class OfferManager implements OfferHandler {
     if (this.#pass === undefined && !this.#isFull) this.plans.settle(context);
     if (this.#pass !== undefined || this.#hasNewDemand || (this.#fresh.size > 0 && !this.#isFull)) return true;
     this.#declineOld(context);
-    // The demand of the apps that have just launched is known only after their reconciliation in the next step.
+    // If apps have just launched, postpone REVIVE and SUPPRESS until the next step has reconciled them and their demand
+    // is known.
     if (!this.#isFull && context.changed.size === changedApps)
       this.#demand.reviveAndSuppress(context, context.state.roles);
     return false;
@@ -312,7 +315,8 @@ export class OfferManager implements OfferHandler {
     }
     for (const { id, spec } of pass.demands) {
       const agents = result.skippedForSpread?.get(id);
-      // A sample does not show that the preferred agents are full.
+      // Do not record a skip while the role is sampling, because a sample does not show that the preferred agents are
+      // full.
       if (agents === undefined || this.#demand.isSampling(spec.role)) continue;
       const waits = context.state.appEntry(id) === undefined ? this.#runSpreads : this.#appSpreads;
       waits.skipped(context, id, agents, () => this.reconsiderOffers([spec.role]));
@@ -397,7 +401,8 @@ export class OfferManager implements OfferHandler {
     };
     const waiting = Array.from(this.#demand.waiting, (id) => state.appEntry(id)).filter((one) => one !== undefined);
     const slots = context.maxLaunching - countLaunching(context);
-    // If the first apps do not fit, the role stops sampling, and so they block no others.
+    // While a role requests only a sample of offers, consider only the first apps in placement order. This cannot
+    // starve later apps: if the first ones do not fit, the role requests all offers.
     for (const [role, apps] of groupBy(waiting, ({ app }) => app.spec.role))
       for (const appEntry of this.#demand.isSampling(role) ? firstAppsFor(slots, apps, wanted.limit) : apps) {
         const spreadOver = this.#appSpreads.candidatesOf(appEntry.app.spec.id);
@@ -496,7 +501,10 @@ function launchesOf(tasks: readonly PlacedTask[]): mesos.Offer_Operation[] {
   ];
 }
 
-/** Whether an offer passes all filters after the pass. A demand that is fully placed has no rejections. */
+/**
+ * Whether any offer still passes all filters after the pass. Also true for a fully placed demand, which has no
+ * rejections.
+ */
 function hasSuitableOffer(rejects: readonly OfferRejectionCount[] | undefined): boolean {
   const last = rejects?.at(-1);
   return last === undefined || last.declined < last.processed;

@@ -16,7 +16,10 @@ const MAX_REVIVE_INTERVAL_MS = 1_000;
 const SAMPLE = { min: 32, max: 256 };
 /** A cluster is sampled only if it is this many times larger than the sample. */
 const AGENTS_PER_SAMPLED_OFFER = 8;
-/** A role that has found no resources to spare within this time stops sampling. A full agent sends no offer to reject. */
+/**
+ * How long a role samples agents without finding enough resources before it requests offers from all agents. Counting
+ * rejected offers is not enough, because a full agent sends none.
+ */
 const SAMPLE_TIMEOUT_MS = 3_000;
 /** Extension of the sample timeout for each launching task, because offers queue behind status updates. */
 const MS_FOR_EACH_LAUNCH = 3;
@@ -60,7 +63,7 @@ export class RoleDemandTracker {
   readonly #refilledAt = new Map<string, number>();
   /** The time of each role's last REVIVE if that asked for a sample, in monotonic ms. */
   readonly #sampledAt = new Map<string, number>();
-  /** Roles with new runs, and when each last exceeded the rate limit for them, in monotonic ms. */
+  /** The roles with new runs. `#urgentAt` holds when each role last bypassed the REVIVE rate limit, in monotonic ms. */
   readonly #urgent = new Set<string>();
   readonly #urgentAt = new Map<string, number>();
   readonly #suppressed = new Set<string>();
@@ -72,7 +75,10 @@ export class RoleDemandTracker {
     return this.#waiting.keys();
   }
 
-  /** The waiting requesters that may lack resources, because none of their roles is sampling agents. */
+  /**
+   * The waiting requesters whose roles all receive offers from every agent. Only their wait can indicate a lack of
+   * resources.
+   */
   get unsampled(): Iterable<string> {
     const isSampled = (role: string) => this.isSampling(role);
     if ([...this.roles].every(isSampled)) return [];
@@ -109,7 +115,10 @@ export class RoleDemandTracker {
     return isNew;
   }
 
-  /** Records what a pass over `offers` offers did for the role's requesters. One that found nothing enlarges the next sample. */
+  /**
+   * Records the outcomes of a placement pass over `offers` offers. A requester that found no suitable offer enlarges
+   * the role's next sample.
+   */
   notePass(role: string, offers: number, outcomes: readonly PassOutcome[]): void {
     const state = this.#roles.get(role);
     if (state === undefined) return;
@@ -130,7 +139,10 @@ export class RoleDemandTracker {
     return state !== undefined && this.isSampling(role) ? tasksPerOffer(context, state) : undefined;
   }
 
-  /** Allows one more REVIVE in each interval, so that a new run does not wait because others keep launching. */
+  /**
+   * Allows the roles one extra REVIVE per interval, so that a new run does not wait when other launches have used up
+   * the rate limit.
+   */
   hurry(roles: Iterable<string>): void {
     for (const role of roles) this.#urgent.add(role);
   }
@@ -242,8 +254,8 @@ export class RoleDemandTracker {
 }
 
 /**
- * Returns the task limit for one offer: half of an agent's share of the backlog, so that the last launches even out the
- * load.
+ * Returns the task limit for one offer, at most `MAX_TASKS_PER_OFFER`. It is about half of an agent's share of the
+ * backlog, so that the last launches even out the load.
  */
 function tasksPerOffer({ state }: ServicesContext, { tasks }: RoleState): number {
   return Math.min(MAX_TASKS_PER_OFFER, Math.floor(tasks / (2 * state.agents.size + 1)) + 1);

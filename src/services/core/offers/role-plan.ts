@@ -1,4 +1,7 @@
-/** The plan of one role: collects the planner's input, keeps the slots, and answers placement, claims and explanations from them. */
+/**
+ * The plan of one role. It collects the planner's input and keeps the resulting slots, which guide placement, claims
+ * and explanations.
+ */
 import { groupBy } from '../../../base/group-by.js';
 import type { PlannedStart } from '../../api/records/queues.js';
 import { estimateOf, hasGpus, overlaps, planWork, type Slot, type Work } from '../../placement/backfill/planner.js';
@@ -26,7 +29,7 @@ const OFFER_WAIT_MS = 3_000;
  * after a failure.
  */
 const STEER_MS = { after: 500, pause: 60_000 };
-/** How long work is not planned on agents whose offers placement has rejected. */
+/** How long the plan keeps work off an agent after placement has rejected that agent's offer. */
 const REJECTED_MS = 30_000;
 /** The time that a claim allows for its victims to terminate. It is the default of `--preemption-grace`. */
 const PREEMPTION_MS = 120_000;
@@ -70,7 +73,7 @@ export class RolePlan {
   #expected = new Map<string, number | undefined>();
   /** By claim key, the agents that placement has rejected for a reason that the plan does not model, such as ports. */
   readonly #rejected = new Map<string, { readonly agentIds: ReadonlySet<string>; readonly until: number }>();
-  /** True if a slot has kept a task from an offer since the last `takeNeedForOffers`. */
+  /** True if, since the last `takeNeedForOffers`, a task was denied an offer to protect a slot. */
   #hasRefused = false;
   /** The resources whose limits do not suffice for all slots at once. */
   #scarce: readonly (keyof ScalarMilliAmounts)[] = [];
@@ -162,7 +165,8 @@ export class RolePlan {
         this.#candidates.set(id, candidate);
       }
       this.ranks.set(key, list.length);
-      // The agents of a task with counted constraints depend on where the one before it starts.
+      // With counted constraints, plan only one task, because the agents that the next may use depend on where this one
+      // starts.
       return work !== undefined && !unplaced.has(id) && !hasCountedConstraints(spec.constraints);
     };
     const apps = [...sources.apps];
@@ -189,7 +193,7 @@ export class RolePlan {
     const { id, isApp, key, limitMs, nodes = 1, priority, profile } = candidate;
     const { claimed, isPreempting, isThrottling, refusal } = factsOf(candidate);
     const need = { amounts: profile.amounts, nodes };
-    // Refused work has no slot, but takes its turn once the limits have room, even if it has given up its claim.
+    // Refused work gets no slot, but can still start once the limits have room, even if it has given up its claim.
     const mayStartUnplanned =
       refusal === 'always' && this.limits.earliest(need, 0, this.context.now.unixMs, Infinity) < Infinity;
     this.#isUnpredictable ||= (isThrottling === true || mayStartUnplanned) && this.limits.appliesTo(profile);
@@ -199,7 +203,8 @@ export class RolePlan {
       return undefined;
     for (const [agentId, at] of claimed ?? []) this.#expected.set(agentId, at);
     const rejected = this.#rejected.get(key)?.agentIds;
-    // An app may also wait for ports or disks, so the master's choice is better.
+    // Plan an app only on the agents that the master holds for it, because it may need ports or disks, which the plan
+    // does not model.
     const chosen = isApp === true && claimed !== undefined ? pool.filter((agent) => claimed.has(agent.id)) : pool;
     const agents = narrowAgents(
       this.context,
@@ -258,7 +263,10 @@ export class RolePlan {
     return this.#dueSince.size > 0 || !this.#withheld.isEmpty;
   }
 
-  /** Returns whether offers that were declined may be useful under this plan. A gang needs its offers together. */
+  /**
+   * Returns whether declined offers should be requested again: a task was denied an offer, a slot is due, or a gang has
+   * no slot. Resets the first condition.
+   */
   takeNeedForOffers(): boolean {
     const gangs = new Set(this.#slots.flatMap(({ agents, work }) => (agents.length > 1 ? this.#claimKeyOf(work) : [])));
     const hasUnplannedGang = gangs.size < (this.context.options.jobs?.queue.countGroups(this.role).gangs ?? 0);
@@ -337,9 +345,11 @@ export class RolePlan {
       (slot) => slot.rank < rank && !slot.isDue && (slot.start < end || slot.waitWindow !== undefined),
     );
     const taken = new Set(isApp === true || own[0]?.isDue === true ? [] : idsOf(ahead));
-    // The role's own holds may be why a free agent's offer was too small or partly lent, so the master must choose.
+    // Prefer no agent, and let the master choose. A free agent's offer may have been too small or partly lent only
+    // because of the role's own holds.
     if (this.#rejected.has(key) || isWithheld) return { taken, waitMs, preferred: [] };
-    // A due slot that needs a claim is probably on an agent that others use.
+    // Do not prefer the agents of due slots. If such a slot needs a claim, other frameworks or roles probably use its
+    // agent.
     return { taken, waitMs, preferred: idsOf(own.filter(({ isDue, start }) => !isDue && isKnownTime(start, now))) };
   }
 
@@ -386,7 +396,8 @@ export class RolePlan {
     );
     const ahead = slot?.isDue === true ? undefined : this.#candidates.get(first?.work.id ?? '');
     if (slot === undefined || slot.agents.length === 0) return { ahead };
-    // The master also sees the tasks of other frameworks.
+    // Give no estimate if other frameworks or roles use a planned agent, and the master does not know when it will be
+    // free.
     const isUnknown = slot.agents.some(
       (agent) =>
         this.#withheld.on(agent.id) !== undefined &&

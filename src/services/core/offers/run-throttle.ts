@@ -1,9 +1,8 @@
 /**
- * Holds back the runs behind a claimant. The leader holds nothing for a role that is at its limit or above its fair share,
- * so the role's own small runs could otherwise keep it there forever. A wait for a limit that the plan accounts for needs no throttle.
- *
- * No later run starts until the claim is served. The number of tasks then stays at that level, because the leader would
- * drop the held resources if it rose again.
+ * Holds back the runs behind a claimant. The leader holds no resources for a role that is at its limit or above its
+ * fair share, and the role's own small runs could keep it there forever. So no later run starts until the claim is
+ * served. The role's task count is then capped at that level, because the leader would drop the held resources if it
+ * rose. No throttle applies if the plan already accounts for the wait for a limit.
  */
 import type { ClaimStatus } from '../../../wire/gen/mesoctl-claims.js';
 import { SCALAR_NAMES } from '../../placement/capacity.js';
@@ -23,7 +22,10 @@ export interface RunThrottle {
   /** The lowest number of tasks of runs while draining, and when it was reached, in monotonic ms. */
   readonly tasks: number;
   readonly since: number;
-  /** The resources whose limits are in the way, if the leader has named them. Runs that need none are not held back. */
+  /**
+   * The resources whose quota limits block the claim, if the leader has named them. Runs that need none of them are not
+   * held back.
+   */
   readonly limited: RoleClaim['limited'];
 }
 

@@ -53,7 +53,7 @@ export function findKeptServices(
   const deployedOf = (id: string) => deployedServiceOf(context.state, context.jobs, id);
   const writers = observeWriters(context, latest, 'mayHaveRun') ?? [];
   const added = Object.keys(restored).filter((id) => restored[id] === null);
-  // Detect renames: an added service succeeds a service that is not deployed if they share a volume.
+  // Detect renames: an added service is the successor of an undeployed service with which it shares a volume.
   const successorsOf = (old: ServiceSpec) =>
     deployedOf(old.spec.id) ? [] : added.filter((id) => shareVolume(old, deployedOf(id)));
   const isLeaving = ({ id }: VolumeWriter) => (id in restored ? !restored[id] : !deployedOf(id));

@@ -14,7 +14,8 @@ import { storeRelease } from './store-release.js';
 /**
  * Returns the state of a migration job in a new release. The migration is due until it has succeeded with the same job
  * definition. It is due again if its results were lost, or if the project returns to this definition after a different
- * definition has run. `resetAt` is when the job's data was last created empty, in Unix ms.
+ * one has run. Returns undefined instead of `due` if no service needs the job. `resetAt` is when the job's data was
+ * last created empty, in Unix ms.
  */
 export function migrationOf(
   project: Project | undefined,

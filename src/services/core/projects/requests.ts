@@ -186,7 +186,8 @@ function beginRelease(
     return refuse(
       `cannot ${request.action === 'rollback' ? 'roll back' : request.action} ${change.name}: a release after the restored snapshot may have upgraded the data of ${nameOf(held[0])}. Deploy the project's current file`,
     );
-  // Apps held after a snapshot restore start only with a new release, so do not reuse one from the snapshot.
+  // A release that ends the hold after a snapshot restore must be stored as new, even if it repeats a release from the
+  // snapshot.
   const endsHold =
     held.length > 0 &&
     !project?.some(({ number, plan }) => number > (release.restore?.release ?? 0) && choosesImages(plan));

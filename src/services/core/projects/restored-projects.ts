@@ -38,8 +38,8 @@ function appsWithData({ jobs, state }: ServicesContext, { plan, steps }: Release
 }
 
 /**
- * Whether the app has instances and all are reported running. Statuses are not stored, so this shows that no upgrade
- * has replaced the tasks since the snapshot.
+ * Whether the app has instances and all are reported running. A snapshot contains no task statuses, so a running status
+ * proves that no upgrade has replaced the task since.
  */
 function isRunning({ state }: ServicesContext, id: string): boolean {
   const instances = [...state.instancesOf(id).values()];

@@ -27,8 +27,8 @@ export function failRelease(
 ): Release {
   if (release.state === 'rolling-back') return endRelease(context, { ...release, rollbackFailure: failure }, 'failed');
   if (action === 'pause') {
-    // Check which apps can safely be paused: a paused rollout replaces lost instances with the last healthy version,
-    // which can be older than the version before this release.
+    // Do not pause an app if that would risk its data. A paused rollout replaces lost instances with the last healthy
+    // version, which can be even older than the version before this release.
     const restored = Object.fromEntries(
       Object.keys(release.steps).flatMap((id) => {
         const old = context.state.appEntry(id)?.appOf(context.state.rolloutOf(id)?.from ?? '');
@@ -51,8 +51,8 @@ export function failRelease(
 }
 
 /**
- * Ends a release in `state`. If an app caused the release to fail, its deployment is ended to unlock the app, but its
- * tasks keep restarting.
+ * Ends a release. If it ends as `failed` because of an app, that app's rollout fails too, unless it is paused or still
+ * being rolled back. This unlocks the app, but its tasks keep restarting.
  */
 export function endRelease(context: ServicesContext, release: Release, state: Release['state']): Release {
   for (const cause of state === 'failed' ? [release.failure, release.rollbackFailure] : []) {
@@ -87,7 +87,7 @@ export function endRelease(context: ServicesContext, release: Release, state: Re
 export function rollBack(context: ServicesContext, active: Release): Release | ReleaseFailure {
   let release = withObstacle(active, awaitMigrations(context, active));
   if (release.obstacle !== undefined) return release;
-  // Decide which services keep their new version only before the first one is restored.
+  // Decide which services keep their new version. The decision is final once the first service starts to roll back.
   if (!Object.values(release.steps).some(({ state }) => state === 'restoring' || state === 'restored'))
     for (const [id, keptBecause] of findKeptServices(context, release))
       if (needsRestoring(context, release, id)) release = withStep(release, id, { state: 'kept', keptBecause });

@@ -172,7 +172,10 @@ export function shareVolume(one: ServiceSpec, other: ServiceSpec | undefined): b
   return writtenBy(one).some((volume) => writtenBy(other).includes(volume));
 }
 
-/** Whether `service` takes over the name or a shared volume of the app `leaving`, which must then stop first. */
+/**
+ * Whether `service` takes over the name of the app `leaving` or, if `isNew`, one of its shared volumes. That app must
+ * then stop first.
+ */
 export function isReplacedBy(leaving: AppSpec, service: ServiceSpec, isNew: boolean): boolean {
   const hasName = service.kind === 'app' && service.spec.aliases?.includes(serviceNameOf(leaving.id)) === true;
   return hasName || (isNew && shareVolume({ kind: 'app', spec: leaving, needs: {} }, service));

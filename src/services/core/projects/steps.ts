@@ -25,8 +25,8 @@ export function withObstacle(release: Release, obstacle: ReleaseFailure | undefi
 }
 
 /**
- * Removes each app in `leaving` whose name or data `service` takes over. Returns true while `service` must wait for a
- * removed app to stop.
+ * Removes each app in `leaving` whose name or data `service` takes over, unless it has an unreachable instance. Returns
+ * true while `service` must wait for such an app to stop.
  */
 export function awaitPredecessors(
   context: ServicesContext,
@@ -63,8 +63,8 @@ function mayMeetRemovedApp({ state }: ServicesContext, { project }: Release, ser
 }
 
 /**
- * Checks an app's deployment, and returns either the update for its release step or a failure. Task failures are
- * ignored while the app's dependencies are not ready.
+ * Checks an app's deployment, and returns either the update for its release step or a failure. Task failures do not
+ * count towards a crash loop while the app's dependencies are not ready.
  */
 export function watchApp(
   context: ServicesContext,

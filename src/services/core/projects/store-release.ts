@@ -1,4 +1,4 @@
-/** Stores the releases of a project: the newest 20, and always the last one that succeeded. */
+/** Stores the releases of a project. At most 20 are retained: the last successful one and the newest others. */
 
 import type { Release } from '../../api/records/projects.js';
 import type { ServicesContext } from '../step/context.js';

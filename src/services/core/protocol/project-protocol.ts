@@ -28,8 +28,8 @@ export type ProjectChange = {
 );
 
 /**
- * The release that the caller should wait for. `isNew` is false if the request repeats the active release or changes
- * nothing. The release of a dry run is not stored.
+ * The release that the caller should wait for. `isNew` is false if the request created no release, for example because
+ * it repeats the active one or changes nothing. The release of a dry run is not stored.
  */
 export type ProjectChangeResult = { readonly type: 'release'; readonly release: Release; readonly isNew: boolean };
 

@@ -428,8 +428,8 @@ export interface PublishedEvent {
 }
 
 /**
- * Stored record by which a scheduler detects that its state was restored from a snapshot (instances/restore.ts).
- * Versions before 0.3.0 do not store it.
+ * The fields of the stored framework record by which a scheduler detects a snapshot restore (instances/restore.ts).
+ * Versions before 0.3.0 do not store them.
  */
 export interface StoreOrigin {
   /** The id of the cluster in which the state was last loaded. */

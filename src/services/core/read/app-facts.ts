@@ -79,7 +79,8 @@ export function isReadyInstance(instance: Instance): boolean {
 export function asReported(view: ServicesView, instance: Instance, now: number): AppFacts['instances'][number] {
   const reported = isAgentDisconnected(view, instance) ? { ...instance, isAgentAway: true as const } : instance;
   if (!instance.isReady) return reported;
-  // In an unknown state, a past check failure is still reported, but a past success is stale.
+  // While the state is unknown, the last successful check is stale, so report the instance as neither ready nor
+  // healthy.
   if (isInstanceStateUnknown(view, instance, now)) return { ...reported, isReady: false, isHealthy: undefined };
   return isInCrashLoop(instance, now) ? { ...reported, isReady: false } : reported;
 }

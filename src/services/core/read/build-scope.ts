@@ -62,8 +62,8 @@ function currentNamesOf(view: ServicesView, appId: string): ReadonlySet<ScopeCla
 }
 
 /**
- * Adds the app's instances to `services` as backends, each with the ports of the definition that it runs. VIPs get only
- * ready instances. Names also get unready instances, because checks may need the name to resolve.
+ * Adds the app's instances to `services` as backends, each with the ports of the definition that it runs. If no
+ * instance is ready, a named scope gets the running ones, because their checks may need the name to resolve.
  */
 function addBackends(
   view: ServicesView,

@@ -198,9 +198,9 @@ const FAILED_RUNS: Readonly<Partial<Record<Run['state'], string>>> = {
 };
 
 /**
- * Returns the job's problem, if any. A run that only waits for its turn is no problem. A scheduled job's
- * failure is reported until a later run has another outcome. A job without an active schedule may never run again, so
- * its failure is reported for an hour.
+ * Returns the job's problem, if any. Ordinary queueing is not reported. The failure of a scheduled or backup job is
+ * reported until a later run has another outcome. Any other job may never run again, so its failure is reported for an
+ * hour.
  */
 export function findJobProblem(
   { spec, version }: Job,
@@ -288,8 +288,9 @@ export function toAgentProblem({ agentId, host, message: cause, since }: Failing
 }
 
 /**
- * Returns a problem if the latest release's rollback was automatic, failed or was partial. A failed rollback can leave every service
- * healthy, but on versions that were never released together.
+ * Returns a problem if the latest release's rollback failed or was partial, or if it was automatic and ended within the
+ * last hour. App problems do not cover this: every service may be healthy, but on versions that were never released
+ * together.
  */
 export function findProjectProblem([latest]: Project, now: number): ServiceProblem | undefined {
   const { endedAt = 0, failure, number, plan, project, rollbackFailure, state, steps } = latest;

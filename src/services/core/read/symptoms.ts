@@ -58,8 +58,8 @@ const OF_INSTANCES: readonly Code[] = [
 ];
 
 /**
- * Yields the symptoms of apps, jobs, orphaned reservations and projects. It yields undefined for a healthy workload, so
- * that the caller can pause.
+ * Yields the symptoms of apps, jobs, orphaned reservations, projects and failing agents. Yields undefined for a
+ * workload without a symptom, so that the caller can pause between workloads.
  */
 export function* generateSymptoms(view: ServicesView, jobs: JobsView, now: number): Generator<Symptom | undefined> {
   for (const app of view.apps.values()) yield findAppSymptom(view, app, now);

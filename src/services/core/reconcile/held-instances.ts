@@ -41,8 +41,8 @@ function isIrreplaceable(context: ServicesContext, appEntry: AppEntry, instance:
 }
 
 /**
- * Returns the ids of the instances that must keep running because no replacement could start. Those above the desired
- * count need no replacement, so a scale-down does not wait.
+ * Returns the ids of the instances that must keep running because no replacement could start. Omits those above the
+ * desired count, which need no replacement, so that a scale-down does not wait.
  */
 function findHeldIds(context: ServicesContext, appEntry: AppEntry): ReadonlySet<string> {
   const { lastConfigChangeAt, spec } = appEntry.app;

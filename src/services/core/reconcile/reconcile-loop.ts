@@ -97,7 +97,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
 
 /**
  * Splits launches into those to queue now and the backlog. A queue with too few instances for one placement pass is
- * refilled with enough for two.
+ * refilled with enough for two; `isBound` lifts this limit. At most `MAX_ACTIONS_PER_APP` are queued per launch.
  */
 function splitBacklog(context: ServicesContext, appEntry: AppEntry, launches: Launches, isBound: boolean) {
   const perPass = isBound ? Number.POSITIVE_INFINITY : context.offerManager.instancesPerPass(context);

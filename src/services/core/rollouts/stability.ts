@@ -18,7 +18,10 @@ export const INSTANCES_PER_TOLERATED_FAILURE = 10;
 /** The time that ingresses get to load new backends, so that a route works when its deployment reports success. */
 const ROUTE_PROPAGATION_MS = 2_000;
 
-/** Begins, restarts or ends the period. `isAllReady` means that all desired instances run the current configuration. */
+/**
+ * Begins, restarts or ends the period. `isAllReady` means that all desired instances are ready and run the current
+ * configuration.
+ */
 export function advanceStabilityPeriod(context: ServicesContext, appEntry: AppEntry, isAllReady: boolean): void {
   const { app, stability: before } = appEntry;
   // The period runs only while connected to the master, because a crash would otherwise go unnoticed.
@@ -51,8 +54,8 @@ function hasCompleted({ instanceIndex }: AppEntry, { configId, instances }: Stab
 
 function beginPeriod(context: ServicesContext, { app, instanceIndex }: AppEntry): StabilityPeriod {
   const configId = app.lastConfigChangeAt;
-  // Subtract `minHealthySeconds`, which each instance has already passed. Instances get no traffic during that time, so
-  // an app with routes still waits for them to propagate.
+  // Subtract `minHealthySeconds`, which each instance has already passed. An app with routes still waits for the
+  // ingresses to load its backends, because instances get no traffic during `minHealthySeconds`.
   const minMs = app.spec.routes === undefined ? 0 : Math.min(ROUTE_PROPAGATION_MS, context.stabilityPeriodMs);
   const leftMs = Math.max(minMs, context.stabilityPeriodMs - effectiveRolloutPolicy(app.spec).minHealthySeconds * 1000);
   if (leftMs > 0) context.after(leftMs, () => context.changed.add(app.spec.id));

@@ -66,7 +66,8 @@ export class AppEntry {
   scopeAddresses: ScopeAddresses | undefined;
   lastFailure: TaskFailure | undefined;
   /**
-   * The consecutive failures and the configuration of the most recently failed instance. Reset when a rollout begins.
+   * The consecutive failures and the configuration of the most recently failed instance. Reset by `forgetFailures`, and
+   * when a rollout succeeds.
    */
   lastStreak: { readonly configId: string; readonly failures: FailureStreak } | undefined;
   stability: StabilityPeriod | undefined;

@@ -10,11 +10,14 @@ import type { FailingAgent } from '../model/view.js';
 /** How long an agent is avoided after a failed launch. The time doubles with each further failure, up to `max`. */
 const AVOID_MS = { first: 10_000, max: 600_000 };
 const FORGET_MS = 3_600_000;
-/** Once a workload that has never started fails on this many agents, the failure is attributed to its definition. */
+/**
+ * A workload that has never started is blamed once it fails on this many agents, unless it has a live task on another
+ * agent.
+ */
 const MAX_AGENTS = 3;
 /**
- * After this many failed retries on one agent (about a day), the failure is attributed to the workload even if it has
- * started before.
+ * After this many failed retries on one agent (about a day), even a workload that has started before is blamed, unless
+ * it has a live task on another agent.
  */
 const MAX_ROUNDS = 150;
 const MAX_NAMED_AGENTS = 3;
@@ -148,7 +151,9 @@ export class LaunchFailures {
     return ids.length === 0 ? undefined : new Set(ids);
   }
 
-  /** Returns a message that names the agents that the workload avoids and why, or undefined if there are none. */
+  /**
+   * Returns a message that names the first few agents that the workload avoids and why, or undefined if there are none.
+   */
   describe(workId: string): string | undefined {
     const avoided = [...this.#avoided(workId), ...this.#avoided(ALL_WORK)].slice(0, MAX_NAMED_AGENTS);
     return avoided.map(({ host, message }) => `Agent ${host} is avoided for now: ${message}.`).join(' ') || undefined;

@@ -55,8 +55,9 @@ export function findVolumeSet(project: Project | undefined, volume: string): Vol
 }
 
 /**
- * Returns the role and size for importing into the shared volume with this app id. If the project does not declare the
- * volume yet, they come from the per-instance volume of the same name, which is the source of the data.
+ * Returns the role and size for an import into the shared volume with this app id. The size is the largest among its
+ * declaration, its copies, and the project's per-instance volumes of the same name. Undefined if none of these exists,
+ * or if a copy belongs to another role.
  */
 export function findImportableVolume(view: Pick<ServicesView, 'allReservations' | 'projects'>, appId: string) {
   const volume = sharedVolumeIn({ appId });

@@ -259,7 +259,10 @@ function isPartOfUpdate({ app, rollout }: AppEntry, { configId }: Instance): boo
   return app.isUnproven === true || (rollout !== undefined && rollout.from !== configId && !hasRolloutEnded(rollout));
 }
 
-/** Updates `isReady`. An instance becomes ready once all its checks pass, and in an update once they have passed for `minHealthySeconds`. */
+/**
+ * Updates `isReady`. An instance becomes ready once all its checks pass. In an update, an instance that was never ready
+ * must pass them for `minHealthySeconds`.
+ */
 export function updateReadiness(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
   const spec = appEntry.appOf(instance.configId)?.spec;
   const isChecked = effectiveHealthChecks(spec, instance.place).length > 0;

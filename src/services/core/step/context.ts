@@ -43,8 +43,8 @@ import { Outbox } from './outbox.js';
 import { PortCooldown } from './port-cooldown.js';
 
 /**
- * The default of Marathon's --task_launch_timeout. An agent sends status updates while it downloads a task's image or
- * files, so a slow download does not time out and a stalled one does.
+ * The default of Marathon's --task_launch_timeout. Each status update restarts the timeout, and an agent sends updates
+ * while a download progresses, so only a stalled download times out.
  */
 const DEFAULT_LAUNCH_TIMEOUT_MS = 300_000;
 
@@ -83,7 +83,7 @@ export interface ServicesCoreOptions {
   readonly stepBudget?: number | undefined;
   /** The current size limit of the archive of deleted apps, in bytes of JSON. */
   readonly archiveBytes?: (() => number) | undefined;
-  /** The heap limit of the process. Undefined means that definitions and instances may take any memory. */
+  /** The heap limit of the process. If undefined, the memory of definitions and instances is not limited. */
   readonly memoryBytes?: number | undefined;
   /** Returns the store's capacity, which limits the number of instances. */
   readonly storeBytes?: (() => number) | undefined;

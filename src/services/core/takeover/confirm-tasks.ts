@@ -87,8 +87,8 @@ function confirmLoaded(
 }
 
 /**
- * Marks a pod as unanswered if the digest omits one of its live tasks. The current leader may not know a container that
- * reported to the previous one.
+ * Marks a pod as unanswered if the digest lists only some of its live tasks. This can happen if a container reported
+ * only to the previous leader.
  */
 function markIncompletePods(context: ServicesContext, podTasks: ReadonlyMap<string, string>): void {
   for (const id of new Set(podTasks.values())) {

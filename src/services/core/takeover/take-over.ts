@@ -197,8 +197,8 @@ export function handleDisconnected(context: ServicesContext): void {
 }
 
 /**
- * Marks all apps with a rollout for re-evaluation, because rollout deadlines run only while the scheduler is connected.
- * The same holds for stability periods, and for the decisions of `instances: all` apps.
+ * Marks for reconciliation the apps that have a rollout, an unproven version or `instances: all`. Their deadlines,
+ * stability periods and decisions advance only while the scheduler is connected.
  */
 function reviewRollouts({ state, changed }: ServicesContext): void {
   for (const [appId, { isUnproven }] of state.apps)

@@ -60,8 +60,8 @@ export class DependencyResolver {
   }
 
   /**
-   * Yields all of `ids` on the first call for `key`, and only the app with the longest dependency chain on later calls.
-   * This avoids quadratic cost when one group depends on another.
+   * Yields all of `ids` until their depths are cached under `key`, and from then on only the app with the longest
+   * dependency chain. This avoids quadratic cost when one group depends on another.
    */
   *#once(key: string | readonly string[], ids: Iterable<string>): Iterable<string> {
     const known = this.#deepest.get(key);

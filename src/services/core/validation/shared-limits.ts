@@ -49,8 +49,8 @@ const LIMITS: readonly DefinitionLimit[] = [
     count: (specs) => countScopes(specs).named,
   },
   {
-    // This limit and the next stay below the masters' limits to leave headroom for rollouts. Above those, the masters
-    // refuse all of the scheduler's scopes.
+    // This limit and the next stay below the masters' limits, to leave headroom for rollouts. If the masters' limits
+    // were exceeded, they would refuse all of the scheduler's scopes.
     ...countLimit(SCOPE_WIRE_LIMITS.scopes - 2_000, 'roles with VIPs'),
     status: 422,
     fix: 'Use fewer roles',

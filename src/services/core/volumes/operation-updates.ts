@@ -87,7 +87,10 @@ function handleUnknown(context: ServicesContext, reservation: Reservation): void
   else abandonReservation(context, { ...reservation, state: 'failed', until: now.unixMs + FAILED_MS });
 }
 
-/** Gives up on a reservation that was created without a task, once its ACCEPT cannot be in flight any more. */
+/**
+ * Fails a reservation that was created without a task, once its ACCEPT cannot be in flight any more. A shared volume
+ * that the agent reports is marked as created instead.
+ */
 function expireTasklessReservation(context: ServicesContext, reservation: Reservation): void {
   const { unixMs } = context.now;
   const { createdAt, isImporting } = reservation;

@@ -354,7 +354,7 @@ function handleOfferedVolumes(
       instance: rest.instanceId,
       host,
     });
-    // Mark this copy of a shared volume as outdated if another copy became the current one after it failed.
+    // A copy of a shared volume is outdated if another copy has become the current one in the meantime.
     const current = state.reservations.currentCopyOf(sharedVolumeIn(rest) ?? '') ?? reservation;
     const isOutdated = current === reservation ? rest.isOutdated : true;
     putReservation(context, { ...rest, place, state: 'created', isSpare: true, isOutdated });

@@ -127,7 +127,10 @@ export function releaseReservation(context: ServicesContext, reservation: Reserv
   if (state !== 'released') abandonReservation(context, { ...reservation, state: 'released', until });
 }
 
-/** Detaches an unused reservation from its app. Its volumes are retained, and its other resources are freed. */
+/**
+ * Detaches an unused reservation from its app. Its volumes are retained, and its other resources are freed. A
+ * reservation without volumes is released.
+ */
 export function keepReservation(context: ServicesContext, reservation: Reservation): void {
   const usedUntil = reservation.isSpare === true ? reservation.usedUntil : context.now.unixMs;
   context.volumes.resizer.forget(context, reservation.instanceId);
@@ -136,7 +139,10 @@ export function keepReservation(context: ServicesContext, reservation: Reservati
     putReservation(context, { ...reservation, isKept: true, isSpare: true, usedUntil, releasedVolumes: undefined });
 }
 
-/** Whether a task mounts this copy of a shared volume. The volume is still offered then, but cannot be destroyed. */
+/**
+ * Whether this is the current copy of a shared volume, and a task mounts it. The volume is still offered then, but
+ * cannot be destroyed.
+ */
 export function isVolumeMounted({ options, state }: ServicesContext, reservation: Reservation): boolean {
   if (sharedVolumeIn(reservation) === undefined || !hasCurrentData(reservation)) return false;
   return findUsedVolumes(state, options.jobs?.view)(reservation);

@@ -89,8 +89,8 @@ export class SharedVolumeReconciler {
 }
 
 /**
- * Returns the set's volumes that can be created now, with their sizes. A deleted copy on a connected agent is destroyed
- * first, because the new one may need its space.
+ * Returns the set's volumes that can be created now, with their sizes. Omits a volume until its deleted copies on
+ * connected agents are destroyed, because the new copy may need their space.
  */
 function missingVolumesOf({ state }: ServicesContext, { volumes }: VolumeSet): readonly (readonly [string, number])[] {
   return [...volumes].filter(([volume]) => {

@@ -55,8 +55,8 @@ function alignReservations(context: ServicesContext, appEntry: AppEntry): void {
 }
 
 /**
- * Whether a reservation without volumes is surplus, or is on a different agent from the app's shared volumes. A stopped
- * app's reservations are not surplus.
+ * Whether a reservation without volumes has no task, and is either surplus or on a different agent from the app's
+ * shared volumes. A stopped app's reservations are not surplus.
  */
 function isUseless({ state }: ServicesContext, appEntry: AppEntry, reservation: Reservation): boolean {
   const { instanceId, isSpare, place } = reservation;

@@ -19,7 +19,10 @@ import { jsonReply, type Reply } from '../reply.js';
 
 const MAX_EXAMPLES = 5;
 
-/** Includes earlier versions, deleted apps and runs, because an earlier release would load them too, and could roll back to them. */
+/**
+ * Lists the features in use. Covers earlier versions, deleted apps and runs too, because an earlier mesoctl release
+ * would load them and could roll back to them.
+ */
 export async function listUsedFeatures({
   permissions,
   services: { hasJournal, jobs, view },
@@ -59,7 +62,7 @@ export async function listUsedFeatures({
 }
 
 function newVolumeStatesOf(view: ServicesView): UsedFeaturesReport['volumeStates'] {
-  // A lost reservation counts, because it becomes a spare if its disk returns.
+  // Include lost reservations, because they become spares if their disk returns.
   const reservations = [...view.allReservations()].filter((one) => !needsUnreserve(one));
   const states = [
     reservations.some(({ isImporting }) => isImporting) && ('importing' as const),

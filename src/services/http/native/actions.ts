@@ -212,8 +212,8 @@ export function deleteJob(request: ApiRequest, name: string, ifVersion: string |
 }
 
 /**
- * Deletes a volume. The volumes of one instance are deleted together, so if there are others, `isWholeInstance` must be
- * set.
+ * Deletes a volume. An instance's volumes are deleted together, so `isWholeInstance` must be set if it has others. Only
+ * an orphaned volume of a known reservation (`isPartial`) is deleted alone.
  */
 export function deleteVolume(request: ApiRequest, id: string, isWholeInstance: boolean): Promise<Reply> {
   return submit(request, async () => {

@@ -1,4 +1,4 @@
-/** `POST plan` and `POST apply`. Both submit the same change, so `plan` is refused exactly when `apply` would be. */
+/** `POST plan` and `POST apply`. `plan` submits the same change as a dry run, so both go through the same checks. */
 import { getErrorMessage, isUnknownCall, MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { SecretInfo } from '../../../wire/gen/mesoctl-secrets.js';
@@ -166,8 +166,9 @@ function changeOf(request: ApiRequest, { objects }: Plan, force: boolean): AppsC
 }
 
 /**
- * Decides whether the change supersedes the deployments that lock its apps, which needs `force` unless all of them are
- * failing. The other apps of those deployments are added to the change, so that they are not left half updated.
+ * Decides whether the change supersedes the deployments that lock its apps. That needs `force`, unless each has a
+ * failing app and the caller may change all their apps. Their other unfinished apps join the change if the caller may
+ * change them, so that they are not left half updated.
  */
 export function resolveLocks(
   request: ApiRequest,

@@ -40,8 +40,8 @@ export class EventLog {
   }
 
   /**
-   * Returns the visible events after `cursor`, or from the oldest without one. Returns a reset if the cursor is unknown
-   * or later events were evicted.
+   * Returns up to `limit` visible events after `cursor`, or from the start if it is undefined. Returns a reset if the
+   * cursor is unknown or later events were evicted.
    */
   read(
     reader: Pick<Permissions, 'maySeeOwner' | 'maySeeRole'>,

@@ -26,8 +26,8 @@ const MIN_POLL_MS = 200;
  */
 const POLL_MS_PER_WAIT = 5;
 /**
- * Statuses that mean READ_OUTPUT is unavailable: agents before 0.2.0+142d5a1 lack it, and that release requires attach
- * permission.
+ * Statuses that mean READ_OUTPUT is unavailable: agents before 0.2.0+142d5a1 lack the call, and agents of that release
+ * refuse it without attach permission.
  */
 const UNAVAILABLE_STATUSES: readonly unknown[] = [400, 403, 404, 501];
 

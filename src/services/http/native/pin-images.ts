@@ -27,8 +27,8 @@ export interface WorkloadToPin {
   /** The image digests already pinned for the app or job, or for its whole project. */
   readonly pinned: ImageDigests | undefined;
   /**
-   * True if the request makes no other change to the workload. Its unpinned images are then pinned only with the `pull`
-   * option.
+   * True if the request changes nothing in the workload that needs new tasks. Its unpinned images are then pinned only
+   * with the `pull` option.
    */
   readonly isUnchanged: boolean;
 }
@@ -39,8 +39,8 @@ export interface PinOptions {
   /** True for a plan, which queries the registries to warn about pinned tags that have moved. */
   readonly isPlan: boolean;
   /**
-   * True for a project. The ports of pinned images are then read too, and an unresolvable new tag is refused instead of
-   * left unpinned.
+   * True for a project. The ports of its apps' pinned images are then read too, and an unresolvable new tag is normally
+   * refused instead of left unpinned (see `decideByAnswer`).
    */
   readonly isProject: boolean;
   /**
@@ -69,7 +69,7 @@ interface Decision {
 
 /** Time limit for a request's image lookups. It is below the 30 s that clients and standbys wait for a response. */
 const REQUEST_TIMEOUT_MS = 25_000;
-/** Timeout for best-effort image lookups, whose failure does not affect the request. */
+/** Timeout for best-effort image lookups. The request continues if such a lookup times out. */
 const OPTIONAL_TIMEOUT_MS = 5_000;
 
 /**
@@ -151,8 +151,8 @@ async function decide(
   const pin = digestOf(workload.pinned, name);
   const ask = (reference: string, timeoutMs?: number) =>
     lookUp(request, workload, { ...use, name: reference }, options, timeoutMs);
-  // Always re-resolve tags in the cluster's own image store. Only the cluster's users move them, and they expect the
-  // next deployment to use the new image.
+  // Re-resolve a pinned tag of the cluster's own image store even without `pull`. Only the cluster's users move such
+  // tags, and they expect the next deployment to use the new image.
   const followsTag = use.isAlwaysPulled || isClusterImage(name);
   const isResolved = options.pull || (pin === undefined ? !workload.isUnchanged : followsTag);
   const isChecked = !isResolved && options.isPlan && pin !== undefined;
@@ -219,8 +219,8 @@ function lookUp(
 }
 
 /**
- * Returns the agents to ask for an image lookup: those that run the app, or else those that meet its constraints. The
- * tasks will use these agents' credentials and image caches.
+ * Returns the preferred agents for an image lookup: those that run the app, or else those that meet its agent
+ * constraints, if it has any. The tasks will use these agents' credentials and image caches.
  */
 function preferredAgentsOf(view: ServicesView, workload: WorkloadToPin) {
   const constraints = runnableOf(workload).constraints.filter(isAgentOnlyConstraint);

@@ -61,8 +61,8 @@ async function prepareInlineRun(request: ApiRequest, document: object, body: Run
 }
 
 /**
- * Throws NOT_ALLOWED if the name belongs to another user's job. Authorization would also refuse the request, but its
- * message would only name the missing permission.
+ * Throws NOT_ALLOWED if the name belongs to a job that the caller may not stop. Authorization would also refuse the
+ * request, but its message would only name the missing permission.
  */
 function rejectTakenName({ permissions, services }: ApiRequest, id: string): void {
   const job = services.jobs.jobs.get(id);

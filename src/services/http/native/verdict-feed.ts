@@ -26,7 +26,10 @@ const MAX_PAUSE_MS = 1_000;
 /** Interval between sweeps while long-poll requests are waiting. `IDLE_SWEEP_MS` applies otherwise. */
 const SWEEP_MS = 200;
 const IDLE_SWEEP_MS = 1_000;
-/** Time budget of a sweep. It applies once to the objects that requests wait for, and once to all objects. */
+/**
+ * Time budget for each of a sweep's two passes: one over the objects that requests are waiting for, and one over all
+ * objects.
+ */
 const SWEEP_BUDGET_MS = 2;
 /** Rate limit for re-evaluating large apps, which scans their instances. Apps that a request waits for are exempt. */
 const SCANNED_INSTANCES_PER_MS = 50;
@@ -89,7 +92,7 @@ class VerdictFeed {
     void this.#baseline.then(() => this.#run(() => apps.take([])));
   }
 
-  /** Resolves when the verdict is no longer pending, the object is gone, or `signal` aborts. */
+  /** Resolves when the verdict is no longer pending, the object is gone, its evaluation throws, or `signal` aborts. */
   async untilSettled(subject: Subject, version: string | undefined, signal: AbortSignal): Promise<void> {
     const key = keyOf(subject);
     const entry = this.#awaited.get(key) ?? { subject, waiters: new Set() };
@@ -102,7 +105,10 @@ class VerdictFeed {
     if (entry.waiters.size === 0) this.#awaited.delete(key);
   }
 
-  /** Returns a page of events. With a signal, it waits until the page is not empty or the signal aborts. */
+  /**
+   * Returns a page of events. With a signal, it waits until the page has events or reports a reset, or the signal
+   * aborts.
+   */
   async readEvents(
     reader: Permissions,
     { after, limit, project }: EventQuery,
@@ -205,8 +211,8 @@ class VerdictFeed {
         if (byVersion.get(version)?.verdict.state !== 'pending') wake();
       }
     } catch {
-      // An error in one verdict must not stop the scheduler. Wake the waiting requests, which hit the same error when
-      // they read the object, and log it.
+      // An error in one verdict must not stop the scheduler. Wake the waiting requests: they hit the same error when
+      // they read the object, and it is logged there.
       for (const { wake } of waiters) wake();
     }
   }
@@ -238,7 +244,10 @@ function keyOf({ id, kind }: Subject): string {
   return `${kind} ${id}`;
 }
 
-/** Returns a function that visits the map's values for `SWEEP_BUDGET_MS`, starting where its previous call stopped. */
+/**
+ * Returns a function that visits the map's values, starting where its previous call stopped. A call ends after one full
+ * round or `SWEEP_BUDGET_MS`.
+ */
 function createRotation<Value>(map: ReadonlyMap<string, Value>): (visit: (value: Value) => void) => void {
   let values = map.values();
   return (visit) => {

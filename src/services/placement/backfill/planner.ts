@@ -8,23 +8,26 @@ import type { SchedulerAgent } from '../scheduler-agent.js';
 import { competeFor, type RoleLimits } from './role-limits.js';
 import { covers, isKnownTime, type Load, type Timeline, UNLIMITED_MS } from './timeline.js';
 
-/** The part of a slot that is for its launch. A slot that begins this much late still ends in time. */
+/** The time that a slot allows for launching its task. A task that starts this late still ends within its slot. */
 export const LAUNCH_MS = 5_000;
 /** How far a slot may slip past its promised start. Plans shift a little while due slots wait for offers. */
 const DRIFT_MS = 2_000;
-/** After this many planning attempts, all promised slots are kept, not only those whose promise would break. */
+/**
+ * After this many planning attempts, the next attempt reserves all promised slots in advance. Earlier attempts reserve
+ * only those whose promise would otherwise break.
+ */
 const MAX_ATTEMPTS = 3;
 
 /** One task, or one gang. */
 export interface Work extends Load {
-  /** The run or app. The tasks of an array share it. */
+  /** The id of the run or app. The tasks of an array share it. */
   readonly id: string;
   readonly priority: number;
   readonly nodes: number;
   readonly durationMs: number;
   /** The eligible agents. Equal lists should be the same object. */
   readonly agents: readonly SchedulerAgent[];
-  /** The agents that the master holds for it, by id. */
+  /** The agents that the master holds for this work's claim, by id. */
   readonly claimed?: ReadonlyMap<string, unknown> | undefined;
   /** See `AppSpec.uninterruptedMs`. */
   readonly uninterruptedMs?: number | undefined;
@@ -45,7 +48,7 @@ interface WaitWindow {
 
 export interface Slot {
   readonly work: Work;
-  /** The index of the work in the order. */
+  /** The index of the work in queue order. */
   readonly rank: number;
   /** Empty, with an infinite start, if there is no place for the work. */
   readonly agents: readonly SchedulerAgent[];
@@ -53,7 +56,9 @@ export interface Slot {
   readonly isDue: boolean;
   /** For a gang with an unknown start, the time until which tasks with time limits block one of its agents. */
   readonly notBefore?: number | undefined;
-  /** The latest start that later plans will give it. */
+  /**
+   * The latest start that later plans may give the work, with a tolerance of `DRIFT_MS`. `matchPrevious` can revoke it.
+   */
   readonly promise?: number | undefined;
   /** The id of a later run in the queue whose promised start keeps this work from starting earlier. */
   readonly yieldsTo?: string | undefined;
@@ -62,15 +67,16 @@ export interface Slot {
 
 interface PlanInput {
   readonly now: number;
-  /** In queue order. */
+  /** The waiting work, in queue order. */
   readonly work: readonly Work[];
   /** The last plan, without the slots that have launched. */
   readonly previous: readonly Slot[];
-  /** What is on offer, by agent id. */
+  /** The offered resources, by agent id. */
   readonly offered: ReadonlyMap<string, ScalarMilliAmounts>;
   readonly limits: RoleLimits;
   /**
-   * False if unplanned work may delay slots. No new start times are promised then, and existing ones stay unchanged.
+   * False if unplanned work may delay slots. The plan then makes no new promises of start times, and moves none
+   * earlier.
    */
   readonly mayPromise: boolean;
   /** Returns a new timeline with the agent's tasks. */
@@ -79,7 +85,7 @@ interface PlanInput {
 
 type Place = Pick<Slot, 'agents' | 'notBefore' | 'start' | 'waitWindow'>;
 
-/** Whether one work can delay the other through a quota limit, on whichever agents they run. */
+/** Whether two work items can delay each other through a quota limit, even on different agents. */
 type SharesLimit = (a: Work, b: Work) => boolean;
 
 interface Lane {
@@ -91,7 +97,10 @@ interface Lane {
 
 const NOWHERE: Place = { agents: [], start: Infinity };
 
-/** Returns a slot for each work, and the number of agents that it has examined. */
+/**
+ * Returns a slot for each work item, and the planning cost: the number of eligible agents, summed over all items and
+ * attempts.
+ */
 export function planWork(input: PlanInput): { readonly slots: readonly Slot[]; readonly cost: number } {
   const scarce = input.limits.listScarce(input.work);
   const sharesLimit: SharesLimit = (a, b) => competeFor(scarce, a, b);
@@ -137,7 +146,11 @@ function isLate(start: number, before: Slot | undefined, now: number): boolean {
   return start > Math.max(now, (before?.promise ?? Infinity) + DRIFT_MS);
 }
 
-/** Returns the previous slot of each work. Its promise has ended if new work ahead may use its agents or quota, or an agent is lost. */
+/**
+ * Returns the previous slot of each work item. The slot loses its promise if the work's priority or duration changed,
+ * one of the slot's agents is no longer eligible, or the work is beyond the planning depth. It also loses it if new or
+ * invalidated work ahead competes for its agents or quota.
+ */
 function matchPrevious({ previous, work: all }: PlanInput, sharesLimit: SharesLimit): readonly (Slot | undefined)[] {
   const byId = new Map(
     Array.from(
@@ -179,8 +192,8 @@ function withYields(
 }
 
 /**
- * Adds promised start times to the slots. An existing promise moves earlier only as far as the end of the work ahead,
- * because the slack lets later plans follow the queue order.
+ * Adds promised start times to the slots. An existing promise may move earlier, but not before the end of competing
+ * work ahead in the queue, so that later plans can still run that work first.
  */
 function withPromises(
   slots: readonly Slot[],
@@ -309,7 +322,10 @@ class Attempt {
     return { ...place, notBefore, waitWindow: { since, until: now + lastsMs, cutoff } };
   }
 
-  /** Chooses the agents for an unknown start: those with the fewest slots to wait for, the claimed ones, then those that lack least. */
+  /**
+   * Chooses the agents for work whose start time is unknown. Prefers agents with the fewest slots to wait for, then
+   * claimed agents, then those with the smallest shortfall of resources.
+   */
   #chooseUnknown(work: Work, lanes: readonly Lane[], cutoff: number | undefined): readonly Lane[] {
     const { now } = this.input;
     const { amounts, claimed, durationMs, nodes } = work;

@@ -1,4 +1,7 @@
-/** What the quota limits of a role and its ancestors leave over time. Amounts are thousandths, and times are Unix ms. */
+/**
+ * Tracks the quota that remains over time under the limits of a role and its ancestors. Amounts are thousandths, and
+ * times are Unix ms.
+ */
 import { buildTaskSize, SCALAR_NAMES } from '../capacity.js';
 import type { ScalarMilliAmounts } from '../resource-profile.js';
 import { type Load, Timeline, type Use } from './timeline.js';

@@ -1,4 +1,7 @@
-/** Tells one placement pass which launches delay no slot. It reads the current tasks, so the plan may be older. */
+/**
+ * Decides, for one placement pass, which launches delay no planned slot. The guard reads the current tasks, so it also
+ * works with a plan that predates the pass.
+ */
 import type { PlacementDemand, PlanGuard } from '../placement.js';
 import { resourceProfileOf } from '../resource-profile.js';
 import { LAUNCH_MS, type Slot } from './planner.js';
@@ -28,7 +31,7 @@ interface GuardInput {
   pinsOf(claimKey: string | undefined): Pins | undefined;
 }
 
-/** Returns the length of the slot of an app's instance, or of a run's task that terminates within `limitMs`. */
+/** Returns a slot's duration: Infinity for an app's instance, and the time limit plus `LAUNCH_MS` for a run's task. */
 export function slotDurationOf(isApp: boolean | undefined, limitMs = UNLIMITED_MS): number {
   return isApp === true ? Infinity : Math.min(limitMs, UNLIMITED_MS) + LAUNCH_MS;
 }
@@ -107,7 +110,8 @@ export class SlotGuard implements PlanGuard {
     const slots = this.#slotsToRespect(demand, all).filter(
       ({ agents, work }) => agents.length > 0 && current.appliesTo(work),
     );
-    // The master enforces the limit itself, and may know a higher one.
+    // With no slot to protect, skip the quota check. The master enforces the limit itself, and may have a higher value
+    // for it.
     if (slots.length === 0) return true;
     const added = [...this.#added.values()].flat().map((use) => ({ ...use, nodes: 1 }));
     if (!current.hasRoom(need, added)) return false;
@@ -139,7 +143,8 @@ export class SlotGuard implements PlanGuard {
       if (work.id === id || this.launched.has(slot)) return false;
       const isAhead = work.priority >= traits.priority && slot.rank < (rank ?? Infinity);
       if (traits.isLongRunning !== true) return isAhead || (promise !== undefined && own?.promise !== undefined);
-      // Apps are spread, so they do not follow their due slots.
+      // Ignore another app's slot once it is due, because placement spreads instances instead of using the slot's
+      // agents.
       if (work.durationMs === Infinity) return isAhead && !isDue;
       return work.priority > traits.priority && waitWindow?.cutoff === undefined;
     });

@@ -1,7 +1,9 @@
 /** The free resources of one agent over time. Amounts are thousandths, and times are Unix ms. */
 import type { ScalarMilliAmounts } from '../resource-profile.js';
 
-/** The assumed duration of a task without a time limit. Such tasks therefore end in the order of their launches. */
+/**
+ * The assumed duration of a task without a time limit. The plan therefore expects such tasks to end in launch order.
+ */
 export const UNLIMITED_MS = 100 * 365 * 86_400_000;
 
 /** The part of a GPU agent's CPUs and memory that is kept for its GPUs. */
@@ -25,7 +27,7 @@ interface Step {
   mem: number;
   disk: number;
   gpus: number;
-  /** What runs leave of the CPUs and memory outside the reserve of the GPUs. */
+  /** The CPUs and memory outside the GPU reserve that are still free. */
   spareCpus: number;
   spareMem: number;
   /** The number of slots that are restricted to `spareCpus` and `spareMem`. */
@@ -45,7 +47,10 @@ export class Timeline {
   readonly #steps: [Step, ...Step[]];
   /** The start of the first slot that waits for a task without a limit, or 0. */
   #unknownStart = 0;
-  /** The earliest time at which that slot could be due, and from which a task without a limit runs. */
+  /**
+   * The earliest time at which a slot with an unknown start could become due. `#unlimitedFrom` is the earliest known
+   * start of a task without a time limit.
+   */
   #unknownFrom = Infinity;
   #unlimitedFrom: number | undefined;
 
@@ -119,7 +124,10 @@ export class Timeline {
     return new Timeline(this.total, limited, this.now).earliest({ amounts }, 0, from, Infinity);
   }
 
-  /** Returns the index of the step that begins at this time, which it creates if necessary. */
+  /**
+   * Returns the index of the step that begins at `at`, creating the step if necessary. Returns 0 for a time before the
+   * first step, and the number of steps for Infinity.
+   */
   #split(at: number): number {
     if (at === Infinity) return this.#steps.length;
     const index = this.#steps.findLastIndex((step) => step.at <= at);
@@ -149,8 +157,8 @@ export class Timeline {
   }
 
   /**
-   * Returns how much the load takes from outside the GPU reserve. The result is capped at the size of that part, so
-   * that a larger load can still run alone.
+   * Returns how much the load takes from outside the GPU reserve, capped at the size of that part so that a larger load
+   * can still run alone. Returns 0 on an agent without GPUs, and for a load with neither GPUs nor `sparesGpus`.
    */
   #beyondReserve({ amounts, sparesGpus }: Load, name: 'cpus' | 'mem'): number {
     const { total } = this;

@@ -202,8 +202,8 @@ class Pass {
   }
 
   /**
-   * Returns the offers with enough CPU and memory for the profile. The result is cached, and misses no offer later
-   * because offers only shrink during a pass.
+   * Returns the offers with enough CPU and memory for the profile. The result is cached for the pass: offers only
+   * shrink, so an excluded offer cannot fit later.
    */
   #offersFor({ amounts, key }: ResourceProfile): readonly OpenOffer[] {
     const offers =

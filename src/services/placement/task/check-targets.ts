@@ -59,9 +59,10 @@ export function findCheckDelegatedToAgent(
 }
 
 /**
- * Returns the health check that a busy scheduler can delegate to the agent, if any. Excludes apps with a custom
- * executor, which may not run checks, and apps with volumes, whose task the agent would kill even if it cannot restart.
- * Also excludes checks with an explicit port outside the host network, because that may be a host port.
+ * Returns the health check that a busy scheduler can delegate to the agent, if any. Excludes apps that already have an
+ * agent check, apps with a custom executor (it may not run checks), and apps with volumes (the agent would kill a task
+ * that cannot restart). Also excludes checks with `ignoreHttp1xx`, or with an explicit port outside the host network
+ * (it may be a host port).
  */
 export function findDelegableCheck(spec: AppSpec): HealthCheck | undefined {
   if (spec.executor !== '' || isResidentApp(spec) || !spec.healthChecks.every(isSchedulerCheck)) return undefined;

@@ -26,8 +26,8 @@ const VALUES = new Map<string, (traits: SchedulingTraits) => string | number | b
 ]);
 
 /**
- * Adds the labels for `traits` to those of a definition. A definition cannot set them itself: all accounts share this
- * framework, so a task could join another account's gang, or be charged to that account.
+ * Adds the labels for `traits` to those of a definition, and drops the definition's own values for those keys. All
+ * accounts share this framework, so a task could otherwise join another account's gang, or be charged to that account.
  */
 export function withClaimLabels(own: readonly mesos.Label[], traits: SchedulingTraits | undefined): mesos.Label[] {
   const labels = own.filter(({ key }) => !VALUES.has(key));

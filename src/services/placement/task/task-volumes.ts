@@ -10,8 +10,8 @@ import type { PlacementInput } from '../placement.js';
 import type { TaskBuildInput } from './task-info.js';
 
 /**
- * Adds the app's or run's shared volumes to the task. The caller must have checked that the offer has the shared
- * volumes.
+ * Adds the app's or run's shared volumes to the task, and a label for each volume that must not be populated from the
+ * image. The caller must have checked that the offer has the shared volumes.
  */
 export function withProjectVolumes<Input extends TaskBuildInput>(
   task: Input,

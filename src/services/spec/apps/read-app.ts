@@ -165,7 +165,10 @@ function* validateBackup(spec: AppSpec, existing: AppSpec | undefined): Iterable
     };
 }
 
-/** Returns the priority, the restart policy and the autoscaling range. An omitted key keeps its stored value. */
+/**
+ * Returns the priority, the restart policy and the autoscaling range. An omitted key keeps its stored value, except
+ * that `instances: all` drops the stored range.
+ */
 export function resolveScheduling(
   json: unknown,
   app: Pick<AppJson, 'autoscale' | 'instances' | 'priority' | 'restart'>,

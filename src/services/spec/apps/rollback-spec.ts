@@ -5,8 +5,8 @@ import { withBackupOf } from '../configuration.js';
 import { validateApp } from '../rules/app-rules.js';
 
 /**
- * Returns `restored` with the app's current backup settings and instance count. If that count is invalid for
- * `restored`, such as a single-instance app, the restored count is kept.
+ * Returns `restored` with the app's current backup settings and scaling (`instances`, `allAgents`, `autoscale`). If the
+ * current count is invalid for `restored`, as for a single-instance app, `restored` keeps its own scaling.
  */
 export function toRollbackSpec(
   restored: AppSpec,

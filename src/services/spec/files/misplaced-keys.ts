@@ -87,7 +87,10 @@ const NATIVE_KEYS = { ...documentSchemas.app.out.shape, ...documentSchemas.job.o
 /** Informational keys, which are tolerated anywhere because files use them as notes. */
 const DESCRIPTIVE_KEYS = ['id', 'name', 'kind', 'type', 'description', 'labels', 'version', 'versionInfo', 'build'];
 
-/** Returns the error for a key that a schema dropped, or undefined if no setting is lost. */
+/**
+ * Returns the error for a key that a schema dropped but that is valid elsewhere. Returns undefined for unknown keys,
+ * descriptive keys and the value `false`.
+ */
 export function misplacedKeyError(definition: unknown, at: FieldPath): string | undefined {
   const key = String(at.at(-1));
   if (DESCRIPTIVE_KEYS.includes(key) || valueAt(definition, at) === false) return undefined;

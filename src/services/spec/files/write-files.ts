@@ -42,7 +42,8 @@ export function toJobRequest(spec: JobSpec): Record<string, unknown> {
     ...written,
     ...Object.fromEntries(RETAINED_RUN_KEYS.map((key) => [key, written[key] ?? null])),
     ...{ retries, role, ...imageSettingsOf(spec.run), ...jobImageOptionsOf(spec) },
-    // Send `image` instead of `ucr`, with which the scheduler would keep stored image options that the request omits.
+    // Send `image` instead of `ucr` unless a pull is forced. With `ucr`, the scheduler would keep stored image options
+    // that the request omits.
     ...(image?.forcePullImage === false && { image: image.image, ucr: undefined }),
   };
   return { ...job, run, schedules: spec.schedules, suspended: spec.suspended === true };

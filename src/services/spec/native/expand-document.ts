@@ -135,8 +135,8 @@ function expandPodContainer(own: ContainerKeys, at: FieldPath, draft: RequestDra
   const image = imageOf(own);
   if (entrypoint !== undefined && (image === undefined || cmd !== undefined || entrypoint === ''))
     draft.fail([...at, 'entrypoint'], 'in a pod, this key needs an image and a program, and excludes "cmd"');
-  // Require `entrypoint` with `args`. Pods use Mesos semantics, which would pass them to the first word of the image's
-  // CMD.
+  // With an image, `args` requires `entrypoint`. Pods use Mesos semantics, which would otherwise pass the arguments to
+  // the first word of the image's CMD.
   if (entrypoint === undefined && image !== undefined && args.length > 0)
     draft.fail(
       [...at, 'args'],

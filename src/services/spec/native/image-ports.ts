@@ -7,8 +7,8 @@ import { valueAt } from './request-draft.js';
 export const IMAGE_PORTS_LABEL = 'mesoctl.compose.image-ports';
 
 /**
- * Whether the ports that the image exposes are added to the document. True for an app in a scope that declares no
- * ports, apart from generated ones such as `tcp-80`.
+ * Whether the ports that the image exposes are added to the document. True for an app that has a scope and an image,
+ * and declares no ports other than generated ones such as `tcp-80`.
  */
 export function takesImagePorts(document: NativeDocument): document is AppDocument {
   if (document.kind !== 'app' || document.scope === undefined || document.image === undefined) return false;
@@ -21,8 +21,8 @@ export function recordedImagePortsOf(spec: AppSpec | undefined): readonly string
 }
 
 /**
- * Adds the image's exposed ports to the document. If `exposed` is undefined (not yet known), assumes port 80 and the
- * ports that the routes and health check use.
+ * Adds the image's exposed ports to the document if `takesImagePorts` is true. If `exposed` is undefined (not yet
+ * known), assumes port 80 and the ports that the routes and health check use.
  */
 export function withImagePorts(document: NativeDocument, exposed: readonly string[] | undefined): NativeDocument {
   if (!takesImagePorts(document)) return document;

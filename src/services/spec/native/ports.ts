@@ -97,7 +97,10 @@ export function mapPortPrivacy(
   return Array.isArray(ports) ? ports.map(change) : mapValues(ports, change);
 }
 
-/** Applies the default of a project: a port in a scope is private unless it has `host`. */
+/**
+ * Applies a project's default to the ports of an app in a scope: a port that omits `private` is private unless it has
+ * `host`.
+ */
 export function withPrivateDefault(service: NativeDocument): NativeDocument {
   if (service.kind !== 'app' || service.scope === undefined || service.ports === undefined) return service;
   return {

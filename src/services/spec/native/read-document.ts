@@ -42,7 +42,7 @@ export interface ReadDocumentOptions {
   readonly textAt?: TextAt | undefined;
 }
 
-/** Returns the kind and stored id of the object that a document defines. Pods count as apps. */
+/** Returns the kind and stored id of the object that a document defines. The kind of a pod is `app`. */
 export function targetOfDocument({ kind, name }: Pick<NativeDocument, 'kind' | 'name'>) {
   return kind === 'job' ? { kind, id: jobIdOfName(name) } : { kind: 'app' as const, id: absoluteId(name) };
 }

@@ -91,8 +91,7 @@ function* validateVolumes(project: ProjectDocument): Iterable<FieldError> {
 }
 
 function whyNotMountable(name: string, volume: ProjectVolumeKeys | undefined, { kind }: ServiceDocument) {
-  // A pod cannot mount project volumes. A name that the project does not declare is allowed: it means a temporary
-  // volume.
+  // A pod cannot mount the project's volumes. In a pod, any other name is allowed, and means a temporary volume.
   if (kind === 'pod')
     return (
       volume &&

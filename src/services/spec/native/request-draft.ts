@@ -116,7 +116,10 @@ export function oneOrList<Item>(items: readonly Item[]): Item | Item[] | undefin
   return items.length > 1 ? [...items] : items[0];
 }
 
-/** Removes the keys whose value is undefined, an empty list or an empty object, and those that equal their entry in `defaults`. */
+/**
+ * Removes the keys whose value is undefined, null, an empty list or an empty object, and those that equal their entry
+ * in `defaults`.
+ */
 export function compact<Fields extends object>(fields: Fields, defaults: Json = {}): Fields {
   const isSet = ([key, value]: [string, unknown]) =>
     value !== undefined &&

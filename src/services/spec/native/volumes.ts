@@ -57,8 +57,8 @@ function readMounts(volumes: Volumes, kind: Kind, parent: FieldPath, draft: Requ
 }
 
 /**
- * Converts the `volumes` of an app or job to request entries. A persistent volume lives in the sandbox, so mounting it
- * elsewhere takes a second entry.
+ * Converts the `volumes` of an app or job to request entries, omitting tmpfs and shared volumes. A persistent volume
+ * lives in the sandbox, so mounting it elsewhere takes a second entry.
  */
 export function expandVolumes(volumes: Volumes, kind: Kind, draft: RequestDraft): readonly Json[] {
   const declared = new Declarations(draft);

@@ -58,8 +58,8 @@ export class RouteOwners {
   }
 
   /**
-   * Returns an error if routes conflict once all changes are applied. Only the final state is checked, so one request
-   * can move a route between apps.
+   * Returns an error if a route violates a team's policy, or if routes conflict once all changes are applied. Only the
+   * final state is checked, so one request can move a route between apps.
    */
   findConflict(changes: readonly { readonly id: string; readonly spec: AppSpec | null }[]): string | undefined {
     const specs = changes.flatMap(({ spec }) => (spec?.routes === undefined ? [] : spec));

@@ -70,7 +70,10 @@ export function assignServicePorts(
   );
 }
 
-/** Gives each unspecified port the number that the same port has in the `previous` definition. New ports stay 0. */
+/**
+ * Gives each unspecified port the number that the same port has in the `previous` definition, unless that number is in
+ * use or the app gets no service ports. Other unspecified ports stay 0.
+ */
 export function keepServicePorts(spec: AppSpec, previous: AppSpec | undefined, taken: TakenPorts = new Set()): AppSpec {
   const ports = [...servicePortsOf(spec)];
   if (previous === undefined || !ports.includes(0) || !getsServicePorts(spec)) return spec;

@@ -41,8 +41,8 @@ export function* validateAutoscale(app: AppSpec): Iterable<FieldError> {
 }
 
 /**
- * Rejects a request that only changes an autoscaled app's instance count, because it would have no effect. Requests
- * with other keys pass, because a complete definition may contain a stale count.
+ * Rejects a request that only changes an autoscaled app's instance count, because it would have no effect. Scaling to
+ * or from 0 is allowed. So are requests with other keys, because a complete definition may contain a stale count.
  */
 export function* validateScaleRequest(json: object, existing: AppSpec | undefined): Iterable<FieldError> {
   const { id: _, instances, ...others } = json as Readonly<Record<string, unknown>>;

@@ -71,9 +71,9 @@ function validateVolumePath(appId: string, path: string): Omit<FieldError, 'at'>
 }
 
 /**
- * Validates the volume and role changes of an existing app. An app with reservations cannot change its role. Outside a
- * project, the first persistent volume can be added only at 0 instances, and the last cannot be removed. The core
- * checks changes to individual volumes against their actual sizes.
+ * Validates the volume and role changes of an existing app. An app that keeps its reservations cannot change its role.
+ * Unless the app is a project's service or has shared volumes, the first persistent volume can be added only at 0
+ * instances, and the last cannot be removed. The core checks changes to individual volumes against their actual sizes.
  */
 export function validateResidentChange(spec: AppSpec, before: AppSpec, isService = false): readonly FieldError[] {
   const at = ['container', 'volumes'];

@@ -71,8 +71,8 @@ export function appRow(report: AppReport): AppRow {
 }
 
 /**
- * Returns the note of an app's row. It prefers the bare cause to the verdict's message, which repeats the row's name
- * and counts.
+ * Returns the note of an app's row. It prefers the problem's cause, because the verdict's message repeats the row's
+ * name and counts.
  */
 function noteOf(report: AppReport): string {
   const { problem, state, verdict } = report;

@@ -32,7 +32,10 @@ const TARGET_REASONS: Readonly<Partial<Record<VersionTarget['reason'], string>>>
   held: 'kept while the rollout does not advance',
 };
 
-/** Describes a rollout by version, such as `v3: 2 of 4; v2: 2, kept for the minimum`. Undefined if only one version is wanted. */
+/**
+ * Describes a rollout by version, such as `v3: 2 of 4; v2: 2, kept for the minimum`. Undefined if `targets` has fewer
+ * than two versions.
+ */
 export function targetsText({ targets = [] }: AppReport): string | undefined {
   const texts = targets.map(({ number, ready, reason, target }) => {
     const version = number === undefined ? 'an older version' : `v${number}`;

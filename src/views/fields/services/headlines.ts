@@ -39,7 +39,10 @@ export function readyAppsText({ complete, total }: AppCounts): string {
   return `${formatCount(complete)} of ${formatCountWithNoun(total, 'app')} ${complete === 1 ? 'has' : 'have'} all instances ready.`;
 }
 
-/** Returns the state and the verdict, such as `failing (crash-loop)`. The state alone says `deploying` for a new app that keeps crashing. */
+/**
+ * Returns the state, followed by the verdict if that adds information, as in `failing (crash-loop)`. The state alone
+ * would say `deploying` for a new app that keeps crashing.
+ */
 export function appStatusLabel({ state, verdict }: Pick<AppRow, 'state' | 'verdict'>): string {
   return [state, 'ready', 'stopped', 'stopping'].includes(verdict) ? state : `${state} (${verdict})`;
 }

@@ -10,7 +10,10 @@ import type { BrowserClientContext } from '../subscriptions/subscription.js';
 const DAY_SECONDS = 86_400;
 const MAX_ENTRIES = 200;
 
-/** Fetches the problems and changes of the 24 hours before `at`, which is in Unix seconds and defaults to now. */
+/**
+ * Fetches the problems and changes of the 24 hours before `at`, or of a shorter period if there are too many. `at` is
+ * in Unix seconds and defaults to now.
+ */
 export async function fetchTimeline(
   { client, clock, model }: Pick<BrowserClientContext, 'client' | 'clock' | 'model'>,
   at: number | undefined,

@@ -52,7 +52,10 @@ export async function startSso(redirect: string): Promise<string> {
   }
 }
 
-/** Signs in and restores the requested page. Returns undefined unless the provider has redirected the browser here. */
+/**
+ * Signs in and restores the requested page. Returns undefined unless the URL holds the provider's response to a sign-in
+ * that this tab started.
+ */
 export function finishSso(): Promise<void> | undefined {
   const query = location.search;
   const parameters = new URLSearchParams(query);

@@ -116,8 +116,8 @@ export function isExecutorNeverUsed(executor: ExecutorRun, program: CustomExecut
 }
 
 /**
- * Returns a KILL call's grace period: the call's policy, then the task's, then 3 s. Docker containers default to the
- * executor shutdown grace period or `--docker-stop-timeout`, whichever is longer.
+ * Returns a KILL call's grace period: that of the call's policy, else that of the task's policy, else 3 s. Docker
+ * Engine containers default instead to the longer of the executor shutdown grace period and `--docker-stop-timeout`.
  */
 export function killGraceMs({ options }: TaskContext, { info }: TaskRun, policy: mesos.KillPolicy | undefined): number {
   const { dockerStopTimeoutMs = 0, executorShutdownGracePeriodMs } = options.config;

@@ -49,8 +49,8 @@ export function acknowledgeExecutorUpdate(
 }
 
 /**
- * Forwards an update for a task that the agent does not know, because the scheduler may. Drops updates for completed
- * tasks.
+ * Forwards an update for a task that the agent does not know, because the scheduler may still know it. Drops the update
+ * if the task has completed, or its framework is unknown or terminating.
  */
 function handleUnknownTaskUpdate(context: TaskContext, { executor }: CallingExecutor, status: mesos.TaskStatus): void {
   const framework = context.state.frameworks.get(executor.frameworkId);

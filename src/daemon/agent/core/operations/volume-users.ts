@@ -26,8 +26,8 @@ export function findVolumeUsers({ frameworks }: Pick<AgentView, 'frameworks'>): 
 }
 
 /**
- * Returns the containers that have processes and may access `volumes`. An executor and its tasks can share volumes, so
- * all their containers count if any of them holds one of the volumes.
+ * Returns the live containers that may access `volumes`. An executor and its tasks can share volumes, so if any of them
+ * holds one, the result includes the custom executor's container, or else those of all the tasks.
  */
 export function findVolumeContainers(
   { frameworks }: Pick<AgentView, 'frameworks'>,

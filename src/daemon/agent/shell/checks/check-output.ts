@@ -56,7 +56,10 @@ async function readTail(path: string): Promise<string> {
   }
 }
 
-/** Masks each secret of the task and each of its lines, also as they are spelled in a URL, in JSON and in base64. */
+/**
+ * Masks each secret of the task, and each of its lines of at least MIN_PART_CHARS, in plain, URL-encoded and
+ * JSON-escaped form. The whole secret is also masked in base64.
+ */
 function maskSecrets(text: string, task: mesos.TaskInfo): string {
   const spellings = new Set<string>();
   mapSecrets(task, (secret) => {

@@ -65,8 +65,8 @@ function toRequest(context: Context, call: Claim): PreemptingClaim {
 }
 
 /**
- * Sums the resources of an agent's long-running tasks and their executors. The result is cached until the agent
- * changes, because each review of a claim reads it for every agent.
+ * Sums the resources of an agent's long-running tasks and their executors, without the tasks that are being preempted.
+ * The result is cached until the agent changes, because each review of a claim reads it for every agent.
  */
 function sumLongRunning({ state }: Context, agentId: string): Resources {
   const { longRunning, longRunningSums, terminating } = state.preemption;

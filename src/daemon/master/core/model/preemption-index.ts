@@ -133,7 +133,10 @@ export class PreemptionIndex {
   }
 }
 
-/** Whether the task may use lent resources. The task must opt in with a label and must always be preemptible. */
+/**
+ * Whether the task may use lent resources. It must be labelled as borrowing and as preemptible, have no executor id and
+ * no persistent volumes, and run on an agent that supports preemption.
+ */
 export function isBorrower(
   { executorId, labels, resources }: Pick<TaskRecord, 'executorId' | 'labels' | 'resources'>,
   agent: { readonly preemptsTasks: boolean },

@@ -139,7 +139,7 @@ function findConflict(
       'conflict',
       `Cannot claim resources: team ${team.name} has all the claims that its "share" allows. Retry later`,
     );
-  // Half of the cluster's claim limit is reserved for each framework's first claim in a role.
+  // Once half of the cluster's claim limit is used, only a framework's first claim in a role is accepted.
   const isFirst = ![...framework.claims.values()].some(({ request }) => request.role === role);
   const limit = CLAIM_LIMITS.claims / (isFirst ? 1 : 2);
   if (state.claims.size < limit) return undefined;

@@ -46,8 +46,9 @@ export function handleResolveImage(context: Context, { caller, requestId }: Call
 }
 
 /**
- * Resolves an image from the masters' store. Returns undefined if an agent must handle the call, because the image is
- * stored elsewhere or the call requests a pull.
+ * Resolves an image from the masters' store, or refuses it if it is missing or the role may not use it. Returns
+ * undefined if an agent must handle the call: the image is stored elsewhere, or it was found and the call requests a
+ * pull.
  */
 function resolveClusterImage({ images }: Context, { name, pull, role }: ResolveImage): ResolvedImage | undefined {
   if (!isClusterImage(name)) return undefined;
@@ -57,8 +58,9 @@ function resolveClusterImage({ images }: Context, { name, pull, role }: ResolveI
 }
 
 /**
- * Whether the agent could launch the image by its resolved digest. An agent without `resolvesImages` can do so only if
- * the registry has the image. An agent that loads image archives cannot, because archives have different digests.
+ * Whether the agent could launch the image by its resolved digest. An agent without `resolvesImages` can only if the
+ * registry has the image. Any other agent can, unless it would load the image from an archive, which has a different
+ * digest. Launches in Docker Engine use no archives.
  */
 function findsByDigest(agent: AgentRecord, call: ResolveImage, { outcome }: ResolvedImage): boolean {
   const usesEngine = call.prefers_engine === true && agent.containerizers.includes('docker');

@@ -18,12 +18,12 @@ import type { NormalizedTask } from '../validation/normalization.js';
 import type { AcceptCallContext } from './accept-scope.js';
 
 /**
- * Caps the memory limit of a team's task at this fraction of the agent's memory, or at the task's request if that is
- * higher.
+ * The fraction of the agent's memory at which the memory limit of a team's task is capped, unless the task requests
+ * more.
  */
 const MAX_AGENT_MEMORY_FRACTION = 0.5;
 
-/** The minimum number of ports that a team may use per agent, so that agents with few ports remain usable. */
+/** The lower bound of a team's port limit on one agent, so that agents with few ports remain usable. */
 const MIN_AGENT_PORTS = 32;
 
 /**

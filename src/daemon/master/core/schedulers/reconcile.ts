@@ -62,8 +62,9 @@ function* reconcileAll(context: Context, framework: FrameworkRecord): Generator<
 }
 
 /**
- * Sends the framework a digest of its task statuses on each agent. It skips agents that were already sent and have not
- * re-registered since, because status updates report all later changes.
+ * Sends the framework a digest of its task statuses on each agent, stopping with `has_more` after
+ * TASKS_PER_DIGEST_ANSWER tasks. Skips an agent whose digest was already sent unless it has re-registered since,
+ * because status updates report all later changes.
  */
 function* sendDigests(
   context: Context,

@@ -105,8 +105,8 @@ function updateAgent(context: Context, agent: AgentRecord, awaitedHosts: Readonl
 
 /**
  * Returns the port with its client addresses split into admitted and withheld. An address is withheld until the agents
- * there confirm that they guard the port. A new leader revokes no admission until it knows all agents and the port's
- * scope.
+ * there confirm that they guard the port. Until a new leader knows all agents and the port's scope, it also treats the
+ * previously admitted addresses as clients.
  */
 function withAdmissions(
   context: Context,

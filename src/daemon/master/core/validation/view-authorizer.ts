@@ -121,7 +121,7 @@ export class ViewAuthorizer {
 
   /**
    * Whether the caller may see a symptom. This requires permission to view the affected tasks, or to view the role if
-   * the symptom names no framework.
+   * the symptom names no framework. False for a symptom without a role.
    */
   readonly seesSymptom = ({ framework_id, role, user }: Pick<Symptom, 'framework_id' | 'role' | 'user'>): boolean => {
     if (role === undefined) return false;

@@ -1,4 +1,4 @@
-/** Implements `Subscribe.max_healthy`: healthy agents and tasks beyond that number are summed instead of listed. */
+/** Implements `Subscribe.max_healthy`: healthy agents and tasks beyond that number are counted instead of listed. */
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import { ResourceTally } from '../model/tally.js';
 import type { AgentView, FrameworkView, MasterView, TaskView } from '../model/view.js';

@@ -75,8 +75,8 @@ function begin(context: Context, watcher: Watcher, info: api.Response_Info): voi
 }
 
 /**
- * Sends the problem list to subscribers whose visible problems have changed. Other subscribers get no event, because it
- * would reveal a change in a problem that they may not see.
+ * Sends the problem list to each subscriber group whose visible problems have changed. Other groups get no event,
+ * because it would reveal a change in a problem that they may not see.
  */
 export function publishProblems(context: Context): void {
   for (const group of context.watchers.activeGroups) {

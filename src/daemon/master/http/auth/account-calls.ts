@@ -103,7 +103,8 @@ async function dispatch(
   caller: Caller,
 ): Promise<Body | Rejection> {
   const { accounts } = accountServices;
-  // A credential created by a single sign-on user would stay valid after the provider has removed that user.
+  // Reject single sign-on users, because a credential that they create would stay valid after the provider removes
+  // them.
   if (createsCredential(call) && accounts.isExternal(caller.principal))
     return reject(
       'forbidden',

@@ -140,8 +140,8 @@ async function runAtLeader(context: MasterHandlerContext, request: SsoRequest): 
 }
 
 /**
- * Sends the login response after the new token has replicated to this master, which will also receive the client's next
- * request.
+ * Sends the login response once the new token has replicated to this master, because the client's next request also
+ * comes here. Responds with an error if the wait times out.
  */
 async function sendLogin(context: MasterHandlerContext, exchange: Exchange, { key, token }: SsoLogin): Promise<void> {
   const accounts = context.accountServices?.accounts;

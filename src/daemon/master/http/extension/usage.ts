@@ -34,8 +34,8 @@ export async function getUsage(
   const seesAllTasks = (['view_frameworks', 'view_tasks'] as const).every((action) =>
     context.approver.approvesAll(caller, action),
   );
-  // Totals are not broken down by task user or framework, so a caller that may view only some users or frameworks sees
-  // only its own account's usage.
+  // A caller that is bound to roles sees all usage in those roles. Any other caller that may view only some users or
+  // frameworks sees only its own account's usage, because totals are not broken down by task user or framework.
   const isVisible = (role: string, account: string) =>
     viewer === undefined ||
     (viewer.seesRole(role) && (boundTo ? isBoundTo(boundTo, role) : seesAllTasks || account === caller.principal));
