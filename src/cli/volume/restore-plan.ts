@@ -99,7 +99,9 @@ function assign(
       suggestions: names,
     });
   const existing = Array.from(groupBy(usable.length > 0 ? usable : lost, instanceReference).values(), ([row]) => row);
-  const ownOf = (row: VolumeRow | undefined) => backups.find(([one]) => row && isOfInstance(row, one?.instance));
+  const ownOf = (row: VolumeRow | undefined) =>
+    backups.find(([one]) => row && isOfInstance(row, one?.instance)) ??
+    backups.find(([one]) => row?.lineage !== undefined && row.lineage === one?.lineage);
   // Copies from before a move hold the data of the same instance, so each lineage is assigned only once.
   const lineageOf = ([one]: readonly Snapshot[] = []) => one?.lineage || one?.instance;
   const taken = new Set([...owner.allRows.filter(isCurrent), ...existing].map((row) => lineageOf(ownOf(row))));

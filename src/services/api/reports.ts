@@ -233,6 +233,8 @@ export interface VolumeReport
    * True if the volume dates from before a restored snapshot, and another copy may be newer. An import clears the flag.
    */
   readonly mayBeOutdated?: true | undefined;
+  /** For a volume that was moved or imported, the id that its backups share with those of its earlier copies. */
+  readonly lineage?: string | undefined;
   /** The job that backs the volume up, and the start of its last successful run in Unix ms. */
   readonly backup?: { readonly jobId: string; readonly lastAt?: number | undefined } | undefined;
   /** The persistence id. */

@@ -314,6 +314,11 @@ describe('a restore', () => {
     expect(plan('de', {}, {}, [...moved, snapshot('c1', { lineage: 'y' })])).toEqual(['b1', 'c1']);
   });
 
+  it('gives a moved instance without a backup the last one from before its move', () => {
+    const rows = [...rowsOf('c'), ...rowsOf('d').map((row) => ({ ...row, lineage: 'x' }))];
+    expect(plan('cd', {}, { rows, allRows: rows }, [snapshot('a1', { lineage: 'x' })])).toEqual([undefined, 'a1']);
+  });
+
   it('does not overwrite an intact instance after the loss of another', () => {
     const lost = rowsOf('a').map((row) => ({ ...row, state: 'lost' as const }));
     for (const choice of [{}, { id: 'a2' }])

@@ -71,6 +71,7 @@ function describeReservation(
     reason,
     insteadOf,
     isKept,
+    lineage: reservation.lineage?.id,
     mayBeOutdated: (reservation.restoreHold?.otherCopies.length ?? 0) > 0 || undefined,
   };
   const shared = sharedVolumeIn(reservation);

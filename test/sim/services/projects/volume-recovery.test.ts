@@ -36,3 +36,14 @@ it('reports the user of an orphaned shared volume, so that its export translates
   const orphans = (await collectVolumes(request)).filter(({ state }) => state === 'orphaned');
   expect(orphans).toMatchObject([{ owner: { user: 'ann' } }]);
 });
+
+it('reports the lineage of a moved volume, by which a restore finds its earlier backups', async () => {
+  const scenario = new VolumeScenario();
+  scenario.deploy(project([sharing('db', ['data'])], { data: 10 }), { isStopped: true });
+  const first = scenario.copyOf('data') ?? expect.unreachable();
+  const agentId = first.place.agentId === 'a1' ? 'a2' : 'a1';
+  scenario.moveVolume('data', agentId);
+  const request = { permissions: { maySee: () => true }, services: scenario.world.core } as unknown as ApiRequest;
+  const moved = (await collectVolumes(request)).find((one) => one.agentId === agentId);
+  expect(moved?.lineage).toBe(lineageOf(first).id);
+});
