@@ -1,11 +1,11 @@
 /** Private ports of two agents on one host, as in `mesoctl dev`. test/multihost/private-ports.test.ts covers several hosts. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { agentScopeKey } from '../../../src/runtime/network/scope-store.js';
 import { FakeHost } from '../../harness/fake-host.js';
-import { until } from '../../harness/process.mjs';
+import { cgroupMount, until } from '../../harness/process.mjs';
 import { createSteps } from '../../harness/steps.js';
 import { BridgeAgent, call, FakeContainer, isAnswered } from './bridge-fixture.js';
 
@@ -97,4 +97,26 @@ step('if nft rejects the rules, a private port fails, no guard is confirmed, and
   await expect(attach(agent, SHOP, 31_001)).rejects.toThrow('cannot install the rules of private ports');
   expect(await agent.ask('setPrivatePorts', { guarded: [PORT] })).toBe(false);
   await attach(agent, 'other');
+});
+
+step("the tasks' cgroup is filtered, and a saved ruleset loads on a host that lacks it", async () => {
+  const taskCgroup = `${cgroupMount()}/${basename(directory)}-tasks`;
+  const port = { ...PORT, port: 31_002 };
+  mkdirSync(taskCgroup);
+  let saved: string;
+  try {
+    const agent = startAgent('fourth', { taskCgroup });
+    await agent.ask('setScope', SHOP, leadingTo(port.ip, port.port));
+    await (await attach(agent, SHOP, port.port)).serve(80);
+    await agent.ask('setPrivatePorts', { guarded: [port], served: [{ ...port, admitted: [port.ip] }] });
+    call(host, port.ip, port.port);
+    const dial = `echo $$ >${taskCgroup}/cgroup.procs && exec 3<>/dev/tcp/${port.ip}/${port.port}`;
+    expect(host.try('timeout', ['3', 'bash', '--norc', '-c', dial]).status, 'the status of a timeout').toBe(124);
+    saved = host.run('nft', ['list', 'ruleset']);
+  } finally {
+    rmdirSync(taskCgroup);
+  }
+  const rebooted = await FakeHost.open();
+  closing.push(() => rebooted.close());
+  rebooted.run('sh', ['-c', 'cat | nft -f -'], saved);
 });

@@ -2,13 +2,13 @@
  * Generates the nft rules of private ports (DESIGN.md#private-ports). The rules are constant, and only their sets
  * change.
  */
-import { relative } from 'node:path';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { groupBy } from '../../../base/group-by.js';
 import { isLoopback } from '../../../net/ip.js';
 import type { PrivatePortRules } from '../../../wire/gen/mesoctl-scopes.js';
 import { agentScopeKey } from '../scope-store.js';
 import { type BridgeAttachmentPlan, hardwareAddressFor } from './bridge-plan.js';
+import { buildCgroupMatches } from './cgroup-match.js';
 import { NAME_PREFIX } from './firewall-chains.js';
 import { runNetworkTool } from './network-tool.js';
 import { hostAddresses } from './scope-rules.js';
@@ -44,12 +44,6 @@ const SETS = {
   peer_addresses: ['bridge', 'ifname . ipv4_addr'],
   peer_links: ['bridge', 'ifname . ifname'],
 } as const;
-
-/**
- * The deepest level at which the rules look for the tasks' cgroup. They try every level, because a cgroup namespace
- * hides the real depth.
- */
-const MAX_CGROUP_LEVEL = 16;
 
 type SetName = keyof typeof SETS;
 type Element = readonly [set: SetName, ...fields: (string | number)[]];
@@ -157,12 +151,7 @@ function declareSets(family: 'bridge' | 'ip'): string {
  * chain for published ports. It is a nat chain, so it sees only new connections.
  */
 function buildHostTable(bridge: string, taskCgroup: string | undefined): string {
-  // Make the path relative to /sys/fs/cgroup, because nft prepends that directory even if cgroup v2 is mounted
-  // elsewhere.
-  const path = taskCgroup && relative('/sys/fs/cgroup', taskCgroup);
-  const taskMatches = path
-    ? Array.from({ length: MAX_CGROUP_LEVEL }, (_, i) => `socket cgroupv2 level ${i + 1} "${path}"`)
-    : ['meta skuid != 0'];
+  const taskMatches = taskCgroup ? buildCgroupMatches(taskCgroup) : ['meta skuid != 0'];
   const skipKnown = 'ct direction reply accept; meta l4proto tcp ct state established accept';
   return `table ip ${bridge} {
   ${declareSets('ip')}
@@ -242,15 +231,17 @@ table bridge ${bridge} {
 
 /** Lets the kernel check the rules without installing them. Throws LAUNCH_FAILED. */
 export async function requirePrivateRuleSupport(taskCgroup: string | undefined): Promise<void> {
-  const script = buildPrivateChanges(`${NAME_PREFIX}_check`, undefined, { taskCgroup, sets: new Map() });
-  await runNetworkTool('nft', ['--check', '-f', '-'], script).catch((cause: unknown) => {
+  try {
+    const script = buildPrivateChanges(`${NAME_PREFIX}_check`, undefined, { taskCgroup, sets: new Map() });
+    await runNetworkTool('nft', ['--check', '-f', '-'], script);
+  } catch (cause) {
     const fix = 'Use nftables 1.0 and a kernel with NF_TABLES_BRIDGE and NFT_SOCKET, or set "private: false"';
     throw new MesoError(
       'LAUNCH_FAILED',
       `cannot install the rules of private ports: ${getErrorMessage(cause).slice(0, 300)}. ${fix}`,
       { cause },
     );
-  });
+  }
 }
 
 /** Returns the number of dropped packets for each private host port. Throws LAUNCH_FAILED. */
