@@ -83,6 +83,13 @@ export class Builder {
     secrets: NodeJS.ProcessEnv,
     use: (image: string) => Promise<void>,
   ): Promise<void> {
+    const ignoreFiles = Object.values(keys.additional_contexts ?? {}).map((one) => join(one, '.dockerignore'));
+    const unread = this.kind === 'docker' ? undefined : ignoreFiles.find(existsSync);
+    if (unread !== undefined)
+      throw new MesoError(
+        'BAD_INPUT',
+        `cannot build ${name}: ${this.kind} would copy the files that ${unread} excludes. Use --builder docker, or an additional context without that file`,
+      );
     const [idFile, inlineFile] = [join(this.#directory, 'id'), join(this.#directory, 'Dockerfile')];
     if (keys.dockerfile_inline !== undefined) writeFileSync(inlineFile, keys.dockerfile_inline);
     const { isCacheSafe, needsBuildKit, path = keys.dockerfile } = inspectDockerfile(keys);

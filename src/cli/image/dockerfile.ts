@@ -10,8 +10,9 @@ interface DockerfileInfo {
   /** Docker's legacy builder has no mounts or here-documents, and copies what `Dockerfile.dockerignore` excludes. */
   readonly needsBuildKit: boolean;
   /**
-   * Whether podman and buildah may use their layer cache. Many versions reuse a step although its bind mount or
-   * here-document has changed (buildah issues 5400, 5656 and 6609). A remote Dockerfile may have such steps.
+   * Whether podman and buildah may use their layer cache. Many versions reuse a step although its bind mount,
+   * argument or here-document has changed (buildah issues 5400, 5501, 5656 and 6609). A remote Dockerfile may have such
+   * steps.
    */
   readonly isCacheSafe: boolean;
 }
@@ -30,6 +31,20 @@ export function inspectDockerfile(keys: BuildKeys & { readonly context: string }
   return {
     path,
     needsBuildKit: mounts.length > 0 || hasHereDocument || (path !== undefined && existsSync(`${path}.dockerignore`)),
-    isCacheSafe: text !== '' && !hasBindMount && !hasHereDocument,
+    isCacheSafe: text !== '' && !hasBindMount && !hasHereDocument && !hasUntrackedArgument(text),
   };
+}
+
+/**
+ * Whether the cache of podman and buildah can miss a new value of an ARG. Only a RUN step compares the values. It
+ * corrects the settings that precede it, such as ENV, but not the files.
+ */
+function hasUntrackedArgument(text: string): boolean {
+  const [, ...stages] = text.replaceAll(/\\\s*\n/g, ' ').split(/^\s*FROM\s/im);
+  return stages.some((stage) =>
+    stage.split(/^\s*RUN\s.*/im).some((steps, i, all) => {
+      const afterArgument = /^\s*ARG\s.*/ims.exec(steps)?.[0] ?? '';
+      return (i === all.length - 1 ? /\$/ : /^\s*(ADD|COPY|WORKDIR)\s.*\$/im).test(afterArgument);
+    }),
+  );
 }

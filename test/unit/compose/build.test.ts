@@ -124,6 +124,9 @@ test.each<[Record<string, string>, string]>([
   [{ Containerfile: 'RUN --mount=from=stage,target=/a make' }, 'cache=false buildkit=1 Containerfile'],
   [{ Dockerfile: "RUN <<'END'\nmake\nEND" }, 'cache=false buildkit=1 Dockerfile'],
   [{ Dockerfile: 'COPY . /', 'Dockerfile.dockerignore': '.env' }, 'cache=true buildkit=1 Dockerfile'],
+  [{ Dockerfile: 'FROM a\nRUN make\nARG V\nENV V=$V\nFROM b\nRUN make' }, 'cache=false buildkit=0 Dockerfile'],
+  [{ Dockerfile: 'FROM a\nARG V\nCOPY a \\\n /$V/\nRUN make' }, 'cache=false buildkit=0 Dockerfile'],
+  [{ Dockerfile: 'ARG B\nFROM $B\nARG V\nENV V=$V\nRUN make\nCOPY a /$V/' }, 'cache=true buildkit=0 Dockerfile'],
 ])('%j is built with %s', async (files, expected) => {
   const script = '#!/bin/sh\necho cache=$BUILDAH_LAYERS buildkit=$DOCKER_BUILDKIT $(basename -- "$2") >"$0.$1"';
   const context = dirname(writeProject('', { ...files, 'docker.sh': script }));
@@ -131,4 +134,12 @@ test.each<[Record<string, string>, string]>([
     builder.build('web', { context }, { DOCKER_BUILDKIT: '0' }, async () => undefined),
   );
   expect(readFileSync(join(context, 'docker.sh.build'), 'utf8').trim()).toBe(expected);
+});
+
+test('podman is not given an additional context whose .dockerignore it would not read', async () => {
+  const context = dirname(writeProject('', { '.dockerignore': '.env', 'podman.sh': '#!/bin/sh' }));
+  const building = withBuilder({ builder: join(context, 'podman.sh'), quiet: true }, (builder) =>
+    builder.build('web', { context, additional_contexts: { shared: context } }, {}, async () => undefined),
+  );
+  await expect(building).rejects.toThrow('podman would copy the files that');
 });
