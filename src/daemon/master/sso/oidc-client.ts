@@ -50,6 +50,8 @@ export class OidcClient {
 
   async startCodeFlow(redirect: string): Promise<CodeFlowStart> {
     const [state, nonce, verifier] = [oidc.randomState(), oidc.randomNonce(), oidc.randomPKCECodeVerifier()];
+    // Entra ID needs no prompt=consent, and answers it with "Need admin approval" where only admins may consent.
+    const isEntra = this.config.serverMetadata().cloud_instance_name !== undefined;
     const url = oidc.buildAuthorizationUrl(this.config, {
       redirect_uri: redirect,
       scope: this.#scopes.join(' '),
@@ -58,7 +60,7 @@ export class OidcClient {
       code_challenge: await oidc.calculatePKCECodeChallenge(verifier),
       code_challenge_method: 'S256',
       // Without prompt=consent, a provider ignores offline_access (OpenID Connect Core, section 11).
-      ...(this.#scopes.includes('offline_access') && { prompt: 'consent' }),
+      ...(this.#scopes.includes('offline_access') && !isEntra && { prompt: 'consent' }),
     });
     return { url: url.href, checks: { redirect, state, nonce, verifier } };
   }
