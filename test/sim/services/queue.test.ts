@@ -261,8 +261,9 @@ describe('claims', () => {
     const sim = new QueueSimulation([7, 8]);
     const { tasks } = sim.world.cluster;
     sim.respond = () =>
-      claimStatus(tasks.size > 5 ? { state: 'WAITING', reason: 'ABOVE_FAIR_SHARE' } : { state: 'HOLDING' });
-    sim.submit('whole', { cpus: 8 });
+      claimStatus(tasks.size > 4 ? { state: 'WAITING', reason: 'ABOVE_FAIR_SHARE' } : { state: 'HOLDING' });
+    // Another framework uses all of the gang's agent, so it is never offered.
+    sim.world.cluster.addAgent('a2', 0);
     sim.submit('busy', {}, { count: 7 });
     sim.submit('train', { nodes: 1, cpus: 8 });
     sim.submit('small', { array: '1-100' });
@@ -272,10 +273,10 @@ describe('claims', () => {
       expect(sim.end('busy', 1)).toEqual([]);
     }
     sim.advance(MINUTE_MS);
-    expect(tasks.size).toBe(5);
+    expect(tasks.size).toBe(4);
     sim.end('busy', 1);
     sim.advance(3 * MINUTE_MS);
-    expect(sim.names.slice(8)).toEqual(['small', 'small']);
+    expect(sim.names.slice(7)).toEqual(['small', 'small']);
   });
 
   it('does not hold back small runs for an app that is scaled beyond its limit', () => {

@@ -487,13 +487,13 @@ export class ClaimManager implements ClaimHandler {
     if (claim.steersTo !== undefined) return;
     claim.status = status;
     claim.pins = pinsIn(status);
-    const limits = this.#plans.byRole.get(role)?.limits;
-    const isPlanned = claim.limitWait.isPlanned(context, limits, claim.candidate, claim.count);
+    const plan = this.#plans.byRole.get(role);
+    const isPlanned = claim.limitWait.isPlanned(context, plan?.limits, claim.candidate, claim.count);
     claim.isWaitPlanned = isPlanned && status.state === 'WAITING' && status.reason === 'QUOTA_LIMIT';
     const [appEntry, reason] = [context.state.appEntry(claim.candidate.id), waitReasonOf(status)];
     if (appEntry !== undefined && claimStateOf(status) !== 'pending')
       appEntry.quotaLimit = reason.type === 'limit' ? (reason.message ?? '') : undefined;
-    claim.throttle = claim.isWaitPlanned ? undefined : nextThrottle(context, claim, status);
+    claim.throttle = claim.isWaitPlanned ? undefined : nextThrottle(context, claim, status, plan);
     if (countAllowedTasks(context, claim) !== before) offerManager.reconsiderOffers([role]);
     // A new leader's decision is provisional while agents are missing. The scheduler's list of them may be out of date.
     const lacksAgents = !context.capacity.isKnown || status.reason === 'TOO_LARGE';

@@ -373,6 +373,16 @@ export class RolePlan {
     return work.durationMs < Infinity && this.limits.appliesTo(work);
   }
 
+  /** Whether another role's runs or another framework are known to use an agent that could hold the candidate. */
+  isContested({ nodes, profile }: ClaimCandidate): boolean {
+    const { context, loads, role } = this;
+    const hasOtherRuns = (id: string) =>
+      context.options.jobs?.queue.usesOn(id, (run) => run.role === role).length !== 0;
+    return loads
+      .poolOf(context, profile, nodes)
+      .some(({ id }) => this.#withheld.on(id) !== undefined || hasOtherRuns(id));
+  }
+
   /** Whether a claim for the run could hold quota that a slot ahead of it needs. */
   isBehindInQuota({ isApp, key }: ClaimCandidate): boolean {
     if (isApp === true || this.#scarce.length === 0) return false;

@@ -9,6 +9,7 @@ import { SCALAR_NAMES } from '../../placement/capacity.js';
 import type { RoleClaim } from '../../placement/placement.js';
 import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { ServicesContext } from '../step/context.js';
+import type { RolePlan } from './role-plan.js';
 
 /** How long a claimant above the fair share may be overtaken. Throttling can leave resources idle, so it starts late. */
 const OVERTAKE_MS = 600_000;
@@ -40,6 +41,7 @@ export function nextThrottle(
   context: ServicesContext,
   claim: ThrottlingClaim,
   status: ClaimStatus,
+  plan: Pick<RolePlan, 'isContested'> | undefined,
 ): RunThrottle | undefined {
   const { candidate, progressAt, throttle } = claim;
   const nowMs = context.now.monotonicMs;
@@ -50,8 +52,11 @@ export function nextThrottle(
   const current = named.length > 0 ? named : undefined;
   const limited = mustDrain ? current : throttle?.limited;
   const live = { tasks: countLive(context, candidate), since: nowMs, limited };
-  if (throttle === undefined)
-    return mustDrain && mayHelp(context, candidate) ? { state: 'draining', ...live } : undefined;
+  if (throttle === undefined) {
+    // Above the fair share, the plan alone protects the claimant as long as no other role or framework uses its agents.
+    const isNeeded = mustDrain && (refusal === 'QUOTA_LIMIT' || plan?.isContested(candidate) !== false);
+    return isNeeded && mayHelp(context, candidate) ? { state: 'draining', ...live } : undefined;
+  }
   const isDraining = throttle.state !== 'capped';
   const { since, tasks } = (isDraining ? live.tasks < throttle.tasks : mustDrain) ? live : throttle;
   const isStalled = nowMs - since >= (mustDrain && tasks === 0 ? EMPTY_STALL_MS : STALL_MS);

@@ -58,6 +58,15 @@ function mayUse(job: Job, machine: Machine, { machines }: Snapshot): boolean {
   return machinesFor(job, machines).length > 0 && (job.rack ?? machine.rack) === machine.rack && holds(machine, [job]);
 }
 
+/** Whether another role runs on, or waits for, a machine that the job could use. */
+export function hasRivalRole(job: Job, waiting: readonly Waiting[], snapshot: Snapshot): boolean {
+  const { lost, machines, tasks } = snapshot;
+  const isWanted = (machine: Machine) =>
+    [...tasks, ...lost].some((task) => task.machine === machine && task.job.role !== job.role) ||
+    waiting.some((other) => other.job.role !== job.role && mayUse(other.job, machine, snapshot));
+  return machines.some((machine) => isWanted(machine) && mayUse(job, machine, snapshot));
+}
+
 /** Whether the job must not start on the machine now, because maintenance begins within its time limit. */
 export function wouldOutlast(job: Job, { unavailableAt }: Machine, { now, policy }: Pick<Snapshot, 'now' | 'policy'>) {
   const end = now + limitOf(job, policy);

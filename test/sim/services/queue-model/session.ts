@@ -10,6 +10,7 @@ import { START_UNIX_MS } from '../services-simulation.js';
 import { Lab, type Machine, PRODUCT, type Task, type TaskOutcome } from './lab.js';
 import {
   findHarmlessMachines,
+  hasRivalRole,
   holds,
   isWithinLimits,
   latestStartOf,
@@ -41,6 +42,8 @@ const SECONDS = {
   lost: 90 + 600,
   avoided: 600,
   leaving: 600,
+  /** How long other roles may overtake a run before its own role shrinks to the fair share, at which it gets a claim. */
+  overtaken: 600,
 };
 
 /** A single run, an index, or a whole gang. */
@@ -61,6 +64,9 @@ interface Run {
   readonly units: readonly Unit[];
   queued?: QueuedRun | undefined;
   isStopped?: boolean;
+  /** The time of its submission or last launch, and whether another role has competed for its machines since then. */
+  waitsSince: number;
+  isContested?: boolean;
   couldStartSince?: number | undefined;
   /** The earliest estimate that still binds, and the oracle's own for a run that has nothing ahead of it. */
   estimate?: number | undefined;
@@ -79,6 +85,7 @@ export class Session {
     excusedEstimates: 0,
     excusedMisses: 0,
     yields: 0,
+    yieldsForShare: 0,
     preemptions: 0,
     usefulPreemptions: 0,
   };
@@ -151,7 +158,8 @@ export class Session {
     if (!isAccepted) return;
     const state = job.quirk === 'typo' ? 'may-fail' : 'open';
     const newUnit = (): Unit => ({ live: 0, fates: [], failures: 0, ranFor: 0, readyAt: 0, state });
-    const run = { job, order: this.counts.runs++, units: Array.from({ length: job.indexes ?? 1 }, newUnit) };
+    const units = Array.from({ length: job.indexes ?? 1 }, newUnit);
+    const run = { job, order: this.counts.runs++, units, waitsSince: this.lab.now };
     this.#runs.set(job.id, run);
     this.#arrive(run);
   }
@@ -172,7 +180,7 @@ export class Session {
     if (run.estimate !== undefined) this.counts.keptEstimates++;
     if (run.excused !== undefined) this.counts.excusedEstimates++;
     if (this.lab.now > (run.excused ?? Infinity)) this.counts.excusedMisses++;
-    run.couldStartSince = undefined;
+    Object.assign(run, { couldStartSince: undefined, waitsSince: this.lab.now, isContested: false });
     this.#release((other) => other === run);
     this.#excuse((other) => other.job.role !== job.role);
   }
@@ -315,7 +323,15 @@ export class Session {
     const couldStart = free.length >= (job.nodes ?? 1);
     if (couldStart && yields) this.counts.yields++;
     run.couldStartSince = couldStart && !yields ? (run.couldStartSince ?? now) : undefined;
-    if (now - (run.couldStartSince ?? now) > SECONDS.toStart)
+    run.isContested ||= hasRivalRole(job, demand, snapshot);
+    // Any launch delays such a run ahead, because it keeps the role above its fair share.
+    const needsShare = (other: Run) =>
+      other.job.role === job.role && other.isContested && now >= other.waitsSince + SECONDS.overtaken;
+    const isOverdue = now - (run.couldStartSince ?? now) > SECONDS.toStart;
+    if (isOverdue && ahead.some(needsShare)) {
+      this.counts.yieldsForShare++;
+      run.couldStartSince = undefined;
+    } else if (isOverdue)
       this.#fail('no needless wait', `${job.id} could start on ${free.map(({ agent }) => agent.info.hostname)}`, run);
 
     const isCalm = machines.every((one) => snapshot.usable.includes(one) && one.outage === undefined);
