@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { BridgeProblem } from '../../../src/runtime/network/bridge/firewalls.js';
 import { FakeHost } from '../../harness/fake-host.js';
@@ -215,6 +216,23 @@ describe('the bridge network', () => {
     machine.run('nft', ['flush', 'ruleset']);
     const later = await attach(agent, [{ hostPort: 31_001, containerPort: 80, protocol: 'tcp' }]);
     expect(call(later.network, container.address, 80)).toBe(later.address);
+  });
+
+  it('replaces the outdated table of a saved ruleset, but not an intact one', async () => {
+    await attach(agent);
+    const saved = join(directory, 'saved.nft');
+    machine.shell(`nft list ruleset >${saved}`);
+    const container = await attach(agent, [{ hostPort: 31_000, containerPort: 80, protocol: 'tcp' }]);
+    await container.serve(80);
+    const handle = () => machine.shell('nft --handle list table ip mesoctl0 | grep ^table');
+    for (const first of ['flush ruleset', '']) {
+      const before = handle();
+      machine.shell(`(echo ${first}; cat ${saved}) | nft -f -`);
+      await until('the table is replaced', () => handle() !== before && isAnswered(neighbour, MACHINE, 31_000));
+      const restored = handle();
+      await sleep(2 * WATCH_MS);
+      expect(handle()).toBe(restored);
+    }
   });
 
   it('changes its subnet without disconnecting existing containers', async () => {

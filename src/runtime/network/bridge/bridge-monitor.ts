@@ -1,6 +1,6 @@
 /**
  * Monitors the bridge and its rules, and restores them after external changes. A firewall reload removes all nft tables
- * without notification.
+ * without notification, or replaces them with the outdated ones of a saved ruleset.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -54,6 +54,8 @@ export class BridgeMonitor {
   #firewallCheck: Promise<FirewallProblems> | undefined;
   #loggedProblems: FirewallProblems = {};
   #hasFallbackFailed = false;
+  /** The result of `readTableIdentity` after the last full write. */
+  #tableIdentity: string | undefined;
 
   private constructor(
     private readonly options: BridgeMonitorOptions,
@@ -75,7 +77,7 @@ export class BridgeMonitor {
     const dns = new DnsForwarder(options.logger, (client) => plans().find(({ address }) => address === client)?.role);
     const monitor = new BridgeMonitor(options, plans, nat, dns, await createOrRepairBridge(options, plans()));
     if (options.scopes !== undefined) monitor.#addScopeRules(options.scopes);
-    await Promise.all([nat.publish(plans().flatMap(listPublishedPorts)), nat.rebuild(monitor.bridge)]);
+    await Promise.all([nat.publish(plans().flatMap(listPublishedPorts)), monitor.#rebuild()]);
     await Promise.all([dns.listenIn(monitor.bridge.subnets), monitor.#refreshDnsFallback()]);
     await monitor.checkFirewalls();
     monitor.#watch();
@@ -152,7 +154,7 @@ export class BridgeMonitor {
     await restoreForwardingFilterTable(this.options.stateDir, this.options.logger);
     const isUnused = this.plans().length === 0 && !this.options.privatePorts?.hasGuards;
     if (isUnused || (await this.#isIntact())) {
-      if (this.nat.isStale) await this.nat.rebuild(this.bridge);
+      if (this.nat.isStale) await this.#rebuild();
       return;
     }
     this.options.logger.warn(
@@ -160,8 +162,13 @@ export class BridgeMonitor {
       'container bridge or NAT rules were changed externally; restoring them',
     );
     this.bridge = await createOrRepairBridge(this.options, this.plans());
-    await this.nat.rebuild(this.bridge);
+    await this.#rebuild();
     await this.dns.listenIn(this.bridge.subnets);
+  }
+
+  async #rebuild(): Promise<void> {
+    await this.nat.rebuild(this.bridge);
+    this.#tableIdentity = await readTableIdentity(this.bridge.name).catch(() => undefined);
   }
 
   #watch(): void {
@@ -187,12 +194,26 @@ export class BridgeMonitor {
     const { name } = this.bridge;
     const [devices, isForwarding] = await Promise.all([readFile('/proc/net/dev', 'utf8'), isForwardingOn()]);
     if (!devices.includes(`${name}:`) || !isForwarding) return false;
-    const chains = [['ip', name, 'forward'], ...(this.nat.privateRules() ? [['bridge', name, 'sent']] : [])];
-    return Promise.all(chains.map((chain) => runNetworkTool('nft', ['list', 'chain', ...chain]))).then(
-      () => true,
-      () => false,
-    );
+    try {
+      if (this.nat.privateRules()) await runNetworkTool('nft', ['list', 'chain', 'bridge', name, 'sent']);
+      return (await readTableIdentity(name)) === this.#tableIdentity;
+    } catch {
+      return false;
+    }
   }
+}
+
+/**
+ * Returns a text that changes when a saved copy of the bridge's table is loaded. After a flush, the table gets a new
+ * handle. Without one, the rules of its chains are duplicated. Throws if the table is missing.
+ */
+async function readTableIdentity(name: string): Promise<string> {
+  const [tables, chain] = await Promise.all([
+    runNetworkTool('nft', ['--json', 'list', 'tables', 'ip']),
+    runNetworkTool('nft', ['list', 'chain', 'ip', name, 'forward']),
+  ]);
+  const { nftables } = JSON.parse(tables) as { nftables: { table?: { name: string; handle: number } }[] };
+  return `${nftables.find(({ table }) => table?.name === name)?.table?.handle} ${chain}`;
 }
 
 export function listPublishedPorts({ ports, address }: BridgeAttachmentPlan): readonly PublishedPort[] {
