@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { MesoError } from '../../../src/base/error.js';
 import type { VolumeOwner } from '../../../src/cli/volume/backup-scope.js';
 import { findHeldVolume } from '../../../src/cli/volume/backup-volume.js';
 import { planRestore } from '../../../src/cli/volume/restore-plan.js';
@@ -144,7 +145,10 @@ it.each([
 
 describe('a run with an earlier backup', () => {
   /** Returns the commands that change the repository, and the error. */
-  async function backUp({ entries = 2, timeMs = 0, unreadable = [] as string[] }, more: Partial<BackupRun> = {}) {
+  async function backUp(
+    { entries = 2, failing = '', timeMs = 0, unreadable = [] as string[] },
+    more: Partial<BackupRun> = {},
+  ) {
     const lines: string[] = [];
     const volume = { id: 'v', app: 'db', instance: 'a', name: 'data' };
     await runBackup({
@@ -163,7 +167,11 @@ describe('a run with an earlier backup', () => {
       }),
       restic: {
         list: async () => [],
-        run: async (args) => String(lines.push(args.join(' '))),
+        async run(args) {
+          if (args[0] === failing)
+            throw new MesoError('REFUSED', `${failing} failed`, { details: { resticStatus: 1 } });
+          return String(lines.push(args.join(' ')));
+        },
         save: async (args) => void lines.push(`backup ${args.join(' ')}`),
         async snapshots(onUnreadable) {
           onUnreadable?.(unreadable);
@@ -185,6 +193,14 @@ describe('a run with an earlier backup', () => {
   it('removes nothing if the volumes are empty or a snapshot is unreadable', async () => {
     expect(await backUp({ entries: 1 })).toMatch(/^backup .*$/);
     expect(await backUp({ unreadable: ['5c'] })).toMatch(/^backup .*\ncannot read the earlier snapshots 5c.*$/);
+  });
+
+  it('fails without forgetting a backup if pruning finds the repository damaged', async () => {
+    expect(await backUp({ failing: 'prune' })).toMatch(/^backup .*\nprune failed$/);
+  });
+
+  it('does not let "forget" prune the data of snapshots that it could not delete', async () => {
+    expect(await backUp({})).toMatch(/\nprune\nforget (?!.*--prune)/);
   });
 
   it('saves the newest backup although the clock was set back', async () => {

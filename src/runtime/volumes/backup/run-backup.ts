@@ -132,11 +132,14 @@ async function applyRetention(run: BackupRun, earlier: readonly Snapshot[]): Pro
   if (policy.length === 0 || earlier.length === 0) return;
   // Keep everything from the last day, or a backup taken after data loss would replace that day's good one.
   if (KEEP_PERIODS.some((period) => period !== 'last' && keep?.[period])) policy.push('--keep-within=1d');
-  // Remove incomplete backups first, so that the retention policy does not keep them instead of complete ones.
+  // Prune first, so that a damaged repository fails the run while it still has its earlier backups. DESIGN.md explains
+  // why `forget --prune` is unsafe.
+  await retryWhileLocked(run, () => restic.run(['prune']));
+  // Remove incomplete backups next, so that the retention policy does not keep them instead of complete ones.
   const partial = earlier.flatMap(({ isComplete, snapshotId }) => (isComplete ? [] : snapshotId));
   if (partial.length > 0) await retryWhileLocked(run, () => restic.run(['forget', '--', ...partial]));
   const own = volumes.map(({ app, instance }) => `--tag=${formatTags({ role, app, instance })}`);
-  await retryWhileLocked(run, () => restic.run(['forget', '--prune', '--group-by=host,paths', ...own, ...policy]));
+  await retryWhileLocked(run, () => restic.run(['forget', '--group-by=host,paths', ...own, ...policy]));
   log('Removed the backups that "keep" does not cover.');
 }
 
