@@ -17,6 +17,11 @@ interface DockerfileInfo {
   readonly isCacheSafe: boolean;
 }
 
+/** Matches the instructions that have no effect on files. */
+const SETTING = /^\s*(ARG|CMD|ENTRYPOINT|ENV|EXPOSE|HEALTHCHECK|LABEL|STOPSIGNAL)\s.*/gim;
+/** Matches an ARG whose name a later ARG or ENV assigns, except as in `ENV NAME=$NAME`. */
+const OVERWRITTEN_ARGUMENT = /^\s*ARG\b.*[ \t](\w+)\b[\s\S]*^\s*(ARG|ENV)\b.*[ \t]\1(=|[ \t]+)(?!\s|"?\$\{?\1\b)/im;
+
 /** Describes the Dockerfile of a build whose local paths are absolute. */
 export function inspectDockerfile(keys: BuildKeys & { readonly context: string }): DockerfileInfo {
   const { context, dockerfile, dockerfile_inline: inline } = keys;
@@ -36,15 +41,18 @@ export function inspectDockerfile(keys: BuildKeys & { readonly context: string }
 }
 
 /**
- * Whether the cache of podman and buildah can miss a new value of an ARG. Only a RUN step compares the values. It
- * corrects the settings that precede it, such as ENV, but not the files.
+ * Whether the cache of podman and buildah can miss a new value of an ARG. Only a RUN step compares the values, so each
+ * one must reach a RUN of its stage unchanged. Until then it may be used only in settings, which that RUN writes again.
  */
 function hasUntrackedArgument(text: string): boolean {
   const [, ...stages] = text.replaceAll(/\\\s*\n/g, ' ').split(/^\s*FROM\s/im);
   return stages.some((stage) =>
     stage.split(/^\s*RUN\s.*/im).some((steps, i, all) => {
-      const afterArgument = /^\s*ARG\s.*/ims.exec(steps)?.[0] ?? '';
-      return (i === all.length - 1 ? /\$/ : /^\s*(ADD|COPY|WORKDIR)\s.*\$/im).test(afterArgument);
+      const untilRun = /^\s*ARG\s.*/ims.exec(steps)?.[0];
+      if (untilRun === undefined) return false;
+      return (
+        i === all.length - 1 || OVERWRITTEN_ARGUMENT.test(untilRun) || untilRun.replaceAll(SETTING, '').includes('$')
+      );
     }),
   );
 }

@@ -127,6 +127,10 @@ test.each<[Record<string, string>, string]>([
   [{ Dockerfile: 'FROM a\nRUN make\nARG V\nENV V=$V\nFROM b\nRUN make' }, 'cache=false buildkit=0 Dockerfile'],
   [{ Dockerfile: 'FROM a\nARG V\nCOPY a \\\n /$V/\nRUN make' }, 'cache=false buildkit=0 Dockerfile'],
   [{ Dockerfile: 'ARG B\nFROM $B\nARG V\nENV V=$V\nRUN make\nCOPY a /$V/' }, 'cache=true buildkit=0 Dockerfile'],
+  [{ Dockerfile: 'FROM a\nARG V=1\nARG W\nENV V="$V"\nENV W $W\nRUN make' }, 'cache=true buildkit=0 Dockerfile'],
+  [{ Dockerfile: 'FROM a\nARG U V\nENV W=$V\nENV V=0\nRUN make' }, 'cache=false buildkit=0 Dockerfile'],
+  [{ Dockerfile: 'FROM a\nARG V\nVOLUME /$V\nRUN make' }, 'cache=false buildkit=0 Dockerfile'],
+  [{ Dockerfile: 'FROM a AS b\nARG V\nFROM b\nENV W=$V' }, 'cache=false buildkit=0 Dockerfile'],
 ])('%j is built with %s', async (files, expected) => {
   const script = '#!/bin/sh\necho cache=$BUILDAH_LAYERS buildkit=$DOCKER_BUILDKIT $(basename -- "$2") >"$0.$1"';
   const context = dirname(writeProject('', { ...files, 'docker.sh': script }));
