@@ -156,7 +156,7 @@ groups:
           summary: "The app {{ $labels.app }} lacks instances, or its tasks keep failing: `mesoctl why app {{ $labels.app }}` gives the cause."
 
       - alert: MesoctlDeploymentIncomplete
-        expr: max by (job, app, role) (mesoctl_services_app_problem{problem=~"deployment-failed|rolled-back|outdated|stalled|unplaced"}) == 1
+        expr: max by (job, app, role) (mesoctl_services_app_problem{problem=~"deployment-failed|rolled-back|secret-unavailable|outdated|stalled|unplaced"}) == 1
         for: 5m
         labels:
           severity: warning
@@ -171,19 +171,21 @@ groups:
           summary: "The last run of the job {{ $labels.job_id }} failed, timed out or was missed: `mesoctl why job {{ $labels.job_id }}` gives the cause."
 
       - alert: MesoctlBackupStale
-        expr: max by (job, job_id, role) (mesoctl_services_job_problem{problem="backup-stale"}) == 1
+        expr: >
+          max by (job, job_id, role) (mesoctl_services_job_problem{problem="backup-stale"}) == 1
+          or max by (job, app, role) (mesoctl_services_app_problem{problem="backup-stale"}) == 1
         labels:
           severity: warning
         annotations:
-          summary: "The backup {{ $labels.job_id }} failed or was missed: `mesoctl why job {{ $labels.job_id }}` gives the cause."
+          summary: "{{ if $labels.app }}The backup job of {{ $labels.app }} was refused: `mesoctl problem list`{{ else }}The backup {{ $labels.job_id }} failed or was missed: `mesoctl why job {{ $labels.job_id }}`{{ end }} gives the cause."
 
       - alert: MesoctlJobBlocked
-        expr: max by (job, job_id, role) (mesoctl_services_job_problem{problem=~"unplaced|run-skipped"}) == 1
+        expr: max by (job, job_id, role) (mesoctl_services_job_problem{problem=~"secret-unavailable|unplaced|run-skipped"}) == 1
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "The job {{ $labels.job_id }} waits for an agent or for its previous run: see `mesoctl job show {{ $labels.job_id }}`."
+          summary: "The job {{ $labels.job_id }} waits for a secret, an agent or its previous run: see `mesoctl job show {{ $labels.job_id }}`."
 
       - alert: MesoctlNoScheduler
         expr: >

@@ -251,6 +251,25 @@ tests:
         exp_samples:
           - { labels: '{alertname="MesoctlNoScheduler"}', value: 1 }
 
+  - name: work that cannot start
+    interval: 1m
+    input_series:
+      - series: 'mesoctl_master_is_leader{job="m", instance="a"}'
+        values: "1x30"
+      - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/db", role="*", problem="backup-stale"}'
+        values: "1x30"
+      - series: 'mesoctl_services_app_problem{job="s", instance="a", app="/api", role="*", problem="secret-unavailable"}'
+        values: "1x30"
+      - series: 'mesoctl_services_job_problem{job="s", instance="a", job_id="report", role="*", problem="secret-unavailable"}'
+        values: "1x30"
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MesoctlBackupStale"}', value: 1 }
+          - { labels: '{alertname="MesoctlDeploymentIncomplete"}', value: 1 }
+          - { labels: '{alertname="MesoctlJobBlocked"}', value: 1 }
+
   - name: secrets
     interval: 1m
     input_series:
