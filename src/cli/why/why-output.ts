@@ -22,7 +22,8 @@ export function formatWhyExplanation(explanation: WhyExplanation, { agents }: { 
   const lines = [
     replaceControlChars(summary),
     ...(first_step === undefined ? [] : [`Next:  ${replaceControlChars(first_step)}`]),
-    ...(commands.length === 0 ? [] : [`Try:   ${commands.map(replaceControlChars).join('    or   ')}`]),
+    // Each command has its own line, because they may be alternatives or consecutive steps.
+    ...commands.map((command, i) => `${i === 0 ? 'Try:' : '    '}   ${replaceControlChars(command)}`),
     ...(agents ? findingLines(explanation) : reasonLines(explanation)),
   ];
   return `${lines.join('\n')}\n`;

@@ -33,7 +33,9 @@ export const GENERAL_ADVICE: Readonly<Partial<Record<VerdictCode, string>>> = {
 };
 
 const MOVE_DATA = 'with volume export and volume import';
-const WIPE = 'As a last resort, wipe the instance: its replacement starts with empty volumes.';
+export const RESTIC_HINT = 'For a backup in restic, use volume restore instead of volume import.';
+/** The wipe is not among the suggested commands, because people run those from top to bottom. */
+const WIPE = 'As a last resort, app wipe replaces the instance with one that has empty volumes.';
 
 const AGENT_STEPS: Readonly<Record<RestartBlocker['obstacle'], string>> = {
   absent: 'Start an agent with that work directory, on that machine or on another one that has its disks.',
@@ -135,7 +137,7 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   const referenceTo = ({ instanceId }: { readonly instanceId: string }) => `${name}/${uuidOf(instanceId).slice(0, 8)}`;
   const own = referenceTo(reservation);
   const importOwn = sh`mesoctl volume import ${own} FILE`;
-  const replacements = [`${importOwn} --agent AGENT`, sh`mesoctl app wipe ${own}`];
+  const importElsewhere = `${importOwn} --agent AGENT`;
   const [copy] = restoreHold?.otherCopies ?? [];
   if (copy !== undefined)
     return {
@@ -150,7 +152,7 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
       text: 'Wait for a minute, and start any agent that is still RECOVERED.',
       commands: ['mesoctl agent list'],
     };
-  if (isMissing === true) return { text: `Import a backup. ${WIPE}`, commands: replacements };
+  if (isMissing === true) return { text: `Import a backup. ${RESTIC_HINT} ${WIPE}`, commands: [importElsewhere] };
   if (isOutdated === true)
     return {
       text: 'Import a backup. To start with the outdated data, export it to a file and import that. Deleting the copy starts the instance with empty volumes.',
@@ -168,8 +170,8 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
   // it is intact.
   if (obstacle !== 'absent' && obstacle !== 'away') return { text, commands };
   return {
-    text: `${text} The instance is not replaced automatically. If its disks are lost, scale the app to 0, import a backup on another agent, and scale it up. ${WIPE}`,
-    commands: [...commands, sh`mesoctl app scale ${name} 0`, ...replacements],
+    text: `${text} The instance is not replaced automatically. If its disks are lost, scale the app to 0, import a backup on another agent, and scale it up. ${RESTIC_HINT} ${WIPE}`,
+    commands: [...commands, sh`mesoctl app scale ${name} 0`, importElsewhere],
   };
 }
 

@@ -8,7 +8,7 @@ import { sh } from '../../base/text/shell-word.js';
 import { describeAgentObstacle, describeRestoreWait } from '../api/messages/reservation-messages.js';
 import type { ReservationStatus, SharedVolumeStatus } from '../api/records/reservations.js';
 import { splitSharedVolume } from '../spec/shared-volumes.js';
-import { adviseOnBlocker, adviseOnReservation } from './app-advice.js';
+import { adviseOnBlocker, adviseOnReservation, RESTIC_HINT } from './app-advice.js';
 
 const code = 'volume-unavailable';
 
@@ -62,7 +62,7 @@ function findAccessObstacle({ current, volume }: SharedVolumeStatus, all: readon
   const advice = adviseOnBlocker({ full, host: place.host, obstacle: obstacle ?? 'absent' });
   if (isMissing !== true && obstacle !== 'absent' && obstacle !== 'away') return { code, cause, advice } as const;
   const { project } = splitSharedVolume(volume);
-  const text = `${advice.text} Nothing starts on an empty volume. If the disk is lost, stop the project, import a backup on another agent, and start it.`;
+  const text = `${advice.text} Nothing starts on an empty volume. If the disk is lost, stop the project, import a backup on another agent, and start it. ${RESTIC_HINT}`;
   // Suggest imports only for the agent's volumes in the same state, because an agent can lose one volume and keep the
   // rest.
   const lost = all.filter((one) => one.current?.place.agentId === place.agentId && one.current.isMissing === isMissing);

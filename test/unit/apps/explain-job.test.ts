@@ -27,7 +27,7 @@ test.each([
   ['starting', undefined, 0, false],
 ] as const)(
   'why job doubts a %s run whose agent is %s, with %i awaited agents: %s',
-  async (state, agentState, awaited_agents, isInDoubt) => {
+  async (state, agentState, awaited_agents, mentionsDisconnection) => {
     const job = jobOf('train', 'failed', 1);
     const runs = job.runs.map((run) => ({ ...run, state, endedAt: undefined }));
     const agents = agentState ? [{ state: agentState, hostname: 'node-1' }] : [];
@@ -37,7 +37,7 @@ test.each([
       .mockResolvedValueOnce({ list: { total: agents.length, objects: { agents }, awaited_agents } });
     const client = { accessToAgent: vi.fn(), callExtension, find: vi.fn().mockResolvedValue({}), why: vi.fn() };
     const { summary } = await explainJob(withJobVerdict({ ...job, runs }), client, 0, new AbortController().signal);
-    expect(summary.includes('is disconnected')).toBe(isInDoubt);
+    expect(summary.includes('is disconnected')).toBe(mentionsDisconnection);
   },
 );
 

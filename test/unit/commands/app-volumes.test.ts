@@ -133,12 +133,13 @@ it('names a full disk as the cause, and suggests no command that the master refu
   });
 });
 
-it.each(['absent', 'away'] as const)('offers a backup before a wipe if the agent is %s', (obstacle) => {
-  expect(explainAppState(reportOf({ obstacle }))?.commands?.slice(-3)).toEqual([
+it.each(['absent', 'away'] as const)('offers a backup, and only mentions a wipe, if the agent is %s', (obstacle) => {
+  const explanation = explainAppState(reportOf({ obstacle }));
+  expect(explanation?.commands?.slice(-2)).toEqual([
     'mesoctl app scale db 0',
     'mesoctl volume import db/7f3a0000 FILE --agent AGENT',
-    'mesoctl app wipe db/7f3a0000',
   ]);
+  expect(explanation?.first_step).toMatch(/volume restore.*last resort, app wipe/);
 });
 
 it('promises no replacement for an instance with volumes whose machine has died', () => {

@@ -222,6 +222,13 @@ describe('the output of why', () => {
     ]);
   });
 
+  it('prints each command on its own line', () => {
+    const commands = ['mesoctl project stop shop', 'mesoctl project start shop'];
+    expect(formatWhyExplanation({ ...ANSWER, commands }, { agents: false })).toContain(
+      '\nTry:   mesoctl project stop shop\n       mesoctl project start shop\n',
+    );
+  });
+
   it('lists individual agents with --agents', () => {
     expect(formatWhyExplanation(ANSWER, { agents: true }).split('\n').slice(3)).toEqual([
       '',

@@ -9,7 +9,7 @@ const REF_NAME = 'org.opencontainers.image.ref.name';
 test.each([
   ['Docker', `"io.containerd.image.name":"docker.io/shop/$1:1.9","${REF_NAME}":"1.9"`],
   ['podman', `"${REF_NAME}":"localhost/shop/$1:1.9"`],
-])('images with the same tag are told apart in an archive of %s', async (_, annotations) => {
+])('images with the same tag are distinguished in an archive of %s', async (_, annotations) => {
   const image = (User: string) => ({ layers: [Buffer.alloc(1024)], config: { User } });
   const entries = ociFiles({ api: image('api'), web: image('web') });
   const find = (name: string) => {

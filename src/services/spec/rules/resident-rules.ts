@@ -84,11 +84,8 @@ export function validateResidentChange(spec: AppSpec, before: AppSpec, isService
     const why = 'the first persistent volume cannot be added while the app has instances: scale it to 0 first';
     return hasPersistentVolumes(spec) && before.instances > 0 ? [{ at, why }] : [];
   }
-  if (!hasPersistentVolumes(spec))
-    return [
-      { at, why: 'persistent volumes cannot be removed: keep them in the definition, or delete the app with its data' },
-    ];
-  return [];
+  const why = 'persistent volumes cannot be removed, even by a rollback: deploy a definition that keeps them';
+  return hasPersistentVolumes(spec) ? [] : [{ at, why }];
 }
 
 /** Whether the update changes what is reserved for each instance. */
