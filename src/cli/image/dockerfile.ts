@@ -36,7 +36,7 @@ export function inspectDockerfile(keys: BuildKeys & { readonly context: string }
   return {
     path,
     needsBuildKit: mounts.length > 0 || hasHereDocument || (path !== undefined && existsSync(`${path}.dockerignore`)),
-    isCacheSafe: text !== '' && !hasBindMount && !hasHereDocument && !hasUntrackedArgument(text),
+    isCacheSafe: text !== '' && !hasBindMount && !hasHereDocument && !hasUntrackedArgument(text, keys),
   };
 }
 
@@ -44,8 +44,12 @@ export function inspectDockerfile(keys: BuildKeys & { readonly context: string }
  * Whether the cache of podman and buildah can miss a new value of an ARG. Only a RUN step compares the values, so each
  * one must reach a RUN of its stage unchanged. Until then it may be used only in settings, which that RUN writes again.
  */
-function hasUntrackedArgument(text: string): boolean {
-  const [, ...stages] = text.replaceAll(/\\\s*\n/g, ' ').split(/^\s*FROM\s/im);
+function hasUntrackedArgument(text: string, { args = {} }: BuildKeys): boolean {
+  const joined = text.replaceAll(/\\\s*\n/g, ' ');
+  const declared = joined.match(/^\s*ARG\s.*/gim)?.flatMap((line) => line.split(/=\S*|\s/)) ?? [];
+  // An undeclared argument may be meant for an ONBUILD step of the base image, which cannot be checked.
+  if (Object.keys(args).some((name) => !declared.includes(name))) return true;
+  const [, ...stages] = joined.split(/^\s*FROM\s/im);
   return stages.some((stage) =>
     stage.split(/^\s*RUN\s.*/im).some((steps, i, all) => {
       const untilRun = /^\s*ARG\s.*/ims.exec(steps)?.[0];

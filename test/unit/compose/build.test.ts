@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { toBuilderOptions, withAbsolutePaths } from '../../../src/cli/image/build-arguments.js';
 import { withBuilder } from '../../../src/cli/image/builder.js';
+import { inspectDockerfile } from '../../../src/cli/image/dockerfile.js';
 import { findBuilds, readBuildKeys, withBuiltImage } from '../../../src/services/api/documents.js';
 import { parseDefinitionFile } from '../../../src/views/operations/parse-definitions.js';
 import { type ConvertOptions, convertFile, errorsOf, writeProject } from './compose-directory.js';
@@ -138,6 +139,15 @@ test.each<[Record<string, string>, string]>([
     builder.build('web', { context }, { DOCKER_BUILDKIT: '0' }, async () => undefined),
   );
   expect(readFileSync(join(context, 'docker.sh.build'), 'utf8').trim()).toBe(expected);
+});
+
+test.each([
+  ['V', true],
+  ['W', true],
+  ['FOR_ONBUILD', false],
+])('with the argument %s, the cache of podman is safe: %s', (name, isCacheSafe) => {
+  const keys = { context: '/', dockerfile_inline: 'FROM a\nARG V=FOR_ONBUILD \\\n W\nRUN make', args: { [name]: '1' } };
+  expect(inspectDockerfile(keys)).toMatchObject({ isCacheSafe });
 });
 
 test('podman is not given an additional context whose .dockerignore it would not read', async () => {
