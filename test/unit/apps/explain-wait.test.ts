@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import type { OfferRejectionReason } from '../../../src/services/api/records/queues.js';
 import { explainApp } from '../../../src/views/explain/explain-app.js';
+import { explainAppPlacement } from '../../../src/views/explain/explain-placement.js';
 import { reportOf } from './fixtures.js';
 
 const FILTERED = { code: 'FILTERED', agents: 1, message: 'a1 was declined' } as const;
@@ -81,6 +82,10 @@ test.each([
 test.each([
   [{ name: '/web' }, 'IN_USE', /^Wait\. /],
   [{ priority: 80 }, 'IN_USE', /raise the priority/],
+  [{ priority: 80 }, 'CLAIMED', /raise the priority/],
+  [{ priority: 80 }, 'FILTERED', /raise the priority/],
+  [{}, 'FILTERED', /next offer/],
+  [{}, 'AVAILABLE', /next offer/],
   [{ priority: 80 }, undefined, /of the master/],
   [{ priority: 80 }, 'TOO_SMALL', /of the master/],
   [{ priority: 50 }, 'IN_USE', /of the master/],
@@ -88,4 +93,60 @@ test.each([
 ])('advises an app that waits during the claim %j, with agents that are %s', async (claim, code, step) => {
   const client = masterWith(code ? [{ code }] : [], [{ state: 'HOLDING', claim: { role: '*', ...claim } }]);
   expect((await explain('InsufficientCpus', client)).first_step).toMatch(step);
+});
+
+test.each([
+  [{}, 'The master holds resources for it', 'mesoctl offer claims'],
+  [{ reason: 'QUOTA_LIMIT' }, 'Quota delays it', 'mesoctl role show shop'],
+  [{ reason: 'QUOTA_HEADROOM' }, 'Quota delays it', 'mesoctl role list'],
+  [{ reason: 'LONG_RUNNING' }, 'Of the master', undefined],
+  [{ state: 'WAITING' }, 'Of the master', undefined],
+])('explains an app whose own claim has %j with "%s"', async (status, text, command) => {
+  const client = masterWith([IN_USE], [{ state: 'HOLDING', claim: { role: 'shop', name: '/web' }, ...status }]);
+  expect(await explain('InsufficientCpus', client, { role: 'shop' })).toMatchObject({
+    summary: expect.stringContaining(text),
+    ...(command && { commands: [command] }),
+  });
+});
+
+const NOTHING = { cpus: 0, mem: 0, disk: 0, gpus: 0 };
+const needed = { ...NOTHING, disk: 1 };
+
+test.each([
+  [{}, 'QUOTA_LIMIT', true],
+  [{}, 'HEADROOM', true],
+  [{}, 'IN_USE', false],
+  [{ obstacle: 'other' }, 'HEADROOM', false],
+  [{ resize: { needed, obstacle: 'other' } }, 'HEADROOM', false],
+  [{ resize: { needed: NOTHING } }, 'HEADROOM', false],
+  [{ resize: {} }, 'HEADROOM', false],
+])('blames quota for a resize with %j and the reason %s: %s', async (fields, code, isBlamed) => {
+  const reservations = [{ role: 'shop', place: { host: 'a1' }, resize: { needed }, ...fields } as never];
+  const result = await explainAppPlacement(
+    masterWith([{ code }]),
+    { ...reportOf({}), reservations },
+    new AbortController().signal,
+  );
+  expect(result?.first_step).toBe(isBlamed ? 'Raise the quota of role shop, or request less.' : undefined);
+});
+
+test.each([
+  [0, false, 'unplaced', 1],
+  [1, false, 'unplaced', 0],
+  [0, true, 'unplaced', 0],
+  [0, false, 'secret-unavailable', 0],
+])(
+  'with a backoff of %i ms, all agents: %s and the verdict %s, sends %i queries',
+  async (delayLeftMs, allAgents, code, count) => {
+    const client = masterWith([]);
+    const report = { spec: { ...reportOf({}).spec, allAgents }, verdict: { code }, wait: { delayLeftMs, offers: {} } };
+    await explainAppPlacement(client, report as never, new AbortController().signal);
+    expect(client.why).toHaveBeenCalledTimes(count);
+  },
+);
+
+test('does not report another error of the master as a lack of permission', async () => {
+  const client = masterWith([]);
+  client.why.mockRejectedValue(new MesoError('NO_LEADER', 'no leader'));
+  await expect(explain('InsufficientCpus', client)).rejects.toThrow('no leader');
 });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { BlobStore } from '../../../src/daemon/master/images/blob-store.js';
 import { ImageStore } from '../../../src/daemon/master/images/image-store.js';
+import { chooseRoles, type ParsedPush } from '../../../src/daemon/master/images/push-rules.js';
 import { TypedRecords } from '../../../src/daemon/master/registry/decoded-records.js';
 import type { RaftMembersView, RaftMemberView } from '../../../src/raft/node/protocol.js';
 import { hashFile, ThreadedHasher } from '../../../src/runtime/provision/layers/threaded-hasher.js';
@@ -204,6 +205,51 @@ it('chooses the roles of a repository, and shares it beyond a team only on reque
   expect(await push(ADMIN, 'shop/web', A, { for_role: 'blog' })).toMatchObject({ code: 'invalid' });
   expect(await push(ADMIN, 'shop/web', A, { roles: ['blog', 'shop'] })).toMatchObject(hasRoles('blog', 'shop'));
 });
+
+it.each<[string, Partial<PushImage>]>([
+  ['Remove it from the name', { name: `web@${digestOf(A)}` }],
+  ['it has 0 layers', { config: configOf({ layers: [] }) }],
+  ['it has 128 layers', { config: configOf({ layers: Array(128).fill(A) }) }],
+  ['exceeds 1 MiB', { config: Buffer.alloc(2 ** 20 + 1) }],
+  ['exceed 1024 bytes', { roles: ['a'.repeat(512), 'b'.repeat(512)] }],
+])('refuses a push with the message "%s"', async (text, fields) => {
+  expect(await start().announce(ADMIN, 'web', A, fields)).toMatchObject(refusal('invalid', text));
+});
+
+it('accepts 127 layers and 1,024 bytes of roles', async () => {
+  const fields = { config: configOf({ layers: Array(127).fill(A) }), roles: ['a'.repeat(512), 'b'.repeat(511)] };
+  expect(await start().push(ADMIN, 'web', A, fields)).toHaveProperty('image');
+});
+
+it.each([
+  [['blog', 'shop'], 'shop', ['blog', 'shop']],
+  [['shop/ci'], 'shop/web', ['shop/ci', 'shop/web']],
+  [['shop/%'], 'shop/web', ['shop/%']],
+])('a repository of %j that is pushed for role %s then belongs to %j', async (before, for_role, roles) => {
+  const { push } = start();
+  await push(ADMIN, 'web', A, { roles: before });
+  expect(await push(ADMIN, 'web', A, { for_role })).toMatchObject({ image: { roles } });
+});
+
+it("does not let a pusher take over another role's repository with --role", async () => {
+  const { push } = start();
+  await push(SHOP, 'web', A);
+  expect(await push(BLOG, 'web', A, { roles: ['blog'] })).toMatchObject(refusal('forbidden', 'other roles'));
+});
+
+it.each([
+  [['a', 'b'], [], [], { code: 'invalid' }],
+  [['a', 'b'], ['a', 'b'], [], ['a', 'b']],
+  [['a', 'b'], [], ['a', 'b'], ['a', 'b']],
+  [['a', 'other'], [], [], ['a', 'other']],
+])(
+  'with teams a and b, a push by %j with --role %j to a repository of %j yields %j',
+  (boundRoles, roles, before, expected) => {
+    const teams = new Map(['a', 'b'].map((name) => [name, { name, policy: {} }]));
+    const push = { repository: 'web', roles } as ParsedPush;
+    expect(chooseRoles(push, before, { teams, boundRoles, mayChange: () => true })).toMatchObject(expected);
+  },
+);
 
 const SHOP_CI: Caller = { ...SHOP, roles: ['shop/ci', 'shop/test'] };
 

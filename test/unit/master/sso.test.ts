@@ -233,11 +233,49 @@ describe("a CI job's identity token", () => {
     ['is unsigned', async () => new UnsecuredJWT(claims()).encode()],
     ['is malformed', async () => 'x'],
     ['has expired', () => sign({ exp: nowMs / 1000 - 61 })],
+    ['has no exp', () => sign({ exp: undefined })],
+    ['has no iat', () => sign({ iat: undefined })],
+    ['is over a day old', () => sign({ iat: nowMs / 1000 - 86_461 })],
     ['has no jti', () => sign({ jti: undefined })],
     ['has a list instead of the claim', () => sign({ repository_id: ['4711'] })],
   ])('is refused if it %s', async (_, create) => {
     expect(await verify(await create())).toMatchObject({ code: 'unauthenticated' });
   });
+
+  it.each([
+    [{ repository_id: 4711 }, { rule: RULE }],
+    [
+      { repository: 'a/b', run_id: '5', sub: 's' },
+      { repository: 'a/b', run: '5' },
+    ],
+    [
+      { project_path: 'a/b', pipeline_id: 5, sub: 's' },
+      { repository: 'a/b', run: '5' },
+    ],
+    [{ aud: 'other' }, { message: expect.stringContaining('audience must be a') }],
+    [{ jti: undefined }, { message: expect.stringContaining('"jti"') }],
+    [{ iss: 'https://ci.invalid' }, { message: expect.stringContaining('no ci rule for the issuer') }],
+  ])('with %j yields %j', async (more, expected) => {
+    expect(await verify(await sign(more))).toMatchObject(expected);
+  });
+
+  it('must match all claims of one rule, and a refusal names only its own value', async () => {
+    const rules = ['1', '4711'].map((id) => ({ ...RULE, claims: { repository_id: id, protected: 'true' } }));
+    const check = async (more: object) => new CiTokenVerifier(clock, fakeFetch).verify(await sign(more), rules, 'a');
+    expect(await check({ protected: true })).toMatchObject({ rule: rules[1] });
+    expect(await check({ protected: false })).toMatchObject({
+      message: expect.stringMatching(/allows protected .false.$/),
+    });
+  });
+
+  it.each([{ issuer: 'https://ci.invalid' }, { jwks_uri: 'http://keys.invalid' }, { keys: 'none' }])(
+    'cannot be verified if the issuer publishes %j',
+    async (fields) => {
+      const document = { ...(await (await fakeFetch()).json()), ...fields };
+      const verifier = new CiTokenVerifier(clock, async () => Response.json(document));
+      expect(await verify(await sign(), verifier)).toMatchObject({ code: 'unavailable' });
+    },
+  );
 
   it('buys 30 minutes, and is remembered until it expires', async () => {
     const idToken = await sign();

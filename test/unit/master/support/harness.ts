@@ -14,6 +14,7 @@ import type {
   RequestId,
 } from '../../../../src/daemon/master/core/protocol.js';
 import type { Secrets } from '../../../../src/daemon/master/core/secrets.js';
+import type { TeamPlanner } from '../../../../src/daemon/master/core/teams.js';
 import { applyOperation } from '../../../../src/daemon/master/registry/registry-machine.js';
 import type { Allocator } from '../../../../src/offers/allocator/allocator.js';
 import { ANONYMOUS_CALLER, type Caller } from '../../../../src/security/caller.js';
@@ -69,6 +70,7 @@ export interface HarnessOptions {
   readonly approver?: Approver;
   readonly secrets?: Secrets;
   readonly images?: ClusterImages;
+  readonly teamPlanner?: TeamPlanner;
   readonly stepBudget?: number;
   readonly seed?: number;
   /** Monotonic and wall clock at the start, ms after START_UNIX_MS. */
@@ -129,6 +131,7 @@ export class Harness {
       approver: options.approver ?? ALLOW_ALL_APPROVER,
       secrets: options.secrets,
       images: options.images,
+      teamPlanner: options.teamPlanner,
       random: seededRandom(options.seed ?? 1),
       startedAt: this.now(),
       stepBudget: options.stepBudget,
