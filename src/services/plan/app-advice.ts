@@ -10,7 +10,7 @@ import type { ReservationStatus, ResizeObstacle, RestartBlocker } from '../api/r
 import type { AppReport } from '../api/reports.js';
 import type { Advice, VerdictCode } from '../api/verdict.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { effectiveUnreachableStrategy, isResidentApp } from '../spec/app-traits.js';
+import { isResidentApp } from '../spec/app-traits.js';
 import {
   describeDockerEngineRequirement,
   needsContainerSettings,
@@ -109,9 +109,9 @@ export function adviseOnCheck({ healthChecks, id }: AppSpec): Advice {
 export function adviseOnLostAgent(spec: AppSpec, host: string): Advice {
   const outcome =
     (isResidentApp(spec) && 'Its instances are not replaced, because their volumes are there.') ||
-    (effectiveUnreachableStrategy(spec) === 'disabled' &&
-      'Its instances are not replaced, because "marathon.unreachableStrategy" is disabled.') ||
     (spec.allAgents && 'Its instance is not replaced, because the app runs one on each agent.') ||
+    (spec.unreachableStrategy === 'disabled' &&
+      'Its instances are not replaced, because "marathon.unreachableStrategy" is disabled.') ||
     'Otherwise its instances are replaced after the master marks the agent unreachable.';
   return {
     text: `Check that machine, its network and its agent. ${outcome}`,
