@@ -42,7 +42,7 @@ export function judgeApp(app: AppFacts, now: number): Verdict {
   const name = app.spec.id.slice(1);
   const verdict = toVerdict(name, finding);
   const { projectUndo } = app;
-  if (projectUndo === undefined || verdict.try.length === 0) return verdict;
+  if (projectUndo === undefined) return verdict;
   const appUndo = [sh`mesoctl app rollback ${name}`, sh`mesoctl app abort ${name}`];
   return { ...verdict, try: verdict.try.flatMap((command) => (appUndo.includes(command) ? projectUndo : command)) };
 }

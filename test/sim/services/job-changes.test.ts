@@ -62,3 +62,29 @@ it("a retry of a run without overrides uses the job's current command", () => {
   const answer = world.answerTo({ type: 'retry-run', jobId, runId: world.runs[0]?.id ?? '' });
   expect(answer).toMatchObject({ run: { spec: { run: { cmd: './mended' } } } });
 });
+
+const interactive = {};
+
+it.each<[string, object, RegExp, object, 'active'?]>([
+  ['run-job', { spec: jobSpec([], { cmd: 'x' }) }, /^run$/, {}],
+  ['run-job', { spec: jobSpec([], { role: 'other' }) }, /^409 .* in role other/, {}],
+  ['run-job', { settings: { interactive } }, /^run$/, {}],
+  ['run-job', { settings: { interactive } }, /^422 an interactive run/, { array: '1-2' }],
+  ['run-job', { settings: { interactive } }, /^422 an interactive run/, { nodes: 2 }],
+  ['run-job', { settings: { interactive } }, /^422 an interactive run/, { output: 'o' }],
+  ['run-job', { settings: { interactive } }, /^422 an interactive run/, { error: 'e' }],
+  ['run-job', { settings: { workdir: 'w' } }, /^422 must be an absolute path/, {}],
+  ['retry-run', {}, /^409 .* was interactive/, { interactive }],
+  ['stop-run', { indexes: '1' }, /^422 .* not an array/, {}, 'active'],
+  ['stop-run', { indexes: '3' }, /^422 .* none of these/, { array: '1-2' }, 'active'],
+  ['stop-run', { indexes: 'x' }, /^422 cannot stop indexes/, { array: '1-2' }, 'active'],
+  ['stop-run', { indexes: '1' }, /^done$/, { array: '1-2' }],
+])('%s for a job with one run (%$) has the expected result', (type, request, expected, run, state = undefined) => {
+  const world = new JobSimulation();
+  world.answerTo({ type: 'put-job', spec: jobSpec([], { ...run, cpus: 1000 }) });
+  world.answerTo({ type: 'run-job', jobId });
+  const runId = world.runs[0]?.id ?? '';
+  if (state !== 'active') world.answerTo({ type: 'stop-run', jobId, runId });
+  const result = world.answerTo({ type, jobId, runId, ...request } as never);
+  expect(result?.type === 'refused' ? `${result.status} ${result.message}` : result?.type).toMatch(expected);
+});

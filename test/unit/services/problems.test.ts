@@ -9,9 +9,10 @@ import type { ReservationStatus } from '../../../src/services/api/records/reserv
 import { SecretCatalog } from '../../../src/services/core/model/secret-catalog.js';
 import type { ServicesView } from '../../../src/services/core/model/view.js';
 import type { JobsView } from '../../../src/services/core/protocol/job-protocol.js';
-import { appStatusOf, findJobProblem } from '../../../src/services/core/read/problems.js';
+import { appStatusOf, findJobProblem, findProjectProblem } from '../../../src/services/core/read/problems.js';
 import { generateSymptoms } from '../../../src/services/core/read/symptoms.js';
 import { formatProblemMetrics } from '../../../src/services/http/metrics/problem-metrics.js';
+import { BACKUP_PLAN_VARIABLE } from '../../../src/wire/backup-task.js';
 import { specOf, VERSION } from '../apps/fixtures.js';
 
 const NOW = Date.parse(VERSION) + 2 * 3_600_000;
@@ -27,20 +28,33 @@ interface Situation {
   readonly wait?: Partial<LaunchQueueStatus>;
   readonly failedAgoMs?: number;
   readonly failedVersion?: string;
+  readonly failure?: Partial<TaskFailure>;
+  readonly isUnproven?: boolean;
+  readonly keys?: object;
   readonly obstacle?: ReservationStatus['obstacle'];
 }
 
 function viewOf({
   failedAgoMs,
   failedVersion = VERSION,
+  failure: details,
   instances,
+  isUnproven,
+  keys,
   obstacle,
   rollout,
   wait,
   wanted = instances.length,
 }: Situation) {
-  const spec = specOf({ instances: wanted });
-  const app: App = { spec, version: VERSION, lastScalingAt: VERSION, lastConfigChangeAt: VERSION, isDeleting: false };
+  const spec = specOf({ instances: wanted, ...keys });
+  const app: App = {
+    spec,
+    version: VERSION,
+    lastScalingAt: VERSION,
+    lastConfigChangeAt: VERSION,
+    isDeleting: false,
+    isUnproven,
+  };
   const ready = {
     configId: VERSION,
     phase: 'running',
@@ -55,6 +69,7 @@ function viewOf({
     message: 'exit 3',
     version: failedVersion,
     at: NOW - (failedAgoMs ?? 0),
+    ...details,
   };
   const view = {
     apps: new Map([[spec.id, app]]),
@@ -106,6 +121,25 @@ describe('an app', () => {
 
   test.each<[string, Situation, string, string | undefined]>([
     ['all instances are ready', { instances: [{}], failedAgoMs: 61_000 }, 'running', undefined],
+    [
+      'it is short after a deployment',
+      { instances: [{}, STARTING], rollout: { state: 'done' } },
+      'degraded',
+      'degraded',
+    ],
+    ['an operator has paused it', { instances: [{}], rollout: { state: 'paused' } }, 'deploying', undefined],
+    [
+      'its scaling was refused',
+      { instances: [{}], rollout: { state: 'blocked', reason: 'x' } },
+      'outdated',
+      'outdated',
+    ],
+    [
+      'its update failed',
+      { instances: [{ configId: OLD }], rollout: { state: 'failed', reason: 'x' } },
+      'outdated',
+      'deployment-failed',
+    ],
     ['it is scaled to zero', { instances: [], failedAgoMs: 0 }, 'suspended', undefined],
     ['it has just been created', { instances: [STARTING], rollout: { state: 'rolling' } }, 'deploying', undefined],
     [
@@ -308,4 +342,158 @@ test.each<[readonly Run['state'][], string]>([
   } as unknown as JobsView;
   const [, symptom] = generateSymptoms(viewOf({ instances: [{}] }).view, jobs, NOW);
   expect(symptom?.advice?.commands?.at(-1)).toBe(command);
+});
+
+/** Returns the symptom of an app with one ready instance, to which the parts are applied. */
+function appSymptomOf(...parts: Partial<Situation>[]) {
+  const [symptom] = generateSymptoms(viewOf(Object.assign({ instances: [{}] }, ...parts)).view, {} as JobsView, NOW);
+  return symptom;
+}
+
+const inState = (state: Rollout['state'], ms = 0, more = {}) => ({
+  rollout: { ...UPDATE, state, progressAt: NOW - ms, ...more },
+});
+const SHORT = { instances: [{}, STARTING] };
+const ROLLS_BACK = { keys: { rollout: { onFailure: 'rollback' } } };
+
+describe('the time limits of an app', () => {
+  type Case = [string | undefined, string | undefined, number, (ms: number) => Partial<Situation>];
+
+  test.each<Case>([
+    [undefined, 'degraded', 60_000, (ms) => ({ ...SHORT, ...inState('rolling', ms) })],
+    [undefined, 'degraded', 10_000, (ms) => ({ ...SHORT, ...inState('rolling'), wait: { since: NOW - ms } })],
+    [
+      undefined,
+      'degraded',
+      1_000,
+      (ms) => ({ ...SHORT, ...inState('rolling', ms), failedAgoMs: 1_000, failedVersion: OLD }),
+    ],
+    [undefined, 'down', 60_000, (ms) => ({ instances: [STARTING], ...inState('rolling', ms, { instancesBefore: 0 }) })],
+    [undefined, 'stalled', 300_000, (ms) => inState('rolling', ms)],
+    [undefined, 'stalled', 300_000, (ms) => inState('returning', ms)],
+    [undefined, 'unplaced', 10_000, (ms) => ({ wait: { since: NOW - ms } })],
+    [undefined, 'failing', 10_001, (ms) => ({ wait: { since: 0, delayLeftMs: ms } })],
+    ['restarted', undefined, 60_000, (ms) => ({ failedAgoMs: ms })],
+    ['rolled-back', undefined, 3_600_000, (ms) => inState('returned', ms)],
+  ])('change its problem from %s to %s at %i ms', (before, after, limit, at) => {
+    const codes = [limit - 1, limit].map((ms) => statusOf({ instances: [{}], ...at(ms) }).problem?.code);
+    expect(codes).toEqual([before, after]);
+  });
+
+  const task = { state: 'TASK_STARTING', addresses: [] } as const;
+  test.each<[string, number, (ms: number) => Partial<Situation>]>([
+    ['a start', 60_000, (ms) => ({ instances: [{ ...STARTING, phaseSince: NOW - ms }], ...inState('done') })],
+    ['a download', 300_000, (ms) => ({ instances: [{ ...STARTING, phaseSince: NOW - ms, task }] })],
+    ['a dependency', 300_000, (ms) => ({ ...SHORT, ...inState('blocked', ms) })],
+  ])('make %s a symptom at %i ms', (_, limit, at) => {
+    expect([limit - 1, limit].map((ms) => appSymptomOf(at(ms)) !== undefined)).toEqual([false, true]);
+  });
+});
+
+describe('the evidence in the symptom of an app', () => {
+  const failed = (failure: Partial<TaskFailure> = {}) => ({ failedAgoMs: 0, failure: { agentId: 'S2', ...failure } });
+  const advises = (command: string) => ({ advice: { commands: ['mesoctl why app web', `mesoctl app ${command}`] } });
+  const replaced = { instances: [{ phase: 'replaced' }], wait: { since: 0, count: 2 } } as const;
+  const overQuota = { wait: { since: 0, quotaLimit: '' } };
+  const streak = { instances: [{ ...STARTING, failures: { count: 1, taskId: 't', message: '' } as never }] };
+  const loop = (code = 'crash-loop') => ({ instances: [{}, { failures: { code, count: 3, message: '' } as never }] });
+  const endsWith = (command: string) => ({
+    advice: { commands: [...advises('logs web --previous').advice.commands, `mesoctl app ${command}`] },
+  });
+  const paused = inState('paused', 0, { reason: 'x', deploymentId: 'd1' });
+
+  test.each<[string, object | undefined, ...Partial<Situation>[]]>([
+    ['a crash', { failed_agent_id: 'S2', failed_at_launch: false, ...advises('logs web --previous') }, failed()],
+    ['an old streak', { failed_agent_id: 'S2' }, streak, failed({ at: 0, taskId: 'other' })],
+    ['a streak', advises('logs web --previous'), streak],
+    ['a loop of a proven version', { code: 'failing', ...advises('logs web --previous') }, loop()],
+    ['a loop of a new version', endsWith('set web -- COMMAND'), loop(), { isUnproven: true }],
+    ['a final failure', endsWith('restart web'), loop('run-failed')],
+    ['an instance that awaits its checks', undefined, { instances: [{ isReady: false }] }],
+    ['a lost instance', { agent_ids: ['S1'] }, { instances: [{ phase: 'unreachable' }] }],
+    ['only ready instances', { agent_ids: [], reason: 'exit 3', title: 'app /web had a task failure' }, failed()],
+    [
+      'a new version without a task',
+      { deployment: undefined },
+      replaced,
+      inState('rolling', 0, { deploymentId: 'd1' }),
+      { isUnproven: true },
+    ],
+    ['a user', { role: 'shop', user: 'www', uses_bridge: false }, failed(), { keys: { role: 'shop', user: 'www' } }],
+    ['recovery from a lost task', undefined, failed({ state: 'TASK_GONE' })],
+    ['recovery from a drain', undefined, failed({ cause: 'drain' })],
+    ['recovery from a failed launch', undefined, failed({ cause: 'launch' })],
+    ['a failed launch', { failed_at_launch: true, waiting: undefined }, SHORT, failed({ cause: 'launch' })],
+    ['a stopped Docker Engine', { failed_at_launch: true }, SHORT, failed({ cause: 'docker-engine' })],
+    ['a new version', { title: expect.stringMatching(/after a deployment$/) }, failed(), { isUnproven: true }],
+    [
+      'a paused deployment',
+      { deployment: 'd1', title: expect.stringMatching(/paused$/), ...advises('abort web') },
+      paused,
+    ],
+    [
+      'an automatic rollback',
+      { advice: { text: expect.stringMatching(/runs again/) } },
+      inState('returned'),
+      ROLLS_BACK,
+    ],
+    ['a manual rollback', undefined, inState('returned')],
+    ['an abort', undefined, inState('returned', 0, { failure: { code: 'cancelled' } }), ROLLS_BACK],
+    ['a dependency', { severity: 'WARNING' }, { instances: [STARTING] }, inState('blocked', 300_000)],
+    ['a lost agent', { agent_ids: ['S1', 'S2'], waiting_count: 2, task_id: undefined }, replaced, failed({ at: 0 })],
+    ['a quota', { agent_ids: [], waiting: { mem: 128 } }, replaced, overQuota],
+    ['maintenance', { planned: true }, { instances: [WAITING, {}], obstacle: 'maintenance' }],
+    ['more than maintenance', { planned: undefined }, { instances: [WAITING, WAITING, {}], obstacle: 'maintenance' }],
+  ])('with %s', (_, expected, ...parts) => {
+    const symptom = appSymptomOf(...parts);
+    expect({ symptom: symptom && { waiting: undefined, ...symptom } }).toMatchObject({ symptom: expected });
+  });
+});
+
+describe('the symptom of a job', () => {
+  const backup = { run: { env: { [BACKUP_PLAN_VARIABLE]: '{}' } } };
+  const ago = (state: string, ms = 0, more = {}) => ({ state, dueAt: NOW - ms, endedAt: NOW - ms, ...more });
+  const overLimit = (isGang: boolean) => ({
+    queued: { role: 'b', needs: { ...SIZE, count: 2, isGang }, reason: { type: 'limit', isPermanent: true } },
+  });
+
+  test.each<[string, object | undefined, object[], object?]>([
+    ['failed within an hour', { code: 'run-failed', role: 'b', task_id: 't' }, [ago('failed', 3_599_999)]],
+    ['failed an hour ago', undefined, [ago('failed', 3_600_000)]],
+    ['has parents', { severity: 'CRITICAL' }, [ago('failed', 3_600_000)], { dependencies: ['a'], schedules: [] }],
+    ['is suspended', undefined, [ago('failed', 3_600_000)], { dependencies: ['a'], suspended: true }],
+    ['was drained', { severity: 'WARNING', planned: true }, [ago('skipped'), ago('failed', 0, { cause: 'drain' })]],
+    ['lost its agent', { agent_ids: ['S1'] }, [ago('failed', 0, { isAgentLost: true })]],
+    ['failed to launch', { failed_agent_id: 'S1', failed_at_launch: true }, [ago('failed', 0, { cause: 'launch' })]],
+    ['has just exceeded a limit', undefined, [ago('waiting', 9_999, overLimit(true))]],
+    ['has a gang above a limit', { waiting: { cpus: 2, mem: 64 } }, [ago('waiting', 10_000, overLimit(true))]],
+    ['has an array above a limit', { waiting: SIZE }, [ago('running'), ago('waiting', 10_000, overLimit(false))]],
+    ['no longer overruns', undefined, [ago('skipped')]],
+    ['skipped a run for its parent', undefined, [ago('running'), ago('skipped', 0, { blockedBy: [] })]],
+    ['has made a backup', undefined, [ago('running'), ago('stopped'), ago('succeeded'), ago('failed')], backup],
+    ['skipped a backup', { code: 'backup-stale' }, [ago('skipped'), ago('succeeded')], backup],
+    ['never made a backup', { since: NOW / 1000 - 9, task_id: 't' }, [ago('missed'), ago('failed', 9_000)], backup],
+  ])('that %s', (_, expected, given, keys = {}) => {
+    const spec = { ...jobOf(false).spec, ...keys };
+    const base = { jobId: 'report', taskId: 't', place: PLACE, spec, queued: undefined };
+    const runs = given.map((one, at) => ({ ...base, id: String(at), ...one }));
+    const queue = { find: (id: string) => runs[Number(id)]?.queued };
+    const jobs = { jobs: new Map([['report', { spec }]]), runsOf: () => runs, queue } as unknown as JobsView;
+    const [, symptom] = generateSymptoms(viewOf({ instances: [{}] }).view, jobs, NOW);
+    expect({ symptom }).toMatchObject({ symptom: expected });
+  });
+});
+
+test.each([
+  ['rolled-back', {}, 'rolled-back'],
+  ['rolled-back', { endedAt: NOW - 3_600_000 }, undefined],
+  ['rolled-back', { failure: { code: 'cancelled' } }, undefined],
+  ['failed', {}, undefined],
+  ['failed', { plan: { action: 'rollback' } }, 'rollback-failed'],
+  ['failed', { rollbackFailure: { reason: 'x' } }, 'rollback-failed'],
+  ['failed', { steps: { '/shop/db': { keptBecause: 'x' } } }, 'rollback-failed'],
+  ['rolling-back', { steps: { '/shop/db': { keptBecause: 'x' } } }, undefined],
+])('a project whose release is %s with %j has the problem %s', (state, more, code) => {
+  const release = { state, plan: {}, steps: {}, failure: { code: 'crash-loop' }, endedAt: NOW - 3_599_999, ...more };
+  expect(findProjectProblem([release as never], NOW)?.code).toBe(code);
 });

@@ -84,6 +84,7 @@ describe('a scheduler without the native API', () => {
     ['30911955', { ...REPORT, array: '1-2' }, 'job shop.report uses array'],
     ['30911955', { ...REPORT, image: 'report:1', workdir: '/srv' }, 'uses workdir'],
     ['142d5a1c5', { ...REPORT, image: 'report:1', groups: ['audio'] }, 'uses groups'],
+    ['142d5a1c5', { ...REPORT, image: 'report:1', init: true }, 'uses init'],
   ] as const)('of %s gets nothing of a request with %j', async (release, document, cause) => {
     const { apply, front } = await start(release);
     await expect(apply([{ ...REPORT, name: 'plain' }, document])).rejects.toMatchObject({
@@ -111,6 +112,30 @@ describe('a scheduler without the native API', () => {
     const { name } = await native.submitRun({ document: REPORT, after: undefined, attached: true }, signal);
     const job = await native.job({ name: 'shop/report' }, signal);
     expect(job?.runs).toMatchObject([{ id: name, job: 'shop.report', verdict: { state: 'pending' } }]);
+  });
+
+  test('gets no request that it would carry out differently', async () => {
+    const { apply, front, native } = await start('30911955');
+    await apply([WEB]);
+    const web = { kind: 'app', name: WEB.name };
+    const run = { kind: 'run', name: 'report.20260101T010000Z' };
+    for (const [method, request, cause] of [
+      ['act', { ...run, action: 'stop', indexes: '1' }, 'stops single indexes'],
+      ['act', { ...run, action: 'renew' }, 'is interactive'],
+      ['act', { kind: 'job', name: 'report', action: 'stop' }, 'for a whole job'],
+      ['act', { kind: 'project', name: 'shop', action: 'stop' }, 'changes a project'],
+      ['act', { ...web, action: 'scale', instances: 'all' }, 'instances: all'],
+      ['act', { ...web, action: 'rollback' }, 'rollback without a version'],
+      ['act', { ...web, action: 'stop' }, 'stop without'],
+      ['act', { ...web, action: 'start' }, 'start without'],
+      ['delete', { kind: 'project', name: 'shop' }, 'deletes a project'],
+      ['apply', { documents: [WEB], pull: true }, 'uses --pull'],
+      ['submitRun', { document: REPORT, interactive: {} }, 'is interactive'],
+      ['submitRun', { document: REPORT, keep_job: true }, 'overrides'],
+      ['submitRun', { document: { kind: 'job', cmd: 'x' } }, 'has no name'],
+    ] as const)
+      await expect(native[method](request as never, signal)).rejects.toThrow(cause);
+    expect(front.changes).toEqual(['PUT /v2/apps']);
   });
 
   test('gets no definition whose secret is missing', async () => {

@@ -542,3 +542,20 @@ describe('errors', () => {
     expect(await standby.ask('POST', '/mesoctl/v2/apply', {}, looped)).toMatchObject(failure(503, 'NO_LEADER'));
   });
 });
+
+it('refuses a run that does not identify exactly one job', async () => {
+  const { apply, ask } = await startNativePort();
+  await apply([REPORT]);
+  const unnamed = { ...REPORT, name: undefined };
+  for (const [body, path] of [
+    [{}, ['job']],
+    [{ job: REPORT.name, document: REPORT }, ['job']],
+    [{ document: WEB }, ['document']],
+    [{ document: { ...unnamed, schedule: '@daily' } }, ['document', 'name']],
+    [{ document: { ...unnamed, after: REPORT.name } }, ['document', 'name']],
+  ])
+    expect((await ask('POST', 'runs', body)).json.error).toMatchObject({
+      code: 'BAD_INPUT',
+      details: { fields: [{ path }] },
+    });
+});

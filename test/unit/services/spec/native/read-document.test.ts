@@ -84,9 +84,41 @@ describe('errors', () => {
       job('cmd: x, wait: 1h, metronome: {run: {placement: {constraint: []}}}'),
       'metronome.run.placement.constraint: unknown key',
     ],
+    [app('cmd: x, ports: {h: 80}, health: {cmd: y, port: h}'), 'health.port: a check with "cmd" has no port'],
+    [app('cmd: x, volumes: {d: {size: 1G, read_only: true}}'), 'volumes.d.read_only: a volume in the sandbox'],
+    [app('image: x, volumes: {/d: {driver: nfs}}'), 'volumes./d: the volume of a driver needs "name"'],
+    [pod('containers: {a: {cmd: x, volumes: {d: {driver: nfs, name: v}}}}'), 'It cannot have "driver"'],
+    [pod('containers: {a: {cmd: x, ports: {h: 80}, health: {tcp: true, port: 81}}}'), 'has no port 81'],
+    [pod('containers: {a: {cmd: x, ports: [80]}}'), 'containers.a.ports: the ports of a pod need names'],
+    [pod('containers: {a: {image: x, args: [b]}}'), 'containers.a.args: in a pod, the arguments of an image'],
+    [pod('containers: {a: {args: [b], entrypoint: e}}'), 'containers.a.entrypoint: in a pod'],
+    [pod('containers: {a: {image: x, cmd: b, entrypoint: e}}'), 'containers.a.entrypoint: in a pod'],
+    [pod('containers: {a: {image: x, entrypoint: ""}}'), 'containers.a.entrypoint: in a pod'],
+    [pod('containers: {a: {cmd: x}}, marathon: {containers: [{name: a}, {name: a}]}'), 'containers.1: each entry'],
+    [job('cmd: x, volumes: {d: 1G}'), 'volumes.d: a job can mount only'],
+    [job('cmd: x, workdir: w'), 'workdir: must be an absolute path'],
+    [job('cmd: x, error: "e-%q"'), 'error: "%q" is not a symbol'],
+    [job('image: x, output: o'), 'output: with an image, an output file needs a shell command'],
     [{ kind: 'service', name: 'a' }, 'kind: must be project, app, pod or job'],
   ])('%j', (document, expected) => {
     expect(errorsOf(document)).toEqual([expect.stringContaining(expected)]);
+  });
+
+  it.each([
+    ['instances: 2, ports: {h: 80}', /^$/],
+    ['instances: 1, ports: {h: {container: 80, host: 81}}', /^$/],
+    ['instances: 2, ports: {h: {container: 80, host: 81}}', /cannot have a fixed host port/],
+    ['instances: 2, ports: {h: 80}, network: host', /cannot have a fixed host port/],
+    ['instances: {min: 1, max: 2, cpu: 50%}, spread: rack', /cannot be spread/],
+    ['instances: 2, unique: {by: rack, max: 2}', /^$/],
+    ['instances: 3, unique: {by: rack, max: 2}', /cannot be spread/],
+    ['instances: 3, where: {rack: "2"}', /^$/],
+    ['role: "*"', /cannot have shared volumes/],
+    ['name: web', /only the services of its project/],
+    ['kind: job, nodes: 2', /a gang runs on several agents/],
+  ])('of a service with a shared volume and {%s} match %s', (keys, expected) => {
+    const service = { ...app('image: x, role: shop, volumes: {/d: {name: d}}'), name: 'shop/web' };
+    expect(errorsOf({ ...service, ...parse(`{${keys}}`) }).join()).toMatch(expected);
   });
 
   it('include those of the schema and of the rules together', () => {

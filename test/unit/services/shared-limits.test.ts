@@ -1,0 +1,71 @@
+/** A change may reach a limit exactly, and may keep an excess or a conflict that already exists. */
+import { expect, it } from 'vitest';
+import type { App } from '../../../src/services/api/records/apps.js';
+import { findScopeConflict } from '../../../src/services/core/validation/scope-conflicts.js';
+import { checkSharedLimits, checkTeamServicePorts } from '../../../src/services/core/validation/shared-limits.js';
+import { appSpec } from '../../sim/services/specs.js';
+
+/** The fields of apps by name. */
+type Apps = Record<string, Record<string, unknown>>;
+const ACCEPTED = /^$/;
+
+function setUp(stored: Apps, changed: Apps, common = {}) {
+  const list = (all: Apps) =>
+    Object.entries(all).map(([name, { isDeleting, ...keys }]) => ({
+      id: `/${name}`,
+      basedOn: null,
+      isDeleting,
+      spec: appSpec(`/${name}`, { ...common, ...keys }),
+    }));
+  return { apps: new Map(list(stored).map((one) => [one.id, one as unknown as App])), changes: list(changed) };
+}
+
+const refusalOf = (result: ReturnType<typeof checkSharedLimits>) =>
+  result?.type === 'refused' ? `${result.status} ${result.message}` : '';
+
+it.each<[Apps, Apps, RegExp]>([
+  [{ a: { instances: 60 } }, { b: { instances: 40 } }, ACCEPTED],
+  [{ a: { instances: 60 } }, { b: { instances: 41 } }, /^409 cannot deploy \/b: .* 100 instances.* --store-limit/],
+  [{ a: { instances: 60, isDeleting: true } }, { b: { instances: 41 } }, ACCEPTED],
+  [{ a: { instances: 200 } }, { a: { instances: 200 } }, ACCEPTED],
+  [{}, { a: { instances: 100 }, b: { instances: 1 } }, /cannot deploy 2 apps/],
+  [{}, { a: { instances: 1, autoscale: { max: 101 } } }, /--store-limit/],
+  [{}, { a: { instances: 0, autoscale: { max: 101 } } }, ACCEPTED],
+  [{}, { a: { instances: 1000 } }, /^409 .* --services-memory/],
+])('with a store for 100 instances and the apps %j, the refusal of %j matches %s', (stored, changed, expected) => {
+  const { apps, changes } = setUp(stored, changed);
+  const context = { options: { memoryBytes: 1e6, storeBytes: () => 8000 }, state: { apps, teams: new Map() } };
+  expect(refusalOf(checkSharedLimits(context as never, changes, undefined))).toMatch(expected);
+});
+
+it.each<[Apps, Apps, RegExp]>([
+  [{ a: { role: 'ml' } }, { b: {} }, /^409 cannot deploy \/b: service port 80 belongs to another role/],
+  [{ a: {} }, { b: { role: 'ml' } }, /service port 80/],
+  [{ a: {} }, { b: { role: 'web' } }, ACCEPTED],
+  [{ a: { role: 'ml' } }, { b: { role: 'ml/sub' } }, ACCEPTED],
+  [{ a: { role: 'ml' } }, { b: { requirePorts: true } }, ACCEPTED],
+  [{ a: { role: 'ml', isDeleting: true } }, { b: {} }, ACCEPTED],
+  [{ a: { role: 'ml' } }, { a: {} }, ACCEPTED],
+  [{ a: { role: 'ml' }, b: { isDeleting: true } }, { b: {} }, /service port 80/],
+])(
+  'with the team ml and the apps %j on one service port, the refusal of %j matches %s',
+  (stored, changed, expected) => {
+    const { apps, changes } = setUp(stored, changed, { portDefinitions: [{ port: 80, protocol: 'tcp' }] });
+    const state = { apps, teams: new Map([['ml', {}]]), servicePorts: { taken: new Set([80]) } };
+    expect(refusalOf(checkTeamServicePorts({ state } as never, changes))).toMatch(expected);
+  },
+);
+
+const DB = { aliases: ['db'] };
+it.each<[Apps, Apps, RegExp]>([
+  [{ a: DB }, { b: DB }, /both \/a and \/b would have the name "db"/],
+  [{ a: DB }, { b: DB, a: DB }, /both/],
+  [{ a: DB }, { b: DB, a: {} }, ACCEPTED],
+  [{ a: DB, b: DB }, { b: DB }, ACCEPTED],
+  [{ a: { ...DB, isDeleting: true } }, { b: DB }, ACCEPTED],
+  [{ a: { ...DB, role: 'other' } }, { b: DB }, ACCEPTED],
+  [{}, { localhost: DB }, /"localhost" cannot be the host name/],
+])('in a scope with the apps %j, the refusal of %j matches %s', (stored, changed, expected) => {
+  const { apps, changes } = setUp(stored, changed, { scope: 'shop' });
+  expect(findScopeConflict(apps, changes) ?? '').toMatch(expected);
+});
