@@ -43,15 +43,15 @@ export function findStayReason(
   const { spec } = app;
   if (spec.allAgents === true) return 'all-agents';
   if (isResidentApp(spec)) return 'persistent-volumes';
-  if (mustStopFirst(spec)) return 'stops-first';
+  const withOtherAgent = mustStopFirst(spec) ? 'stops-first' : undefined;
   // A move that has begun continues, because the other agents may be missing only briefly.
-  if (!view.hasAgentList || instances.some(({ isEvacuating }) => isEvacuating)) return undefined;
+  if (!view.hasAgentList || instances.some(({ isEvacuating }) => isEvacuating)) return withOtherAgent;
   // During a rollout, the replacement may have either configuration.
   const configurations = new Set([app.lastConfigChangeAt, ...instances.map(({ configId }) => configId)]);
   const versions = view
     .versionsOf(spec.id)
     .filter(({ lastConfigChangeAt }) => configurations.delete(lastConfigChangeAt));
-  return versions.some((version) => hasOtherAgent(view, version, agentId, now)) ? undefined : 'no-other-agent';
+  return versions.some((version) => hasOtherAgent(view, version, agentId, now)) ? withOtherAgent : 'no-other-agent';
 }
 
 /** Whether the app allows only one task even during an update, or has an external volume that two tasks must not share. */

@@ -76,6 +76,7 @@ it.each([
   ['stops-first', { labels: { MARATHON_SINGLE_INSTANCE_APP: 'true' } }],
   ['stops-first', { container: { type: 'MESOS', volumes: [{ containerPath: 'v', external }] } }],
   ['no-other-agent', { constraints: [['hostname', 'IS', 'n1']] }],
+  ['no-other-agent', { constraints: [['hostname', 'IS', 'n1']], labels: { MARATHON_SINGLE_INSTANCE_APP: 'true' } }],
 ])('leaves an instance running for the reason %s with %j', async (reason, fields) => {
   const cluster = await deployed(fields);
   await cluster.evacuate('n1');
