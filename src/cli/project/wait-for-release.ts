@@ -137,7 +137,9 @@ class ReleaseWait {
     this.#progress.update(
       texts.length === 0 ? `${name}: ${release.state}` : summarizeProgress(texts.values(), texts.length),
     );
-    const watched = release.state === 'stabilizing' ? this.#servicesWith(({ change }) => change !== 'none') : busy;
+    // Only deployed apps must stay ready. The failure of a job or a removed app does not belong to this release.
+    const isDeployedApp = ({ change, kind }: ReleaseStep) => kind === 'app' && change !== 'none' && change !== 'remove';
+    const watched = release.state === 'stabilizing' ? this.#servicesWith(isDeployedApp) : busy;
     if (release.state === 'rolling-back') await this.#report(release.verdict);
     else
       for (const { verdict } of watched)
@@ -146,9 +148,7 @@ class ReleaseWait {
   }
 
   #servicesWith(matches: (step: ReleaseStep) => boolean): ProjectService[] {
-    return this.#services.filter(({ name }) =>
-      this.release?.services.some((step) => step.name === name && matches(step)),
-    );
+    return this.#services.filter(({ id }) => this.release?.services.some((step) => step.id === id && matches(step)));
   }
 
   #busyServices(): ProjectService[] {
