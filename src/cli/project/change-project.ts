@@ -1,6 +1,8 @@
 /** Implements `project promote`, `abort`, `restart`, `stop`, `start`, `rollback` and `delete`. */
 import { getErrorMessage } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
 import type { ActionRequest } from '../../services/api/changes.js';
+import { isRunFinished } from '../../services/api/records/jobs.js';
 import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import { callSecretsApi } from '../../views/operations/secrets.js';
 import { printWarnings } from '../app/apply-documents.js';
@@ -8,7 +10,7 @@ import type { AppDeleteFlags, RolloutControlFlags } from '../app/change-apps.js'
 import { withChangeSession } from '../app/change-session.js';
 import { waitForDeletions } from '../app/rollout/wait-for-changes.js';
 import { confirm, confirmByName } from '../input/confirm.js';
-import { send } from '../services/services-session.js';
+import { type ServicesSession, send } from '../services/services-session.js';
 import { fetchProject } from './show-project.js';
 import { awaitRelease } from './wait-for-release.js';
 
@@ -26,9 +28,23 @@ export function actOnProject(
       isNew: response.new !== false || request.action === 'promote',
       isAborted: request.action === 'abort',
     });
+    if (status === 0 && request.action === 'stop') await warnOfActiveRuns(response.name, session);
     if (status === 0 && flags.json) await session.console.print(`${JSON.stringify(release)}\n`);
     return status;
   });
+}
+
+/** Names the jobs with active runs. These outlast a stop of their project, and keep its volumes in use. */
+async function warnOfActiveRuns(name: string, session: ServicesSession): Promise<void> {
+  const { services } = await fetchProject(name, session);
+  for (const { id } of services.filter(({ kind }) => kind === 'job')) {
+    // The job's verdict is not enough, because it describes only the newest run.
+    const job = await send(session, (signal) => session.services.job(id, signal));
+    if (job?.runs.some((run) => !isRunFinished(run)))
+      session.console.printMessage(
+        `warning: ${id} still has an active run. Wait for it, or stop it with: ${sh`mesoctl job stop ${id}`}`,
+      );
+  }
 }
 
 export function deleteProject(name: string, flags: AppDeleteFlags & { readonly volumes: boolean }): Promise<number> {
