@@ -60,7 +60,7 @@ it("an instance is ready only while the image's HEALTHCHECK passes", () => {
   update('TASK_RUNNING', { ...labels, healthy: false, message: 'exit 1' });
   expect(explainAppState(report()).summary).toContain('a health check fails: exit 1');
   update('TASK_KILLED', { ...labels, healthy: false });
-  expect(report().lastFailure?.message).toContain("exit 1 (the image's HEALTHCHECK)");
+  expect(report().lastFailure?.message).toContain("exit 1 (the container's health check)");
 });
 
 it('app show names the semantics, and warns of a VOLUME without a persistent volume', () => {

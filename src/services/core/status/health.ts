@@ -235,7 +235,7 @@ export function recordUnhealthyKill(
 
 /** Describes a check, such as `HTTP check of /health` or `COMMAND check "test -f ok"`. */
 function describeCheck(check: HealthCheck): string {
-  if (check === IMAGE_HEALTHCHECK_PLACEHOLDER) return "the image's HEALTHCHECK";
+  if (check === IMAGE_HEALTHCHECK_PLACEHOLDER) return "the container's health check";
   const { protocol, path, command } = check;
   if (command !== undefined) return `${protocol} check "${command.value.slice(0, MAX_COMMAND_LENGTH)}"`;
   return path === undefined ? `${protocol} check` : `${protocol} check of ${path}`;
