@@ -10,7 +10,7 @@ import { installFromConda } from '../harness/conda.js';
 import { projectRoot } from '../harness/process.mjs';
 import { checkFullScreenTop } from './full-screen-top.js';
 import type { Release } from './make.js';
-import { checkRunsApp } from './run-app.js';
+import { checkRunsProject } from './run-project.js';
 
 /** The major versions in the README's line "You need Linux, Node 20.19+, 22.14+ or 24+". */
 const README_NODE_MAJORS = [
@@ -45,14 +45,14 @@ export function declareNpmTests(
     await install(prefix, join(path, 'node'), { PATH: path });
   });
 
-  test('installs and runs an app without a compiler', async ({ annotate }) => {
-    await checkRunsApp(join(prefix, 'bin/mesoctl'), { PATH: path });
+  test('installs and runs a project without a compiler', async ({ annotate }) => {
+    await checkRunsProject(join(prefix, 'bin/mesoctl'), { PATH: path });
     await annotate((await mesoctl('--version')).stdout);
   });
 
   test('runs full-screen top', () => checkFullScreenTop(join(prefix, 'bin/mesoctl'), { PATH: path }));
 
-  test.each(README_NODE_MAJORS)('installs and runs an app on Node %i', async (major) => {
+  test.each(README_NODE_MAJORS)('installs and runs a project on Node %i', async (major) => {
     const programs = await installFromConda('nodejs', major);
     const [own, PATH] = [join(scratch, `prefix-${major}`), `${programs}:${path}`];
     // Only Node 20 gets a compiler. It builds SQLite from local headers and unoptimized, which needs no network and little time.
@@ -66,7 +66,7 @@ export function declareNpmTests(
     await install(own, join(programs, 'node'), major === 20 ? compiler : { PATH });
     const command = join(own, 'bin/mesoctl');
     assert.match((await execa(command, ['--version'], { env: { PATH } })).stdout, new RegExp(`node-v${major}\\.`));
-    await checkRunsApp(command, { PATH });
+    await checkRunsProject(command, { PATH });
   });
 
   test('contains no sources or build files, and every page that a page links to', async ({ annotate }) => {

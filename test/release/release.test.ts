@@ -19,7 +19,7 @@ import { declareDebTests } from './deb-cases.js';
 import { git, Release, releaseCheckout, releaseClone, releaseFirst } from './make.js';
 import { declareNpmTests } from './npm-cases.js';
 import { declarePowerOffTests } from './power-off-cases.js';
-import { checkRunsApp } from './run-app.js';
+import { checkRunsProject } from './run-project.js';
 import { declareSingleExecutableTests } from './single-executable-cases.js';
 import { declareUnitTests } from './unit-cases.js';
 
@@ -116,17 +116,17 @@ test('the archive runs through a symlink from a path with spaces, and contains n
   assert.equal((await execa('grep', ['-rlF', ...places, '.'], { cwd: directory, reject: false })).stdout, '');
 });
 
-test('the archive runs an app', async () => checkRunsApp(join(await ownArchive(), 'bin/mesoctl')));
+test('the archive runs a project', async () => checkRunsProject(join(await ownArchive(), 'bin/mesoctl')));
 
-test('the single executable runs an app', () =>
-  checkRunsApp(release().file(`-linux-${process.arch}`), { MESOCTL_PROGRAM_DIR: join(scratch, 'program') }));
+test('the single executable runs a project', () =>
+  checkRunsProject(release().file(`-linux-${process.arch}`), { MESOCTL_PROGRAM_DIR: join(scratch, 'program') }));
 
 describe('the npm package', () =>
   declareNpmTests(scratch, { release, architectures, node: async () => join(await ownArchive(), 'bin/node') }));
 
 describe('the single executable', () => declareSingleExecutableTests(scratch, release));
 
-test('the Debian package contains the program, units, settings, manual pages and completions, and runs an app', async () => {
+test('the Debian package contains the program, units, settings, manual pages and completions, and runs a project', async () => {
   const [file, tree] = [release().ownDeb, join(scratch, 'deb')];
   await execa('dpkg-deb', ['--raw-extract', file, tree]);
   await execa('md5sum', ['--check', '--quiet', 'DEBIAN/md5sums'], { cwd: tree });
@@ -141,7 +141,7 @@ test('the Debian package contains the program, units, settings, manual pages and
   await execa('gzip', ['--test', join(tree, 'usr/share/man/man8/mesoctl-agent-join.8.gz')]);
   const { stdout } = await execa(join(tree, 'usr/bin/mesoctl'), ['--version']);
   assert.ok(stdout.startsWith(`mesoctl/${release().version}`), stdout);
-  await checkRunsApp(join(tree, 'usr/bin/mesoctl'));
+  await checkRunsProject(join(tree, 'usr/bin/mesoctl'));
 });
 
 describe('the systemd units on two machines', () => declareUnitTests(scratch, release));
