@@ -11,7 +11,7 @@ const MAX_ACL_CHARS = 2 ** 20;
 export const aclsFlagKind: FlagKind<Acls> = {
   label: 'JSON|FILE',
   allowed:
-    'Mesos ACLs, {"permissive": false, "run_tasks": [{"principals": ..., "users": ...}]}, or the path of an ACL file',
+    'Mesos ACLs, {"permissive": false, "run_tasks": [{"principals": ..., "users": ...}]}, or the absolute path of an ACL file',
   readsAbsolutePath: true,
   parse: (text) => {
     if (text.length > MAX_ACL_CHARS) return reject('invalid', 'must not be longer than 1 MB');
