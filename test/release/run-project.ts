@@ -12,13 +12,15 @@ services:
 `;
 
 const SCRIPT = 'echo "$1" | "$0" project deploy -f - && "$0" job logs shop.migrate && "$0" app logs shop/web';
+/** Keeps the agent's bridge off the host. The paths are absolute, because some tests have an almost empty PATH. */
+const IN_OWN_NETWORK = ['--net', '/bin/sh', '-c', '/bin/ip link set lo up && exec "$0" "$@"'];
 
 export async function checkRunsProject(
   command: string,
   variables: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   const env = cleanEnvironment(variables);
-  const args = ['dev', '--local', '--services', '--', 'sh', '-c', SCRIPT, command, PROJECT];
-  const { stdout, stderr } = await execa(command, args, { env, extendEnv: false, cwd: '/' });
+  const args = [...IN_OWN_NETWORK, command, 'dev', '--local', '--services', '--', 'sh', '-c', SCRIPT, command, PROJECT];
+  const { stdout, stderr } = await execa('/usr/bin/unshare', args, { env, extendEnv: false, cwd: '/' });
   assert.match(stdout, /\bmigrated\nhi$/, stderr);
 }
