@@ -18,6 +18,8 @@ export interface DefinitionSource {
   readonly directory: string;
   /** True for stdin, and for a pipe such as `<(COMMAND)`. */
   readonly isPiped: boolean;
+  /** The directory in which the search for this file began. Undefined if the command line names the file. */
+  readonly searchedFrom?: string;
 }
 
 /** Reads the files, where `-` means stdin. Throws BAD_INPUT. */

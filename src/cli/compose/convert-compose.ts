@@ -13,7 +13,7 @@ import { invalidFlagError } from '../args/bad-flag.js';
 import { convertProject } from './convert-project.js';
 import { type Diagnostic, Diagnostics } from './diagnostics.js';
 import { type Project, readProject } from './project.js';
-import { readVariables } from './user-files.js';
+import { type EnvFileGroups, listEnvFiles, readVariables } from './user-files.js';
 
 export interface ComposeFlags {
   readonly project?: string | undefined;
@@ -74,7 +74,7 @@ const OVERRIDE_FILES = ['compose', 'docker-compose'].flatMap((name) => [
  * from `start` for a default file and its override file. Throws BAD_INPUT if no file is found.
  */
 export function findComposeFiles(flags: ComposeFlags, environment = process.env, start = '.'): readonly string[] {
-  const variables = readVariables(toMap(environment), flags['env-file'], start, new Diagnostics());
+  const variables = readVariables(toMap(environment), chooseEnvFiles(flags, environment, [start]), new Diagnostics());
   const listed = variables.get('COMPOSE_FILE')?.split(variables.get('COMPOSE_PATH_SEPARATOR') || delimiter);
   if (listed?.[0]) return listed.map((path) => relative('.', resolve(start, path)));
   for (let directory = resolve(start); ; directory = dirname(directory)) {
@@ -97,9 +97,10 @@ export function convertCompose(
 ): ComposeConversion {
   const invalidRole = flags.role === undefined ? undefined : validateRole(flags.role);
   if (invalidRole !== undefined) throw invalidFlagError('--role', invalidRole.message);
-  const { directory = '.', file, isPiped = false } = sources[0] ?? {};
+  const { directory = '.', file, isPiped = false, searchedFrom = directory } = sources[0] ?? {};
+  const envFiles = chooseEnvFiles(flags, environment, [searchedFrom, directory]);
   const options = {
-    ...{ name: flags.project, profiles: flags.profile, envFiles: flags['env-file']?.map((path) => resolve(path)) },
+    ...{ name: flags.project, profiles: flags.profile, envFiles },
     ...{ environment: toMap(environment), directory: resolve(directory), isPiped, prefersBuild: flags.build },
   };
   const report = new Diagnostics();
@@ -150,6 +151,25 @@ export function convertCompose(
     inactiveServices: inactive.map(({ key }) => key),
     variables: project.originOf([]).variables,
   };
+}
+
+/** Returns the env files that the user names, or else the `.env` of each directory. */
+function chooseEnvFiles(
+  flags: ComposeFlags,
+  environment: NodeJS.ProcessEnv,
+  directories: readonly string[],
+): EnvFileGroups {
+  const { COMPOSE_DISABLE_ENV_FILE = '', COMPOSE_ENV_FILES } = environment;
+  const named = flags['env-file'] ?? COMPOSE_ENV_FILES?.match(/[^,]+/g);
+  if (named)
+    return [
+      listEnvFiles(
+        named.map((path) => resolve(path)),
+        '.',
+      ),
+    ];
+  if (/^(true|t|1)$/i.test(COMPOSE_DISABLE_ENV_FILE)) return [];
+  return [...new Set(directories.map((path) => resolve(path)))].map((directory) => listEnvFiles(undefined, directory));
 }
 
 function toMap(environment: NodeJS.ProcessEnv): ReadonlyMap<string, string> {

@@ -1,6 +1,5 @@
 /** Converts the volumes, configs and secrets of services to the project's volumes, their mounts and `files`. */
 import { createHash } from 'node:crypto';
-import { homedir } from 'node:os';
 import { isAbsolute, join, posix, relative, resolve } from 'node:path';
 import { isRejection } from '../../base/rejection.js';
 import {
@@ -15,7 +14,7 @@ import { type ComposeService, EXTENSION_KEY, type Json } from './compose-schema.
 import { instancesOf, isSpread } from './convert-deploy.js';
 import type { Diagnostics } from './diagnostics.js';
 import type { Project, Service, ServiceContext } from './project.js';
-import { modeOf, readEntries, readSecretFile, typeOfPath } from './user-files.js';
+import { expandHome, modeOf, readEntries, readSecretFile, typeOfPath } from './user-files.js';
 
 type Mount = NonNullable<ComposeService['volumes']>[number] & {
   readonly report: Diagnostics;
@@ -226,7 +225,7 @@ function readMounts(service: Service, project: Project, root: Diagnostics): read
     const { source, target, type } = written;
     const report = root.at('services', name, 'volumes', i);
     const isLocal = !isAbsolute(source) || (isPiped && directory !== '/' && isWithin(source, directory));
-    const path = source.startsWith('~') ? join(environment.get('HOME') ?? homedir(), source.slice(1)) : source;
+    const path = expandHome(source, environment);
     const local =
       type === 'bind' && source !== '' && isLocal ? resolve(project.originOf(report.path).directory, path) : undefined;
     return { ...written, target: posix.resolve(target), report, local, isStateless };
@@ -263,7 +262,9 @@ function hostVolume(path: string, { read_only, report }: Mount, { project, servi
 /** Returns the absolute path of the `file` of a top-level config or secret. */
 function pathOf(section: 'configs' | 'secrets', key: string, project: Project): string | undefined {
   const file = project[section].get(key)?.file;
-  return file && resolve(project.originOf([section, key, 'file']).directory, file);
+  return (
+    file && resolve(project.originOf([section, key, 'file']).directory, expandHome(file, project.options.environment))
+  );
 }
 
 function copyFiles(path: string, target: string, project: Project, fail: Diagnostics['fail']) {
@@ -271,7 +272,7 @@ function copyFiles(path: string, target: string, project: Project, fail: Diagnos
   if (isRejection(entries)) return fail(entries.message);
   const copied = new Set(entries.map(([own]) => resolve(path, posix.relative(target, own))));
   for (const [key, { environment }] of project.secrets) {
-    const { directory, envFiles = [join(directory, '.env')] } = project.options;
+    const envFiles = project.options.envFiles.flat().map((file) => resolve(file.directory, file.path));
     const included = join(project.originOf(['secrets', key]).directory, '.env');
     if (
       [pathOf('secrets', key, project), ...(environment ? [...envFiles, included] : [])].some(

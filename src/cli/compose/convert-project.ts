@@ -22,7 +22,7 @@ import { convertNetwork, isInScope, isTraefikLabel, withPublishedPorts } from '.
 import type { Diagnostics } from './diagnostics.js';
 import { merge, withOverrides } from './overrides.js';
 import type { Project, ServiceContext } from './project.js';
-import { readEnvFiles } from './user-files.js';
+import { expandHome, readEnvFiles } from './user-files.js';
 
 const PROJECT_OVERRIDES = ['backup', 'labels', 'pull_secret', 'release', 'volumes'];
 /** Maximum length of a generated host name without its instance id, so that both fit a 63-character DNS label. */
@@ -188,7 +188,11 @@ function convertEnvironment({ project, report, service }: ServiceContext): Json 
     return value && report.at('environment').limit(value);
   };
   const own = new Map(Object.entries(environment).map(([name, value]) => [name, value ?? inherit(name)]));
-  const files = env_file.map((file, i) => ({ ...file, directory: originOf('env_file', i).directory }));
+  const files = env_file.map((file, i) => ({
+    ...file,
+    path: expandHome(file.path, project.options.environment),
+    directory: originOf('env_file', i).directory,
+  }));
   const lookUp = (name: string) => originOf('env_file').variables.get(name) ?? own.get(name);
   const all = new Map([...readEnvFiles(files, lookUp, report.at('env_file')), ...own]);
   return Object.fromEntries([...all].filter(([, value]) => value !== undefined));

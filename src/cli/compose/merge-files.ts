@@ -7,7 +7,7 @@ import type { FieldPath } from '../../services/api/definitions.js';
 import type { DefinitionSource } from '../app/definition-files.js';
 import { EXTENDS, INCLUDE } from './compose-schema.js';
 import { type Diagnostics, readValue } from './diagnostics.js';
-import { readText, readVariables } from './user-files.js';
+import { listEnvFiles, readText, readVariables } from './user-files.js';
 import { interpolate } from './variables.js';
 import { type FileContext, type Located, type Origin, plainValueOf, readNode } from './yaml-values.js';
 
@@ -78,7 +78,7 @@ export class FileMerger {
           return at.fail('the file includes itself, directly or through other files: remove this entry') ?? own;
         const home = resolve(directory, project_directory ?? dirname(paths[0] ?? ''));
         const envFiles = env_file?.map((one) => resolve(directory, one));
-        const context = { directory: home, variables: readVariables(variables, envFiles, home, at) };
+        const context = { directory: home, variables: readVariables(variables, [listEnvFiles(envFiles, home)], at) };
         const sources = paths.flatMap((one) => this.#open(one, at) ?? []);
         return mergeValues(without(this.merge(sources, context, including), 'name'), own, []);
       },

@@ -23,14 +23,14 @@ import {
 } from './compose-schema.js';
 import { type Diagnostics, readValue } from './diagnostics.js';
 import { expand, FileMerger } from './merge-files.js';
-import { readVariables } from './user-files.js';
+import { type EnvFileGroups, readVariables } from './user-files.js';
 import { type Origin, originAt, plainValueOf, readNode } from './yaml-values.js';
 
 export interface ProjectOptions {
   readonly name: string | undefined;
   readonly profiles: readonly string[] | undefined;
-  /** Absolute paths of the files that replace `.env`. */
-  readonly envFiles: readonly string[] | undefined;
+  /** The files with the variables for interpolation. */
+  readonly envFiles: EnvFileGroups;
   readonly environment: ReadonlyMap<string, string>;
   /** The absolute directory of the first file. */
   readonly directory: string;
@@ -77,7 +77,7 @@ export function readProject(
   report: Diagnostics,
 ): Project {
   const { directory } = options;
-  const variables = readVariables(options.environment, options.envFiles, directory, report);
+  const variables = readVariables(options.environment, options.envFiles, report);
   const context = { directory, variables };
   // The project name is read first, because other values can refer to it as a variable.
   const written = sources.flatMap(({ documents, file }) =>

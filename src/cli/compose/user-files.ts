@@ -1,6 +1,7 @@
 /** Reads the local files that a Compose file names. */
 import { statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { homedir } from 'node:os';
+import { join, resolve } from 'node:path';
 import { getErrorMessage } from '../../base/error.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
@@ -57,15 +58,30 @@ export interface EnvFile {
   readonly format?: 'raw' | undefined;
 }
 
-/** Reads the variables of `envFiles` (default: `.env`) and merges them with `given`, which takes precedence. */
+/** As in Compose, an earlier group takes precedence, while within a group a later file does. */
+export type EnvFileGroups = readonly (readonly EnvFile[])[];
+
+/** Returns the files `paths`, which must exist, or else the optional `.env` of `directory`. */
+export function listEnvFiles(paths: readonly string[] | undefined, directory: string): readonly EnvFile[] {
+  return (paths ?? ['.env']).map((path) => ({ path, directory, required: paths !== undefined }));
+}
+
+/** Reads the variables of `groups` and merges them with `given`, which takes precedence. */
 export function readVariables(
   given: ReadonlyMap<string, string>,
-  envFiles: readonly string[] | undefined,
-  directory: string,
+  groups: EnvFileGroups,
   report: Diagnostics,
 ): Map<string, string> {
-  const files = (envFiles ?? ['.env']).map((path) => ({ path, directory, required: envFiles !== undefined }));
-  return new Map([...readEnvFiles(files, (name) => given.get(name), report), ...given]);
+  const known = new Map(given);
+  for (const files of groups)
+    for (const [name, value] of readEnvFiles(files, (one) => known.get(one), report))
+      if (!known.has(name)) known.set(name, value);
+  return known;
+}
+
+/** Replaces a leading `~` with the user's home directory. */
+export function expandHome(path: string, environment: ReadonlyMap<string, string>): string {
+  return path.startsWith('~') ? join(environment.get('HOME') ?? homedir(), path.slice(1)) : path;
 }
 
 export function readEnvFiles(

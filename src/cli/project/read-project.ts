@@ -28,8 +28,13 @@ export interface ProjectFileFlags extends ComposeFlags {
 /** A project read from local files. `composeName` is set only if they are Compose files. */
 export type LocalProject = Omit<ComposeConversion, 'composeName'> & { readonly composeName?: string };
 
-export function readProjectSources(flags: ProjectFileFlags): Promise<readonly DefinitionSource[]> {
-  return readDefinitionSources(flags.file ?? findComposeFiles(flags));
+export async function readProjectSources(
+  flags: ProjectFileFlags,
+  searchedFrom = '.',
+): Promise<readonly DefinitionSource[]> {
+  if (flags.file !== undefined) return readDefinitionSources(flags.file);
+  const sources = await readDefinitionSources(findComposeFiles(flags, process.env, searchedFrom));
+  return sources.map((source) => ({ ...source, searchedFrom }));
 }
 
 /** Parses a project file, or converts Compose files. Throws BAD_INPUT with all errors and their lines. */

@@ -1,7 +1,8 @@
 /** The errors of merged files, and the search for files. The tier `compose` compares the merged values with docker-compose itself. */
 import { dirname, join, relative, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { findComposeFiles } from '../../../src/cli/compose/convert-compose.js';
+import { convertCompose, findComposeFiles } from '../../../src/cli/compose/convert-compose.js';
+import { readProjectSources } from '../../../src/cli/project/read-project.js';
 import { convertFile, errorsOf, writeProject } from './compose-directory.js';
 
 test('an error names the file and line of the value that the merge has kept', async () => {
@@ -60,4 +61,38 @@ test('finds the default file in a parent directory with its override file, unles
 test('reads no override file beside a named file', async () => {
   const path = writeProject('services: {a: {image: a}}', { 'compose.override.yaml': 'services: {b: {image: a}}' });
   expect(Object.keys((await convertFile(path)).services)).toEqual(['a']);
+});
+
+test('chooses the env files as docker-compose does', async () => {
+  const directory = dirname(
+    writeProject('', {
+      '.env': 'COMPOSE_FILE=deploy/compose.yaml\nCOMPOSE_PROJECT_NAME=staging\nA=outer',
+      'deploy/compose.yaml': 'services: {web: {image: "web:v.$A.$B"}}',
+      'deploy/.env': 'A=inner\nB=after-$A',
+      'a.env': 'A=a\nB=a',
+      'b.env': 'B=b',
+    }),
+  );
+  const [a, b] = [join(directory, 'a.env'), join(directory, 'b.env')];
+  const convert = async (env: NodeJS.ProcessEnv, flags = {}) =>
+    convertCompose(await readProjectSources(flags, directory), flags, env).source.value;
+  const project = (name: string, tag: string) => ({ name, services: { web: { image: `web:v.${tag}` } } });
+  const file = [join(directory, 'deploy/compose.yaml')];
+  expect(await convert({})).toMatchObject(project('staging', 'outer.after-outer'));
+  expect(await convert({}, { file })).toMatchObject(project('deploy', 'inner.after-inner'));
+  expect(await convert({ COMPOSE_DISABLE_ENV_FILE: '1' }, { file })).toMatchObject(project('deploy', '.'));
+  expect(await convert({ COMPOSE_ENV_FILES: `${a},${b}` }, { file })).toMatchObject(project('deploy', 'a.b'));
+  expect(await convert({ COMPOSE_ENV_FILES: a }, { file, 'env-file': [b] })).toMatchObject(project('deploy', '.b'));
+});
+
+test('expands ~ in the paths of env files, configs and secrets', async () => {
+  const path = writeProject(
+    `services: {web: {image: a, env_file: [{path: ~/env, required: false}], configs: [c], secrets: [s]}}
+configs: {c: {file: ~/env}}
+secrets: {s: {file: ~/login}}`,
+    { 'home/env': 'A=1', 'home/login': 'token' },
+  );
+  const { secrets, services } = await convertFile(path, { env: { HOME: join(dirname(path), 'home') } });
+  expect(services.web).toMatchObject({ env: { A: '1' }, files: { '/c': { content: 'A=1' } } });
+  expect(new TextDecoder().decode(secrets.get('s'))).toBe('token');
 });
