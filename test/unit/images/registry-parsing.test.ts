@@ -129,6 +129,14 @@ describe('findCredentials', () => {
     expect(findCredentials(['{"auths": null}'], placeOf('quay.lan'))).toBe(undefined);
   });
 
+  test.each([
+    ['registry.lan', 'https://registry.lan', 'registry.lan'],
+    ['registry-1.docker.io', 'docker.io', 'https://index.docker.io/v1/'],
+  ])('prefers the key that docker login writes for %s', (name, other, exact) => {
+    const auths = { [other]: { auth: pair('a:old') }, [exact]: { auth: pair('a:new') } };
+    expect(findCredentials([JSON.stringify({ auths })], placeOf(name))).toEqual({ basic: 'a:new' });
+  });
+
   test('reads the legacy format, and uses the first configuration with credentials', () => {
     const old = JSON.stringify({ 'https://registry.lan/v2/': { auth: pair('old:1'), email: 'a@b' } });
     expect(findCredentials([old, config], placeOf('registry.lan'))).toEqual({ basic: 'old:1' });

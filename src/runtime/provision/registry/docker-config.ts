@@ -92,12 +92,13 @@ function readConfig(text: string): Fields {
 
 /**
  * Returns the matching entries, most specific first. Podman also keys credentials by namespace, as in `quay.io/shop`.
+ * As in Docker, the key that `docker login` writes precedes other spellings, which may hold an outdated password.
  */
 function entriesFor({ name, repository }: Repository, entries: unknown): readonly unknown[] {
   return Object.entries(entries ?? {})
-    .map(([key, entry]) => ({ key, entry, part: partOf(key) }))
+    .map(([key, entry]) => ({ key, entry, part: partOf(key), isExact: key === dockerLoginServerAddress(name) }))
     .filter(({ key, part }) => refersToRegistry(key, name) && `${repository}/`.startsWith(part))
-    .sort((a, b) => b.part.length - a.part.length)
+    .sort((a, b) => b.part.length - a.part.length || Number(b.isExact) - Number(a.isExact))
     .map(({ entry }) => entry);
 }
 
