@@ -76,8 +76,8 @@ function answerForName(zone: Zone, question: DnsQuestion, reply: DnsResponseBuil
     answered.add(keyOf(result));
     if (result.kind === 'service') targets.add(result.target);
   }
-  // Resolvers cache a negative answer, but try the next master after SERVFAIL.
-  if (answered.size === 0 && kinds.has('not-yet-known') && !kinds.has('address')) return reply.end('SERVFAIL');
+  // Resolvers cache a negative answer, and dnsmasq stays with a master after SERVFAIL. REFUSED makes them try another.
+  if (answered.size === 0 && kinds.has('not-yet-known') && !kinds.has('address')) return reply.end('REFUSED');
   if (answered.size === 0) reply.add('authorities', [SOA]);
   addAddresses(zone, targets, reply);
   return reply.end(kinds.size === 0 ? 'NXDOMAIN' : 'NOERROR', AUTHORITATIVE_ANSWER);

@@ -135,13 +135,13 @@ test("a reregistering agent keeps its address, and a removed agent loses its tas
   expect(queryZone(zone, 'slave.mesos')).toEqual(['10.0.1.10']);
 });
 
-test('returns SERVFAIL for data that is not loaded yet, so that resolvers try another master', () => {
+test('returns REFUSED for data that is not loaded yet, so that resolvers try another master', () => {
   for (const name of ['b-a.marathon', 'leader', 'master', 'master0', 'slave', 'marathon'])
-    expect(queryZone(new Zone(seededRandom(1)), `${name}.mesos`), name).toBe('SERVFAIL');
+    expect(queryZone(new Zone(seededRandom(1)), `${name}.mesos`), name).toBe('REFUSED');
   const zone = zoneOf([{ addresses: undefined }, { name: 'c', agentId: 'c-S11' }]);
   zone.putAgent('c-S11', undefined);
-  expect(queryZone(zone, 'b-a.marathon.mesos')).toBe('SERVFAIL');
-  expect(queryZone(zone, 'c.marathon.mesos')).toBe('SERVFAIL');
+  expect(queryZone(zone, 'b-a.marathon.mesos')).toBe('REFUSED');
+  expect(queryZone(zone, 'c.marathon.mesos')).toBe('REFUSED');
 });
 
 test('a query samples a bounded number of tasks, however large the app is', () => {
