@@ -15,6 +15,7 @@ import { pause } from '../../base/system/pause.js';
 import { Semaphore } from '../../base/system/semaphore.js';
 import { type FollowRoutesOptions, followRoutes } from '../../services/api/connection/follow-routes.js';
 import type { IngressInfo } from '../../services/api/records/routes.js';
+import { acmeStoragePath, repairAcmeStorage } from './acme-storage.js';
 import { CertificateDirectory } from './certificate-directory.js';
 import { ExtraConfig } from './extra-config.js';
 import { publishFile, readSavedTable, saveTable } from './ingress-files.js';
@@ -73,6 +74,16 @@ export class Ingress {
   async waitForRoutes(signal: AbortSignal): Promise<void> {
     if (!this.#hasConfig) this.logger.info({}, 'the ports open when the first route table arrives');
     while (!this.#hasConfig && !signal.aborted) await pause(MIN_WRITE_INTERVAL_MS, signal);
+  }
+
+  /** Repairs the ACME storage before a start of Traefik. Never rejects. */
+  async prepareAcme(): Promise<void> {
+    const { acme, workDir } = this.options;
+    if (acme === undefined) return;
+    const file = acmeStoragePath(workDir, acme.directory);
+    await repairAcmeStorage(file, this.#certificates?.certificates ?? [], this.logger).catch((error) =>
+      this.#logError(error, `cannot check the ACME storage ${file}; make sure that the ingress's user owns it`),
+    );
   }
 
   get #hasConfig(): boolean {

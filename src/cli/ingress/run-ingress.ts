@@ -48,7 +48,8 @@ export async function runIngress(flags: StartFlags, traefikArgs: readonly string
         // Starts Traefik only once routes exist. Otherwise it would answer 404 while its open port looks healthy to a
         // load balancer.
         await ingress.waitForRoutes(signal);
-        await superviseTraefik(traefik, traefikArgsOf(options, ingress.configDir), logger, signal);
+        const args = traefikArgsOf(options, ingress.configDir);
+        await superviseTraefik(traefik, args, () => ingress.prepareAcme(), logger, signal);
       });
     }
     await ingress.restore();

@@ -210,10 +210,16 @@ function loadBalancerOf(backends: ValidRoute['backends']): object {
   return { loadBalancer: { servers: backends.map((backend) => ({ url: `http://${formatAddress(backend)}` })) } };
 }
 
-function acmeHosts(routes: readonly HttpRoute[], certificates: readonly HostCertificate[]): readonly string[] {
+/** Returns a function that tests whether one of the certificates covers a host. */
+export function coverageOf(certificates: readonly HostCertificate[]): (host: string) => boolean {
   const covered = new Set(certificates.flatMap(({ hosts }) => hosts));
+  return (host) => covered.has(host) || covered.has(wildcardOf(host) ?? host);
+}
+
+function acmeHosts(routes: readonly HttpRoute[], certificates: readonly HostCertificate[]): readonly string[] {
+  const isCovered = coverageOf(certificates);
   const hosts = new Set(routes.filter(({ scheme }) => scheme === 'https').map(({ host }) => host));
-  return [...hosts].filter((host) => isAcmeHost(host) && !covered.has(host) && !covered.has(wildcardOf(host) ?? host));
+  return [...hosts].filter((host) => isAcmeHost(host) && !isCovered(host));
 }
 
 function tcpSections(routes: readonly TcpRoute[]): Record<string, Section> {

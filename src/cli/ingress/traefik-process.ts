@@ -1,6 +1,6 @@
 /** Finds, checks, starts and restarts the Traefik program. */
 import { existsSync } from 'node:fs';
-import { delimiter, join, resolve } from 'node:path';
+import { delimiter, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { assertPresent } from '../../base/assert.js';
 import { backoffMs } from '../../base/backoff.js';
@@ -15,6 +15,7 @@ import { findBindError } from '../../net/port-use.js';
 import { runCommand } from '../../runtime/process/run-command.js';
 import type { ChildProcess } from '../../runtime/process/start-process.js';
 import { startProcessTiedToParent } from '../../runtime/process/tied-process.js';
+import { acmeStoragePath } from './acme-storage.js';
 import type { IngressOptions } from './ingress-options.js';
 import { ACME_RESOLVER, ENTRY_POINTS } from './traefik-config.js';
 
@@ -113,12 +114,10 @@ export function traefikArgsOf(options: IngressOptions, configDir: string): reado
 
 function acmeSettingsOf({ acme, workDir }: IngressOptions): readonly string[] {
   if (acme === undefined) return [];
-  // With a single file, the certificates of a staging server would stay in use after the switch to production.
-  const storage = join(workDir, `acme-${new URL(acme.directory).hostname}.json`);
   return [
     `email=${acme.email}`,
     `caServer=${acme.directory}`,
-    `storage=${storage}`,
+    `storage=${acmeStoragePath(workDir, acme.directory)}`,
     `httpChallenge.entryPoint=${ENTRY_POINTS.http}`,
   ];
 }
@@ -127,11 +126,13 @@ function acmeSettingsOf({ acme, workDir }: IngressOptions): readonly string[] {
 export async function superviseTraefik(
   program: string,
   args: readonly string[],
+  beforeStart: () => Promise<void>,
   logger: Logger,
   signal: AbortSignal,
 ): Promise<void> {
   for (let failures = 0; !signal.aborted; failures++) {
     await waitForListenAddresses(args, logger, signal);
+    await beforeStart();
     if (signal.aborted) return;
     const startedMs = systemClock.now().monotonicMs;
     const child = startTraefik(program, args, 'inherit');

@@ -1,0 +1,45 @@
+/** The file in which Traefik stores its ACME account and certificates. Traefik reads it only when it starts. */
+import { existsSync } from 'node:fs';
+import { chmod, readFile, rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { writeDurably } from '../../base/system/durable-file.js';
+import type { Logger } from '../../base/system/logger.js';
+import { ACME_RESOLVER, coverageOf, type HostCertificate } from './traefik-config.js';
+
+type AcmeStorage = Record<string, { Certificates?: { domain: { main: string; sans?: string[] } }[] | null }>;
+
+/** With a single file, the certificates of a staging server would stay in use after the switch to production. */
+export function acmeStoragePath(workDir: string, directoryUrl: string): string {
+  return join(workDir, `acme-${new URL(directoryUrl).hostname}.json`);
+}
+
+/**
+ * Repairs the file while Traefik is stopped. Traefik runs without ACME if other users can read the file, or if a crash
+ * has truncated it. Also removes the certificates that `certificates` replace, because Traefik would keep serving them.
+ */
+export async function repairAcmeStorage(
+  file: string,
+  certificates: readonly HostCertificate[],
+  logger: Pick<Logger, 'warn'>,
+): Promise<void> {
+  if (!existsSync(file)) return;
+  await chmod(file, 0o600);
+  const text = await readFile(file, 'utf8');
+  let storage: AcmeStorage;
+  try {
+    // The file is empty until the first order.
+    storage = JSON.parse(text || '{}');
+  } catch {
+    const movedTo = `${file}.damaged`;
+    await rename(file, movedTo);
+    logger.warn({ file, movedTo }, 'the ACME storage is damaged; Traefik orders its certificates again');
+    return;
+  }
+  const isCovered = coverageOf(certificates);
+  const resolver = storage[ACME_RESOLVER];
+  const stored = resolver?.Certificates ?? [];
+  const needed = stored.filter(({ domain: { main, sans = [] } }) => ![main, ...sans].every(isCovered));
+  if (needed.length === stored.length) return;
+  await writeDurably(file, JSON.stringify({ ...storage, [ACME_RESOLVER]: { ...resolver, Certificates: needed } }));
+  logger.warn({ file, count: stored.length - needed.length }, 'removed the ACME certificates that --cert-dir replaces');
+}
