@@ -119,6 +119,8 @@ function acmeSettingsOf({ acme, workDir }: IngressOptions): readonly string[] {
     `caServer=${acme.directory}`,
     `storage=${acmeStoragePath(workDir, acme.directory)}`,
     `httpChallenge.entryPoint=${ENTRY_POINTS.http}`,
+    // Traefik renews at startup while it still answers 404, and repeats a failed renewal only a day later.
+    'httpChallenge.delay=3s',
   ];
 }
 

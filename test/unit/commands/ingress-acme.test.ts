@@ -1,9 +1,11 @@
-/** The repair of Traefik's ACME storage. */
+/** Traefik's ACME settings, and the repair of its storage. */
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { repairAcmeStorage } from '../../../src/cli/ingress/acme-storage.js';
+import { parseIngressFlags } from '../../../src/cli/ingress/ingress-options.js';
+import { traefikArgsOf } from '../../../src/cli/ingress/traefik-process.js';
 
 const storageOf = (...domains: readonly object[]) =>
   JSON.stringify({
@@ -37,4 +39,9 @@ test('removes the certificates whose hosts all have a certificate file', async (
   const needed = [{ main: 'b.test' }, { main: 'a.test', sans: ['c.test'] }];
   const file = await repair(storageOf({ main: 'a.test' }, { main: 'x.b.test' }, ...needed), 'a.test', '*.b.test');
   expect(readFileSync(file, 'utf8')).toBe(storageOf(...needed));
+});
+
+test('delays the validation, so that a starting Traefik can answer the challenge', () => {
+  const options = parseIngressFlags({ 'http-port': 80, 'https-port': 443, name: 'edge', 'acme-email': 'a@b.test' }, []);
+  expect(traefikArgsOf(options, '/config')).toContain('--certificatesResolvers.acme.acme.httpChallenge.delay=3s');
 });
