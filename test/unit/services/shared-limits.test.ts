@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import type { App } from '../../../src/services/api/records/apps.js';
 import { findScopeConflict } from '../../../src/services/core/validation/scope-conflicts.js';
 import { checkSharedLimits, checkTeamServicePorts } from '../../../src/services/core/validation/shared-limits.js';
+import { findTeamRouteViolation } from '../../../src/services/spec/network/team-routes.js';
 import { appSpec } from '../../sim/services/specs.js';
 
 /** The fields of apps by name. */
@@ -68,4 +69,35 @@ it.each<[Apps, Apps, RegExp]>([
 ])('in a scope with the apps %j, the refusal of %j matches %s', (stored, changed, expected) => {
   const { apps, changes } = setUp(stored, changed, { scope: 'shop' });
   expect(findScopeConflict(apps, changes) ?? '').toMatch(expected);
+});
+
+const manyApps = (length: number): Apps => Object.fromEntries(Array.from({ length }, (_, i) => [`a${i}`, {}]));
+it.each<[string, Apps, Apps, RegExp]>([
+  ['100 apps', manyApps(99), { b: {} }, ACCEPTED],
+  ['101 apps', manyApps(100), { b: {} }, /101 apps/],
+  ['an existing excess of apps', manyApps(101), { a0: {} }, ACCEPTED],
+  ['1,000 backends', { a: {} }, { b: { instances: 499 } }, ACCEPTED],
+  ['1,002 backends', { a: {} }, { b: { instances: 500 } }, /1002 backends/],
+  ['an autoscaling range', { a: {} }, { b: { autoscale: { max: 500 } } }, /1002 backends/],
+  ['an existing excess of backends', { a: { instances: 600 } }, { a: { instances: 600 } }, ACCEPTED],
+])('checks the limits of a scope with %s', (_, stored, changed, expected) => {
+  const portMappings = [80, 81].map((containerPort) => ({ containerPort, hostPort: 0, protocol: 'tcp', labels: {} }));
+  const common = { scope: 'shop', networks: [{ mode: 'container/bridge' }], container: { volumes: [], portMappings } };
+  const { apps, changes } = setUp(stored, changed, common);
+  expect(findScopeConflict(apps, changes) ?? '').toMatch(expected);
+});
+
+it.each<[number | string, string[]]>([
+  [6999, ['web']],
+  [7000, ['ml']],
+  [7009, ['ml']],
+  [7010, ['web']],
+  ['ml.example.com', ['ml']],
+  ['html.example.com', ['web']],
+  ['*.example.com', []],
+])('with the ports and the domain of team ml, a route on %s is open to %j', (at, expected) => {
+  const ml = { name: 'ml', policy: {}, domains: ['ml.example.com'], listen: [{ begin: 7000, end: 7009 }] };
+  const route = typeof at === 'number' ? { scheme: 'tcp', listen: at } : { scheme: 'http', host: at };
+  const isOpenTo = (role: string) => findTeamRouteViolation(new Map([['ml', ml]]), role, route as never) === undefined;
+  expect(['ml', 'web'].filter(isOpenTo)).toEqual(expected);
 });

@@ -1,7 +1,8 @@
 /** How `plan` and `apply` pin images, and what later changes do with the pins. */
 import { describe, expect, it, vi } from 'vitest';
+import { MesoError } from '../../../../src/base/error.js';
 import type { ApiRequest } from '../../../../src/services/http/api-request.js';
-import { pinImages } from '../../../../src/services/http/native/pin-images.js';
+import { type PinOptions, pinImages } from '../../../../src/services/http/native/pin-images.js';
 import { ImageCalls } from '../../../../src/services/shell/image-calls.js';
 import type { Call } from '../../../../src/wire/gen/mesoctl-api.js';
 import type { ResolvedImage, ResolveImage } from '../../../../src/wire/gen/mesoctl-images.js';
@@ -256,4 +257,67 @@ describe('a project', () => {
     expect([await pull('old', 'good'), await pull('good', 'bad')]).toEqual([undefined, DOWN.message]);
     expect(callExtension.mock.calls[0]?.[0].resolve_image).toMatchObject({ name: `web:1@${A}`, pull: true });
   });
+});
+
+it('resolves a tag of the cluster in each deployment, and refuses a rollback only if its image is gone', async () => {
+  const { act, app, deploy, resolve } = await start();
+  const image = 'cluster.internal/web:1';
+  await deploy({ ...WEB, image });
+  resolve.mockResolvedValue(found(B));
+  await deploy({ ...WEB, image });
+  resolve.mockResolvedValue(REFUSED);
+  expect((await act('app', 'web', 'rollback')).text).toContain(`no longer have the image ${image}@${A}`);
+  expect(app()?.imageDigests).toEqual({ [image]: B });
+  resolve.mockResolvedValue(DOWN);
+  await act('app', 'web', 'rollback');
+  expect(app()?.imageDigests).toEqual({ [image]: A });
+});
+
+const PINNED = { pinned: { 'web:1': A } };
+const CACHED = { ...DOWN, is_cached: true, digest: B };
+it.each<[ResolvedImage, object, Partial<PinOptions>, RegExp]>([
+  [found(B), PINNED, { isPlan: true }, /has moved/],
+  [found(B), PINNED, {}, /^$/],
+  [found(A), PINNED, { isPlan: true }, /^$/],
+  [found(), PINNED, { isPlan: true }, /^$/],
+  [CACHED, PINNED, { isPlan: true }, /^$/],
+  [found(B), { isUnchanged: true }, { isPlan: true }, /^$/],
+  [DOWN, PINNED, { pull: true }, /keeps the digest/],
+  [REFUSED, PINNED, { pull: true }, /BAD_INPUT/],
+  [CACHED, {}, { pull: true }, /from an agent's cache/],
+  [CACHED, { isUnchanged: true }, { pull: true }, /is not pinned/],
+  [REFUSED, {}, { pendingSecrets: [{ name: 'login' }] }, /is not pinned/],
+  [REFUSED, {}, { pendingSecrets: [{ name: 'other' }] }, /BAD_INPUT/],
+  [REFUSED, {}, { pendingImages: [{ name: 'web:1', ports: [] }] }, /^$/],
+  [REFUSED, {}, { pendingImages: [{ name: 'web:2', ports: [] }] }, /BAD_INPUT/],
+])(
+  'in a project, the lookup %j for a service %j with the options %j reports %s',
+  async (answer, workload, options, expected) => {
+    const { app, deploy, dispatcher, resolve } = await start();
+    await deploy({ ...WEB, image: { name: 'web:1', pull_secret: 'login' } }, { allow_missing_secrets: true });
+    resolve.mockResolvedValue(answer);
+    const { spec } = app() ?? expect.fail();
+    const report = await pinImages(
+      { permissions: { caller: {}, whyNotRun: () => undefined }, services: dispatcher } as never,
+      [{ spec, at: [], pinned: undefined, isUnchanged: false, ...workload }],
+      { pull: false, isPlan: false, isProject: true, ...options },
+    ).then(
+      ({ warnings }) => warnings.map(({ why }) => why).join(),
+      (error: MesoError) => error.code,
+    );
+    expect(report).toMatch(expected);
+  },
+);
+
+it.each([
+  [501, 'NO_AGENT'],
+  [503, 'UNAVAILABLE'],
+])("turns the master's status %i into the outcome %s", async (status, outcome) => {
+  const callExtension = () => Promise.reject(new MesoError('REFUSED', 'failed', { details: { status } }));
+  const lookup = new ImageCalls({ callExtension }).resolve(
+    { name: 'web:1', role: ROLE },
+    '',
+    new AbortController().signal,
+  );
+  expect(await lookup).toMatchObject({ outcome });
 });
