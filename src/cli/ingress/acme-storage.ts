@@ -4,7 +4,8 @@ import { chmod, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeDurably } from '../../base/system/durable-file.js';
 import type { Logger } from '../../base/system/logger.js';
-import { ACME_RESOLVER, coverageOf, type HostCertificate } from './traefik-config.js';
+import type { LoadedCertificate } from './certificate-directory.js';
+import { ACME_RESOLVER, coverageOf } from './traefik-config.js';
 
 type AcmeStorage = Record<string, { Certificates?: { domain: { main: string; sans?: string[] } }[] | null }>;
 
@@ -16,10 +17,12 @@ export function acmeStoragePath(workDir: string, directoryUrl: string): string {
 /**
  * Repairs the file while Traefik is stopped. Traefik runs without ACME if other users can read the file, or if a crash
  * has truncated it. Also removes the certificates that `certificates` replace, because Traefik would keep serving them.
+ * An expired certificate replaces none.
  */
 export async function repairAcmeStorage(
   file: string,
-  certificates: readonly HostCertificate[],
+  certificates: readonly LoadedCertificate[],
+  nowMs: number,
   logger: Pick<Logger, 'warn'>,
 ): Promise<void> {
   if (!existsSync(file)) return;
@@ -35,7 +38,7 @@ export async function repairAcmeStorage(
     logger.warn({ file, movedTo }, 'the ACME storage is damaged; Traefik orders its certificates again');
     return;
   }
-  const isCovered = coverageOf(certificates);
+  const isCovered = coverageOf(certificates.filter(({ expiresMs }) => expiresMs > nowMs));
   const resolver = storage[ACME_RESOLVER];
   const stored = resolver?.Certificates ?? [];
   const needed = stored.filter(({ domain: { main, sans = [] } }) => ![main, ...sans].every(isCovered));

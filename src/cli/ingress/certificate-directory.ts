@@ -8,12 +8,12 @@ import { extractCertificates, extractPrivateKey } from '../../security/certifica
 import { PolledDirectory } from './polled-directory.js';
 import type { HostCertificate } from './traefik-config.js';
 
-interface LoadedCertificate extends HostCertificate {
+export interface LoadedCertificate extends HostCertificate {
   readonly expiresMs: number;
 }
 
 export class CertificateDirectory {
-  certificates: readonly HostCertificate[] = [];
+  certificates: readonly LoadedCertificate[] = [];
   readonly #directory: PolledDirectory;
   /** The last usable certificate of each file. A renewal replaces a certificate and its key in two steps. */
   readonly #byFile = new Map<string, LoadedCertificate>();

@@ -81,7 +81,8 @@ export class Ingress {
     const { acme, workDir } = this.options;
     if (acme === undefined) return;
     const file = acmeStoragePath(workDir, acme.directory);
-    await repairAcmeStorage(file, this.#certificates?.certificates ?? [], this.logger).catch((error) =>
+    const certificates = this.#certificates?.certificates ?? [];
+    await repairAcmeStorage(file, certificates, systemClock.now().unixMs, this.logger).catch((error) =>
       this.#logError(error, `cannot check the ACME storage ${file}; make sure that the ingress's user owns it`),
     );
   }

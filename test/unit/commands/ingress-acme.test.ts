@@ -7,18 +7,20 @@ import { repairAcmeStorage } from '../../../src/cli/ingress/acme-storage.js';
 import { parseIngressFlags } from '../../../src/cli/ingress/ingress-options.js';
 import { traefikArgsOf } from '../../../src/cli/ingress/traefik-process.js';
 
+const NOW_MS = 1_000;
+
 const storageOf = (...domains: readonly object[]) =>
   JSON.stringify({
     acme: { Account: { Email: 'a@b' }, Certificates: domains.map((domain) => ({ domain, key: 'k' })) },
   });
 
-async function repair(text: string, ...hosts: readonly string[]): Promise<string> {
+async function repair(text: string, hosts: readonly string[] = [], expiresMs = NOW_MS + 1): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-acme-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const file = join(directory, 'acme.json');
   writeFileSync(file, text);
   chmodSync(file, 0o644);
-  await repairAcmeStorage(file, [{ hosts, chainPem: '', keyPem: '' }], { warn: () => undefined });
+  await repairAcmeStorage(file, [{ hosts, chainPem: '', keyPem: '', expiresMs }], NOW_MS, { warn: () => undefined });
   return file;
 }
 
@@ -37,8 +39,13 @@ test('moves a truncated storage aside', async () => {
 
 test('removes the certificates whose hosts all have a certificate file', async () => {
   const needed = [{ main: 'b.test' }, { main: 'a.test', sans: ['c.test'] }];
-  const file = await repair(storageOf({ main: 'a.test' }, { main: 'x.b.test' }, ...needed), 'a.test', '*.b.test');
+  const file = await repair(storageOf({ main: 'a.test' }, { main: 'x.b.test' }, ...needed), ['a.test', '*.b.test']);
   expect(readFileSync(file, 'utf8')).toBe(storageOf(...needed));
+});
+
+test('keeps a certificate whose host has only an expired file', async () => {
+  const text = storageOf({ main: 'a.test' });
+  expect(readFileSync(await repair(text, ['a.test'], NOW_MS), 'utf8')).toBe(text);
 });
 
 test('delays the validation, so that a starting Traefik can answer the challenge', () => {
