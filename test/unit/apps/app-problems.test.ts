@@ -5,6 +5,7 @@ import { describeApp } from '../../../src/cli/app/show-app.js';
 import { describeChange } from '../../../src/services/api/messages/describe-change.js';
 import { dueTimeText } from '../../../src/services/api/messages/due-time.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
+import { withAppWarnings } from '../../../src/views/explain/app-warnings.js';
 import { explainApp, explainAppState } from '../../../src/views/explain/explain-app.js';
 import type { ExplainClient } from '../../../src/views/explain/explanation.js';
 import { appRow, instanceRows } from '../../../src/views/fields/services/app-rows.js';
@@ -123,5 +124,43 @@ describe('why app, while a replacement waits for an offer', () => {
 
   test('omits the failure of an earlier definition', async () => {
     expect(await summaryAfterFailureOf('old')).toBe(`${WAITING} It fits on node-1.`);
+  });
+});
+
+describe('the commands that a warning suggests', () => {
+  function suggest(fields: object, verdict = {}) {
+    const report = reportOf({});
+    const changed = { ...report, verdict: { state: 'ok', subject: { name: 'web' }, ...verdict }, ...fields };
+    return withAppWarnings(changed as never, { summary: '' })
+      .commands?.join(', ')
+      .replaceAll('mesoctl ', '');
+  }
+
+  test.each([
+    ['restarted', {}, 'app logs web --previous'],
+    ['restarted', { state: 'failed' }, undefined],
+    ['restarted', { advice: {} }, undefined],
+    ['restarted', { advice: {}, code: 'stabilizing' }, 'app logs web --previous'],
+    ['rolled-back', {}, 'app logs web --previous, app history web'],
+    ['outdated', {}, 'app resume web, app abort web'],
+    ['unplaced', {}, undefined],
+  ])('for the problem %s and a verdict with %j are: %s', (code, verdict, commands) => {
+    expect(suggest({ problem: { code } }, verdict)).toBe(commands);
+  });
+
+  const CORRECT = 'secret set db, secret rollback db, app restart web';
+  test.each([
+    [{}, {}, 'app restart web --force'],
+    [{ state: 'running' }, {}, CORRECT],
+    [{ state: 'running', problem: undefined }, {}, undefined],
+    [{ wanted: 0 }, {}, undefined],
+    [{ awaitedSecret: {} }, {}, undefined],
+    [{}, { update: undefined }, undefined],
+    [{}, { update: { state: 'held' } }, CORRECT],
+    [{}, { version: 2 }, undefined],
+    [{}, { version: 2, running: [{ version: 2 }, { version: 1 }] }, CORRECT],
+  ])('for an app with %j and an outdated secret with %j are: %s', (fields, secret, commands) => {
+    const secrets = [{ name: 'db', version: 1, newest: 2, running: [], update: { state: 'failed' }, ...secret }];
+    expect(suggest({ state: 'failing', problem: { code: 'secret-outdated' }, secrets, ...fields })).toBe(commands);
   });
 });

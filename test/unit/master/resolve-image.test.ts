@@ -106,3 +106,29 @@ it.each([
   harness.advance(1_000);
   expect(outcome()).toEqual({ ...image, digest });
 });
+
+it.each([
+  [true, 'docker', FOUND.digest],
+  [true, 'mesos', undefined],
+  [false, 'docker', undefined],
+])(
+  'with archives, prefers_engine: %s and the containerizer %s, returns the digest %s',
+  (prefers_engine, name, digest) => {
+    const { answer, resolve } = start([{ ...UPGRADED, uses_image_archives: true, containerizers: [name] }]);
+    const outcome = resolve({ prefers_engine });
+    answer(FOUND);
+    expect(outcome()).toEqual({ ...FOUND, digest });
+  },
+);
+
+it.each([
+  [{}, FOUND],
+  [{ role: 'blog' }, { outcome: 'REFUSED' }],
+  [{ pull: true }, { outcome: 'NO_AGENT' }],
+  [{ name: 'web:1' }, { outcome: 'NO_AGENT' }],
+])("needs no connected agent to look up an image of the masters' store: %j gives %j", (fields, expected) => {
+  const findForRole = (_: string, role: string) => (role === 'shop' ? { digest: FOUND.digest } : undefined);
+  const { agents, resolve } = start([UPGRADED], { images: { findForRole } as never });
+  agents[0]?.disconnect();
+  expect(resolve({ name: 'cluster.internal/shop/web:1', ...fields })()).toMatchObject(expected);
+});

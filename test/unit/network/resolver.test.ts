@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { formatExtraHosts, withDnsSettings } from '../../../src/runtime/network/name-settings.js';
 import {
   buildContainerResolvConf,
   hasReachableNameServers,
@@ -51,4 +52,22 @@ it('the forwarder of a network takes the place of the name servers on loopback',
     'nameserver 10.200.0.1\nnameserver 192.0.2.1\nsearch corp.test\n',
   );
   expect(await buildContainerResolvConf(interfaces, [behind])).toBe('nameserver 192.0.2.53\n');
+});
+
+it.each([
+  [{}, 'nameserver 10.0.0.1,domain a,search b,options rotate'],
+  [{ servers: ['10.0.0.2'] }, 'domain a,search b,options rotate,nameserver 10.0.0.2'],
+  [{ search: ['c', 'd'] }, 'nameserver 10.0.0.1,options rotate,search c d'],
+  [{ search: ['.'] }, 'nameserver 10.0.0.1,options rotate'],
+  [{ options: ['ndots:2', 'edns0'] }, 'nameserver 10.0.0.1,domain a,search b,options ndots:2 edns0'],
+])('replaces only the lines that the DNS settings %j concern', (dns, lines) => {
+  const text = 'nameserver 10.0.0.1\ndomain a\nsearch b\noptions rotate\n';
+  expect(withDnsSettings(text, { dns } as never)).toBe(`${lines.replaceAll(',', '\n')}\n`);
+});
+
+it.each([
+  ['host-gateway', '10.0.0.1'],
+  ['10.0.0.7', '10.0.0.7'],
+])('resolves --add-host db:%s to %s', (given, address) => {
+  expect(formatExtraHosts({ extraHosts: [['db', given]] } as never, '10.0.0.1')).toBe(`${address}\tdb\n`);
 });

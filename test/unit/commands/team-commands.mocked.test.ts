@@ -1,0 +1,121 @@
+/** The checks and requests of the team commands, for scripted responses of the masters. */
+import { expect, test, vi } from 'vitest';
+import { MesoError } from '../../../src/base/error.js';
+import { withSession } from '../../../src/cli/cluster/session.js';
+import { applyTeams, createTeam, deleteTeam, diffTeams } from '../../../src/cli/team/change-teams.js';
+import { printTeam } from '../../../src/cli/team/read-teams.js';
+import { readTeamFiles } from '../../../src/cli/team/team-file.js';
+import { readWorkloads } from '../../../src/cli/team/team-workloads.js';
+import type { Team } from '../../../src/wire/gen/mesoctl-teams.js';
+
+vi.mock('../../../src/cli/cluster/session.js', { spy: true });
+vi.mock('../../../src/cli/team/team-file.js', { spy: true });
+vi.mock('../../../src/cli/team/team-workloads.js', { spy: true });
+
+const quota = { guarantees: { cpus: { value: 1 } }, limits: { cpus: { value: 2 } } };
+const SHOP: Team = { name: 'shop', quota, policy: { networks: ['bridge', 'host'] } };
+
+/** Scripts a cluster with the team `shop` and an app of `role` on the host network. `files` are variants of that team. */
+function cluster({ files = [{}], role = 'shop', user = {} }) {
+  const change = vi.fn().mockResolvedValue({});
+  const teams = [{ ...SHOP, policy: { ...SHOP.policy, host_user: 'www' } }];
+  const users = [{ name: 'ann', level: 'OPERATE', roles: ['blog'], ...user }];
+  const client = {
+    call: async () => ({ get_quota: { status: { configs: [{ role: 'other' }, { role: 'blog', ...quota }] } } }),
+    callExtension: async ({ delete_team, set_team }: Record<string, unknown>) =>
+      set_team || delete_team ? change(set_team ?? delete_team) : { teams, users },
+  };
+  const console = { print: vi.fn(), printMessage: vi.fn(), writeStderr: vi.fn(), canPrompt: true, readLine: vi.fn() };
+  const session = { client, console, timeoutMs: 60_000 } as never;
+  vi.mocked(withSession).mockImplementation((_, run) => run(session));
+  vi.mocked(readTeamFiles).mockResolvedValue(files.map((fields) => ({ ...SHOP, ...fields })));
+  vi.mocked(readWorkloads)
+    .mockClear()
+    .mockResolvedValue([{ name: 'app /web', role, needs: [{ key: 'networks', name: 'host' }], routes: [] }]);
+  return { change, console, session, sent: () => change.mock.calls.map(([request]) => request) };
+}
+
+test.each([
+  [{}, 'Unchanged: team shop', false, false],
+  [{ members: { view: ['ann'] } }, 'Updated team shop', false, false],
+  [{ quota: {} }, 'Updated team shop', true, false],
+  [{ domains: ['a.test'] }, 'Updated team shop', false, true],
+  [{ name: 'blog' }, 'Created team blog', true, true],
+])('apply of %j prints %j, sends the quota: %s, checks workloads: %s', async (fields, line, sendsQuota, checks) => {
+  const { console, sent } = cluster({ files: [fields] });
+  await applyTeams([], {} as never);
+  expect(console.print.mock.calls).toEqual([[`${line}\n`]]);
+  expect(sent().map(({ create, team }) => [create, team.quota !== undefined])).toEqual([
+    ['name' in fields, sendsQuota],
+  ]);
+  expect(readWorkloads).toHaveBeenCalledTimes(Number(checks));
+  expect(await diffTeams([], {} as never)).toBe(line.startsWith('Unchanged') ? 0 : 9);
+});
+
+test('apply needs --force to withdraw a grant that is in use', async () => {
+  const { console, sent } = cluster({ files: [{ policy: { networks: ['bridge'] } }] });
+  await expect(applyTeams([], {} as never)).rejects.toThrow(/nothing was changed.*app \/web/s);
+  await applyTeams([], { force: true, 'dry-run': true } as never);
+  expect(sent()).toMatchObject([{ force: true, dry_run: true }]);
+  expect(console.printMessage).toHaveBeenCalledWith(expect.stringMatching(/warning.*app \/web/s));
+  expect(console.print).toHaveBeenCalledWith('Would update team shop\n');
+});
+
+test.each([
+  [['REFUSED'], 'blog shop blog', undefined],
+  [['REFUSED', 'REFUSED'], 'blog shop', 'REFUSED'],
+  [['TIMEOUT'], 'blog', 'TIMEOUT'],
+] as const)('apply with the errors %j sends %s', async (codes, order, outcome) => {
+  const { change, sent } = cluster({ files: [{ name: 'blog' }, {}] });
+  for (const code of codes) change.mockRejectedValueOnce(new MesoError(code, 'failed'));
+  expect(await applyTeams([], {} as never).catch((error: MesoError) => error.code)).toBe(outcome);
+  expect(sent().map(({ team }) => team.name)).toEqual(order.split(' '));
+  expect(readWorkloads).toHaveBeenCalled();
+});
+
+test("create never replaces a team, and keeps the amounts of the role's quota that the flags omit", async () => {
+  const { sent } = cluster({});
+  const flags = { limit: ['gpus=3'], member: ['ann'], viewer: ['bob'], domain: ['A.test'] };
+  await expect(createTeam('shop', flags as never)).rejects.toThrow('already exists');
+  await createTeam('blog', flags as never);
+  expect(sent().map(({ team }) => team)).toMatchObject([
+    {
+      members: { operate: ['ann'], view: ['bob'] },
+      domains: ['a.test'],
+      quota: { ...quota, limits: { ...quota.limits, gpus: { value: 3 } } },
+    },
+  ]);
+});
+
+test.each([
+  ['shop', true, 'REFUSED'],
+  ['shop/prod', true, 'REFUSED'],
+  ['shop2', true, 0],
+  ['shop2', false, 1],
+])('delete with an app of role %s and --yes: %s ends with %s', async (role, yes, outcome) => {
+  const { sent, session } = cluster({ role });
+  expect(await deleteTeam('shop', { yes } as never, session).catch((error: MesoError) => error.code)).toBe(outcome);
+  expect(sent().map(({ dry_run }) => dry_run)).toEqual(outcome === 0 ? [true, false] : [true]);
+});
+
+test.each([
+  [{}, { operate: ['ann'] }],
+  [{ level: 'VIEW' }, { view: ['ann'] }],
+  [{ roles: ['blog', 'blog/dev'] }, { operate: ['ann'] }],
+  [{ roles: ['blog/dev'] }, undefined],
+  [{ roles: ['blog', 'shop'] }, undefined],
+  [{ roles: [] }, undefined],
+])('print --adopt turns an account with %j into the members %j', async (user, members) => {
+  const { console, session } = cluster({ user });
+  await printTeam('blog', { adopt: true, json: true } as never, session);
+  const text = String(console.print.mock.lastCall?.[0]);
+  expect(JSON.parse(text).members).toEqual(members);
+  expect(text, "the network of another role's app").not.toContain('"host"');
+});
+
+test.each([
+  ['shop', true, 'already a team'],
+  ['blog', false, 'not found'],
+])('print of %s with --adopt: %s fails', async (name, adopt, message) => {
+  await expect(printTeam(name, { adopt } as never, cluster({}).session)).rejects.toThrow(message);
+});
