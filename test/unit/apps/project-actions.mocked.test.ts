@@ -1,8 +1,9 @@
-/** What project actions print about jobs and removed apps, for scripted responses of the scheduler. */
-import { expect, onTestFinished, test, vi } from 'vitest';
+/** What project actions and `job stop` send and print, for scripted responses of the scheduler. */
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { withChangeSession } from '../../../src/cli/app/change-session.js';
 import { InterruptSignalListener } from '../../../src/cli/input/interrupts.js';
-import { actOnProject } from '../../../src/cli/project/change-project.js';
+import { stopJob } from '../../../src/cli/job/stop-job.js';
+import { actOnProject, deleteProject } from '../../../src/cli/project/change-project.js';
 
 vi.mock('../../../src/cli/app/change-session.js', () => ({ withChangeSession: vi.fn() }));
 
@@ -53,4 +54,88 @@ test.each([
   [{ ...APP, change: 'remove' }, false],
 ])('a stabilizing release reports the failure of %j: %s', async (step, reports) => {
   expect((await act('rollback', { step })).includes(FAILURE.message)).toBe(reports);
+});
+
+/** Scripts the next command's session, in which the user declines every prompt. Returns the messages. */
+function scriptSession(services: object, client: object): string[] {
+  const interrupts = new InterruptSignalListener(1);
+  onTestFinished(() => interrupts.close());
+  const lines: string[] = [];
+  const printMessage = (line: string) => lines.push(line);
+  const console = { printMessage, writeStderr: printMessage, canPrompt: true, readLine: async () => 'n' };
+  const timeoutMs = 60_000;
+  const session = { cluster: { client, console, timeoutMs }, console, services };
+  vi.mocked(withChangeSession).mockImplementation((_, run) => run({ session, interrupts, timeoutMs } as never));
+  return lines;
+}
+
+describe('project delete', () => {
+  async function remove(flags: object, volume = {}) {
+    const requests: object[] = [];
+    const record = async (request: object) => requests.push(request);
+    const project = async () => ({ role: 'shop', services: [JOB], definition: { secrets: { key: {} } } });
+    const volumes = async () => ({ volumes: [{ role: 'shop', appId: '/shop/db', name: 'data', ...volume }] });
+    const lines = scriptSession({ native: { project, delete: record }, volumes }, { deleteSecret: record });
+    return { status: await deleteProject('shop', { volumes: false, ...flags } as never), requests, lines };
+  }
+
+  test.each([
+    [{}, 1, []],
+    [{ volumes: true }, 1, []],
+    [{ yes: true }, 0, [{ name: 'shop', volumes: false }]],
+    [{ volumes: true, confirm: 'shop' }, 0, [{ name: 'shop', volumes: true }, { name: 'shop/key' }]],
+  ])('with %j exits with %i after the deletions %j', async (flags, status, requests) => {
+    expect(await remove(flags)).toMatchObject({ status, requests });
+  });
+
+  test.each([
+    [{}, 'volume shop/db:data, '],
+    [{ appId: '/shop:data' }, 'volume shop:data, '],
+    [{ appId: '/shop' }, ''],
+    [{ appId: '/shop2/db' }, ''],
+    [{ role: 'blog' }, ''],
+    [{ state: 'orphaned' }, ''],
+  ])('lists a volume with %j as %j', async (volume, text) => {
+    const output = (await remove({ yes: true }, volume)).lines.join('\n');
+    expect(output).toContain(`next deployment: ${text}secret shop/key.`);
+    expect(output.includes('do not reserve the name')).toBe(text === '');
+  });
+});
+
+describe('job stop', () => {
+  /** Returns the runs that were stopped. `fields` change the newer of two runs. */
+  async function stop(target: string | undefined, flags: object, fields = {}, whoami: object = { principal: 'ann' }) {
+    const run = { id: 'sum.a', jobId: 'sum', state: 'running', account: 'ann', dueAt: 1, spec: { run: {} } };
+    const job = { spec: { id: 'sum' }, runs: [run, { ...run, id: 'sum.b', dueAt: 2, ...fields }] };
+    const act = vi.fn().mockResolvedValue({});
+    const services = { native: { act }, jobs: async () => [{ ...job, runs: [run] }], job: async () => job };
+    scriptSession(services, { callExtension: async () => ({ whoami }) });
+    await stopJob(target, { detach: true, yes: true, ...flags } as never);
+    return act.mock.calls.map(([{ indexes, name }]) => (indexes ? `${name}[${indexes}]` : name));
+  }
+  const array = { spec: { run: { array: '0-3' } } };
+
+  test.each([
+    ['sum', {}, {}, ['sum.b', 'sum.a']],
+    ['sum', {}, { state: 'failed' }, ['sum.a']],
+    ['sum', {}, { account: 'bob' }, ['sum.b', 'sum.a']],
+    ['sum', { mine: true }, { account: 'bob' }, ['sum.a']],
+    [undefined, { mine: true }, { account: 'bob' }, ['sum.a']],
+    [undefined, { mine: true }, {}, ['sum.b', 'sum.a']],
+    ['sum', { yes: false }, {}, []],
+    ['sum/a', { yes: false }, {}, ['sum.a']],
+    ['sum', { index: '0' }, array, ['sum.b[0]']],
+  ])('%s with %j and a run with %j stops %j', async (target, flags, fields, stopped) => {
+    expect(await stop(target, flags, fields)).toEqual(stopped);
+  });
+
+  test.each([
+    [undefined, {}, 'JOB is missing'],
+    [undefined, { mine: true, index: '0' }, 'JOB is missing'],
+    ['sum', { index: 'x' }, '--index'],
+    ['sum', { index: '4' }, 'no active array'],
+    ['sum', { mine: true }, 'needs a login'],
+  ])('%s with %j fails for an anonymous client: %s', async (target, flags, message) => {
+    await expect(stop(target, flags, array, {})).rejects.toThrow(message);
+  });
 });

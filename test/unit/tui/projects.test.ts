@@ -1,5 +1,6 @@
 /** Tests the rows, actions and problems of projects, with the reports of a simulated scheduler. */
 import { expect, onTestFinished, test } from 'vitest';
+import type { ProjectSummary } from '../../../src/services/api/projects.js';
 import { ServicesClient } from '../../../src/services/api/services-client.js';
 import { findProjectProblem } from '../../../src/services/core/read/problems.js';
 import { buildAppReport } from '../../../src/services/http/extension/apps.js';
@@ -90,4 +91,47 @@ test('a scheduler without the native API has no projects', async () => {
   fake.hasNativeApi = false;
   const address = { host: '127.0.0.1', port: Number(fake.address.split(':')[1]) };
   expect(await new ServicesClient({ address }).projects(AbortSignal.timeout(60_000))).toEqual([]);
+});
+
+const [PENDING, FAILED] = [
+  { state: 'pending', message: 'project' },
+  { state: 'failed', message: 'release' },
+];
+const CANARY = { verdict: { code: 'awaiting-promotion' } };
+
+test.each([
+  [{}, { state: 'running', severity: 'normal', note: '', changes: [{ action: 'stop', force: false }] }],
+  [
+    { stopped: true, verdict: { state: 'ok', code: 'stopped' } },
+    { state: 'stopped', changes: [{ action: 'start' }] },
+  ],
+  [{ verdict: FAILED }, { state: 'failing' }],
+  [{ verdict: PENDING }, { state: 'waiting', severity: 'waiting', note: 'project' }],
+  [{ verdict: { ...PENDING, code: 'stabilizing' } }, { state: 'running' }],
+  [
+    { verdict: PENDING, service: { ready: 0 } },
+    { state: 'down', severity: 'bad' },
+  ],
+  [{ verdict: PENDING, service: { ready: 0, wanted: 0 } }, { state: 'waiting' }],
+  [
+    { verdict: PENDING, release: { state: 'failed', verdict: FAILED } },
+    { severity: 'bad', note: 'release' },
+  ],
+  [{ release: { state: 'rolled-back', verdict: FAILED } }, { severity: 'normal', note: 'release' }],
+  [{ service: { verdict: FAILED } }, { state: 'failing', severity: 'bad' }],
+  [{ service: { verdict: FAILED, kind: 'job' } }, { state: 'running' }],
+  [{ service: { ready: 0 }, release: { state: 'applying' } }, { state: 'deploying' }],
+  [{ service: CANARY }, { changes: [{ action: 'stop' }] }],
+  [{ service: CANARY, release: { state: 'applying' } }, { changes: [{ action: 'promote' }, {}, { force: true }] }],
+  [{ rollback_to: 1 }, { changes: [{ action: 'rollback', from: 2, release: 1, accept_data_risk: false }, {}] }],
+])('a project with %j is listed with %j', (scenario, expected) => {
+  const { release, service, ...fields } = scenario as { release?: object; service?: object };
+  const verdict = { state: 'ok' };
+  const project = {
+    verdict,
+    release: { number: 2, state: 'succeeded', verdict, ...release },
+    services: [{ kind: 'app', ready: 1, wanted: 1, verdict, ...service }],
+    ...fields,
+  };
+  expect(toListedProject(project as unknown as ProjectSummary)).toMatchObject(expected);
 });
