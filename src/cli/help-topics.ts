@@ -174,7 +174,7 @@ const SECRETS_TOPIC: HelpTopic = {
     {
       commands: [
         'mesoctl secret set shop/db',
-        'mesoctl app run web --secret DB_PASSWORD=shop/db --config-file site.conf=./site.conf -- ./serve',
+        'mesoctl app run web --secret DB_PASSWORD=shop/db --config-file site.conf=./site.conf -- /opt/serve',
       ],
     },
     {

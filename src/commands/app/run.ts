@@ -16,8 +16,8 @@ export default class AppRun extends BaseCommand {
   ].join('\n');
   static override examples = [
     "mesoctl app run hello --port http -- 'python3 -m http.server $PORT'",
-    "mesoctl app run web --port http --health-http /health -n 3 -- './serve --port $PORT_HTTP'",
-    'mesoctl app run shop --port http --route https://shop.example.com -- ./serve',
+    "mesoctl app run web --port http --health-http /health -n 3 -- '/opt/serve --port $PORT_HTTP'",
+    'mesoctl app run shop --port http --route https://shop.example.com -- /opt/serve',
     'mesoctl app run cache --image redis:7 --publish 6379 --mem 1G',
     'mesoctl app run db --image postgres:16 --secret POSTGRES_PASSWORD=db -v pgdata:/var/lib/postgresql/data',
   ];

@@ -20,7 +20,7 @@ export default class AppSet extends BaseCommand {
     'mesoctl app set web --image shop/web:1.9 -m "new header"',
     'mesoctl app set web --mem 1G --env MODE=fast --env DEBUG-',
     'mesoctl app set web --route https://shop.example.com --route http://old.example.com-',
-    "mesoctl app set web --dry-run -- './serve --port $PORT'",
+    "mesoctl app set web --dry-run -- '/opt/serve --port $PORT'",
   ];
   static override usage = 'APP [flags] [-- COMMAND [ARG...]]';
   static override helpExtras = {
