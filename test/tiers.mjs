@@ -52,6 +52,7 @@ export const SYSTEM_TIERS = [
     name: 'frameworks',
     summary: 'Singularity, Toil, task_processing and libmesos, as published, through failovers and restarts',
     needs: [...DOCKER, 'micromamba', 'maven', 'zookeeper', 'libsvn1', 'libsasl2-modules', 'openssl', 'curl'],
+    longNeeds: ['git-history', 'nftables'],
     installers: ['frameworks/install-singularity.ts', 'frameworks/install-python.ts'],
     sources: ['src/daemon/master/', 'src/daemon/agent/', 'src/daemon/libprocess/', 'src/offers/', 'docs/migration.md'],
     seconds: 200,

@@ -12,12 +12,15 @@ import { CommandHost } from '../e2e/cli-process.js';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
+import type { ReleasedCheckout } from '../upgrade/released.js';
 
 export const AGENT_CPUS = 4;
 const DEADLINE_MS = 300_000;
 
 export interface FrameworkClusterOptions {
   readonly isSecured?: boolean;
+  /** The release on which an open cluster starts. The default is this checkout's build. */
+  readonly release?: ReleasedCheckout;
   /** The default is 2. */
   readonly agents?: number;
   readonly masterArgs?: readonly string[];
@@ -41,12 +44,14 @@ export class FrameworkCluster {
   static async start(options: FrameworkClusterOptions = {}): Promise<FrameworkCluster> {
     if (process.env.MESOCTL_TEST_PRIVATE_NETWORK !== '1')
       throw new Error('Third-party frameworks must run in a private network namespace. Use the tier "frameworks".');
-    const args = ['--services', '--services-port', '0', '--services-user', 'root', ...(options.masterArgs ?? [])];
+    const { binPath, hasServices = true } = options.release ?? {};
+    const services = hasServices ? ['--services', '--services-port', '0', '--services-user', 'root'] : [];
+    const args = [...services, ...(options.masterArgs ?? [])];
     const secured = options.isSecured
       ? await SecuredCluster.start({ masters: 3, agents: 0, masterArgs: args })
       : undefined;
-    const daemons =
-      secured?.daemons ?? (await startCluster({ masters: 3, agents: 0, master: { args, deadlineMs: DEADLINE_MS } }));
+    const master = { args, binPath, deadlineMs: DEADLINE_MS };
+    const daemons = secured?.daemons ?? (await startCluster({ masters: 3, agents: 0, master, agent: { binPath } }));
     try {
       const cluster = new FrameworkCluster(daemons, secured, secured && (await createAdministrator(secured)));
       for (let i = 0; i < (options.agents ?? 2); i++) await cluster.addAgent(options.agentArgs);

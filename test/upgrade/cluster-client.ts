@@ -109,7 +109,8 @@ export class ClusterClient {
     const { status, text } = await this.request(endpoint, method, path, options);
     if (status < 200 || status >= 300)
       throw Object.assign(new Error(`${method} ${path} returned ${status}: ${text}`), { status });
-    return text === '' ? undefined : JSON.parse(text);
+    // The operator API writes an unlimited resource as a bare Infinity, which JSON.parse rejects.
+    return text === '' ? undefined : JSON.parse(text.replaceAll('"value":Infinity', '"value":1e999'));
   }
 
   /** Sends a call of the Mesos operator API and returns the part of the response that has the call's name. */
