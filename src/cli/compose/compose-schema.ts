@@ -112,7 +112,7 @@ const mount = withShortSyntax(
       type,
       source,
       target,
-      read_only: words.includes('ro'),
+      read_only: words.lastIndexOf('ro') > words.lastIndexOf('rw'),
       volume: { nocopy: words.includes('nocopy') },
       bind,
     };

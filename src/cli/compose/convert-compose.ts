@@ -114,11 +114,10 @@ export function convertCompose(
     for (const { at, why } of warnings) report.at(...sourceOf(at)).warn(why);
   }
   const inactive = allServices.filter(({ key }) => !services.some((service) => service.key === key));
-  const ofLevel = (level: Diagnostic['level']) =>
-    report.all.filter(
-      (one) =>
-        one.level === level && !inactive.some((service) => one.at[0] === 'services' && one.at[1] === service.name),
-    );
+  const isRelevant = ({ at, origin }: Diagnostic) =>
+    (origin !== undefined && project.activeOrigins.has(origin)) ||
+    !inactive.some((service) => at[0] === 'services' && at[1] === service.name);
+  const ofLevel = (level: Diagnostic['level']) => report.all.filter((one) => one.level === level && isRelevant(one));
   const [errors, warnings] = [ofLevel('error'), ofLevel('warning')];
   if (errors.length > 0) {
     // Also prints the interpolation warnings for values that have errors, because an unset variable is often the cause.
@@ -149,7 +148,7 @@ export function convertCompose(
       ]),
     ),
     inactiveServices: inactive.map(({ key }) => key),
-    variables: project.originOf([]).variables,
+    variables: project.variables,
   };
 }
 

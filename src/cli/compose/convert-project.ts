@@ -193,8 +193,10 @@ function convertEnvironment({ project, report, service }: ServiceContext): Json 
     path: expandHome(file.path, project.options.environment),
     directory: originOf('env_file', i).directory,
   }));
-  const lookUp = (name: string) => originOf('env_file').variables.get(name) ?? own.get(name);
-  const all = new Map([...readEnvFiles(files, lookUp, report.at('env_file')), ...own]);
+  // As in Compose, a repeated file keeps its first position and its last options.
+  const distinct = new Map(files.map((file) => [`${file.directory}\0${file.path}`, file]));
+  const lookUp = (name: string) => project.variables.get(name) ?? own.get(name);
+  const all = new Map([...readEnvFiles([...distinct.values()], lookUp, report.at('env_file')), ...own]);
   return Object.fromEntries([...all].filter(([, value]) => value !== undefined));
 }
 

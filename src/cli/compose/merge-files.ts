@@ -9,7 +9,7 @@ import { EXTENDS, INCLUDE } from './compose-schema.js';
 import { type Diagnostics, readValue } from './diagnostics.js';
 import { listEnvFiles, readText, readVariables } from './user-files.js';
 import { interpolate } from './variables.js';
-import { type FileContext, type Located, type Origin, plainValueOf, readNode } from './yaml-values.js';
+import { type FileContext, type Located, type Origin, plainValueOf, readNode, withoutTags } from './yaml-values.js';
 
 type Source = Pick<DefinitionSource, 'documents' | 'file'>;
 
@@ -24,6 +24,8 @@ const NAMED_ITEMS =
   /^(environment|(deploy )?labels|sysctls|depends_on|networks|build( (args|labels|additional_contexts|ssh))?)$/;
 /** The paths whose values are merged as lists, even if they are written as a scalar or a map. */
 const LISTED = /^(dns(_opt|_search)?|env_file|tmpfs|(build )?extra_hosts)$/;
+/** Matches the lists that the conversion deduplicates, because an item's position or directory affects its meaning. */
+const APPENDED = /^(volumes|tmpfs|configs|(build )?secrets|env_file)$/;
 
 export class FileMerger {
   readonly #report: Diagnostics;
@@ -42,7 +44,10 @@ export class FileMerger {
         this.#withExtends(this.#withIncludes(own, [...including, resolve(source.file)])),
       ),
     );
-    return files.reduce<Located | undefined>((base, own) => mergeValues(base, own, []), undefined);
+    const merged = mergeDocuments(files);
+    const root = merged && withoutTags(merged);
+    setDefaultBuildContexts(childOf(root, 'services'), context);
+    return root;
   }
 
   #read({ documents, file }: Source, context: FileContext): readonly Located[] {
@@ -77,7 +82,7 @@ export class FileMerger {
         if (paths.some((one) => including.includes(one)))
           return at.fail('the file includes itself, directly or through other files: remove this entry') ?? own;
         const home = resolve(directory, project_directory ?? dirname(paths[0] ?? ''));
-        const envFiles = env_file?.map((one) => resolve(directory, one));
+        const envFiles = env_file?.length ? env_file.map((one) => resolve(directory, one)) : undefined;
         const context = { directory: home, variables: readVariables(variables, [listEnvFiles(envFiles, home)], at) };
         const sources = paths.flatMap((one) => this.#open(one, at) ?? []);
         return mergeValues(without(this.merge(sources, context, including), 'name'), own, []);
@@ -105,7 +110,11 @@ export class FileMerger {
     if (base === undefined) report.fail(`${file ?? 'the file'} has no service ${service}: correct the name`);
     else if (chain.includes(base) || chain.length >= MAX_DEPTH)
       report.fail(`the services extend each other in a cycle, or more than ${MAX_DEPTH} times: remove one "extends"`);
-    else return mergeValues(this.#extend(base, service, services, [...chain, own]), rest, ['services', name]);
+    else {
+      const inherited = withoutTags(this.#extend(base, service, services, [...chain, own]));
+      // A tag on the whole service applies to earlier files, not to the service that it extends.
+      return { ...mergeValues(inherited, { ...rest, tag: undefined }, ['services', name]), tag: own.tag };
+    }
     return rest;
   }
 
@@ -114,7 +123,7 @@ export class FileMerger {
     const known = this.#bases.get(variables) ?? new Map<string, Located | undefined>();
     if (!known.has(path)) {
       const source = this.#open(path, report);
-      const [root] = source === undefined ? [] : this.#read(source, { directory: dirname(path), variables });
+      const root = source && mergeDocuments(this.#read(source, { directory: dirname(path), variables }));
       const services = childOf(root, 'services');
       if (source !== undefined && services === undefined) report.fail(`${file} has no services: correct the path`);
       this.#bases.set(variables, known.set(path, services));
@@ -132,7 +141,20 @@ export function expand(text: string, at: FieldPath, origin: Origin, report: Diag
   return limit(interpolate(text, { fail, warn, lookUp: (name) => origin.variables.get(name) }));
 }
 
-function childOf(parent: Located | undefined, step: string | number): Located | undefined {
+function mergeDocuments(documents: readonly Located[]): Located | undefined {
+  return documents.reduce<Located | undefined>((base, own) => mergeValues(base, own, []), undefined);
+}
+
+/** Gives each `build` without a context the directory of its project, whichever files contributed its other keys. */
+function setDefaultBuildContexts(services: Located | undefined, context: FileContext): void {
+  for (const service of services?.value instanceof Map ? services.value.values() : []) {
+    const build = childOf(service, 'build');
+    if (build?.value instanceof Map && (build.value.get('context')?.value ?? null) === null)
+      build.value.set('context', { value: '.', origin: { ...build.origin, ...context } });
+  }
+}
+
+export function childOf(parent: Located | undefined, step: string | number): Located | undefined {
   const { value } = parent ?? {};
   if (Array.isArray(value)) return value[Number(step)];
   return value instanceof Map ? value.get(String(step)) : undefined;
@@ -148,20 +170,26 @@ function without<Own extends Located | undefined>(own: Own, key: string): Own {
  */
 function mergeValues(base: Located | undefined, own: Located, at: readonly string[]): Located {
   const path = at[0] === 'services' ? at.slice(2).join(' ') : '';
-  if (base === undefined || own.tag === '!reset' || own.tag === '!override' || REPLACED.test(path)) return own;
+  if (base === undefined || replaces(own) || REPLACED.test(path)) return own;
   // A null overrides the base value only for variables, build arguments and labels. Elsewhere the base value is kept.
   if (own.value === null) return /^(environment|(deploy )?labels|build (args|labels)) /.test(path) ? own : base;
-  const [first, second] = [base, own].map((one) => {
+  // Converting a map to a list loses its tags, so they are applied first.
+  const tagged = LISTED.test(path) && own.value instanceof Map ? [...own.value].filter(([, one]) => replaces(one)) : [];
+  const [first, second] = [tagged.reduce<Located>((rest, [key]) => without(rest, key), base), own].map((one) => {
     if (NAMED_ITEMS.test(path)) return toMap(one, path);
     return LISTED.test(path) ? toList(one) : one.value;
   });
   if (Array.isArray(first) && Array.isArray(second)) {
-    const known = new Set(first.map(({ value }) => value));
+    const known = new Set(APPENDED.test(path) ? [] : first.map(({ value }) => value));
     return { ...own, value: [...first, ...second.filter(({ value }) => !known.has(value))] };
   }
   if (!(first instanceof Map && second instanceof Map)) return own;
   const merged = [...second].map(([key, child]) => [key, mergeValues(first.get(key), child, [...at, key])] as const);
   return { ...own, origin: at.length < 3 ? base.origin : own.origin, value: new Map([...first, ...merged]) };
+}
+
+function replaces({ tag }: Located): boolean {
+  return tag === '!reset' || tag === '!override';
 }
 
 function toMap(own: Located, path: string): Located['value'] {

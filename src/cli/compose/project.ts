@@ -22,9 +22,9 @@ import {
   VOLUME_KEYS,
 } from './compose-schema.js';
 import { type Diagnostics, readValue } from './diagnostics.js';
-import { expand, FileMerger } from './merge-files.js';
+import { childOf, expand, FileMerger } from './merge-files.js';
 import { type EnvFileGroups, readVariables } from './user-files.js';
-import { type Origin, originAt, plainValueOf, readNode } from './yaml-values.js';
+import { type Origin, originAt, originsIn, plainValueOf, readNode } from './yaml-values.js';
 
 export interface ProjectOptions {
   readonly name: string | undefined;
@@ -63,6 +63,10 @@ export interface Project {
   /** The top-level `x-mesoctl` section of the Compose file. */
   readonly overrides: Json;
   readonly originOf: (at: FieldPath) => Origin;
+  /** The origins of the values in `services`, including those inherited from a service of an inactive profile. */
+  readonly activeOrigins: ReadonlySet<Origin>;
+  /** The variables from the environment and the env files, without those of included projects. */
+  readonly variables: ReadonlyMap<string, string>;
   /** The services of the selected profiles, each after its dependencies. */
   readonly services: readonly ActiveService[];
   readonly allServices: readonly Service[];
@@ -105,7 +109,13 @@ export function readProject(
   const file = readKeys(FILE_KEYS, plainValueOf(root), report);
   const section = <Keys extends z.ZodRawShape>(key: 'services' | 'volumes' | 'configs' | 'secrets', keys: Keys) =>
     new Map(Object.entries(file[key] ?? {}).map(([own, value]) => [own, readKeys(keys, value, report.at(key, own))]));
-  const profiles = options.profiles ?? variables.get('COMPOSE_PROFILES')?.split(/\s*,\s*/) ?? [];
+  const profiles =
+    options.profiles ??
+    variables
+      .get('COMPOSE_PROFILES')
+      ?.trim()
+      .split(/\s*,\s*/) ??
+    [];
   const allServices = nameServices(section('services', SERVICE_KEYS), report);
   warnOfUnknownProfiles(allServices, profiles, report.at('services'));
   const services = orderServices(allServices, profiles, report.at('services'));
@@ -115,8 +125,10 @@ export function readProject(
     if (keys.profiles?.[0] !== undefined)
       report.at('services').warn(`${own} is not deployed, because it has a profile: add --profile ${keys.profiles[0]}`);
   noteNetworks(services, file.networks ?? {}, report.at('networks'));
+  const active = services.flatMap((service) => childOf(childOf(root, 'services'), service.name) ?? []);
   return {
-    ...{ name: name || 'project', composeName, options, services, allServices },
+    ...{ name: name || 'project', composeName, options, services, allServices, variables },
+    activeOrigins: new Set(active.flatMap(originsIn)),
     overrides: file[EXTENSION_KEY] ?? {},
     originOf: (at) => originAt(root, at),
     volumes: section('volumes', VOLUME_KEYS),

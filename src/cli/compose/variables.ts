@@ -74,6 +74,12 @@ const ESCAPES: Readonly<Record<string, string>> = {
   ...{ '"': '"', '\\': '\\', $: '$$' },
 };
 
+/** Decodes an escape sequence in a double-quoted value. Compose drops the zero of an incomplete octal escape. */
+function decodeEscape(sequence: string, code: string): string {
+  if (code.length > 1) return String.fromCodePoint(Number.parseInt(code, 8));
+  return code === '0' ? '\\' : (ESCAPES[code] ?? sequence);
+}
+
 /**
  * Adds the entries of an env file to `into`. Unlike in `--env-file` of tasks, values are interpolated, first from `lookUp` and then from
  * earlier entries. `isRaw` takes them literally.
@@ -89,7 +95,7 @@ export function parseDotenv(text: string, into: Map<string, string>, context: Do
   };
   const decode = ([, name = '', literal, quoted, plain]: RegExpExecArray) => {
     if (literal !== undefined) return isRaw ? literal : literal.replaceAll("\\'", "'");
-    const template = quoted?.replace(/\\(.)/g, (all, c) => ESCAPES[c] ?? all) ?? plain?.split(' #', 1)[0]?.trimEnd();
+    const template = quoted?.replace(/\\(0[0-3][0-7]{2}|.)/g, decodeEscape) ?? plain?.split(' #', 1)[0]?.trimEnd();
     return template === undefined ? context.lookUp(name) : interpolate(template, inner);
   };
   for (let at = 0; at < text.length; at = pattern.lastIndex) {

@@ -48,6 +48,18 @@ function isKept({ tag }: Located): boolean {
   return tag !== '!reset';
 }
 
+/** Returns a copy without reset values and tags, which do not apply to the files that include or extend the value. */
+export function withoutTags({ origin, value }: Located): Located {
+  if (!(value instanceof Map)) return { origin, value };
+  const entries = [...value].filter(([, child]) => isKept(child));
+  return { origin, value: new Map(entries.map(([key, child]) => [key, withoutTags(child)])) };
+}
+
+/** Returns the origins of a value and of all its descendants. */
+export function originsIn({ origin, value }: Located): readonly Origin[] {
+  return typeof value === 'object' && value !== null ? [origin, ...[...value.values()].flatMap(originsIn)] : [origin];
+}
+
 export function plainValueOf({ value }: Located): unknown {
   if (!(value instanceof Map)) return Array.isArray(value) ? value.map(plainValueOf) : value;
   return Object.fromEntries([...value].flatMap(([key, own]) => (isKept(own) ? [[key, plainValueOf(own)]] : [])));
@@ -65,7 +77,7 @@ function scalarOf(node: unknown, at: FieldPath, expand: (text: string) => string
   if (!isScalar(node) || node.value === null) return null;
   const { source = '', tag, type, value } = node;
   if (typeof value === 'boolean') return value;
-  if (type !== 'PLAIN' || tag?.endsWith(':str') === true) return expand(String(value));
+  if (type !== 'PLAIN' || tag === '!override' || tag?.endsWith(':str') === true) return expand(String(value));
   // These keys follow the rules of definition files, which keep digits as written.
   if (at.includes(EXTENSION_KEY)) return typeof value === 'number' && `${value}` === source ? value : expand(source);
   return parseNumber(source) ?? formatTimestamp(source) ?? expand(source);

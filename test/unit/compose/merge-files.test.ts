@@ -96,3 +96,88 @@ secrets: {s: {file: ~/login}}`,
   expect(services.web).toMatchObject({ env: { A: '1' }, files: { '/c': { content: 'A=1' } } });
   expect(new TextDecoder().decode(secrets.get('s'))).toBe('token');
 });
+
+const web = (keys: string) => `services: {web: {${keys}}}\n`;
+const image = (keys: string) => web(`image: a, ${keys}`);
+const EXTENDS = 'extends: {file: lib/base.yaml, service: web}';
+const INCLUDE = 'include: [lib/base.yaml]\n';
+const MONOREPO = {
+  ...{ 'a.env': 'A=a', 'b.env': 'A=b', 'octal.env': String.raw`A="\0123\0"`, conf: 'top' },
+  ...{ 'lib/a.env': 'A=lib\nB=$A', 'lib/conf': 'lib', 'lib/.env': 'A=dot' },
+};
+const PATHS = 'env_file: a.env, volumes: ["./conf:/conf:ro"]';
+const TAGS = 'user: !reset null, environment: !override {B: b}';
+
+// The expected values follow docker-compose 5.
+test.each<[string, string[], string, object]>([
+  [
+    'equal paths in two directories',
+    [web(`${EXTENDS}, ${PATHS}`)],
+    image(PATHS),
+    { env: { A: 'a' }, files: { '/conf': { content: 'top' } } },
+  ],
+  [
+    'a mount that a third file restores',
+    ['a', 'b', 'a'].map((name) => image(`volumes: ["/${name}:/data"]`)),
+    '',
+    { volumes: { '/data': { host: '/a' } } },
+  ],
+  ['a repeated env file', [image('env_file: [a.env, b.env, {path: a.env}]')], '', { env: { A: 'b' } }],
+  ['a tagged number as text', [image('environment: {A: !override 1.10}')], '', { env: { A: '1.10' } }],
+  [
+    'ro,rw as writable',
+    [image('volumes: ["/a:/a:ro,rw"]')],
+    '',
+    { volumes: { '/a': expect.not.objectContaining({ read_only: true }) } },
+  ],
+  ['octal escapes', [image('env_file: octal.env')], '', { env: { A: 'S\\' } }],
+  [
+    'tags of an included file',
+    [image('user: u, environment: [A=a]'), INCLUDE],
+    web(TAGS),
+    { user: 'u', env: { A: 'a' } },
+  ],
+  [
+    'tags of an extended file',
+    [image('user: u, environment: [A=a]'), web(EXTENDS)],
+    web(TAGS),
+    { user: 'u', env: { A: 'a' } },
+  ],
+  ['extends below !override', [`services: {web: !override {${EXTENDS}}}`], image('user: u'), { user: 'u' }],
+  [
+    'a tag on a host',
+    [image('extra_hosts: {a: 10.0.0.1}'), web('extra_hosts: {a: !override 10.0.0.2}')],
+    '',
+    { hosts: { a: ['10.0.0.2'] } },
+  ],
+  ['the default context of an extended build', [web(EXTENDS)], web('build: {target: a}'), { build: { context: '.' } }],
+  [
+    'the default context of an included build',
+    [INCLUDE, web('build: {target: b}')],
+    web('build: {target: a}'),
+    { build: { context: 'lib' } },
+  ],
+  ['variables in an included env file', [INCLUDE], image('env_file: a.env'), { env: { B: 'lib' } }],
+  [
+    'an include with no env files',
+    ['include: [{path: lib/base.yaml, env_file: []}]'],
+    image('user: $A'),
+    { user: 'dot' },
+  ],
+  ['an extended file with two documents', [web(EXTENDS)], `${image('user: a')}---\n${web('user: b')}`, { user: 'b' }],
+])('resolves %s', async (_title, documents, base, expected) => {
+  const path = writeProject(documents.join('---\n'), { ...MONOREPO, 'lib/base.yaml': base });
+  expect((await convertFile(path)).services.web).toMatchObject(expected);
+});
+
+test("does not offer an included project's variables to the build secrets of others", async () => {
+  const path = writeProject(INCLUDE, { ...MONOREPO, 'lib/base.yaml': image('') });
+  expect((await convertFile(path)).variables?.has('A')).toBe(false);
+});
+
+test('reports a required variable that is inherited from a service of an inactive profile', async () => {
+  const path = writeProject(`services:
+  base: {image: a, profiles: [template], environment: ["A=\${PASSWORD:?}"]}
+  web: {extends: base, profiles: !reset [], environment: {B: b}}`);
+  await expect(convertFile(path)).rejects.toThrow('PASSWORD has no value');
+});
