@@ -214,6 +214,7 @@ describe('an app', () => {
   ])('has the right state and problem when %s', (_, situation, state, code) => {
     const status = statusOf(situation);
     expect([status.state, status.problem?.code]).toEqual([state, code]);
+    if (code !== undefined) expect(status.problem?.summary).toMatch(/\w/);
   });
 });
 

@@ -3,8 +3,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { ProjectSummary } from '../../../src/services/api/projects.js';
 import { ServicesClient } from '../../../src/services/api/services-client.js';
 import { findProjectProblem } from '../../../src/services/core/read/problems.js';
-import { buildAppReport } from '../../../src/services/http/extension/apps.js';
+import { buildAppReport, buildInstanceReports } from '../../../src/services/http/extension/apps.js';
+import { ProjectLoader, type ProjectSource } from '../../../src/views/control/project-loader.js';
 import { appListUpdate } from '../../../src/views/control/services-updates.js';
+import type { ViewClock } from '../../../src/views/control/ui-commands.js';
 import { projectDetails } from '../../../src/views/fields/details/project.js';
 import { serviceProblemList } from '../../../src/views/fields/health/problems.js';
 import { toListedProject } from '../../../src/views/fields/services/project-rows.js';
@@ -51,6 +53,32 @@ test('a failed rollback is a problem until the next release, and an automatic on
   ]);
   world.release(version('serve three'));
   expect(problemsOf(world)).toEqual([]);
+});
+
+test.each([
+  ['no task', 'serve three', []],
+  ['a task that a rollback has removed', 'crash 1', ['worker']],
+])('the logs of a project have each task once if its verdict names %s', async (_, command, ended) => {
+  const world = new ProjectSimulation();
+  world.release(shop([app('api', 'serve')]));
+  world.release(version(command));
+  const { view } = world.core;
+  const source = {
+    native: { project: async () => ({ ...world.summary, definition: {} }), releases: async () => [] },
+    volumes: async () => ({ frameworkId: FRAMEWORK, volumes: [] }),
+    app: async (id: string) => {
+      const found = view.apps.get(id);
+      if (found === undefined) return undefined;
+      return {
+        ...buildAppReport(view, found, world.unixMs),
+        instances: buildInstanceReports(view, found, world.unixMs),
+      };
+    },
+  } as unknown as ProjectSource;
+  const loader = new ProjectLoader({ unixMs: () => world.unixMs } as ViewClock);
+  const { logTasks = [] } = (await loader.load(source, 'shop', new AbortController().signal)) ?? {};
+  expect(logTasks.filter(({ isLive }) => !isLive).map(({ label }) => label)).toEqual(ended);
+  expect(logTasks).toHaveLength(2);
 });
 
 test('no rollback is offered during an automatic one, because it would go back two releases', () => {
