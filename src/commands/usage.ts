@@ -4,7 +4,7 @@ import { Flags } from '../cli/oclif.js';
 
 /** Prints the usage totals of a period. */
 export default class Usage extends BaseCommand {
-  static override summary = 'Report the CPU, memory and GPU hours of teams, accounts, projects, apps and jobs.';
+  static override summary = 'Report resource usage: the CPU, memory and GPU hours of teams, accounts and workloads.';
   static override description = [
     'The HOURS columns are what tasks were allocated. The USED columns are what they consumed, in the same unit.',
     'Totals are kept for 400 days, by whole days in UTC. A team is a top-level role, and a workload an app or job.',
