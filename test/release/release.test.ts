@@ -137,6 +137,7 @@ test('the Debian package contains the program, units, settings, manual pages and
     '/etc/default/mesoctl-agent\n/etc/default/mesoctl-ingress\n/etc/default/mesoctl-master\n',
   );
   assert.match(read('lib/systemd/system/mesoctl-agent.service'), /^KillMode=process$/m);
+  assert.match(read('lib/systemd/system/mesoctl-agent.service'), /^After=remote-fs.target nss-user-lookup.target$/m);
   assert.match(read('usr/share/zsh/vendor-completions/_mesoctl'), /^#compdef mesoctl/);
   await execa('gzip', ['--test', join(tree, 'usr/share/man/man8/mesoctl-agent-join.8.gz')]);
   const { stdout } = await execa(join(tree, 'usr/bin/mesoctl'), ['--version']);
