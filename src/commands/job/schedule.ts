@@ -10,8 +10,8 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 export default class JobSchedule extends BaseCommand {
   static override summary = 'Create or change a job that runs on a cron schedule, or after other jobs.';
   static override description = [
-    'Omitted settings of an existing job are unchanged. When clocks move forward, a skipped run starts at the end',
-    'of the gap. When clocks move back, a repeated time triggers one run. Prints the next three run times.',
+    'Omitted settings of an existing job are unchanged. Prints the next three run times.',
+    'A time that daylight saving skips or repeats runs once, unless the minute or hour has a *, range or step.',
     '--cron and --after each replace both the schedule and the parents.',
     'A run that --cron starts waits for an agent as long as --catch-up allows. --max-wait applies to its retries.',
   ].join('\n');
