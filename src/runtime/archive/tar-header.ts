@@ -86,6 +86,8 @@ function prefixOf(block: Buffer): string {
 
 /** The prefix of the pax records that describe a sparse file. */
 export const PAX_SPARSE_PREFIX = 'GNU.sparse.';
+/** The global pax record that names the file that continues from the previous part of a multi-volume archive. */
+export const PAX_CONTINUED_FILE = 'GNU.volume.filename';
 /** The prefix of the pax records that hold extended attributes. */
 const EXTENDED = 'SCHILY.xattr.';
 const KNOWN_PAX_KEYS: readonly string[] = [
@@ -95,6 +97,7 @@ const KNOWN_PAX_KEYS: readonly string[] = [
   'mtime',
   'uid',
   'gid',
+  PAX_CONTINUED_FILE,
   ...['major', 'name', 'size', 'realsize', 'map'].map((name) => `${PAX_SPARSE_PREFIX}${name}`),
 ];
 /** The pax records that sparse format 0.0 repeats for each segment. Their values are joined into a format 0.1 map. */

@@ -9,6 +9,7 @@ import { decodeRawFileName } from './raw-name.js';
 import { readSparseMap } from './sparse-map.js';
 import {
   applyPaxRecords,
+  PAX_CONTINUED_FILE,
   type PaxRecords,
   parsePaxRecords,
   parseTarHeader,
@@ -59,6 +60,8 @@ export class TarReader {
       const block = await this.#reader.take(TAR_BLOCK_BYTES);
       const header = block === undefined ? undefined : parseTarHeader(block);
       if (block === undefined || header === undefined) return undefined;
+      if (header.type === 'M' || this.#globalAttributes.has(PAX_CONTINUED_FILE))
+        throw new ArchiveFailure('multi-volume archives are not supported');
       switch (header.type) {
         // Solaris uses the capital letter.
         case 'X':
@@ -79,8 +82,6 @@ export class TarReader {
         case 'V':
           await this.#extension(header);
           break;
-        case 'M':
-          throw new ArchiveFailure('multi-volume archives are not supported');
         default:
           return this.#open(
             header,
