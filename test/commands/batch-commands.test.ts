@@ -140,7 +140,7 @@ test('a failure skips the runs that wait for success, and starts those that wait
   touch('go');
   expect(await third).toMatchObject({ status: 1, stderr: expect.stringMatching(/third was skipped: .*second/) });
   expect(await output('job show second')).toMatch(/ skipped .*first.* failed/);
-  expect(await output('why job second')).toMatch(/mesoctl why job first +or +mesoctl job retry first/);
+  expect(await output('why job second')).toMatch(/mesoctl why job first\n +mesoctl job retry first/);
   expect(await mesoctl('job run fifth -d --after first', 'true')).toMatchObject({
     status: 0,
     stderr: expect.stringContaining('fifth was skipped: it needed the success of first'),
