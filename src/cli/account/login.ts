@@ -17,6 +17,7 @@ import { OperatorClient } from '../../client/operator-client.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import { normalizePastedToken } from '../../security/tokens/pasted.js';
 import { readCaBundle, validateAccessToken } from '../context/access-files.js';
+import { warnIfEnvOverrides } from '../context/change-contexts.js';
 import { chooseCluster, configPath, loadContexts, resolveMasterAddresses } from '../context/choose-cluster.js';
 import { checkContextName } from '../context/contexts.js';
 import { findLoggedInContext } from '../context/find-login.js';
@@ -76,11 +77,19 @@ export async function logIn(options: LoginOptions, env: NodeJS.ProcessEnv, conso
         `${formatAddress(target.masters[0] ?? { host: '', port: 0 })} does not recognize this token`,
       );
     const name = target.context ?? (await chooseContextName(client, target.masters, env, signal));
-    const isNew = await saveLogin({ name, masters: target.masters, authorities, token }, env);
+    // On a reused CI runner, the current context is that of an earlier job, which may have used another cluster.
+    const use = options.ciTeam !== undefined;
+    const isSelected = (await saveLogin({ name, masters: target.masters, authorities, token, use }, env)) || use;
     const source = { access: accessWith(authorities, token), master: client.master };
     await refreshStoredMasters({ name, masters: target.masters }, source, env);
-    await console.print(`Logged in to ${name} as ${formatCaller(whoami)}${isNew ? ', now the current context' : ''}\n`);
-    if (!isNew)
+    await console.print(
+      `Logged in to ${name} as ${formatCaller(whoami)}${isSelected ? ', now the current context' : ''}\n`,
+    );
+    const { current = name } = await loadContexts(env);
+    if (use) warnIfEnvOverrides(env, console);
+    if (current !== name && options.masters !== undefined && options.context === undefined)
+      console.printMessage(`mesoctl: warning: the current context is still ${current}`);
+    if (!isSelected)
       console.hint(
         `Try: ${sh`mesoctl -c ${name} task list`}    or make it the current context: ${sh`mesoctl context use ${name}`}`,
       );
@@ -134,9 +143,25 @@ function readSavedCas(ca: string, name: string, env: NodeJS.ProcessEnv): readonl
 }
 
 /** Returns the CA certificates to trust. Throws TLS_UNKNOWN_CA if the CA cannot be confirmed or the user rejects it. */
-async function resolveTrustedCas(target: Target, { ca }: LoginOptions, console: Console): Promise<readonly string[]> {
-  const [master] = target.masters;
-  if (master === undefined) throw new MesoError('BAD_INPUT', 'no master address specified');
+async function resolveTrustedCas(target: Target, options: LoginOptions, console: Console): Promise<readonly string[]> {
+  let firstError: MesoError | undefined;
+  for (const master of target.masters) {
+    try {
+      return await resolveCasAt(master, target, options, console);
+    } catch (error) {
+      if (!(error instanceof MesoError) || error.code !== 'NO_MASTER') throw error;
+      firstError ??= error;
+    }
+  }
+  throw firstError ?? new MesoError('BAD_INPUT', 'no master address specified');
+}
+
+async function resolveCasAt(
+  master: Address,
+  target: Target,
+  { ca }: LoginOptions,
+  console: Console,
+): Promise<readonly string[]> {
   const wanted = SHA256.exec(ca ?? '')?.[1]
     ?.replaceAll(':', '')
     .toUpperCase();

@@ -15,6 +15,8 @@ export interface SavedLogin {
   readonly masters: readonly Address[];
   readonly authorities: readonly string[];
   readonly token: string;
+  /** Makes the context the current one, even if it is not new. */
+  readonly use?: boolean;
 }
 
 /**
@@ -22,7 +24,7 @@ export interface SavedLogin {
  * DISK if a write fails.
  */
 export async function saveLogin(
-  { authorities, masters, name, token }: SavedLogin,
+  { authorities, masters, name, token, use }: SavedLogin,
   env: NodeJS.ProcessEnv,
 ): Promise<boolean> {
   const directory = dirname(configPath(env));
@@ -34,7 +36,7 @@ export async function saveLogin(
   } catch (error) {
     throw configWriteError(directory, error);
   }
-  return updateContextLogin(name, { masters, files }, env);
+  return updateContextLogin(name, { masters, files, use }, env);
 }
 
 /** Returns the names of the other contexts that use the same token file. */

@@ -80,6 +80,7 @@ async function requestGitHubToken(audience: string, env: NodeJS.ProcessEnv, time
         `on GitLab, add to the job: id_tokens: {MESOCTL_ID_TOKEN: {aud: "${audience}"}}`,
       ],
     });
+  let isUnavailable = false;
   try {
     const url = new URL(base);
     url.searchParams.set('audience', audience);
@@ -87,13 +88,13 @@ async function requestGitHubToken(audience: string, env: NodeJS.ProcessEnv, time
       headers: { Authorization: `Bearer ${bearer}`, Accept: 'application/json' },
       signal: AbortSignal.timeout(timeoutMs),
     });
+    isUnavailable = response.status === 429 || response.status >= 500;
     const { value } = (response.ok ? await response.json() : {}) as { readonly value?: unknown };
     if (typeof value === 'string') return value;
     throw new Error(`the response has status ${response.status} and no token`);
   } catch (cause) {
-    throw new MesoError('NOT_AUTHENTICATED', `cannot get an identity token from GitHub: ${getErrorMessage(cause)}`, {
-      cause,
-    });
+    const code = isUnavailable ? 'OVERLOADED' : 'NOT_AUTHENTICATED';
+    throw new MesoError(code, `cannot get an identity token from GitHub: ${getErrorMessage(cause)}`, { cause });
   }
 }
 

@@ -4,7 +4,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
-import type { Server } from 'node:http';
+import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,6 +21,7 @@ import { extractCertificates } from '../../../src/security/certificates/pem.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../src/wire/codec.js';
 import { Call, Response } from '../../../src/wire/gen/mesoctl-api.js';
 import type { WhoAmI } from '../../../src/wire/gen/mesoctl-security.js';
+import { SSO_PATH } from '../../../src/wire/sso-protocol.js';
 import { identityOf, newAuthority, ringOf } from '../../harness/identities.js';
 import { FakeConsole } from './support/fake-console.js';
 
@@ -58,6 +59,7 @@ async function startMaster(authority: CertificateAuthority, keys = ringOf(author
       const { authorization = 'nothing' } = request.headers;
       seen.push(`${request.url} ${authorization}`);
       if (request.url?.startsWith('/api/mesoctl/v1/ca') === true) return void response.end(shown.join(''));
+      if (request.url === SSO_PATH) return void response.end(JSON.stringify({ ci_audience: 'a', token: TOKEN }));
       if (authorization !== `Bearer ${TOKEN}`)
         return void response.writeHead(401, { 'WWW-Authenticate': 'Basic realm="r"' }).end('401 Unauthorized.');
       const parts: Buffer[] = [];
@@ -86,7 +88,44 @@ const options = (more: Partial<LoginOptions>): LoginOptions => ({
   ...more,
 });
 
+async function startCluster() {
+  const authority = newAuthority();
+  const { address } = await startMaster(authority);
+  return { masters: address, ca: new X509Certificate(authority.certificate).fingerprint256 };
+}
+
 describe('login', () => {
+  it('selects an existing context for a CI job, and otherwise warns that another is current', async () => {
+    const [staging, prod] = [await startCluster(), await startCluster()];
+    for (const cluster of [{ ...staging, context: 'staging' }, { ...prod, context: 'prod' }, staging])
+      await logIn(options({ ...cluster, ciTeam: 'shop' }), { ...env, MESOCTL_ID_TOKEN: 'x' }, new FakeConsole());
+    expect((await resolveClusterAccess({}, env)).context?.name).toBe('staging');
+    const console = new FakeConsole({ canPrompt: true, answers: [TOKEN] });
+    await logIn(options(prod), env, console);
+    expect(console.stderr).toContain('the current context is still staging');
+  });
+
+  it('gets the CA from another master when the first is down', async () => {
+    const [down, { ca, masters }] = [await startCluster(), await startCluster()];
+    servers.shift()?.close();
+    for (const given of [{ masters: `${down.masters},${masters}`, ca }, {}]) {
+      const console = new FakeConsole({ canPrompt: true, answers: [TOKEN] });
+      await logIn(options(given), env, console);
+      expect(console.stdout).toContain('as ann (operate)');
+    }
+  });
+
+  it('repeats the request for an identity token while GitHub is unavailable, but not when it refuses', async () => {
+    const statuses = [503, 403];
+    const github = createServer((_request, response) => response.writeHead(statuses.shift() ?? 404).end());
+    await new Promise<void>((resolve) => github.listen(0, '127.0.0.1', resolve));
+    servers.push(github);
+    env.ACTIONS_ID_TOKEN_REQUEST_URL = `http://127.0.0.1:${(github.address() as AddressInfo).port}`;
+    env.ACTIONS_ID_TOKEN_REQUEST_TOKEN = 'x';
+    const login = logIn(options({ ...(await startCluster()), ciTeam: 'shop' }), env, new FakeConsole());
+    await expect(login).rejects.toMatchObject({ code: 'NOT_AUTHENTICATED', message: expect.stringContaining('403') });
+  });
+
   it('prompts with the CA fingerprint, then saves the CA and a token that only the owner can read', async () => {
     const authority = newAuthority();
     const master = await startMaster(authority);
