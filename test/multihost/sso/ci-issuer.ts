@@ -13,6 +13,7 @@ const CLAIMS = {
     repository: 'acme/shop',
     repository_id: '4711',
     ref: 'refs/heads/main',
+    event_name: 'push',
     run_id: '1001',
   },
   gitlab: {
