@@ -1,4 +1,5 @@
 /** Tests the master's Prometheus metrics: bounded cardinality and detection of starved frameworks. */
+import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { exposeCluster } from '../../../src/daemon/master/metrics/expose-cluster.js';
@@ -37,6 +38,16 @@ describe('the Prometheus exposition of a master', () => {
     expect(text).toContain('mesoctl_master_frameworks{state="active"} 1002\n');
     expect(text).toContain('mesoctl_master_roles 1001\n');
     expect(text).not.toContain('"launched"');
+  });
+
+  it("counts an idle reservation in the dashboard's quota panel", () => {
+    const harness = new Harness({ allocator: realAllocator() });
+    const reservations = [{ type: 'STATIC' as const, role: 'shop' }];
+    harness.agent({ resources: [{ name: 'cpus', type: 'SCALAR', scalar: { value: 2 }, reservations }] }).register();
+    harness.settle();
+    const dashboard = readFileSync(new URL('../../../monitoring/dashboard.json', import.meta.url), 'utf8');
+    const metric = /(\w+){[^}]*} \/ mesoctl_master_role_limit/.exec(dashboard)?.[1];
+    expect(exposed(harness)).toContain(`${metric}{role="shop",resource="cpus"} 2\n`);
   });
 
   it('marks a framework as waiting only if it has no offers and no filters', () => {

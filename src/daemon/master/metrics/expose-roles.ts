@@ -23,6 +23,7 @@ const AMOUNTS: readonly (readonly [
 ])[] = [
   ['allocated', 'Amount of a resource allocated to the role.', ({ allocated }) => allocated, 0],
   ['offered', 'Amount of a resource offered to the role.', ({ offered }) => offered, 0],
+  ['consumed', "The role's quota consumption, including idle reservations and volumes.", ({ consumed }) => consumed, 0],
   ['guarantee', "The role's quota guarantee for a resource.", ({ guarantee }) => guarantee, undefined],
   ['limit', "The role's quota limit for a resource.", ({ limit }) => limit, undefined],
 ];
