@@ -105,6 +105,14 @@ it.each([
   );
 });
 
+it.each([
+  [400, 'unauthenticated'],
+  [500, 'unavailable'],
+])("Dex's invalid_request with status %i makes a refresh %s", async (status, code) => {
+  const client = await clientOf({ body: { error: 'invalid_request' }, status });
+  expect(await client.refresh('r')).toMatchObject({ code });
+});
+
 it('an empty 502 does not sign a person out', async () => {
   const client = await clientOf({});
   vi.mocked(fetchUrl).mockResolvedValueOnce(new Response(null, { status: 502 }));

@@ -14,7 +14,8 @@ const OPTIONAL_SCOPES = ['profile', 'email', 'groups', 'offline_access'];
 const DEVICE_GRANT = 'urn:ietf:params:oauth:grant-type:device_code';
 /** The polling interval if the provider names none (RFC 8628, section 3.2). */
 const DEFAULT_POLL_SECONDS = 5;
-const REFUSALS: ReadonlySet<string> = new Set(['invalid_grant', 'access_denied', 'expired_token']);
+/** The errors that end a grant. Dex sends `invalid_request` for a revoked refresh token or an unknown device code. */
+const REFUSALS: ReadonlySet<string> = new Set(['invalid_grant', 'invalid_request', 'access_denied', 'expired_token']);
 const MAX_GROUPS = 1_000;
 const MAX_MESSAGE_CHARS = 300;
 
