@@ -138,6 +138,7 @@ test('the Debian package contains the program, units, settings, manual pages and
   );
   assert.match(read('lib/systemd/system/mesoctl-agent.service'), /^KillMode=process$/m);
   assert.match(read('lib/systemd/system/mesoctl-agent.service'), /^After=remote-fs.target nss-user-lookup.target$/m);
+  assert.match(read('lib/systemd/system/mesoctl-agent-shutdown.service'), /^After=wg-quick@wg0.service$/m);
   assert.match(read('usr/share/zsh/vendor-completions/_mesoctl'), /^#compdef mesoctl/);
   await execa('gzip', ['--test', join(tree, 'usr/share/man/man8/mesoctl-agent-join.8.gz')]);
   const { stdout } = await execa(join(tree, 'usr/bin/mesoctl'), ['--version']);
