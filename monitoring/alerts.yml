@@ -62,6 +62,7 @@ groups:
         expr: >
           mesoctl_master_role_allocated + mesoctl_master_role_offered < mesoctl_master_role_guarantee
           and on (job, instance, role) mesoctl_master_role_fair_share_ratio > 0
+          unless mesoctl_master_role_consumed >= mesoctl_master_role_guarantee
         for: 5m
         labels:
           severity: warning

@@ -72,6 +72,17 @@ tests:
         values: "5x60"
       - series: 'mesoctl_master_role_fair_share_ratio{job="m", instance="a", role="web"}'
         values: "0.5x60"
+      # Idle reservations fill the guarantee of this role.
+      - series: 'mesoctl_master_role_allocated{job="m", instance="a", role="reserved", resource="cpus"}'
+        values: "3x60"
+      - series: 'mesoctl_master_role_offered{job="m", instance="a", role="reserved", resource="cpus"}'
+        values: "2x10 1x50"
+      - series: 'mesoctl_master_role_guarantee{job="m", instance="a", role="reserved", resource="cpus"}'
+        values: "5x60"
+      - series: 'mesoctl_master_role_fair_share_ratio{job="m", instance="a", role="reserved"}'
+        values: "0.5x60"
+      - series: 'mesoctl_master_role_consumed{job="m", instance="a", role="reserved", resource="cpus"}'
+        values: "5x60"
       # This role has no demand.
       - series: 'mesoctl_master_role_allocated{job="m", instance="a", role="idle", resource="cpus"}'
         values: "0x60"
