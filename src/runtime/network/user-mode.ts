@@ -101,7 +101,9 @@ function pastaArgs(pid: number, mappings: readonly PortMapping[], pidPath: strin
     const specs = mappings
       .filter((one) => one.protocol === protocol)
       .map((one) => `${one.hostPort}:${one.containerPort}`);
-    return [`--${protocol}-ports`, specs.join(',') || 'none', `--${protocol}-ns`, 'none'];
+    // Each port has its own option, because pasta fails only if it can bind none of an option's ports.
+    const published = (specs.length === 0 ? ['none'] : specs).flatMap((spec) => [`--${protocol}-ports`, spec]);
+    return [...published, `--${protocol}-ns`, 'none'];
   });
   return [
     ...['--foreground', '--quiet', '--pid', pidPath, '--config-net', '--ipv4-only', '--no-map-gw'],
