@@ -61,6 +61,23 @@ describe('CNI networks', () => {
     return { network, plan, attached: await network.attach(request(more), plan) };
   }
 
+  it.each([
+    [{ type: 'bridge', isGateway: true }, true],
+    [{ type: 'bridge', isDefaultGateway: true }, true],
+    [{ type: 'ptp' }, true],
+    [{ type: 'macvlan' }, false],
+  ])('prepares the host before %j runs, with forwarding: %s', async (plugin, expected) => {
+    written.write(plugin.type, echoJson(ADDRESS));
+    written.configure('web.conf', { name: 'web', cniVersion: '1.0.0', ...plugin });
+    networks = cniNetworks({
+      pluginDirs: [written.pluginDir],
+      configDir: written.configDir,
+      prepareHost: (_, needsForwarding) => Promise.reject(new Error(`forwarding: ${needsForwarding}`)),
+    });
+    await expect(attach()).rejects.toThrow(`forwarding: ${expected}`);
+    expect(written.calls()).toEqual([]);
+  });
+
   describe('a plugin chain', () => {
     const MAPPING = { hostPort: 31000, containerPort: 80, protocol: 'tcp' as const };
     const info = { name: 'web', labels: { labels: [{ key: 'zone', value: 'a' }] } };

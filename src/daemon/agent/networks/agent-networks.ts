@@ -2,10 +2,12 @@
 
 import { existsSync } from 'node:fs';
 import { resolve as absolute, join } from 'node:path';
-import { MesoError } from '../../../base/error.js';
+import { getErrorMessage, MesoError } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { createBridgeNetwork } from '../../../runtime/network/bridge/bridge-network.js';
 import type { BridgeProblem } from '../../../runtime/network/bridge/firewalls.js';
+import { enableContainerForwarding } from '../../../runtime/network/bridge/forwarding.js';
+import { requireFreePorts } from '../../../runtime/network/bridge/port-conflicts.js';
 import { PortSourceFilter } from '../../../runtime/network/bridge/port-sources.js';
 import { type CniNetworks, cniNetworks } from '../../../runtime/network/cni/cni-networks.js';
 import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../../../runtime/network/cni-defaults.js';
@@ -50,14 +52,25 @@ export function createAgentNetworks(settings: Settings, logger: Logger): AgentNe
     );
   }
   const configDir = absolute(given ?? CNI_CONFIG_DIR);
+  // Stores the bridge state in the checkpoint directory, because it must survive a reboot and be hidden from tasks.
+  const stateDir = join(checkpointDirectory(absolute(workDir)), 'bridge');
   const pluginNetworks = cniNetworks({
     pluginDirs: settings.networkCniPluginsDirs ?? CNI_PLUGIN_DIRS,
     configDir,
     logger,
+    async prepareHost({ portMappings }, needsForwarding) {
+      await requireFreePorts(portMappings);
+      if (!needsForwarding) return;
+      // The launch continues, because CNI networks do not require ip and nft.
+      await enableContainerForwarding(stateDir, logger).catch((error: unknown) =>
+        logger.warn(
+          { reason: getErrorMessage(error) },
+          'cannot limit IP forwarding to containers; this host may route other traffic. Run mesoctl doctor',
+        ),
+      );
+    },
   });
   const scopes = new ScopeStore(join(checkpointDirectory(absolute(workDir)), 'scopes'), logger);
-  // Stores the bridge state in the checkpoint directory, because it must survive a reboot and be hidden from tasks.
-  const stateDir = join(checkpointDirectory(absolute(workDir)), 'bridge');
   const sourceFilter = new PortSourceFilter({ sources, stateDir, logger });
   const privatePorts = new PrivatePortStore(join(checkpointDirectory(absolute(workDir)), 'private-ports.json'), logger);
   let block: BridgeProblem | undefined;

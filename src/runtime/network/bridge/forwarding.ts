@@ -5,11 +5,12 @@
  * Once forwarding is on, the kernel no longer shows that it was off. The agent therefore records that fact for the current boot, and restores the
  * table after a firewall reload has removed it.
  */
-import { readFile, readlink, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, readlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { writeDurably } from '../../../base/system/durable-file.js';
 import type { Logger } from '../../../base/system/logger.js';
+import { Semaphore } from '../../../base/system/semaphore.js';
 import { runIpJson, runNetworkTool } from './network-tool.js';
 
 /** Name of the nft filter table, shared by all agents on the host. */
@@ -34,18 +35,31 @@ interface Link {
   readonly linkinfo: { readonly info_kind?: string };
 }
 
-/** Enables IP forwarding, installing the filter table first if forwarding was off. Throws MesoError LAUNCH_FAILED. */
+/** Serializes the launches that enable forwarding, which write the same record. */
+const enabling = new Semaphore(1);
+
+/** Enables IP forwarding for the built-in bridge. Throws MesoError LAUNCH_FAILED. */
 export async function enableIpForwarding(bridge: string, stateDir: string, logger: Logger): Promise<void> {
   // Published ports are then reachable at 127.0.0.1 too. The NAT table drops any other use of this setting.
   await turnOn(`net/ipv4/conf/${bridge}/route_localnet`);
+  await enableContainerForwarding(stateDir, logger);
+}
+
+/** Enables IP forwarding, installing the filter table first if forwarding was off. Throws MesoError LAUNCH_FAILED. */
+export function enableContainerForwarding(stateDir: string, logger: Logger): Promise<void> {
+  return enabling.run(() => filterAndEnable(stateDir, logger));
+}
+
+async function filterAndEnable(stateDir: string, logger: Logger): Promise<void> {
   if (await isOn(IP_FORWARD)) return restoreForwardingFilterTable(stateDir, logger);
   // If forwarding was turned off again, as by `sysctl --system`, the first record and the operator's rules stay valid.
   const record = (await readRecord(stateDir)) ?? (await findHostInterfaces());
+  await mkdir(stateDir, { recursive: true, mode: 0o700 });
   await writeDurably(recordPath(stateDir), JSON.stringify(record));
   if (!(await isGuardInstalled())) await installGuard(record);
   await turnOn(IP_FORWARD);
   logger.warn(
-    { bridge, table: TABLE },
+    { table: TABLE },
     'turned on net.ipv4.ip_forward for containers; an nft table drops all other forwarded traffic. To use this host as a router, enable forwarding before the agent starts',
   );
 }

@@ -17,11 +17,16 @@ export async function checkPortConflicts(bridge: string, ports: readonly PortMap
   if (ports.length === 0) return;
   const devices = await readFile('/proc/net/dev', 'utf8');
   const others = (devices.match(/\bmesoctl\d+(?=:)/g) ?? []).filter((name) => name !== bridge);
+  await requireFreePorts(ports, others);
+}
+
+/** Throws LAUNCH_FAILED if a process has bound one of the host ports, or one of `bridges` publishes it. */
+export async function requireFreePorts(ports: readonly PortMapping[], bridges: readonly string[] = []): Promise<void> {
   await Promise.all(
     ports.map(async (port) => {
       const owner = (await isPortInUse(port.protocol, port.hostPort))
         ? 'another process'
-        : await findPublisher(others, port);
+        : await findPublisher(bridges, port);
       if (owner !== undefined)
         throw new MesoError(
           'LAUNCH_FAILED',

@@ -34,6 +34,9 @@ const RETRY_DELAYS_MS = [250, 1000, 3000];
  */
 const LOST_RACE_FOR_CHAIN = /CHAIN_USER_ADD failed \(File exists\)/;
 
+/** Runs before the plugins attach a container. `needsForwarding` is true if they would enable IP forwarding. */
+export type PrepareHost = (request: AttachRequest, needsForwarding: boolean) => Promise<void>;
+
 export class CniNetwork implements Network {
   /** Serializes CHECK calls. They are not urgent, and recovery issues many. */
   readonly #checks = new Semaphore(1);
@@ -47,6 +50,7 @@ export class CniNetwork implements Network {
     private readonly configuration: NetworkConfiguration | undefined,
     private readonly plugins: CniPlugins,
     private readonly semaphore: Semaphore,
+    private readonly prepareHost?: PrepareHost,
   ) {}
 
   recover(previous: readonly RecoveredInterface[]): Promise<void> {
@@ -66,6 +70,7 @@ export class CniNetwork implements Network {
   attach(request: AttachRequest, plan: unknown): Promise<AttachedInterface> {
     const add = () => this.#add(request, planOf(plan));
     const attachWithRetry = async () => {
+      await this.prepareHost?.(request, planOf(plan).plugins.some(enablesForwarding));
       for (const pause of RETRY_DELAYS_MS) {
         try {
           return await add();
@@ -155,6 +160,11 @@ export class CniNetwork implements Network {
  */
 function isAgentLocal({ ipMasq, ipam }: PluginConfiguration): boolean {
   return ipMasq === true && isJsonObject(ipam) && ipam.type === 'host-local';
+}
+
+/** Whether the plugin makes the host the gateway of its containers, for which it enables IP forwarding. */
+function enablesForwarding({ isDefaultGateway, isGateway, type }: PluginConfiguration): boolean {
+  return type === 'ptp' || isGateway === true || isDefaultGateway === true;
 }
 
 /**

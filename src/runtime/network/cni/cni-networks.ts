@@ -6,7 +6,7 @@ import { MesoError } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
 import type { Network, NetworkLookup } from '../network.js';
-import { CniNetwork, parseStoredCniPlan } from './cni-network.js';
+import { CniNetwork, type PrepareHost, parseStoredCniPlan } from './cni-network.js';
 import { CniPlugins } from './plugins.js';
 import { type CniConfigError, type CniConfigurations, readConfigurations } from './read-configurations.js';
 
@@ -15,6 +15,7 @@ export interface CniOptions {
   readonly pluginDirs: readonly string[];
   readonly configDir: string;
   readonly logger?: Logger | undefined;
+  readonly prepareHost?: PrepareHost | undefined;
 }
 
 export interface CniNetworks extends NetworkLookup {
@@ -26,7 +27,7 @@ export interface CniNetworks extends NetworkLookup {
 const MAX_CONCURRENT_CONTAINERS = 16;
 
 /** Returns the configured CNI networks. `find` throws LAUNCH_FAILED if the network's file is invalid. */
-export function cniNetworks({ pluginDirs, configDir, logger }: CniOptions): CniNetworks {
+export function cniNetworks({ pluginDirs, configDir, logger, prepareHost }: CniOptions): CniNetworks {
   const plugins = new CniPlugins(pluginDirs);
   const semaphores = new Map<string, Semaphore>();
   /** Networks for stored plans. One instance per name lets `recover` receive all its interfaces together. */
@@ -55,7 +56,8 @@ export function cniNetworks({ pluginDirs, configDir, logger }: CniOptions): CniN
     }
     const { networks, errors } = await read();
     const configuration = networks.get(name);
-    if (configuration !== undefined) return new CniNetwork(name, configuration, plugins, semaphoreOf(name));
+    if (configuration !== undefined)
+      return new CniNetwork(name, configuration, plugins, semaphoreOf(name), prepareHost);
     const configError = errors.find((configError) => configError.name === name);
     if (configError === undefined) return undefined;
     throw new MesoError('LAUNCH_FAILED', `network ${name}: ${configError.path}: ${configError.message}`);
