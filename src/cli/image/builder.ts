@@ -93,6 +93,13 @@ export class Builder {
     const [idFile, inlineFile] = [join(this.#directory, 'id'), join(this.#directory, 'Dockerfile')];
     if (keys.dockerfile_inline !== undefined) writeFileSync(inlineFile, keys.dockerfile_inline);
     const { isCacheSafe, needsBuildKit, path = keys.dockerfile } = inspectDockerfile(keys);
+    const podmanIgnoreFile = join(keys.context, '.containerignore');
+    const dockerIgnoreFiles = [join(keys.context, '.dockerignore'), ...(path ? [`${path}.dockerignore`] : [])];
+    if (this.kind === 'docker' && existsSync(podmanIgnoreFile) && !dockerIgnoreFiles.some(existsSync))
+      throw new MesoError(
+        'BAD_INPUT',
+        `cannot build ${name}: docker would copy the files that ${podmanIgnoreFile} excludes. Rename it to .dockerignore, or use --builder podman`,
+      );
     const options = toBuilderOptions({ ...keys, dockerfile: keys.dockerfile_inline ? inlineFile : path }, this.kind);
     const variables = { ...secrets, BUILDAH_LAYERS: `${isCacheSafe}`, ...(needsBuildKit && { DOCKER_BUILDKIT: '1' }) };
     // Docker gets a unique temporary tag, because the id in its --iidfile depends on its image store.

@@ -1,13 +1,17 @@
 /** Reads a build's Dockerfile, to avoid the defaults with which a builder would silently make the wrong image. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { ownPlatform } from '../../runtime/provision/platform.js';
 import type { BuildKeys } from '../../services/api/documents.js';
 import { isRemoteContext } from './build-arguments.js';
 
 interface DockerfileInfo {
   /** The path of a local Dockerfile. As in Compose, `Dockerfile` is preferred, unlike in podman and buildah. */
   readonly path: string | undefined;
-  /** Docker's legacy builder has no mounts or here-documents, and copies what `Dockerfile.dockerignore` excludes. */
+  /**
+   * Docker's legacy builder lacks newer syntax, leaves arguments such as TARGETARCH empty, and copies what
+   * `Dockerfile.dockerignore` excludes. Its cache can also return an image of another architecture.
+   */
   readonly needsBuildKit: boolean;
   /**
    * Whether podman and buildah may use their layer cache. Many versions reuse a step although its bind mount,
@@ -21,6 +25,8 @@ interface DockerfileInfo {
 const SETTING = /^\s*(ARG|CMD|ENTRYPOINT|ENV|EXPOSE|HEALTHCHECK|LABEL|STOPSIGNAL)\s.*/gim;
 /** Matches an ARG whose name a later ARG or ENV assigns, except as in `ENV NAME=$NAME`. */
 const OVERWRITTEN_ARGUMENT = /^\s*ARG\b.*[ \t](\w+)\b[\s\S]*^\s*(ARG|ENV)\b.*[ \t]\1(=|[ \t]+)(?!\s|"?\$\{?\1\b)/im;
+/** Matches the automatic platform arguments, and the options of COPY and ADD that the legacy builder refuses. */
+const BUILDKIT_SYNTAX = /\b(BUILD|TARGET)(ARCH|OS|PLATFORM|VARIANT)\b|^\s*(ADD|COPY)\s+(--\S+\s+)*--(?!chown|from)/m;
 
 /** Describes the Dockerfile of a build whose local paths are absolute. */
 export function inspectDockerfile(keys: BuildKeys & { readonly context: string }): DockerfileInfo {
@@ -33,9 +39,15 @@ export function inspectDockerfile(keys: BuildKeys & { readonly context: string }
   // The default type of a mount is bind.
   const hasBindMount = mounts.some((mount) => !/\btype=(cache|secret|ssh|tmpfs)\b/.test(mount));
   const hasHereDocument = /<<-?\s*["']?([\w.-]+).*^\t*\1$/ms.test(text);
+  const isCrossBuild = (keys.platforms ?? []).some((one) => one.split('/')[1] !== ownPlatform().architecture);
   return {
     path,
-    needsBuildKit: mounts.length > 0 || hasHereDocument || (path !== undefined && existsSync(`${path}.dockerignore`)),
+    needsBuildKit:
+      isCrossBuild ||
+      mounts.length > 0 ||
+      hasHereDocument ||
+      BUILDKIT_SYNTAX.test(text) ||
+      (path !== undefined && existsSync(`${path}.dockerignore`)),
     isCacheSafe: text !== '' && !hasBindMount && !hasHereDocument && !hasUntrackedArgument(text, keys),
   };
 }

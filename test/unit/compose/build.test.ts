@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import { toBuilderOptions, withAbsolutePaths } from '../../../src/cli/image/build-arguments.js';
 import { withBuilder } from '../../../src/cli/image/builder.js';
 import { inspectDockerfile } from '../../../src/cli/image/dockerfile.js';
+import { ownPlatform } from '../../../src/runtime/provision/platform.js';
 import { findBuilds, readBuildKeys, withBuiltImage } from '../../../src/services/api/documents.js';
 import { parseDefinitionFile } from '../../../src/views/operations/parse-definitions.js';
 import { type ConvertOptions, convertFile, errorsOf, writeProject } from './compose-directory.js';
@@ -132,6 +133,10 @@ test.each<[Record<string, string>, string]>([
   [{ Dockerfile: 'FROM a\nARG U V\nENV W=$V\nENV V=0\nRUN make' }, 'cache=false buildkit=0 Dockerfile'],
   [{ Dockerfile: 'FROM a\nARG V\nVOLUME /$V\nRUN make' }, 'cache=false buildkit=0 Dockerfile'],
   [{ Dockerfile: 'FROM a AS b\nARG V\nFROM b\nENV W=$V' }, 'cache=false buildkit=0 Dockerfile'],
+  [{ Dockerfile: 'FROM a\nARG TARGETARCH\nRUN make' }, 'cache=true buildkit=1 Dockerfile'],
+  [{ Dockerfile: 'COPY --from=a --chmod=755 a /' }, 'cache=true buildkit=1 Dockerfile'],
+  [{ Dockerfile: 'COPY --from=a --chown=1 a /' }, 'cache=true buildkit=0 Dockerfile'],
+  [{ Dockerfile: 'COPY . /', '.containerignore': 'a', '.dockerignore': 'a' }, 'cache=true buildkit=0 Dockerfile'],
 ])('%j is built with %s', async (files, expected) => {
   const script = '#!/bin/sh\necho cache=$BUILDAH_LAYERS buildkit=$DOCKER_BUILDKIT $(basename -- "$2") >"$0.$1"';
   const context = dirname(writeProject('', { ...files, 'docker.sh': script }));
@@ -148,6 +153,22 @@ test.each([
 ])('with the argument %s, the cache of podman is safe: %s', (name, isCacheSafe) => {
   const keys = { context: '/', dockerfile_inline: 'FROM a\nARG V=FOR_ONBUILD \\\n W\nRUN make', args: { [name]: '1' } };
   expect(inspectDockerfile(keys)).toMatchObject({ isCacheSafe });
+});
+
+test.each([
+  [ownPlatform().architecture, false],
+  ['mips64le', true],
+])('a build for %s needs BuildKit: %s', (architecture, needsBuildKit) => {
+  const keys = { context: '/', dockerfile_inline: 'FROM a', platforms: [`linux/${architecture}`] };
+  expect(inspectDockerfile(keys)).toMatchObject({ needsBuildKit });
+});
+
+test('docker is not given a context whose only ignore file is .containerignore', async () => {
+  const context = dirname(writeProject('', { '.containerignore': '.env', 'docker.sh': '#!/bin/sh' }));
+  const building = withBuilder({ builder: join(context, 'docker.sh'), quiet: true }, (builder) =>
+    builder.build('web', { context }, {}, async () => undefined),
+  );
+  await expect(building).rejects.toThrow('docker would copy the files that');
 });
 
 test('podman is not given an additional context whose .dockerignore it would not read', async () => {
