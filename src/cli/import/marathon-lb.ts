@@ -34,7 +34,7 @@ export function withMarathonLbRoutes(
   const owners = new RouteOwners();
   for (const { spec } of [...existing, ...items]) if (spec !== undefined) owners.set(spec.id, spec);
   const reports = new Map(existing.map((report) => [report.id, report]));
-  return items.map((item) => {
+  const addRoutes = (item: ImportItem): ImportItem => {
     if (item.spec === undefined || item.spec.routes !== undefined || (item.fate !== 'new' && !force)) return item;
     const { routes, warnings } = convertLabels(item.spec, owners);
     const notes = [...item.notes, ...warnings.map((warning) => `warning: ${warning}`)];
@@ -45,7 +45,10 @@ export function withMarathonLbRoutes(
     return item.fate === 'new'
       ? { ...routed, notes: [`routes: ${routes.map(formatRoute).join(', ')}`, ...notes] }
       : { ...routed, notes, fate: 'differs', text: describeChange(reports.get(item.id), spec).text };
-  });
+  };
+  // marathon-lb skips an app without tasks, so a stopped app must not take the host of a running one.
+  const running = items.map((item) => (item.spec?.instances === 0 ? undefined : addRoutes(item)));
+  return items.map((item, i) => running[i] ?? addRoutes(item));
 }
 
 function convertLabels(spec: AppSpec, owners: RouteOwners) {
@@ -71,6 +74,10 @@ function convertLabels(spec: AppSpec, owners: RouteOwners) {
     const converted = [...CONVERTED_LABELS, wanted.some(({ stripPath }) => stripPath) && STRIP_LABEL];
     const others = Object.keys(labels).filter((name) => !converted.includes(name));
     if (others.length > 0) warnings.push(`routes ignore ${others.map((name) => prefix + name).join(', ')}`);
+    if (!labels.GROUP && routes.some(({ portIndex }) => portIndex === index))
+      warnings.push(
+        `${prefix}VHOST has no HAPROXY_GROUP, so marathon-lb serves it only with --group '*'. If it is private, remove its routes`,
+      );
     if (labels.SSL_CERT) warnings.push(`${prefix}SSL_CERT: copy the certificate to the --cert-dir of the ingress`);
   }
   return { routes, warnings };
@@ -90,7 +97,8 @@ function labelsByPort({ labels }: AppSpec): ReadonlyMap<number, PortLabels> {
 function whyNotConverted(labels: PortLabels): string | undefined {
   const { ENABLED = 'true', GROUP = '', MODE, VHOST = '' } = labels;
   if (!isTrue(ENABLED)) return 'the port is disabled';
-  if (VHOST.trim() === '' || MODE === 'tcp') return 'the port has no HTTP virtual host. Add a "listen" route for TCP';
+  if (VHOST.trim() === '' || MODE?.toLowerCase() === 'tcp')
+    return 'the port has no HTTP virtual host. Add a "listen" route for TCP';
   const restriction = Object.keys(labels).find((name) => /AUTH|ACL/.test(name) || ACCESS_RULE.test(labels[name] ?? ''));
   if (restriction !== undefined) return `${restriction} may restrict access. Add a route with a middleware`;
   if (GROUP.split(',').every((group) => /internal|private/i.test(group)))

@@ -8,7 +8,13 @@ import { reportOf, specOf } from './fixtures.js';
 
 function app(labels: object = {}, keys: object = {}) {
   const entries = Object.entries({ VHOST: 'a.test', ...labels }).map(([key, value]) => [`HAPROXY_1_${key}`, value]);
-  return { id: '/web', cmd: 'serve', ports: [0, 0], labels: Object.fromEntries(entries), ...keys };
+  return {
+    id: '/web',
+    cmd: 'serve',
+    ports: [0, 0],
+    labels: { HAPROXY_GROUP: 'external', ...Object.fromEntries(entries) },
+    ...keys,
+  };
 }
 
 function convert(definitions: readonly object[], existing: readonly object[] = [], force = false) {
@@ -35,6 +41,7 @@ it.each([
   [{ GROUP: 'internal' }, [], /the group is internal/],
   [{ ENABLED: 'false' }, [], /disabled/],
   [{ MODE: 'tcp' }, [], /"listen" route/],
+  [{ MODE: 'TCP' }, [], /"listen" route/],
 ])('converts %j to %j', (labels, keys, warnings) => {
   expect(convert([app(labels)])).toMatchObject([{ fate: 'new', keys, warnings: expect.stringMatching(warnings) }]);
 });
@@ -60,6 +67,17 @@ it('imports an app without the routes that the scheduler would refuse', () => {
     [0, expect.stringContaining('lacks the port')],
     [20, expect.stringContaining('at most 20')],
   ]);
+});
+
+it('warns about the route of a port without a group', () => {
+  expect(convert([app({}, { labels: { HAPROXY_1_VHOST: 'a.test' } })])).toMatchObject([
+    { keys: ['http://a.test'], warnings: expect.stringContaining('no HAPROXY_GROUP') },
+  ]);
+});
+
+it('gives a shared host to the app that has instances', () => {
+  const items = convert([app({}, { id: '/blue', instances: 0 }), app({}, { id: '/green' })]);
+  expect(items.map(({ keys }) => keys)).toEqual([[], ['http://a.test']]);
 });
 
 it('omits a host that the wildcard of another role covers', () => {
