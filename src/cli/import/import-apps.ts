@@ -68,8 +68,8 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
     console.printMessage(sumOf(items, due, flags));
     const defaultUser = present.defaults.user ?? present.defaultUser;
     // By default, Marathon runs tasks as the user that started Marathon.
-    if (defaultUser !== 'root' && due.some(namesNoUser))
-      console.printMessage(describeDefaultUser(defaultUser, due.filter(namesNoUser)));
+    if (defaultUser !== 'root' && due.some(runsAsDefaultUser))
+      console.printMessage(describeDefaultUser(defaultUser, due.filter(runsAsDefaultUser)));
     return items.some((item) => item.fate !== 'same' && !due.includes(item)) ? INCOMPLETE : 0;
   });
 }
@@ -143,9 +143,9 @@ function namedDocument(value: Json): SourceDocument {
   return { value, locate: (at, message) => [value.id, at.join('.'), message].filter(Boolean).join(': ') };
 }
 
-function namesNoUser({ json, kind }: ImportItem): boolean {
+function runsAsDefaultUser({ json, kind, usesImageUser }: ImportItem): boolean {
   const { user } = (kind === 'job' ? json.run : json) as { readonly user?: unknown };
-  return kind !== 'group' && typeof user !== 'string';
+  return kind !== 'group' && !usesImageUser && typeof user !== 'string';
 }
 
 /** `app set` changes neither pods nor jobs, so their user must be set in the source. */
@@ -153,7 +153,7 @@ function describeDefaultUser(defaultUser: string, items: readonly ImportItem[]):
   const has = (kind: ImportItem['kind']) => items.some((item) => item.kind === kind);
   const reimport = 'to root in the source, and import it again with --force.';
   const sentences = [
-    `Definitions without a user run as ${defaultUser} here, but may have run as root in the old cluster.`,
+    `Unless they have Docker semantics, definitions without a user run as ${defaultUser} here, but may have run as root in the old cluster.`,
     has('job') && `For a job, set "run.user" ("runAsUser" in Chronos) ${reimport}`,
     has('pod') && `For a pod, set "user" ${reimport}`,
     has('app') && 'Try: mesoctl app set APP --user root',

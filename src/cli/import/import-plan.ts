@@ -62,6 +62,8 @@ export interface ImportItem {
   readonly notes: readonly string[];
   /** The complete definition of an app or pod. */
   readonly spec?: AppSpec;
+  /** Whether the image determines the user when the definition names none. */
+  readonly usesImageUser?: boolean;
   readonly parents?: readonly string[] | undefined;
   /** An app's definition as read from the source, or a job's complete definition. */
   readonly json: Json;
@@ -134,6 +136,7 @@ function planApp(
     fate,
     text,
     notes: [...needsOf(spec), ...secretNotes(spec), ...userNotes(spec, defaultUser), ...left, ...warnings],
+    usesImageUser: hasDockerSemantics(spec),
     spec,
     json,
   };
@@ -197,7 +200,12 @@ function planJob(
     ...userNotes(spec.run, defaultUser),
     ...jobWarnings(json, spec).map(formatWarning),
   ];
-  const complete = { notes, json: toJobRequest(spec), parents: spec.dependencies };
+  const complete = {
+    notes,
+    json: toJobRequest(spec),
+    parents: spec.dependencies,
+    usesImageUser: hasDockerSemantics(spec.run),
+  };
   if (before === undefined) return { kind, id, fate: 'new', text: 'new.', ...complete };
   const isEqual = isDeepEqual(before.spec, spec);
   return {

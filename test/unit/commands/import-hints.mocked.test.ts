@@ -54,3 +54,12 @@ test('suggests the commands for both kinds after importing apps and jobs', async
     /See: mesoctl app list\. For jobs: mesoctl job list\..*For a job, .*Try: mesoctl app set APP --user root/s,
   );
 });
+
+test('does not claim that an image with Docker semantics runs as the default user', async () => {
+  const docker = { image: 'nginx' };
+  const app = (type: string) => ({ id: '/web', container: { type, docker } });
+  expect(await importDocuments([app('DOCKER')], [{ id: 'tidy', run: { cmd: 'tidy', docker } }])).not.toContain(
+    'nobody',
+  );
+  expect(await importDocuments([app('MESOS')])).toContain('run as nobody');
+});
