@@ -83,7 +83,8 @@ export function planImport(found: ImportedDefinition, present: ExistingDefinitio
 
 /**
  * Splits the apps and pods into deployments. Those that use secrets, and those that depend on them, get a second one: they may wait for an
- * operator, and an unfinished deployment locks all of its apps. `groups` has the dependencies that apps inherit.
+ * operator, and an unfinished deployment locks all of its apps. For the same reason each role gets its own, unless a
+ * dependency connects two roles. `groups` has the dependencies that apps inherit.
  */
 export function splitIntoDeployments(
   apps: readonly ImportItem[],
@@ -101,9 +102,18 @@ export function splitIntoDeployments(
   // Iterating over a set also visits the items that are added meanwhile.
   for (const { id } of late)
     for (const { app, ids } of needs) if (ids.some((needed) => isWithinGroup(id, needed))) late.add(app);
+  const crossesRoles = needs.some(({ app, ids }) =>
+    apps.some((other) => roleOf(other) !== roleOf(app) && ids.some((needed) => isWithinGroup(other.id, needed))),
+  );
+  const roles = [...new Set(apps.map(roleOf))];
   return [apps.filter((app) => !late.has(app)), [...late]]
+    .flatMap((items) => (crossesRoles ? [items] : roles.map((role) => items.filter((app) => roleOf(app) === role))))
     .filter(({ length }) => length > 0)
     .map((items) => items.map(documentOf));
+}
+
+function roleOf({ spec }: ImportItem): string | undefined {
+  return spec?.role;
 }
 
 /**
