@@ -3,7 +3,7 @@
  * warning, and never an error. Pure.
  */
 
-import { RouteOwners } from '../../services/api/definition-rules.js';
+import { RouteOwners, restrictsAccess } from '../../services/api/definition-rules.js';
 import {
   type AppSpec,
   formatRoute,
@@ -20,9 +20,6 @@ type PortLabels = Readonly<Record<string, string | undefined>>;
 
 const CONVERTED_LABELS = ['ENABLED', 'GROUP', 'MODE', 'PATH', 'REDIRECT_TO_HTTPS', 'SSL_CERT', 'VHOST'];
 const STRIP_LABEL = 'HTTP_BACKEND_PROXYPASS_PATH';
-/** Matches a HAProxy rule that refuses requests. Labels such as BACKEND_HEAD replace parts of the configuration. */
-const ACCESS_RULE =
-  /(http|tcp)-request\s+(\w+\s+)?(auth|deny|reject|silent-drop|tarpit)\b|reqi?deny|block\s+(if|unless)/;
 
 /** Adds routes to the apps that have none. An existing app gets them only with `force`, so that repeating an import reports no conflict. */
 export function withMarathonLbRoutes(
@@ -99,7 +96,7 @@ function whyNotConverted(labels: PortLabels): string | undefined {
   if (!isTrue(ENABLED)) return 'the port is disabled';
   if (VHOST.trim() === '' || MODE?.toLowerCase() === 'tcp')
     return 'the port has no HTTP virtual host. Add a "listen" route for TCP';
-  const restriction = Object.keys(labels).find((name) => /AUTH|ACL/.test(name) || ACCESS_RULE.test(labels[name] ?? ''));
+  const restriction = Object.keys(labels).find((name) => restrictsAccess(name, labels[name]));
   if (restriction !== undefined) return `${restriction} may restrict access. Add a route with a middleware`;
   if (GROUP.split(',').every((group) => /internal|private/i.test(group)))
     return `the group is ${GROUP}, and every ingress would serve the route. To allow that, use app set --route`;

@@ -14,6 +14,7 @@ export {
 } from '../spec/images/image-options.js';
 export { changeDirectoryLine, withShellPrelude } from '../spec/jobs/run-command.js';
 export { toNativeDocument } from '../spec/native/print-document.js';
+export { restrictsAccess } from '../spec/network/marathon-lb-access.js';
 export { hostPatternsOf, matchRequest, wildcardOf } from '../spec/network/match-request.js';
 export { RouteOwners } from '../spec/network/route-owners.js';
 export { isServiceName } from '../spec/network/scope.js';

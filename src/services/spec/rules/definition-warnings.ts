@@ -7,6 +7,7 @@ import { absoluteId, isWithinGroup } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { DEFAULT_CHECK_DELAY_SECONDS, isAgentCheck, isOnHostNetwork } from '../app-traits.js';
 import { gainsCapabilities } from '../images/image-semantics.js';
+import { accessLabelWarnings } from '../network/marathon-lb-access.js';
 import { dcosNameWarnings, vipWarnings } from '../network/vip-warnings.js';
 import type { AppJson } from '../schemas/app-schema.js';
 import type { PodJson } from '../schemas/pod-schema.js';
@@ -23,6 +24,7 @@ const PLAIN_HTTP = 'HTTPS is ignored: a check that is not a health check always 
 export function* appWarnings(app: AppJson, spec: AppSpec): Warnings {
   const { args = [], check, cmd, constraints, env, executorResources, residency, uris = [] } = app;
   yield* networkWarnings(app, spec);
+  yield* accessLabelWarnings(spec);
   if (app.scope !== undefined && spec.container?.portMappings?.some(({ containerPort }) => containerPort === 0))
     yield { at: ['scope'], why: 'a port without a fixed number cannot be reached by name: give each port a number' };
   yield* healthCheckWarnings(app);
@@ -47,6 +49,7 @@ export function* capabilityWarnings(spec: Pick<AppSpec, 'container'>): Warnings 
 }
 
 export function* podWarnings(pod: PodJson, spec: AppSpec): Warnings {
+  yield* accessLabelWarnings(spec);
   yield* environmentWarnings(spec, pod.environment, ['environment']);
   yield* constraintWarnings(spec, ['scheduling', 'placement', 'constraints']);
   for (const [i, { check, endpoints, environment, exec, image }] of pod.containers.entries()) {

@@ -300,3 +300,34 @@ it('imports apps with secrets and their dependents in a second deployment', () =
     ['/data/db', '/shop/web', '/proxy'],
   ]);
 });
+
+it.each([
+  ['/a', [['/a', '/c'], ['/b']]],
+  ['/b', [['/a', '/b', '/c']]],
+])('imports each role separately unless a dependency, here on %s, connects them', (needed, expected) => {
+  const definitions = [
+    app({ id: '/a', role: 'shop' }),
+    app({ id: '/b', role: 'blog' }),
+    app({ id: '/c', role: 'shop', dependencies: [needed] }),
+  ];
+  const present = { apps: [], groups: [], jobs: [], defaultUser: 'root', nowMs: 0 };
+  const items = extractDefinitions(definitions, 'file').map((one) => planImport(one, present));
+  expect(splitIntoDeployments(items, []).map((apps) => apps.map(({ id }) => id))).toEqual(expected);
+});
+
+it.each([
+  ['HAPROXY_0_AUTH', {}, true],
+  ['HAPROXY_0_AUTH', { portIndex: 0 }, true],
+  ['HAPROXY_0_AUTH', { portIndex: 1 }, false],
+  ['HAPROXY_0_AUTH', { middlewares: ['login'] }, false],
+  ['HAPROXY_0_VHOST', {}, false],
+  ['AUTH', {}, false],
+])('warns that the label %s does not protect a route with %j: %s', (name, route, warns) => {
+  const existing = read(app({ ports: [0, 0], routes: [{ url: 'http://a.test', ...route }] }));
+  const paths: unknown[] = [];
+  read(
+    { id: '/web', labels: { [name]: 'x' } },
+    { existing, isPartial: true, onWarnings: (warnings) => paths.push(...warnings.map(({ at }) => at)) },
+  );
+  expect(paths).toEqual(warns ? [['labels', name]] : []);
+});
