@@ -177,8 +177,8 @@ describe('the Python pool', { timeout: TIMEOUT_MS }, () => {
 
   it('frees a busy worker within 90 seconds after its client is killed', async () => {
     const end = await startBusyClient('body');
-    await end('SIGKILL');
     const [task = expect.unreachable()] = await liveTasks();
+    await end('SIGKILL');
     const hasFinished = async () =>
       (await owner.find({ kind: 'TASKS', reference: task.task_id.value })).matches?.[0]?.task?.state ===
       'TASK_FINISHED';
