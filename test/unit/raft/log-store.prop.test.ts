@@ -27,7 +27,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('commit' as const) }) },
   {
     weight: 3,
-    arbitrary: fc.record({ kind: fc.constant('apply' as const), part: fc.double({ min: 0, max: 1, noNaN: true }) }),
+    // Nearly all values of `fc.double` would be so close to 0 that they apply nothing.
+    arbitrary: fc.record({ kind: fc.constant('apply' as const), part: fc.nat(10).map((tenths) => tenths / 10) }),
   },
   { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom('crash' as const, 'restart' as const) }) },
 );
