@@ -17,7 +17,7 @@ const PRIVATE_TYPES: Readonly<Record<string, readonly [file: string, type: strin
   'containers/docker-semantics': ['src/runtime/docker-semantics/docker-launches.ts', 'DockerRecord'],
   'containers/rootless-network': ['src/runtime/network/rootless-networks.ts', 'NetworkRecord'],
   'containers/live-volumes': ['src/runtime/volumes/live-volumes.ts', 'Attachment'],
-  'agent/forwarding': ['src/runtime/network/bridge/forwarding.ts', 'GuardRecord'],
+  'agent/forwarding': ['src/runtime/network/forwarding.ts', 'GuardRecord'],
   'agent/secret-values': ['src/daemon/agent/shell/secret-value-store.ts', 'StoredSecret'],
 };
 

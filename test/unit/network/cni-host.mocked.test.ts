@@ -1,10 +1,10 @@
 /** What an agent does on its host before it runs CNI plugins. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createAgentNetworks } from '../../../src/daemon/agent/networks/agent-networks.js';
-import { enableContainerForwarding } from '../../../src/runtime/network/bridge/forwarding.js';
+import { enableContainerForwarding } from '../../../src/runtime/network/forwarding.js';
 import { FakeCniPlugins } from './fake-cni-plugins.js';
 
-vi.mock('../../../src/runtime/network/bridge/forwarding.js');
+vi.mock('../../../src/runtime/network/forwarding.js');
 vi.mock('../../../src/net/port-use.js', () => ({ isPortInUse: async (_: string, port: number) => port === 31000 }));
 
 test('the agent refuses a used host port, and only warns if it cannot limit forwarding', async () => {

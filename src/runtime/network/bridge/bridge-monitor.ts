@@ -5,6 +5,8 @@
 
 import { readFile } from 'node:fs/promises';
 import { getErrorMessage } from '../../../base/error.js';
+import { isForwardingOn, restoreForwardingFilterTable } from '../forwarding.js';
+import { runNetworkTool } from '../network-tool.js';
 import type { PrivatePortStore } from '../private-port-store.js';
 import { needsDnsForwarder } from '../resolver.js';
 import type { ScopeStore } from '../scope-store.js';
@@ -19,10 +21,8 @@ import {
   findOpenPublishedPorts,
   updateForwardExceptions,
 } from './firewalls.js';
-import { isForwardingOn, restoreForwardingFilterTable } from './forwarding.js';
 import type { PublishedPort } from './nat-rules.js';
 import { NatTable } from './nat-table.js';
-import { runNetworkTool } from './network-tool.js';
 import { type Bridge, type BridgeOptions, createOrRepairBridge } from './open-bridge.js';
 import type { PortSourceFilter } from './port-sources.js';
 import { buildPrivateRules } from './private-rules.js';

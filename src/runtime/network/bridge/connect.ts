@@ -1,7 +1,7 @@
 import { gatewayOf, numberToIpv4, parseSubnet } from '../../../base/subnet.js';
 import type { AttachRequest } from '../network.js';
+import { isToolError, runNetworkTool } from '../network-tool.js';
 import { type BridgeAttachmentPlan, hardwareAddressFor } from './bridge-plan.js';
-import { isToolError, runNetworkTool } from './network-tool.js';
 import type { Bridge } from './open-bridge.js';
 
 /**

@@ -1,5 +1,6 @@
 /** Checks the prerequisites of the `bridge` network for `mesoctl doctor`. */
 import { getErrorMessage } from '../../../base/error.js';
+import { installCommandFor, runNetworkTool } from '../network-tool.js';
 import { hasReachableNameServers, needsDnsForwarder } from '../resolver.js';
 import { NAME_PREFIX, readFirewallChains } from './firewall-chains.js';
 import {
@@ -9,7 +10,6 @@ import {
   findOpenPublishedPorts,
   type HostFirewalls,
 } from './firewalls.js';
-import { installCommandFor, runNetworkTool } from './network-tool.js';
 import { isAnySourceFilterInstalled } from './port-sources.js';
 
 const PROGRAMS = [

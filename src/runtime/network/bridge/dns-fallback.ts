@@ -4,9 +4,9 @@
  */
 
 import { gatewayOf, isIpv4, numberToIpv4, parseSubnet } from '../../../base/subnet.js';
+import { runNetworkTool } from '../network-tool.js';
 import { readReachableNameServers } from '../resolver.js';
 import { DNS_FORWARDER_PORT, DNS_PORT } from './nat-rules.js';
-import { runNetworkTool } from './network-tool.js';
 
 /** Replaces the table, using the current upstream servers. Throws MesoError LAUNCH_FAILED, for example if the kernel lacks `nft_socket`. */
 export async function installDnsFallback(bridge: string, subnets: readonly string[]): Promise<void> {

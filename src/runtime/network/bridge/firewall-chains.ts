@@ -1,6 +1,6 @@
 /** Reads the host's IPv4 firewalls, from nftables and from both variants of iptables, into one form. */
 import { readFile } from 'node:fs/promises';
-import { runNetworkTool } from './network-tool.js';
+import { runNetworkTool } from '../network-tool.js';
 
 /** The name prefix of all agents' bridges and nft tables. */
 export const NAME_PREFIX = 'mesoctl';

@@ -5,9 +5,9 @@
  */
 import { getErrorMessage } from '../../../base/error.js';
 import { sameList } from '../../../offers/resources/resource-value.js';
+import { runNetworkTool } from '../network-tool.js';
 import { AGENT_RULE, type FirewallChain, IPTABLES_WAIT, NAME_PREFIX } from './firewall-chains.js';
 import { DNS_FORWARDER_PORT } from './nat-rules.js';
-import { runNetworkTool } from './network-tool.js';
 
 /** A problem with container networking and how to fix it. */
 export interface BridgeProblem {

@@ -6,6 +6,7 @@
  */
 import { getErrorMessage } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
+import { runNetworkTool } from '../network-tool.js';
 import {
   buildChainChanges,
   buildNatTableScript,
@@ -14,7 +15,6 @@ import {
   type PublishedPort,
   portKey,
 } from './nat-rules.js';
-import { runNetworkTool } from './network-tool.js';
 import { buildPrivateChanges, type PrivateRules } from './private-rules.js';
 
 /** nft repeats its error for every rule that it rejects. */

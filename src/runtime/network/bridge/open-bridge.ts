@@ -6,10 +6,10 @@ import { createHash } from 'node:crypto';
 import { mkdir, realpath } from 'node:fs/promises';
 import { formatSubnet, gatewayOf, numberToIpv4, parseSubnet, type Subnet } from '../../../base/subnet.js';
 import type { Logger } from '../../../base/system/logger.js';
+import { enableIpForwarding } from '../forwarding.js';
+import { isToolError, runIpJson, runNetworkTool } from '../network-tool.js';
 import type { BridgeAttachmentPlan } from './bridge-plan.js';
 import { findSubnet, type Route } from './find-subnet.js';
-import { enableIpForwarding } from './forwarding.js';
-import { isToolError, runIpJson, runNetworkTool } from './network-tool.js';
 
 const DEFAULT_MTU = 1500;
 const BRIDGE_NAME = /^mesoctl(\d+)$/;

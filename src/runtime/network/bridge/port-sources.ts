@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { RangeList } from '../../../offers/resources/resource-value.js';
+import { runNetworkTool } from '../network-tool.js';
 import { listNftChains, NAME_PREFIX } from './firewall-chains.js';
-import { runNetworkTool } from './network-tool.js';
 
 const TABLE_PREFIX = `${NAME_PREFIX}_sources_`;
 const REFRESH_INTERVAL_MS = 15_000;

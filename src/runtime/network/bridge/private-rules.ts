@@ -6,11 +6,11 @@ import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { groupBy } from '../../../base/group-by.js';
 import { isLoopback } from '../../../net/ip.js';
 import type { PrivatePortRules } from '../../../wire/gen/mesoctl-scopes.js';
+import { runNetworkTool } from '../network-tool.js';
 import { agentScopeKey } from '../scope-store.js';
 import { type BridgeAttachmentPlan, hardwareAddressFor } from './bridge-plan.js';
 import { buildCgroupMatches } from './cgroup-match.js';
 import { NAME_PREFIX } from './firewall-chains.js';
-import { runNetworkTool } from './network-tool.js';
 import { hostAddresses } from './scope-rules.js';
 
 /** The nft table family and the element type of each set. */

@@ -7,10 +7,10 @@
  */
 import { mkdir, readFile, readlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { getErrorMessage, MesoError } from '../../../base/error.js';
-import { writeDurably } from '../../../base/system/durable-file.js';
-import type { Logger } from '../../../base/system/logger.js';
-import { Semaphore } from '../../../base/system/semaphore.js';
+import { getErrorMessage, MesoError } from '../../base/error.js';
+import { writeDurably } from '../../base/system/durable-file.js';
+import type { Logger } from '../../base/system/logger.js';
+import { Semaphore } from '../../base/system/semaphore.js';
 import { runIpJson, runNetworkTool } from './network-tool.js';
 
 /** Name of the nft filter table, shared by all agents on the host. */

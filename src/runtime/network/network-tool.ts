@@ -1,6 +1,6 @@
 /** Runs network tools such as `ip` and `nft`. Errors include their output. */
-import { MesoError } from '../../../base/error.js';
-import { runCommand } from '../../process/run-command.js';
+import { MesoError } from '../../base/error.js';
+import { runCommand } from '../process/run-command.js';
 
 const TIMEOUT_MS = 20_000;
 const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' };
