@@ -78,15 +78,16 @@ export async function logIn(options: LoginOptions, env: NodeJS.ProcessEnv, conso
       );
     const name = target.context ?? (await chooseContextName(client, target.masters, env, signal));
     // On a reused CI runner, the current context is that of an earlier job, which may have used another cluster.
-    const use = options.ciTeam !== undefined;
-    const isSelected = (await saveLogin({ name, masters: target.masters, authorities, token, use }, env)) || use;
+    const makesCurrent = options.ciTeam !== undefined;
+    const isNew = await saveLogin({ name, masters: target.masters, authorities, token, makesCurrent }, env);
+    const isSelected = isNew || makesCurrent;
     const source = { access: accessWith(authorities, token), master: client.master };
     await refreshStoredMasters({ name, masters: target.masters }, source, env);
     await console.print(
       `Logged in to ${name} as ${formatCaller(whoami)}${isSelected ? ', now the current context' : ''}\n`,
     );
     const { current = name } = await loadContexts(env);
-    if (use) warnIfEnvOverrides(env, console);
+    if (makesCurrent) warnIfEnvOverrides(env, console);
     if (current !== name && options.masters !== undefined && options.context === undefined)
       console.printMessage(`mesoctl: warning: the current context is still ${current}`);
     if (!isSelected)

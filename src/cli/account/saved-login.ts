@@ -16,7 +16,7 @@ export interface SavedLogin {
   readonly authorities: readonly string[];
   readonly token: string;
   /** Makes the context the current one, even if it is not new. */
-  readonly use?: boolean;
+  readonly makesCurrent?: boolean;
 }
 
 /**
@@ -24,7 +24,7 @@ export interface SavedLogin {
  * DISK if a write fails.
  */
 export async function saveLogin(
-  { authorities, masters, name, token, use }: SavedLogin,
+  { authorities, makesCurrent, masters, name, token }: SavedLogin,
   env: NodeJS.ProcessEnv,
 ): Promise<boolean> {
   const directory = dirname(configPath(env));
@@ -36,7 +36,7 @@ export async function saveLogin(
   } catch (error) {
     throw configWriteError(directory, error);
   }
-  return updateContextLogin(name, { masters, files, use }, env);
+  return updateContextLogin(name, { masters, files, makesCurrent }, env);
 }
 
 /** Returns the names of the other contexts that use the same token file. */

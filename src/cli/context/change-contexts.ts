@@ -67,13 +67,13 @@ export interface LoginChange {
   /** File paths by configuration field. An undefined value removes the field. */
   readonly files: Readonly<Partial<Record<'ca' | 'token_file', string | undefined>>>;
   /** Makes the context the current one, even if it is not new. */
-  readonly use?: boolean | undefined;
+  readonly makesCurrent?: boolean | undefined;
 }
 
 /** Updates the login fields of a context and returns whether it is new. A new context becomes the current one. */
 export function updateContextLogin(
   name: string,
-  { files, masters, use }: LoginChange,
+  { files, makesCurrent, masters }: LoginChange,
   env: NodeJS.ProcessEnv,
 ): Promise<boolean> {
   const path = configPath(env);
@@ -82,7 +82,7 @@ export function updateContextLogin(
     const fields = fieldsOf(document, name);
     if (masters !== undefined) fields.set('masters', document.createNode(masters.map(formatAddress), { flow: true }));
     for (const [field, file] of Object.entries(files)) setField(fields, field, file ?? false, true);
-    if (isNew || use) document.set('current', name);
+    if (isNew || makesCurrent) document.set('current', name);
     checked(parseContext(name, contextsOf(document, path).entries.get(name)), path);
     return isNew;
   });
