@@ -56,6 +56,24 @@ function findProgram(given: string | undefined): string {
   );
 }
 
+/** Finds an ignore file that this kind of builder does not read. Such a build could put secrets into the image. */
+function findUnreadIgnoreFile(
+  kind: BuilderKind,
+  { additional_contexts = {}, context }: BuildKeys & { readonly context: string },
+  dockerfile: string | undefined,
+): { readonly file: string; readonly fix: string } | undefined {
+  if (kind !== 'docker') {
+    const files = Object.values(additional_contexts).map((one) => join(one, '.dockerignore'));
+    const file = files.find(existsSync);
+    const fix = 'Use --builder docker, or an additional context without that file';
+    return file === undefined ? undefined : { file, fix };
+  }
+  const file = join(context, '.containerignore');
+  const dockerFiles = [join(context, '.dockerignore'), ...(dockerfile ? [`${dockerfile}.dockerignore`] : [])];
+  const fix = 'Rename it to .dockerignore, or use --builder podman';
+  return existsSync(file) && !dockerFiles.some(existsSync) ? { file, fix } : undefined;
+}
+
 export class Builder {
   readonly kind: BuilderKind;
   readonly #directory = mkdtempSync(join(tmpdir(), 'mesoctl-build-'));
@@ -83,22 +101,14 @@ export class Builder {
     secrets: NodeJS.ProcessEnv,
     use: (image: string) => Promise<void>,
   ): Promise<void> {
-    const ignoreFiles = Object.values(keys.additional_contexts ?? {}).map((one) => join(one, '.dockerignore'));
-    const unread = this.kind === 'docker' ? undefined : ignoreFiles.find(existsSync);
-    if (unread !== undefined)
-      throw new MesoError(
-        'BAD_INPUT',
-        `cannot build ${name}: ${this.kind} would copy the files that ${unread} excludes. Use --builder docker, or an additional context without that file`,
-      );
     const [idFile, inlineFile] = [join(this.#directory, 'id'), join(this.#directory, 'Dockerfile')];
     if (keys.dockerfile_inline !== undefined) writeFileSync(inlineFile, keys.dockerfile_inline);
     const { isCacheSafe, needsBuildKit, path = keys.dockerfile } = inspectDockerfile(keys);
-    const podmanIgnoreFile = join(keys.context, '.containerignore');
-    const dockerIgnoreFiles = [join(keys.context, '.dockerignore'), ...(path ? [`${path}.dockerignore`] : [])];
-    if (this.kind === 'docker' && existsSync(podmanIgnoreFile) && !dockerIgnoreFiles.some(existsSync))
+    const unread = findUnreadIgnoreFile(this.kind, keys, path);
+    if (unread !== undefined)
       throw new MesoError(
         'BAD_INPUT',
-        `cannot build ${name}: docker would copy the files that ${podmanIgnoreFile} excludes. Rename it to .dockerignore, or use --builder podman`,
+        `cannot build ${name}: ${this.kind} would copy the files that ${unread.file} excludes. ${unread.fix}`,
       );
     const options = toBuilderOptions({ ...keys, dockerfile: keys.dockerfile_inline ? inlineFile : path }, this.kind);
     const variables = { ...secrets, BUILDAH_LAYERS: `${isCacheSafe}`, ...(needsBuildKit && { DOCKER_BUILDKIT: '1' }) };
