@@ -28,7 +28,13 @@ export function actOnProject(
       isNew: response.new !== false || request.action === 'promote',
       isAborted: request.action === 'abort',
     });
-    if (status === 0 && request.action === 'stop') await warnOfActiveRuns(response.name, session);
+    // The project has stopped, so a failure of this check must not change the exit status.
+    if (status === 0 && request.action === 'stop')
+      await warnOfActiveRuns(response.name, session).catch((error: unknown) =>
+        session.console.printMessage(
+          `warning: cannot check ${response.name} for active job runs: ${getErrorMessage(error)}. See: mesoctl job list`,
+        ),
+      );
     if (status === 0 && flags.json) await session.console.print(`${JSON.stringify(release)}\n`);
     return status;
   });

@@ -12,7 +12,7 @@ const APP = { ...JOB, id: 'shop/report', kind: 'app' };
 const FAILURE = { state: 'failed', code: 'run-failed', subject: {}, message: 'report failed.' };
 
 /** Returns the messages of a release that stabilizes and then succeeds. The verdict of its service is a failure. */
-async function act(action: 'rollback' | 'stop', { isNew = true, runs = ['failed'], step = JOB }) {
+async function act(action: 'rollback' | 'stop', { isNew = true, runs = ['failed'], step = JOB, canReadJob = true }) {
   const interrupts = new InterruptSignalListener(1);
   // The command never removes its listener from stdout.
   const onStdout = vi.spyOn(process.stdout, 'on').mockReturnThis();
@@ -26,12 +26,16 @@ async function act(action: 'rollback' | 'stop', { isNew = true, runs = ['failed'
     project: async () => ({ services: [{ ...step, verdict: FAILURE }] }),
     release: async () => ({ action, services: [step], state: 'succeeded', verdict: { state: 'ok' }, ...pending.pop() }),
   };
+  const job = async () => {
+    if (!canReadJob) throw new Error('connection reset');
+    return { runs: runs.map((state) => ({ state })) };
+  };
   const lines: string[] = [];
   const timeoutMs = 60_000;
   const session = {
     cluster: { timeoutMs },
     console: { printMessage: (line: string) => lines.push(line) },
-    services: { native, job: async () => ({ runs: runs.map((state) => ({ state })) }) },
+    services: { native, job },
   };
   vi.mocked(withChangeSession).mockImplementation((_, run) => run({ session, interrupts, timeoutMs } as never));
   expect(await actOnProject({ kind: 'project', name: 'shop', action }, {} as never)).toBe(0);
@@ -46,6 +50,10 @@ test.each([
 ] as const)('%s with %j warns of an active run: %s', async (action, scenario, warns) => {
   const output = await act(action, { ...scenario, runs: [...scenario.runs] });
   expect(output.includes('mesoctl job stop shop.report')).toBe(warns);
+});
+
+test('a stop succeeds with a warning if its jobs cannot be read afterwards', async () => {
+  expect(await act('stop', { canReadJob: false })).toContain('cannot check shop for active job runs: connection reset');
 });
 
 test.each([
