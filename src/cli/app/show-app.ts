@@ -17,6 +17,7 @@ import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../out
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { formatDetails } from '../show/format-details.js';
 import { appToJson } from './app-json.js';
+import { suggestionsOf } from './rollout/wait-reports.js';
 
 export interface AppShowFlags extends ServicesSessionFlags {
   readonly json: boolean;
@@ -116,7 +117,8 @@ function instanceSection(instances: readonly Instance[]): DetailSection {
   );
 }
 
-function nextOf({ problem, verdict }: AppReport): string | undefined {
-  const commands = verdict.state === 'ok' ? [] : verdict.try;
+/** Returns up to two alternative commands for the next step. */
+export function nextOf({ problem, verdict }: AppReport): string | undefined {
+  const commands = verdict.state === 'ok' ? [] : suggestionsOf(verdict);
   return commands.slice(0, 2).join('   or   ') || (problem && toSymptom(problem).advice?.commands?.[0]);
 }

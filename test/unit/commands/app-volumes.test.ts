@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeApp } from '../../../src/cli/app/show-app.js';
+import { describeApp, nextOf } from '../../../src/cli/app/show-app.js';
 import { describeChange, formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
 import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
@@ -141,6 +141,15 @@ it.each(['absent', 'away'] as const)('offers a backup, and only mentions a wipe,
   ]);
   expect(explanation?.first_step).toMatch(/volume restore.*last resort, app wipe/);
 });
+
+it.each([{ obstacle: 'absent' }, { isMissing: true }] as const)(
+  'keeps the steps that replace a volume out of app show, which does not print their conditions: %j',
+  (reservation) => {
+    const report = reportOf(reservation);
+    expect(report.verdict.try).toContain('mesoctl volume import db/7f3a0000 FILE --agent AGENT');
+    expect(nextOf(report)).toBe('mesoctl why app db');
+  },
+);
 
 it('promises no replacement for an instance with volumes whose machine has died', () => {
   const { instances = [], reservations = [] } = reportOf({});

@@ -114,8 +114,8 @@ async function readLastLines(taskId: string, session: ClusterSession): Promise<r
 }
 
 /**
- * Returns the commands that a verdict suggests. For an unavailable volume, returns only the first: the others can
- * destroy data, so only `why` prints them, with their conditions.
+ * Returns the commands that a verdict suggests. For an unavailable volume, returns only the first: the others
+ * may be steps that replace data, so only `why` prints them, with their conditions.
  */
 export function suggestionsOf({ code, try: commands }: Verdict): string[] {
   return commands.slice(0, code === 'volume-unavailable' ? 1 : undefined);
