@@ -56,7 +56,7 @@ function findProgram(given: string | undefined): string {
   );
 }
 
-/** Finds an ignore file that this kind of builder does not read. Such a build could put secrets into the image. */
+/** Finds an ignore file that this kind of builder does not read. Building anyway could copy secrets. */
 function findUnreadIgnoreFile(
   kind: BuilderKind,
   { additional_contexts = {}, context }: BuildKeys & { readonly context: string },

@@ -28,7 +28,7 @@ export function actOnProject(
       isNew: response.new !== false || request.action === 'promote',
       isAborted: request.action === 'abort',
     });
-    // The project has stopped, so a failure of this check must not change the exit status.
+    // The stop was accepted, so a failure of this check must not change the exit status.
     if (status === 0 && request.action === 'stop')
       await warnOfActiveRuns(response.name, session).catch((error: unknown) =>
         session.console.printMessage(

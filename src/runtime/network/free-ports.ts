@@ -1,11 +1,11 @@
-/** Detects host ports that are already in use. One of the two users would silently receive no traffic. */
+/** Detects host ports that are already in use. Either the task or the port's owner would silently receive no traffic. */
 import { MesoError } from '../../base/error.js';
 import { isPortInUse } from '../../net/port-use.js';
 import type { PortMapping } from './network.js';
 
 /**
- * Throws LAUNCH_FAILED if a process has bound one of the host ports. `findOwner` describes a user of a port that has no
- * socket, such as a NAT rule.
+ * Throws LAUNCH_FAILED if a process has bound one of the host ports. `findOwner` names an owner without a socket,
+ * such as a NAT rule.
  */
 export async function requireFreePorts(
   ports: readonly PortMapping[],
