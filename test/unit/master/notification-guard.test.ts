@@ -78,7 +78,10 @@ test('HTTPS sends the name and a token, verifies the CA and the name, and allows
   expect((await post('other.test'))?.error).toContain('ERR_TLS_CERT_ALTNAME_INVALID');
   expect(await post('chat.test')).toBeUndefined();
   expect(seen).toEqual([['chat.test', '/ops?a=b', `Basic ${btoa(':tk_1')}`, '2']]);
-  expect(connect.mock.lastCall?.[0]).toMatchObject({ autoSelectFamilyAttemptTimeout: 1_500 });
+  // The spy also sees the connections of other files that have run in this worker.
+  expect(connect.mock.calls.map(([options]) => options)).toContainEqual(
+    expect.objectContaining({ servername: 'chat.test', autoSelectFamilyAttemptTimeout: 1_500 }),
+  );
 });
 
 describe('with a listed and an unlisted server on the same port', () => {
