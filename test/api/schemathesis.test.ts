@@ -1,8 +1,6 @@
 /**
  * Schemathesis generates valid and invalid requests for every operation of openapi.json. The cluster has no agents, so no
  * generated command runs, and no generated URL or image is fetched.
- *
- * @duration 70s
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

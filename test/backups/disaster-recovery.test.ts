@@ -1,8 +1,6 @@
 /**
  * Destroys every machine of a cluster under pgbench, and follows docs/disaster-recovery.md on new ones. Only the Git remote, the S3 server and
  * backup.env survive. The workstation is replaced too, with its builder's cache.
- *
- * @duration 150s
  */
 import { randomUUID } from 'node:crypto';
 import { chmodSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';

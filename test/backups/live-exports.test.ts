@@ -1,6 +1,5 @@
 /**
  * `volume export --live` of running databases, and the ways in which a pause can end.
- * @duration 60s
  */
 import {
   chmodSync,

@@ -1,6 +1,5 @@
 /**
  * A team backs up its Compose project to S3 under the default policy, and restores it into a new cluster.
- * @duration 90s
  */
 
 import { once } from 'node:events';

@@ -1,8 +1,6 @@
 /**
  * All libraries use one secured cluster at the same time, so that each fault is injected once. Each has an account that
  * is bound to a role with reserved resources. values.test.ts has the cases that need no cluster.
- *
- * @duration 300s
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,7 +1,5 @@
 /**
  * The C++ library's static checks, unit tests and documented examples.
- *
- * @duration 180s
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

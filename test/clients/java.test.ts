@@ -1,7 +1,5 @@
 /**
  * The Java library's own checks, and its README. The build compiles every example with warnings as errors.
- *
- * @duration 90s
  */
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

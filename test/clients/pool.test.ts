@@ -1,4 +1,4 @@
-/** The Python pool against three secured masters and two agents. The programs are in pool/cases.py. @duration 150s */
+/** The Python pool against three secured masters and two agents. The programs are in pool/cases.py. */
 import { randomUUID } from 'node:crypto';
 import { cpSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

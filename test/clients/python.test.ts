@@ -1,7 +1,5 @@
 /**
  * Lints, type-checks and tests the Python library, and runs its README's examples as a new user would.
- *
- * @duration 90s
  */
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

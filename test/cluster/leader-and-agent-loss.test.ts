@@ -1,7 +1,6 @@
 // Each way to lose a leader or an agent, as four schedulers see it: with and without PARTITION_AWARE, with and without checkpointing.
 // The `mesos` column gives the function of Mesos 1.11 that decides the case, and its result where that differs from ours.
 // src/wire/proto/DESIGN.md#how-streams-end and src/wire/proto/DESIGN.md#lost-agents have the same table.
-// @duration 90s
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import { CliRun, mesoctl } from '../e2e/cli-process.js';

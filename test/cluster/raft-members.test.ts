@@ -1,6 +1,5 @@
 /**
  * Raft members as real processes: failover, lost disks, changed addresses, and members that must be rejected.
- * @duration 45s
  */
 import { cpSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';

@@ -1,6 +1,5 @@
 /**
  * Secrets and configuration files through the command line, on one secured cluster.
- * @duration 60s
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

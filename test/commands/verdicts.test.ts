@@ -1,7 +1,5 @@
 /**
  * Verdicts on a real cluster with the default stability period. Other test clusters shorten it.
- *
- * @duration 60s
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

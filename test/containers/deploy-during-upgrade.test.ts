@@ -1,8 +1,6 @@
 /**
  * Today's command deploys a Compose file with a migration, a native file and a run to a cluster of release 142d5a1c5, and again at each step of its
  * upgrade. The services use the host network, so the agent creates no bridge.
- *
- * @duration 150s
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

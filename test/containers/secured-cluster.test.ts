@@ -1,8 +1,6 @@
 /**
  * A secured cluster, set up only through the CLI as an operator would. Masters and agents listen on non-loopback
  * addresses in a private network namespace.
- *
- * @duration 45s
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdtempSync, writeFileSync } from 'node:fs';

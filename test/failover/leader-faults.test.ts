@@ -1,8 +1,6 @@
 /**
  * Three masters in separate network namespaces serve three agents with 100 tasks, a scheduler on mesos-go, and clients
  * that write to the registry. The leader is killed, stopped and partitioned, and no acknowledged write may be lost.
- *
- * @duration 120s
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { isLong, soakDurationMs } from '../harness/long.js';

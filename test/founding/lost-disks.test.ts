@@ -1,8 +1,6 @@
 /**
  * Masters, each on its own loopback address, lose their disks and restart with their usual command line. A second
  * cluster must never form, and no acknowledged write may be lost.
- *
- * @duration 90s
  */
 import { createServer, type Server } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';

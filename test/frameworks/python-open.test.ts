@@ -1,4 +1,3 @@
-// @duration 90s
 import { describe } from 'vitest';
 import { isLong } from '../harness/long.js';
 import { RELEASES } from '../upgrade/released.js';

@@ -1,4 +1,3 @@
-// @duration 180s
 import { testPythonFrameworks } from './python-scenario.js';
 
 testPythonFrameworks({ isSecured: true, isDisturbed: true });

@@ -1,8 +1,6 @@
 /**
  * Singularity 1.5.0, configured by docs/migration.md, on two agents that share a real Docker Engine. The disturbances
  * run in the secured cluster, and in the long form also in the open one.
- *
- * @duration 300s
  */
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

@@ -1,7 +1,5 @@
 /**
  * Deploys from source with the real buildah, podman and Docker (docs/images.md).
- *
- * @duration 90s
  */
 
 import { spawn } from 'node:child_process';

@@ -1,6 +1,5 @@
 /**
  * The masters' image store in a secured cluster of three masters, with archives from Docker and skopeo.
- * @duration 60s
  */
 import { execFile, spawn } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';

@@ -1,7 +1,5 @@
 /**
  * Third-party Mesos clients, unmodified from their registries, run against a real master and agent.
- *
- * @duration 60s
  */
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

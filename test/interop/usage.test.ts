@@ -1,7 +1,5 @@
 /**
  * Prometheus, `usage` and `job show` agree with what tasks measure themselves, in a secured cluster with two roles.
- *
- * @duration 90s
  */
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,8 +1,6 @@
 /**
  * The example frameworks in Go and JavaScript are built, and run concurrently against real clusters.
  * MESOCTL_LANGUAGE selects one of them, for example `MESOCTL_LANGUAGE=go npm run test:system -- languages`.
- *
- * @duration 90s
  */
 
 import assert from 'node:assert/strict';

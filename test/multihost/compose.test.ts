@@ -1,8 +1,6 @@
 /**
  * Ann, whose account is bound to a role, deploys and edits a Compose project: PostgreSQL, a migration and a web app on three agents.
  * The exit statuses, flags and JSON of `app deploy` are those of 142d5a1c5. The cluster starts on that release, with a project to adopt.
- *
- * @duration 180s
  */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,8 +1,6 @@
 /**
  * The Compose projects in differential/ run under Docker with docker-compose, which is the oracle, and on a cluster.
  * After the same crashes and restarts, they must be in the same state. The cases are independent.
- *
- * @duration 150s
  */
 import { spawn } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -1,8 +1,6 @@
 /**
  * Ann's Compose project has PostgreSQL, and a web service on each of two agents. Her app `echo` joins its scope with a private TCP and UDP port.
  * Probes try these ports as members, as tasks of bob, and from a machine outside the cluster.
- *
- * @duration 120s
  */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';

@@ -2,8 +2,6 @@
  * Twenty planted incidents on real daemons. In each, the true cause must come first in `problem list`, `top`, the web UI
  * and a notification, and its advice must resolve it without loss of data. The short form plays only the incident with
  * five causes. The long form plays all, on three clusters at once.
- *
- * @duration 200s
  */
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

@@ -1,8 +1,6 @@
 /**
  * Ann, whose account is bound to a role, releases projects with PostgreSQL and nginx from a private registry. Each test has its own project and can
  * run alone. The last three remove parts of the cluster.
- *
- * @duration 300s
  */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';

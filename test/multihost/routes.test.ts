@@ -1,8 +1,6 @@
 /**
  * Routes on a secured cluster of six hosts, served by an ingress with the real Traefik. Pebble is the ACME server, and
  * validates its challenges through the ingress.
- *
- * @duration 120s
  */
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,8 +1,6 @@
 /**
  * Single sign-on with two real providers, and CI logins with a mock issuer. The steps move the daemons' wall clock, so
  * they have their own cluster.
- *
- * @duration 150s
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,8 +1,6 @@
 /**
  * Teams on one secured cluster of six hosts (cluster.ts). Each group of steps creates its own teams, so that it can run
  * alone with -t. Groups that kill a master come last.
- *
- * @duration 120s
  */
 import { afterAll, beforeAll, describe } from 'vitest';
 import { TeamCluster } from './team-cluster.js';

@@ -1,8 +1,6 @@
 /**
  * Two teams use one cluster of six hosts (cluster.ts). Ann runs a shop, bob runs a blog. All tests share the cluster
  * and these apps. The tests that partition or kill hosts come last.
- *
- * @duration 90s
  */
 
 import { execFileSync } from 'node:child_process';

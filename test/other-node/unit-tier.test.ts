@@ -1,8 +1,6 @@
 /**
  * Runs the unit tier on the Node and the SQLite that releases carry, in a copy of the checkout.
  * MESOCTL_UNIT_FILTER limits it to some files: `MESOCTL_UNIT_FILTER='test/unit/raft test/unit/net' npm run test:system -- node`.
- *
- * @duration 70s
  */
 import { existsSync, mkdtempSync, readFileSync, renameSync, unlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';

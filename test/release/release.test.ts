@@ -2,8 +2,6 @@
  * Builds a release and uses each of its files as the manual describes. The short form builds a quick release for this
  * machine. The long form builds the real release of the last commit twice, in two clones, and also tests the Debian
  * package in a guest. MESOCTL_RELEASE names a directory with an existing release.
- *
- * @duration 240s
  */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';

@@ -1,8 +1,6 @@
 /**
  * The upgrade script of the manual runs unchanged on clusters of each release that has a Debian package. The short form takes
  * only the newest release, unless MESOCTL_FROM_RELEASE names another commit.
- *
- * @duration 180s
  */
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

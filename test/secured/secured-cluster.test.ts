@@ -2,8 +2,6 @@
  * Three masters and five agents in separate network namespaces, secured from their first start. Leaders are killed,
  * certificates are renewed, the CA is rotated and all masters are lost. Agents keep their ids, tasks keep running, and
  * a packet capture of all of this contains no task name or token.
- *
- * @duration 60s
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -1,6 +1,5 @@
 /**
  * The history and the notifications of three secured masters, through the command line. Most of the time is spent idle.
- * @duration 170s
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

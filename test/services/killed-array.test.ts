@@ -1,8 +1,6 @@
 /**
  * An array runs while its scheduler and the leader of three masters are killed at random moments. Each index appends its
  * start and its end to a file that outlives all processes.
- *
- * @duration 40s
  */
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

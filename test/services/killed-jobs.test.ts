@@ -1,7 +1,5 @@
 /**
  * Scheduled jobs without retries come due while their scheduler is killed repeatedly.
- *
- * @duration 50s
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '../../src/base/random.js';

@@ -1,6 +1,5 @@
 /**
  * `logs --since` on real daemons.
- * @duration 60s
  */
 import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,8 +1,6 @@
 /**
  * Gangs, backfill and preemption between the built-in scheduler and a real master, on four agents with 2 CPUs each. A
  * task runs until the test creates a file with the name of its job, followed by its array index if it has one.
- *
- * @duration 75s
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';

@@ -1,7 +1,5 @@
 /**
  * A load balancer sends requests to an app while the app is updated and its scheduler, a master and an agent are killed.
- *
- * @duration 60s
  */
 import { afterAll, beforeAll } from 'vitest';
 import { isLong } from '../harness/long.js';

@@ -1,6 +1,5 @@
 /**
  * Apps in a cluster of three masters, while masters, agents and the scheduling process fail.
- * @duration 60s
  */
 
 import { chmod, mkdtemp, readFile, rm } from 'node:fs/promises';

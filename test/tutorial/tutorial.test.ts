@@ -1,8 +1,6 @@
 /**
  * Follows docs/tutorial.md on three hosts, one test per section. In a `console` block, a line with a prompt is a
  * command that must succeed, and the lines after it must be in its output. Other blocks are files, named by their first line.
- *
- * @duration 360s
  */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

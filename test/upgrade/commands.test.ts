@@ -1,7 +1,5 @@
 /**
  * The commands that change apps and jobs work between releases: released commands against today's scheduler, and today's against released schedulers.
- *
- * @duration 90s
  */
 import { userInfo } from 'node:os';
 import { describe, expect, test } from 'vitest';

@@ -1,8 +1,6 @@
 /**
  * A cluster of a release and today's build under a stream of tasks. The short form takes only the newest release; the
  * rolling upgrade tests cover every release.
- *
- * @duration 60s
  */
 import { describe } from 'vitest';
 import { isLong } from '../harness/long.js';

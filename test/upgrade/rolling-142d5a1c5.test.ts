@@ -1,8 +1,6 @@
 /**
  * A secured cluster of release 142d5a1c5 is upgraded one daemon at a time. In addition to the content of the other rolling
  * upgrades, it has a secret and a route. Every step checks that each task is still the same process.
- *
- * @duration 120s
  */
 
 import { expect } from 'vitest';

@@ -1,8 +1,6 @@
 /**
  * A secured cluster of release 30911955 is upgraded one daemon at a time. It has accounts, framework tasks, apps, a pod, a
  * running job and a canary rollout in progress. Every step checks that each task is still the same process.
- *
- * @duration 120s
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';

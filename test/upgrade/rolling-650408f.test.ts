@@ -1,7 +1,5 @@
 /**
  * A cluster of release 650408f is upgraded one daemon at a time, under running tasks.
- *
- * @duration 90s
  */
 import { expect } from 'vitest';
 import { checkRefusedExecutor } from './refused-executor.js';

@@ -1,8 +1,6 @@
 /**
  * Boots one QEMU guest with a pure cgroup v2 tree, runs guest-suite.mjs in it, and reports each of its cases as a test.
  * The guest runs only the selected cases: `npm run test:system -- guest -t 'resize:'`.
- *
- * @duration 400s
  */
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';

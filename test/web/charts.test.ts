@@ -1,7 +1,5 @@
 /**
  * The agent map at three cluster sizes, and the scales of charts.
- *
- * @duration 30s
  */
 import { expect } from 'vitest';
 import { until, visit } from './browser.js';

@@ -1,8 +1,6 @@
 /**
  * The editor and the pages of secrets, volumes and routes. The browser reaches only a follower, through nginx and below
  * a path prefix.
- *
- * @duration 90s
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

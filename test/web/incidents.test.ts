@@ -1,8 +1,6 @@
 /**
  * The overview and the pages of apps and jobs on one real cluster, first healthy and then with ten incidents. The tests
  * build on each other.
- *
- * @duration 90s
  */
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { mesoctlPath } from '../harness/process.mjs';

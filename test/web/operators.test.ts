@@ -1,7 +1,5 @@
 /**
  * What operators rely on: numbers agree with the CLI, every state is explained, and a phone is enough to act.
- *
- * @duration 60s
  */
 import { strict as assert } from 'node:assert';
 import type { Page } from 'playwright-core';

@@ -1,8 +1,6 @@
 /**
  * Every page of the web UI is checked for accessibility, console errors and horizontal overflow in four display modes.
  * `MESOCTL_SCREENSHOTS=DIR npm run test:system -- web` also saves a screenshot of each.
- *
- * @duration 120s
  */
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect } from 'vitest';

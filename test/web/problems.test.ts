@@ -1,8 +1,6 @@
 /**
  * The first screens of the web UI and `top` during a full quota, a dead machine and a bad release, and the history
  * afterwards. The tests build on each other.
- *
- * @duration 90s
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,7 +1,5 @@
 /**
  * The project page against a real scheduler.
- *
- * @duration 90s
  */
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect } from 'vitest';

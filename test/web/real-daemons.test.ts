@@ -1,7 +1,5 @@
 /**
  * The web UI as real masters serve it. Each scenario starts its own daemons.
- *
- * @duration 60s
  */
 import { createWebTest } from './fixture.js';
 import { checkLostMaster } from './lost-master.js';

@@ -1,7 +1,5 @@
 /**
  * Working with live tables: rows do not move under the user, the URL keeps filter and order, and a lost leader is no error.
- *
- * @duration 60s
  */
 import { strict as assert } from 'node:assert';
 import type { BrowserContextOptions, Page } from 'playwright-core';

@@ -1,7 +1,5 @@
 /**
  * How the web UI presents tasks: their order, their totals, their agents and apps, and the log of a failed task.
- *
- * @duration 15s
  */
 import { expect } from 'vitest';
 import type { Task } from '../../src/wire/gen/mesoctl-api.js';

@@ -1,13 +1,14 @@
 // The order of test files. Long files start first, so that no worker is left alone with one at the end of the run.
 import { readFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
 import { BaseSequencer } from 'vitest/node';
 import { TIERS } from '../../test/tiers.mjs';
 
-/** A file that takes longer than about a minute says so in a comment, such as `@duration 90s`. */
-const DURATION_HINT = /@duration (\d+)s\b/;
+const root = join(import.meta.dirname, '../..');
+const DURATIONS = JSON.parse(readFileSync(join(root, 'test/durations.json'), 'utf8'));
 
 export function hintedSeconds({ moduleId }) {
-  return Number(DURATION_HINT.exec(readFileSync(moduleId, 'utf8'))?.[1] ?? 0);
+  return DURATIONS[relative(root, moduleId)] ?? 0;
 }
 
 function tierIndex({ project }) {

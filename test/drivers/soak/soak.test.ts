@@ -2,8 +2,6 @@
  * Two frameworks on libprocess drivers, two on the v1 API and the built-in framework compete for one cluster, while
  * masters, agents and schedulers are killed. After each round of kills the shares must return to the configured
  * weights, and at the end no task may be lost (invariants.ts).
- *
- * @duration 60s
  */
 import { loadavg } from 'node:os';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** Persistent volumes: a crash of the scheduler before each single effect, and bugs that the chaos test must find. @duration 110s */
+/** Persistent volumes: a crash of the scheduler before each single effect, and bugs that the chaos test must find. */
 import { describe, expect, it } from 'vitest';
 import { isReservationRetained } from '../../../src/services/core/state/reservation-index.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';

@@ -1,4 +1,4 @@
-/** The volumes of projects: a crash of the scheduler before each single effect. @duration 60s */
+/** The volumes of projects: a crash of the scheduler before each single effect. */
 import { expect, it } from 'vitest';
 import { app } from './project-simulation.js';
 import { owning, project, seeding, sharing, VolumeScenario } from './volume-scenario.js';
