@@ -321,6 +321,16 @@ export const SYSTEM_TIERS = [
     hasLongForm: true,
   },
   {
+    name: 'scripts',
+    summary: "scripts that follow each release's manual still have the same outcomes",
+    needs: ['root', 'iproute2', 'nftables', 'busybox-static', 'docker-registry', 'restic', 'curl', 'jq', 'shellcheck'],
+    longNeeds: ['git-history'],
+    sources: ['src/cli/'],
+    seconds: 60,
+    hasLongForm: true,
+    hasPrivateNetwork: true,
+  },
+  {
     name: 'interop',
     summary: 'third-party clients: mesos-go, Marathon clients, Prometheus, nginx, dig, OpenSSL',
     needs: [
