@@ -18,6 +18,8 @@ export interface Release {
   readonly hasServices: boolean;
   /** Whether it has secrets, routes, scopes, Compose files, batch jobs and volume transfers. */
   readonly hasSecrets?: boolean;
+  /** Whether it has teams, single sign-on, project releases, pushed images, backups, usage, history and the native API. */
+  readonly hasTeams?: boolean;
 }
 
 export const RELEASE_0_1: Release = { commit: '650408f', version: '0.1.0', hasServices: false };
@@ -27,6 +29,13 @@ export const RELEASE_0_2_SECRETS: Release = {
   version: '0.2.0+142d5a1',
   hasServices: true,
   hasSecrets: true,
+};
+export const RELEASE_0_3: Release = {
+  commit: '84104da84',
+  version: '0.3.0+84104da',
+  hasServices: true,
+  hasSecrets: true,
+  hasTeams: true,
 };
 export const RELEASES: readonly Release[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_2_SECRETS];
 

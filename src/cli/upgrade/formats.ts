@@ -1,7 +1,7 @@
 /**
  * The newest work directory formats that each release can open. A test compares the current values with the daemons'.
  */
-import { compareVersions, FIRST_RELEASE } from '../../base/release.js';
+import { compareVersions, FIRST_RELEASE, isBuildOf } from '../../base/release.js';
 
 export interface StorageFormatVersions {
   /** Format of the master's registry. It is raised by the first write that the previous format cannot store. */
@@ -20,6 +20,7 @@ const EARLIER = [
   { release: FIRST_RELEASE, commit: '650408f', registry: 3, checkpoint: 2 },
   BEFORE_SECRETS,
   { release: '0.2.0+142d5a1', commit: '142d5a1', registry: 5, checkpoint: 3 },
+  { release: '0.3.0+84104da', commit: '84104da', registry: 6, checkpoint: 3 },
 ] as const;
 
 /** The versions of the earlier releases, newest first. */
@@ -33,21 +34,21 @@ export function isDowngrade(version: string, target: string): boolean {
 
 /** Returns the formats of `version`, or undefined if it is newer than `own` and therefore unknown. */
 export function storageFormatsForVersion(version: string, own: string): StorageFormatVersions | undefined {
-  // Other builds with the same version number were made after the release.
+  // A version without a commit names its last release. Builds of other commits were made after the release.
   const earlier =
     compareVersions(version, FIRST_RELEASE) < 0
       ? EARLIER[0]
-      : EARLIER.find((one) => version === one.release || hasCommit(version, one));
+      : EARLIER.findLast((one) => isBuildOf(one.release, version) || hasCommit(version, one));
   return earlier ?? (compareVersions(numbersOf(version), numbersOf(own)) <= 0 ? CURRENT_STORAGE_FORMATS : undefined);
 }
 
 /**
- * Returns the feature level of a master version. For an earlier release it equals the registry format number. For the
- * current or a newer release it is infinity.
+ * Returns the feature level of a master version, which equals its registry format number. It is infinity for a release
+ * that has every feature of this one.
  */
 export function featureLevelOfVersion(version: string, own: string): number {
-  const formats = storageFormatsForVersion(version, own) ?? CURRENT_STORAGE_FORMATS;
-  return formats === CURRENT_STORAGE_FORMATS ? Number.POSITIVE_INFINITY : formats.registry;
+  const { registry } = storageFormatsForVersion(version, own) ?? CURRENT_STORAGE_FORMATS;
+  return registry < CURRENT_STORAGE_FORMATS.registry ? registry : Number.POSITIVE_INFINITY;
 }
 
 function hasCommit(version: string, { commit }: { readonly commit: string }): boolean {
