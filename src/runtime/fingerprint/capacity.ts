@@ -26,10 +26,11 @@ export interface MachineCapacity {
   readonly gpus?: number | undefined;
 }
 
-/** The CPUs and memory (MB) that the agent previously advertised. */
+/** The CPUs, memory (MB) and disk space (MB) that the agent previously advertised. An absent value is detected. */
 export interface AdvertisedResources {
-  readonly cpus: number;
-  readonly mem: number;
+  readonly cpus?: number;
+  readonly mem?: number;
+  readonly disk?: number;
 }
 
 /** Returns the CPUs available to tasks, which may be fractional. */
@@ -42,8 +43,8 @@ export function usableMemBytes({ limits, memTotalBytes }: MachineCapacity): numb
 }
 
 /**
- * Returns detected resources by name, in --resources syntax. Previously advertised values (`advertised`) are retained while
- * the host can provide them.
+ * Returns detected resources by name, in --resources syntax. Previously advertised CPUs and memory are retained while the
+ * host can provide them. Disk space is always retained, because file systems such as ZFS report a size that fluctuates.
  */
 export function detectedResourceTextByName(
   capacity: MachineCapacity,
@@ -56,7 +57,7 @@ export function detectedResourceTextByName(
       'mem',
       String(retainIfFits(advertised?.mem, offeredMemMb(memTotalBytes)) ?? offeredMemMb(usableMemBytes(capacity))),
     ],
-    ['disk', String(offeredDiskMb(capacity.workDirDiskBytes))],
+    ['disk', String(advertised?.disk ?? offeredDiskMb(capacity.workDirDiskBytes))],
     ['ports', DEFAULT_PORTS],
     ...(gpus === 0 ? [] : [['gpus', String(gpus)] as const]),
   ]);

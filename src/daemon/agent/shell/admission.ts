@@ -1,7 +1,7 @@
 /**
- * Decides which AgentInfo a restarted agent registers with. Detected CPUs and memory can change on the same hardware,
- * because cgroup limits change and older versions ignored them. The agent then warns and keeps its registered values as
- * long as the host has them, because refusing to start would leave its tasks unmanaged.
+ * Decides which AgentInfo a restarted agent registers with. Detected resources can change on the same machine, when
+ * cgroup limits change or a file system is resized. The agent then warns and keeps its registered values, because
+ * refusing to start would leave its tasks unmanaged.
  */
 import type { Logger } from '../../../base/system/logger.js';
 import { Resources } from '../../../offers/resources/resources.js';
@@ -35,7 +35,10 @@ export async function decideAgentIdentity({
   logger,
   state,
 }: AgentIdentityOptions): Promise<AgentIdentityDecision> {
-  const agentInfo = await describe();
+  const detected = await describe();
+  // Reservations outlive the agent id, and must fit even if the disk has shrunk.
+  const reservedDisk = amountsOf(state).disk;
+  const agentInfo = amountsOf(detected).disk < reservedDisk ? await describe({ disk: reservedDisk }) : detected;
   const before = state.agent?.agent_info;
   if (before?.id === undefined) return { agentInfo, isNewAgent: false };
   const { hostname, port, reconfigurationPolicy = 'equal' } = config;
@@ -45,16 +48,21 @@ export async function decideAgentIdentity({
   if (changes.length === 0) return { agentInfo, isNewAgent: false };
   const agentId = before.id.value;
   const isSameBoot = state.agent?.boot_id === bootId;
-  const hasMore = findChanges(agentInfo, 'additive').length === 0;
+  const isAddition = (after: mesos.AgentInfo) => findChanges(after, 'additive').length === 0;
   // Keep the id if possible, because frameworks locate their volumes by it.
-  if (isSameBoot || (state.resources.length > 0 && !hasMore)) {
-    const asRegistered = await describe(registeredValuesOf(before));
-    if (findChanges(asRegistered).length === 0) {
+  if (isSameBoot || state.resources.length > 0) {
+    const registered = amountsOf(before);
+    const withSameDisk = await describe({ disk: registered.disk });
+    // CPUs and memory that were added across a reboot are offered, even if that needs a new id.
+    const candidates =
+      isSameBoot || !isAddition(withSameDisk) ? [withSameDisk, await describe(registered)] : [withSameDisk];
+    const compatible = candidates.find((candidate) => findChanges(candidate).length === 0);
+    if (compatible !== undefined) {
       logger.warn(
         { agentId, changes },
-        `detected resources changed, but the agent keeps offering its registered resources; ${adviceFor(hasMore, checkpointDir)}`,
+        `detected resources changed, but the agent keeps offering its registered resources; ${adviceFor(isAddition(agentInfo), checkpointDir)}`,
       );
-      return { agentInfo: asRegistered, isNewAgent: false };
+      return { agentInfo: compatible, isNewAgent: false };
     }
   }
   if (isSameBoot) throw incompatibleConfigError(changes, reconfigurationPolicy, checkpointDir);
@@ -71,7 +79,11 @@ function adviceFor(hasMore: boolean, checkpointDir: string): string {
     : `capacity has decreased: to offer the lower amount, drain the agent, stop it and delete ${checkpointDir}, which discards its reservations and volume records`;
 }
 
-function registeredValuesOf({ resources }: mesos.AgentInfo): AdvertisedResources {
-  const registered = Resources.of(resources ?? []);
-  return { cpus: registered.scalar('cpus'), mem: registered.scalar('mem') };
+function amountsOf({
+  resources,
+}: {
+  readonly resources?: readonly mesos.Resource[] | undefined;
+}): Required<AdvertisedResources> {
+  const all = Resources.of(resources ?? []);
+  return { cpus: all.scalar('cpus'), mem: all.scalar('mem'), disk: all.scalar('disk') };
 }
