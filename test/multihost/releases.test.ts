@@ -438,7 +438,8 @@ describe('after a fault', SLOW, () => {
     }
     await registry.stop();
     const before = await shop.tasks('web');
-    expect(await shop.deploy(0, services, {}, '--pull')).toContain('keeps the digest');
+    expect(await shop.deploy(6, services, {}, '--pull')).toContain('cannot pull');
+    await shop.deploy(0, services);
     await shop.deploy(2, { web: nginx('nginx:3') });
     expect(await shop.tasks('web')).toEqual(before);
     await shop.run('restart');

@@ -34,7 +34,7 @@ export interface WorkloadToPin {
 }
 
 export interface PinOptions {
-  /** True to resolve pinned tags again. */
+  /** True to resolve pinned tags again. The request then fails instead of keeping an image that may be outdated. */
   readonly pull: boolean;
   /** True for a plan, which queries the registries to warn about pinned tags that have moved. */
   readonly isPlan: boolean;
@@ -65,6 +65,8 @@ interface Decision {
   readonly image?: ResolvedImage | undefined;
   readonly warning?: string | undefined;
   readonly error?: string | undefined;
+  /** True if the error is an outage of the registry or the agents, so that the same request can succeed later. */
+  readonly isTemporary?: boolean;
 }
 
 /** Time limit for a request's image lookups. It is below the 30 s that clients and standbys wait for a response. */
@@ -82,8 +84,8 @@ const lookups = new WeakMap<
 >();
 
 /**
- * Resolves the workloads' images to digests. Throws BAD_INPUT with the path of every unusable image. Skips workloads
- * that the caller may not run, which authorization refuses later.
+ * Resolves the workloads' images to digests. Throws BAD_INPUT with the path of every unusable image, or REFUSED if all
+ * errors are temporary. Skips workloads that the caller may not run, which authorization refuses later.
  */
 export async function pinImages(
   request: ApiRequest,
@@ -100,8 +102,11 @@ export async function pinImages(
   };
   const decisions = await Promise.all(workloads.map(decideAll));
   const all = decisions.flat();
-  const errors = all.flatMap(({ at, error }) => (error === undefined ? [] : { at, why: error }));
-  if (errors.length > 0) throw invalidFieldsError(errors);
+  const errors = all.flatMap(({ at, error, isTemporary }) =>
+    error === undefined ? [] : { at, why: error, isTemporary },
+  );
+  if (errors.length > 0)
+    throw invalidFieldsError(errors, errors.every(({ isTemporary }) => isTemporary) ? 'REFUSED' : 'BAD_INPUT');
   return {
     digests: decisions.map((own) =>
       Object.fromEntries(own.flatMap(({ digest, name }) => (digest ? [[name, digest]] : []))),
@@ -175,12 +180,20 @@ function decideByAnswer(image: ResolvedImage, workload: WorkloadToPin, use: Imag
   if (outcome === 'FOUND') return { digest, image };
   const spec = runnableOf(workload);
   const secret = buildImageCall(spec, use).pull_secret?.name;
-  const isDoubtful = mayFetchLogin(spec) || options.pendingSecrets?.some(({ name }) => name === secret) === true;
+  const awaitsSecret = options.pendingSecrets?.some(({ name }) => name === secret) === true;
+  const isDoubtful = mayFetchLogin(spec) || awaitsSecret;
   const pin = digestOf(workload.pinned, use.name);
   // Outside a project, ignore a registry's refusal if an agent has the image cached, because it may have been built
   // there.
   const isRefused = outcome === 'REFUSED' && (options.isProject || !isCached);
   if (!isDoubtful && (isRefused || (options.isProject && pin === undefined && !isCached))) return { error: message };
+  // A tag whose login is a fetched file is always refused here, so it can never be pinned.
+  const keptDigest = pin ?? (outcome === 'REFUSED' && mayFetchLogin(spec) ? undefined : digest);
+  if (options.pull && keptDigest !== undefined && !awaitsSecret)
+    return {
+      error: `cannot pull ${use.name}: ${message}. Try again, or deploy without --pull to use the digest ${shortDigest(keptDigest)}`,
+      isTemporary: outcome !== 'REFUSED',
+    };
   if (pin !== undefined)
     return { digest: pin, warning: `${use.name} keeps the digest ${shortDigest(pin)}: ${message}` };
   if (digest !== undefined && outcome !== 'REFUSED' && !workload.isUnchanged)

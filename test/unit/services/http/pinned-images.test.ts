@@ -148,11 +148,43 @@ describe('an app', () => {
     expect(launched()).toEqual([image]);
   });
 
-  it('keeps its pin if the registry is down during a pull', async () => {
+  const cached = { is_cached: true, digest: A };
+  const fetches = { fetch: ['file:///etc/docker.tar.gz'] };
+
+  it.each<[ResolvedImage, object, object, string]>([
+    [DOWN, {}, {}, 'REFUSED'],
+    [{ outcome: 'NO_AGENT' }, {}, {}, 'REFUSED'],
+    [{ ...DOWN, ...cached }, {}, { skip_images: true }, 'REFUSED'],
+    [{ ...REFUSED, ...cached }, {}, {}, 'BAD_INPUT'],
+    [{ ...REFUSED, ...cached }, {}, { skip_images: true }, 'BAD_INPUT'],
+    [{ ...REFUSED, ...cached }, fetches, {}, 'BAD_INPUT'],
+  ])('fails a pull that ends in %j, and changes nothing (%j, %j)', async (answer, keys, options, code) => {
+    const { app, deploy, launched, resolve } = await start();
+    await deploy({ ...WEB, ...keys }, options);
+    const before = app();
+    resolve.mockResolvedValue(answer);
+    expect((await deploy({ ...WEB, ...keys, instances: 2 }, { pull: true })).error).toMatchObject({
+      code,
+      details: { fields: [{ path: ['documents', 0, 'image'] }] },
+    });
+    expect([app(), launched().length]).toEqual([before, 1]);
+  });
+
+  it.each<[ResolvedImage, object]>([
+    [{ ...REFUSED, is_cached: true }, {}],
+    [{ ...REFUSED, ...cached }, fetches],
+  ])('only warns in a pull of an image that can never be pinned (%j, %j)', async (answer, keys) => {
+    const { deploy, launched, resolve } = await start();
+    resolve.mockResolvedValue(answer);
+    expect((await deploy({ ...WEB, ...keys }, { pull: true })).warnings).toHaveLength(1);
+    expect(launched()).toEqual(['web:1']);
+  });
+
+  it('with pull: always keeps its pin if the registry is down', async () => {
     const { deploy, resolve } = await start();
-    await deploy(WEB);
+    await deploy({ ...WEB, ...ALWAYS });
     resolve.mockResolvedValue({ ...DOWN, is_cached: true, digest: B });
-    expect(await deploy(WEB, { pull: true })).toMatchObject({
+    expect(await deploy({ ...WEB, ...ALWAYS })).toMatchObject({
       changes: [{ change: 'none' }],
       warnings: [{ message: 'web:1 keeps the digest aaaaaaaaaaaa: the registry is down' }],
     });
@@ -282,10 +314,12 @@ it.each<[ResolvedImage, object, Partial<PinOptions>, RegExp]>([
   [found(), PINNED, { isPlan: true }, /^$/],
   [CACHED, PINNED, { isPlan: true }, /^$/],
   [found(B), { isUnchanged: true }, { isPlan: true }, /^$/],
-  [DOWN, PINNED, { pull: true }, /keeps the digest/],
+  [DOWN, PINNED, { pull: true }, /REFUSED/],
+  [REFUSED, PINNED, { pull: true, pendingSecrets: [{ name: 'login' }] }, /keeps the digest/],
   [REFUSED, PINNED, { pull: true }, /BAD_INPUT/],
-  [CACHED, {}, { pull: true }, /from an agent's cache/],
-  [CACHED, { isUnchanged: true }, { pull: true }, /is not pinned/],
+  [CACHED, {}, {}, /from an agent's cache/],
+  [CACHED, {}, { pull: true }, /REFUSED/],
+  [CACHED, { isUnchanged: true }, { pull: true }, /REFUSED/],
   [REFUSED, {}, { pendingSecrets: [{ name: 'login' }] }, /is not pinned/],
   [REFUSED, {}, { pendingSecrets: [{ name: 'other' }] }, /BAD_INPUT/],
   [REFUSED, {}, { pendingImages: [{ name: 'web:1', ports: [] }] }, /^$/],
