@@ -223,8 +223,9 @@ step(
       expect(converted).toContain('containerPort: 5432');
       expect(converted).not.toContain('horse');
       // Marathon's format has no shared volumes.
-      const { stderr } = await cluster.run('ann', ['app', 'deploy', write('converted.yaml', converted)]);
-      expect(stderr).toContain('would hide the data of the shared volume shop:data');
+      const { stderr } = await cluster.run('ann', ['app', 'deploy', write('converted.yaml', converted), '--dry-run']);
+      expect(stderr).toContain('shop/db: ');
+      expect(stderr).not.toMatch(/would hide|sharedVolumes|volume data/);
     }),
   SLOW,
 );

@@ -61,6 +61,7 @@ export {
   ANONYMOUS_VOLUME_PREFIX,
   COMPOSE_PROJECT_LABEL,
   isGitPlaceholder,
+  isImpliedVolume,
   LOCAL_VOLUME_PREFIX,
   projectNameOf,
 } from '../spec/project-spec.js';

@@ -95,6 +95,11 @@ export class ApiRequest {
     return this.exchange.header('mesoctl-pods') === 'as-apps';
   }
 
+  /** Whether the client is a command of 0.3.0 or earlier. These versions send the same headers. */
+  get isEarlierCommand(): boolean {
+    return this.treatsPodsAsApps && this.exchange.header('mesoctl-volumes') !== 'shared';
+  }
+
   /** The author and message of the change, for the app's history. */
   get note(): ChangeAuthorAndMessage {
     const message = decodeChangeMessage(this.exchange.header(CHANGE_MESSAGE_HEADER));

@@ -10,12 +10,7 @@ import type { AppDocument, ProjectDocument, ServiceDocument } from '../spec/nati
 import { mapPortPrivacy } from '../spec/native/ports.js';
 import { toNativeDocument } from '../spec/native/print-document.js';
 import { compact, type Json, valueAt } from '../spec/native/request-draft.js';
-import {
-  ANONYMOUS_VOLUME_PREFIX,
-  COMPOSE_PROJECT_LABEL,
-  isGitPlaceholder,
-  LOCAL_VOLUME_PREFIX,
-} from '../spec/project-spec.js';
+import { COMPOSE_PROJECT_LABEL, isGitPlaceholder, isImpliedVolume } from '../spec/project-spec.js';
 import type { PlannedObject } from './plan-state.js';
 
 const UNLIMITED_GRACE = { grace: 'unlimited' };
@@ -46,18 +41,17 @@ export function isDeferred(name: string, planned: PlannedObject, releases: reado
  * 0.3.0 add.
  */
 export function forEarlierScheduler(project: ProjectDocument): ProjectDocument {
-  const services = mapValues(project.services, (service, name) =>
-    service.labels?.[COMPOSE_PROJECT_LABEL] === undefined ? service : withoutNewRules(name, service),
+  const services = mapValues(project.services, (service) =>
+    service.labels?.[COMPOSE_PROJECT_LABEL] === undefined ? service : withoutNewRules(service),
   );
   return { ...project, services, volumes: filterEntries(project.volumes, (_, name) => !isImpliedVolume(name)) };
 }
 
-function withoutNewRules(name: string, service: ServiceDocument): ServiceDocument {
-  const { files, hostname, read_only: _readOnly, restart: _restart, volumes, ...others } = service as AppDocument;
+function withoutNewRules(service: ServiceDocument): ServiceDocument {
+  const { files, read_only: _readOnly, restart: _restart, volumes, ...others } = service as AppDocument;
   return compact({
     ...others,
     ...(service.kind === 'job' && { groups: undefined, init: undefined }),
-    hostname: hostname === name || hostname?.includes(INSTANCE_PLACEHOLDER) ? undefined : hostname,
     files: filterEntries(files, ({ directory }) => directory !== true),
     volumes: filterEntries(volumes, (volume) =>
       typeof volume === 'string' ? !isImpliedVolume(volume) : !volume.tmpfs && !isImpliedVolume(volume.name ?? ''),
@@ -73,15 +67,17 @@ function essenceOf(name: string, spec: AppSpec | JobSpec): Json {
   const {
     files,
     health,
+    hostname,
     labels,
     marathon = {},
     rollout: _rollout,
     ...others
-  } = withoutNewRules(name, toNativeDocument(spec)) as AppDocument;
+  } = withoutNewRules(toNativeDocument(spec)) as AppDocument;
   const { container, dependencies: _dependencies, ...foreign } = marathon;
   const parameters = (valueAt(container, ['docker', 'parameters']) ?? []) as readonly Json[];
   return {
     ...others,
+    hostname: hostname === name || hostname?.includes(INSTANCE_PLACEHOLDER) ? undefined : hostname,
     ports: mapPortPrivacy(others.ports, () => undefined),
     labels: filterEntries(labels, (_, key) => !key.startsWith('mesoctl.compose.')),
     files: mapValues(
@@ -95,10 +91,6 @@ function essenceOf(name: string, spec: AppSpec | JobSpec): Json {
       container: { ...(container as Json), docker: valueAt(container, ['docker', 'privileged']) },
     },
   };
-}
-
-function isImpliedVolume(name: string): boolean {
-  return name.startsWith(LOCAL_VOLUME_PREFIX) || name.startsWith(ANONYMOUS_VOLUME_PREFIX);
 }
 
 function filterEntries<Value>(

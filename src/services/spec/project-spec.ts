@@ -81,3 +81,8 @@ export const ANONYMOUS_VOLUME_PREFIX = 'anonymous.';
 export function isGitPlaceholder(path: string): boolean {
   return /\/\.(gitkeep|gitignore|keep)$/.test(path);
 }
+
+/** Whether the volume comes from a local directory or an anonymous volume of a Compose file. */
+export function isImpliedVolume(name: string): boolean {
+  return name.startsWith(LOCAL_VOLUME_PREFIX) || name.startsWith(ANONYMOUS_VOLUME_PREFIX);
+}

@@ -319,6 +319,7 @@ export class SchedulerConnection {
       headers: {
         Accept: 'application/json',
         'Mesoctl-Pods': 'as-apps',
+        'Mesoctl-Volumes': 'shared',
         ...(json === undefined ? {} : { 'Content-Type': 'application/json' }),
         ...(isChange(request) && message !== undefined
           ? { [CHANGE_MESSAGE_HEADER]: encodeChangeMessage(message) }

@@ -15,6 +15,7 @@ import { appStatusOf } from '../../core/read/problems.js';
 import { findOwningProject } from '../../core/read/projects.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../../core/read/secret-reports.js';
 import { findReachableEndpoint } from '../../placement/task/task-addresses.js';
+import { namedMountsOf, withEarlierVolumes } from '../../spec/apps/compose-volumes.js';
 import { haveSameTasks, isDeepEqual } from '../../spec/configuration.js';
 import { mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import type { ApiRequest } from '../api-request.js';
@@ -22,7 +23,7 @@ import { forEachInTimeSlices, toJsonArrayInTimeSlices } from '../in-slices.js';
 import { appNotFoundReply, ErrorReply, jsonReply, type Reply } from '../reply.js';
 import { routeFeedOf } from './route-feed.js';
 
-export async function listApps({ query, permissions, services }: ApiRequest): Promise<Reply> {
+export async function listApps({ isEarlierCommand, query, permissions, services }: ApiRequest): Promise<Reply> {
   const { view } = services;
   const apps = [...view.apps.values()].filter(({ spec }) => permissions.maySee(spec));
   const first = query.get('first');
@@ -33,7 +34,13 @@ export async function listApps({ query, permissions, services }: ApiRequest): Pr
   // If an app has exactly the id in `prefer`, return only that app. A client that resolves a name then needs no others.
   const preferred = query.get('prefer');
   const exact = apps.find(({ spec }) => spec.id === preferred);
-  const write = (app: App) => [buildAppReport(view, app)];
+  const write = (app: App) => {
+    const report = buildAppReport(view, app);
+    // The command of 0.2.0 compares a file with the report of `showApp` only if the list shows `files`. The volumes
+    // cannot be added here instead, because the command of 0.3.0 would restore backups into them.
+    const needsDetails = isEarlierCommand && namedMountsOf(app.spec).length > 0;
+    return [needsDetails ? { ...report, spec: { ...report.spec, files: report.spec.files ?? {} } } : report];
+  };
   return {
     status: 200,
     body: await toJsonArrayInTimeSlices(exact ? [exact] : apps, write, { before: '{"apps":[', after: ']}' }),
@@ -65,7 +72,7 @@ async function firstApps(
   };
 }
 
-export function showApp({ permissions, services }: ApiRequest, id: string): Reply {
+export function showApp({ isEarlierCommand, permissions, services }: ApiRequest, id: string): Reply {
   const { view } = services;
   const app = view.apps.get(id);
   if (app === undefined || !permissions.maySee(app.spec)) return appNotFoundReply(id);
@@ -75,7 +82,10 @@ export function showApp({ permissions, services }: ApiRequest, id: string): Repl
   const routes = app.spec.routes && routeFeedOf(services).report(permissions, id).routes;
   return jsonReply({
     ...buildAppReport(view, app, now),
-    spec: app.spec,
+    // The command of 0.2.0 refuses to deploy a named volume to a running app that reports no persistent volume.
+    spec: isEarlierCommand
+      ? withEarlierVolumes(app.spec, (volume) => view.sharedVolumeOf(volume).current?.size ?? 1)
+      : app.spec,
     instances: buildInstanceReports(view, app, now),
     targets: reportTargets(view, app),
     heldInstance: findHeldInstance(view, app, now),

@@ -32,6 +32,7 @@ import { type FieldError, SpecErrors } from '../spec-errors.js';
 import { type OnWarnings, unknownKeyWarnings } from '../warnings.js';
 import { resolveAppRoles } from './app-roles.js';
 import { completeApp } from './complete-app.js';
+import { inheritSharedVolumes } from './compose-volumes.js';
 import { convertDeprecatedFields } from './deprecated-fields.js';
 import { withoutStatusKeys } from './status-keys.js';
 import { keepStoredForm } from './stored-form.js';
@@ -61,11 +62,14 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   const { app, errors } = convertDeprecatedFields(read);
   const isMerged = isPartial && existing !== undefined;
   // Keep the stored shared volumes unless the request sets the key, because Marathon clients never see it.
-  const { sharedVolumes } = (json as AppJson).sharedVolumes === undefined ? ((existing ?? {}) as AppJson) : app;
-  const merged = { ...(isMerged && inheritedFields(app, existing)), ...app, sharedVolumes };
+  const shared =
+    (json as AppJson).sharedVolumes === undefined
+      ? inheritSharedVolumes(app, existing)
+      : { fields: { sharedVolumes: app.sharedVolumes }, warnings: [] };
+  const merged = { ...(isMerged && inheritedFields(app, existing)), ...app, ...shared.fields };
   const names = resolveScope(json, app, existing);
   const whole = names.scope === undefined ? merged : withScopeNetwork(merged, app.networks);
-  const isResident = requestsPersistentVolumes(whole) || Boolean(sharedVolumes?.length);
+  const isResident = requestsPersistentVolumes(whole) || Boolean(whole.sharedVolumes?.length);
   const { role, roles } = resolveAppRoles(absoluteId(id, base), whole, {
     enforceRole,
     existing,
@@ -110,7 +114,11 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
     ...(existing ? validateResidentChange(spec, existing, options.isService) : []),
   ];
   if (all.length > 0) return new SpecErrors('rule', all);
-  options.onWarnings?.([...unknownKeyWarnings(withoutStatusKeys(json as object), read), ...appWarnings(read, spec)]);
+  options.onWarnings?.([
+    ...unknownKeyWarnings(withoutStatusKeys(json as object), read),
+    ...appWarnings(read, spec),
+    ...shared.warnings,
+  ]);
   return keepStoredForm(withAutoscaledCount(spec, existing), existing);
 }
 
