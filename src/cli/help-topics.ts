@@ -64,6 +64,7 @@ export const ENVIRONMENT: readonly EnvironmentVariableHelp[] = [
     meaning: 'context to use, unless --context or --master is given',
     flags: ['context'],
   },
+  { name: 'MESOCTL_COMPOSE_RULES', meaning: '0.2.0 gives app deploy the rules of that version', flags: ['prune'] },
   { name: 'MESOCTL_ID_TOKEN', meaning: 'identity token of a CI job, for login --ci', flags: ['ci'] },
   {
     name: 'MESOCTL_TOKEN_FILE',

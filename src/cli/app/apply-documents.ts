@@ -13,13 +13,14 @@ import type { AppReport } from '../../services/api/reports.js';
 import type { SourceDocument } from '../../views/operations/parse-definitions.js';
 import { submitDocuments } from '../../views/operations/submit-documents.js';
 import { replaceControlChars } from '../../views/text/width.js';
+import type { DeployRules } from '../args/deploy-rules.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { formatAppUrls } from '../route/route-messages.js';
 import { type ServicesSession, type ServicesSessionFlags, send } from '../services/services-session.js';
 import { appToJson, type Change, changeToJson } from './app-json.js';
 import { waitForChanges } from './rollout/wait-for-changes.js';
 
-export interface AppDeployFlags extends ServicesSessionFlags {
+export interface AppDeployFlags extends ServicesSessionFlags, DeployRules {
   readonly detach: boolean;
   readonly force: boolean;
   readonly 'dry-run': boolean;
@@ -31,6 +32,10 @@ export type AppliedChange = ApplyResponse['changes'][number];
 /** Wraps a document built or edited with flags. It has no source file, so its errors and warnings cite only the key. */
 export function documentOfFlags(value: SourceDocument['value']): SourceDocument {
   return { value, locate: (at, why) => formatWarning({ at, why }) };
+}
+
+export function applyOptionsOf({ force, hasEarlierRules, pull }: DeployRules & Pick<ApplyRequest, 'force' | 'pull'>) {
+  return { force, pull, ...(hasEarlierRules && !pull && { skip_images: true }) };
 }
 
 export function planDocuments(
@@ -74,17 +79,20 @@ export function printChanges(
 /** Calls `apply`, waits for the apps unless `detach` is set, and returns the exit status. */
 export async function applyAndWait(
   session: ServicesSession,
-  { detach }: Pick<AppDeployFlags, 'detach'>,
+  { detach, hasEarlierRules = false }: Pick<AppDeployFlags, 'detach' | 'hasEarlierRules'>,
   apply: () => Promise<readonly AppliedChange[]>,
 ): Promise<number> {
   const interrupts = new InterruptSignalListener(1);
   const { cluster, console } = session;
   try {
     // Unchanged apps are awaited too, so that repeating an interrupted or failed command does not report success.
-    const apps = (await apply()).filter(({ kind }) => kind === 'app');
+    const apps = (await apply()).filter(
+      ({ deployment, kind }) => kind === 'app' && (!hasEarlierRules || deployment !== undefined),
+    );
     const sent = apps.find(({ change }) => change !== 'none')?.deployment;
     if (detach && sent !== undefined) console.printMessage(`Accepted as deployment ${sent}. See: mesoctl app list`);
     return await waitForChanges({ session, interrupts, timeoutMs: cluster.timeoutMs }, detach ? [] : apps, {
+      areIndependent: hasEarlierRules,
       onSettled({ change: { name }, isPaused, report, span }) {
         if (isPaused) return;
         const next = describeNextStep(name, report);

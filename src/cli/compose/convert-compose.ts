@@ -10,12 +10,14 @@ import { replaceControlChars } from '../../views/text/width.js';
 import { validateRole } from '../../wire/validation/roles.js';
 import type { DefinitionSource } from '../app/definition-files.js';
 import { invalidFlagError } from '../args/bad-flag.js';
+import type { DeployRules } from '../args/deploy-rules.js';
+import { type ChangedRule, findChangedRules } from './changed-rules.js';
 import { convertProject } from './convert-project.js';
 import { type Diagnostic, Diagnostics } from './diagnostics.js';
 import { type Project, readProject } from './project.js';
 import { type EnvFileGroups, listEnvFiles, readVariables } from './user-files.js';
 
-export interface ComposeFlags {
+export interface ComposeFlags extends DeployRules {
   readonly project?: string | undefined;
   readonly profile?: readonly string[] | undefined;
   readonly 'env-file'?: readonly string[] | undefined;
@@ -56,6 +58,9 @@ export interface ComposeConversion {
   readonly warnings: readonly string[];
   /** Converts the project by the rules of 0.2.0 (`hasEarlierRules`), for deployment as separate apps and jobs. */
   readonly earlierDocument?: () => SourceDocument['value'];
+  readonly changedRules?: readonly ChangedRule[];
+  /** Maps each volume that the document calls by its `name` to its key in the Compose file. */
+  readonly volumeKeys?: ReadonlyMap<string, string>;
   readonly notes: readonly ComposeNote[];
   /** The base directory for relative paths in the services' `build` settings. */
   readonly directory: string;
@@ -98,17 +103,19 @@ export function convertCompose(
   const invalidRole = flags.role === undefined ? undefined : validateRole(flags.role);
   if (invalidRole !== undefined) throw invalidFlagError('--role', invalidRole.message);
   const { directory = '.', file, isPiped = false, searchedFrom = directory } = sources[0] ?? {};
-  const envFiles = chooseEnvFiles(flags, environment, [searchedFrom, directory]);
+  const { hasEarlierRules } = flags;
+  const envFiles = chooseEnvFiles(flags, hasEarlierRules ? {} : environment, [searchedFrom, directory]);
   const options = {
-    ...{ name: flags.project, profiles: flags.profile, envFiles },
+    ...{ name: flags.project, profiles: flags.profile, envFiles, hasEarlierRules },
     ...{ environment: toMap(environment), directory: resolve(directory), isPiped, prefersBuild: flags.build },
   };
   const report = new Diagnostics();
   const project = readProject(sources, options, report);
   const { allServices, composeName, name, services } = project;
-  const { document, readValues, sourceOf } = convertProject(project, flags.role, report);
+  const { document, readValues, sourceOf, volumeKeys } = convertProject(project, flags.role, report);
   const secrets = readValues();
-  if (services.length > 0) {
+  // By the earlier rules, the services are validated as separate apps and jobs, which share no volumes.
+  if (services.length > 0 && !hasEarlierRules) {
     const { errors, warnings } = parseDefinitionDocument(document, () => undefined);
     for (const { at, why } of errors) report.at(...sourceOf(at)).fail(why);
     for (const { at, why } of warnings) report.at(...sourceOf(at)).warn(why);
@@ -141,6 +148,8 @@ export function convertCompose(
     earlierDocument: () =>
       convertProject({ ...project, options: { ...options, hasEarlierRules: true } }, flags.role, new Diagnostics())
         .document,
+    changedRules: findChangedRules(project, document),
+    volumeKeys,
     ports: new Map(
       services.map(({ key, keys: { expose, ports = [] } }) => [
         key,

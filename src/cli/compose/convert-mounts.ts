@@ -20,7 +20,7 @@ type Mount = NonNullable<ComposeService['volumes']>[number] & {
   readonly report: Diagnostics;
   /** The absolute path of the source, if it is on the user's machine. */
   readonly local: string | undefined;
-  /** True if the service cannot have volumes, because it is global, has canaries or is autoscaled. */
+  /** True if local directories and anonymous volumes do not become volumes. `#statelessRemedy` has the reasons. */
   readonly isStateless: boolean;
 };
 
@@ -33,8 +33,6 @@ const MAX_VOLUME_NAME_LENGTH = 63;
 const FILE_NAME = /[^/]\.[a-z]{2,5}$/;
 /** Omits the name, because `environment: $NAME` is a common mistake that puts the value in its place. */
 const UNSET_VARIABLE = 'the variable that "environment" names is not set: export it, or set it in .env';
-const STATELESS_REMEDY =
-  'a service that is global, autoscaled or has canaries has no volumes, so mount an absolute path of the agent';
 const BIND_REMEDY = 'Use a named volume for data, or an absolute path of the agent';
 
 /**
@@ -44,6 +42,8 @@ const BIND_REMEDY = 'Use a named volume for data, or an absolute path of the age
 export class MountConverter {
   /** The project's volumes by name. `source` identifies the data, and `report` is where it is declared. */
   readonly volumes = new Map<string, { readonly keys: Json; readonly source: string; readonly report: Diagnostics }>();
+  /** The keys of the volumes that have a `name`, by that name. It omits those that 0.2.0 cannot have created. */
+  readonly volumeKeys = new Map<string, string>();
   readonly #project: Project;
   readonly #mounts: ReadonlyMap<Service, readonly Mount[]>;
   /** The mounts of local directories, including those that do not exist. */
@@ -89,6 +89,12 @@ export class MountConverter {
     return { volumes: Object.fromEntries(volumes), files: Object.fromEntries(files) };
   }
 
+  get #statelessRemedy(): string {
+    return this.#project.options.hasEarlierRules
+      ? 'the rules of 0.2.0 create no volume for it, so use a named volume'
+      : 'a service that is global, autoscaled or has canaries has no volumes, so mount an absolute path of the agent';
+  }
+
   #isVolume({ isStateless, local: path }: Mount): boolean {
     if (isStateless || path === undefined || typeOfPath(path) === 'file') return false;
     return this.#directories.some(({ local = '', read_only }) => !read_only && isWithin(path, local));
@@ -118,7 +124,8 @@ export class MountConverter {
       return printTmpfs({ [target]: { sizeBytes: tmpfs?.size, mode: tmpfs?.mode } })?.[target] as Json;
     if (type === 'volume' && source !== '') return this.#namedVolume(mount, context);
     if (type === 'volume') {
-      if (mount.isStateless) return report.warn(`the data in ${target} is lost at each restart: ${STATELESS_REMEDY}`);
+      if (mount.isStateless)
+        return report.warn(`the data in ${target} is lost at each restart: ${this.#statelessRemedy}`);
       const name = toVolumeName(ANONYMOUS_VOLUME_PREFIX, key + target);
       return this.#declare(name, key + target, { per_instance: kind === 'app' || undefined }, context, report);
     }
@@ -142,7 +149,7 @@ export class MountConverter {
       return report.fail(`${source} does not exist: create it, or correct the path`);
     if (type !== 'file' && !isVolume && !read_only)
       report[type === undefined ? 'fail' : 'warn'](
-        `the service cannot write to ${source}: ${STATELESS_REMEDY}, or add :ro`,
+        `the service cannot write to ${source}: ${this.#statelessRemedy}, or add :ro`,
       );
     else if (type === undefined && (!isVolume || FILE_NAME.test(source)))
       report.warn(`${source} does not exist, so the service gets an empty directory, as under Docker. Create it first`);
@@ -189,6 +196,7 @@ export class MountConverter {
       fill: mount.volume?.nocopy ? false : undefined,
       ...keys,
     };
+    if (name !== implied && !('per_instance' in keys)) this.volumeKeys.set(name, source);
     return this.#declare(name === implied ? source : name, name, own, context, definition);
   }
 
@@ -218,6 +226,7 @@ export class MountConverter {
 function readMounts(service: Service, project: Project, root: Diagnostics): readonly Mount[] {
   const { keys, name } = service;
   const isStateless =
+    project.options.hasEarlierRules ||
     instancesOf(service) === 'all' ||
     Boolean(valueAt(keys[EXTENSION_KEY], ['rollout', 'canary']) || valueAt(keys[EXTENSION_KEY], ['instances', 'max']));
   const { directory, environment, isPiped } = project.options;

@@ -54,7 +54,12 @@ export function convertProject(project: Project, role: string | undefined, root:
     if (valueAt(project.overrides, at.slice(0, 2)) !== undefined) return [EXTENSION_KEY, ...at];
     return (section === 'volumes' && mounts.volumes.get(String(name))?.report.path) || at;
   };
-  return { document, sourceOf, readValues: () => readSecrets(own, Object.values(services), project, root) };
+  return {
+    document,
+    sourceOf,
+    volumeKeys: mounts.volumeKeys,
+    readValues: () => readSecrets(own, Object.values(services), project, root),
+  };
 }
 
 /** Returns the values of the project's own secrets that are in use, including those that `x-mesoctl` names. */
@@ -158,11 +163,11 @@ function convertContainer({ report, service: { keys } }: ServiceContext): Json {
  * writable volume, because programs such as RabbitMQ store their data under the host name. On the host network there is
  * no default.
  */
-function convertHostname({ report, service }: ServiceContext, volumes: Json): string | undefined {
+function convertHostname({ project, report, service }: ServiceContext, volumes: Json): string | undefined {
   const { hostname } = service.keys;
   if (hostname && !hostname.includes('_')) return hostname;
   if (hostname) report.at('hostname').note('a host name cannot contain "_", so it is used only as an alias');
-  if (!isInScope(service)) return undefined;
+  if (!isInScope(service) || project.options.hasEarlierRules) return undefined;
   const hasData = (Object.values(volumes) as Json[]).some(({ read_only, tmpfs }) => !read_only && !tmpfs);
   const name = service.key.slice(0, MAX_HOSTNAME_PREFIX).replace(/[.-]+$/, '');
   return hasData && service.kind === 'app' && instancesOf(service) === 1 ? name : `${name}-${INSTANCE_PLACEHOLDER}`;

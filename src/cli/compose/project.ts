@@ -8,6 +8,7 @@ import { findNearest } from '../../base/text/nearest.js';
 import type { Node } from '../../base/text/yaml.js';
 import { type FieldPath, isEmpty, toIdSegment, validateAppId } from '../../services/api/definitions.js';
 import type { DefinitionSource } from '../app/definition-files.js';
+import type { DeployRules } from '../args/deploy-rules.js';
 import {
   CONFIG_KEYS,
   type ComposeService,
@@ -26,7 +27,7 @@ import { childOf, expand, FileMerger } from './merge-files.js';
 import { type EnvFileGroups, readVariables } from './user-files.js';
 import { type Origin, originAt, originsIn, plainValueOf, readNode } from './yaml-values.js';
 
-export interface ProjectOptions {
+export interface ProjectOptions extends DeployRules {
   readonly name: string | undefined;
   readonly profiles: readonly string[] | undefined;
   /** The files with the variables for interpolation. */
@@ -38,8 +39,6 @@ export interface ProjectOptions {
   readonly isPiped: boolean;
   /** Also builds the services that have both `image` and `build`. */
   readonly prefersBuild?: boolean | undefined;
-  /** Converts `start_period`, ports and secret modes as 0.2.0 did, for deployment as separate apps and jobs. */
-  readonly hasEarlierRules?: boolean | undefined;
 }
 
 export interface Service {

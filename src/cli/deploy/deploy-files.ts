@@ -5,6 +5,7 @@ import type { Change } from '../app/app-json.js';
 import {
   applyAndWait,
   applyDocuments,
+  applyOptionsOf,
   planDocuments,
   printChanges,
   printRecords,
@@ -12,20 +13,22 @@ import {
 } from '../app/apply-documents.js';
 import { definitionsOf, isComposeSource, isProjectSource, readDefinitionSources } from '../app/definition-files.js';
 import { invalidFlagError } from '../args/bad-flag.js';
+import { readDeployRules } from '../args/deploy-rules.js';
 import { buildImages } from '../project/build-images.js';
 import type { ProjectDeployFlags } from '../project/deploy-project.js';
 import { withServicesSession } from '../services/services-session.js';
 
 /** Deploys the files and returns the exit status. */
-export async function deployFiles(paths: readonly string[], flags: ProjectDeployFlags): Promise<number> {
+export async function deployFiles(paths: readonly string[], given: ProjectDeployFlags): Promise<number> {
+  const flags = { ...given, ...readDeployRules() };
   const sources = await readDefinitionSources(paths);
   if (sources.some((source) => isComposeSource(source) || isProjectSource(source)))
-    return (await import('../project/deploy-project.js')).deployProject(sources, flags, { printsApps: true });
+    return (await import('../project/deploy-project.js')).deployProject(sources, flags, { isAppDeploy: true });
   const flag = (['project', 'profile', 'env-file', 'role', 'prune'] as const).find((name) => flags[name]);
   if (flag !== undefined) throw invalidFlagError(`--${flag}`, 'applies only to a Compose file: remove the flag');
   const written = new Map(definitionsOf(sources).map(({ directory, source }) => [source, { ...source, directory }]));
   return withServicesSession(flags, async (session) => {
-    const { force, pull } = flags;
+    const options = applyOptionsOf(flags);
     const { documents, pending } = await buildImages([...written.values()], flags, session);
     let changes: readonly Change[] = [];
     const submit = async <Response extends ApplyResponse | PlanResponse>(sent: Promise<Response>) => {
@@ -35,9 +38,9 @@ export async function deployFiles(paths: readonly string[], flags: ProjectDeploy
       printChanges(changes, session, { showsDiff: true });
       return response;
     };
-    if (flags['dry-run']) await submit(planDocuments(documents, { force, pull, pending_images: pending }, session));
+    if (flags['dry-run']) await submit(planDocuments(documents, { ...options, pending_images: pending }, session));
     else {
-      const apply = async () => (await submit(applyDocuments(documents, { force, pull }, session))).changes;
+      const apply = async () => (await submit(applyDocuments(documents, options, session))).changes;
       const status = await applyAndWait(session, flags, apply);
       if (status !== 0) return status;
     }

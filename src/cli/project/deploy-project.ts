@@ -21,6 +21,7 @@ import type { AppDeleteFlags } from '../app/change-apps.js';
 import type { DefinitionSource } from '../app/definition-files.js';
 import { waitForChanges } from '../app/rollout/wait-for-changes.js';
 import { printBridgeWarning, printTaskWarnings } from '../app/rollout/wait-reports.js';
+import { describeChangedRules } from '../compose/changed-rules.js';
 import { confirm } from '../input/confirm.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { formatAppUrls } from '../route/route-messages.js';
@@ -36,6 +37,7 @@ import {
   requireSameProject,
   withServiceLines,
 } from './read-project.js';
+import { withStoredVolumeNames } from './volume-names.js';
 import { awaitRelease } from './wait-for-release.js';
 
 export interface ProjectDeployFlags extends AppDeployFlags, AppDeleteFlags, BuildFlags, ProjectFileFlags {
@@ -51,30 +53,32 @@ interface Outcome {
 }
 
 export async function deployProjectFiles(flags: ProjectDeployFlags): Promise<number> {
-  return deployProject(await readProjectSources(flags), flags, { printsApps: false });
+  return deployProject(await readProjectSources(flags), flags, { isAppDeploy: false });
 }
 
-/** Deploys a project and returns the exit status. `printsApps` selects the JSON format of `app deploy`. */
+/** Deploys a project and returns the exit status. `isAppDeploy` selects the JSON format and the warnings of `app deploy`. */
 export function deployProject(
   sources: readonly DefinitionSource[],
   flags: ProjectDeployFlags,
-  { printsApps }: { readonly printsApps: boolean },
+  { isAppDeploy }: { readonly isAppDeploy: boolean },
 ): Promise<number> {
-  const project = readProject(sources, flags);
+  const project = { ...readProject(sources, flags), ...(!isAppDeploy && { changedRules: [] }) };
+  const isStaged = flags.hasEarlierRules && project.composeName !== undefined;
   return withServicesSession(flags, async (session) => {
     const { features } = await send(session, (signal) => session.services.native.info(signal));
     if (!features.includes('releases') && findBuilds(project.source.value).length > 0)
       throw new MesoError('REFUSED', '"build" needs the image store of the masters: upgrade all of them first');
-    const deploy = features.includes('releases')
-      ? release
-      : (await import('./fallback/deploy-in-stages.js')).deployInStages;
+    const deploy =
+      features.includes('releases') && !isStaged
+        ? release
+        : (await import('./fallback/deploy-in-stages.js')).deployInStages;
     const outcome: Outcome = await deploy(project, session, flags).catch((error) => {
       throw withProjectHint(error, project);
     });
     const { plan, status } = outcome;
     if (status !== 0) return status;
     if (!flags['dry-run'] && !flags.detach) await printAddresses(project, session);
-    if (printsApps) await printRecords(changesOf(plan), session, flags);
+    if (isAppDeploy) await printRecords(changesOf(plan), session, flags);
     else if (flags.json) await session.console.print(`${JSON.stringify({ plan, release: outcome.release ?? null })}\n`);
     return 0;
   });
@@ -95,7 +99,7 @@ async function release(project: LocalProject, session: ServicesSession, flags: P
   const { directory, inactiveServices, name, variables } = project;
   const current = await send(session, (signal) => services.native.project({ name }, signal));
   requireSameProject(project, Object.values((current?.definition as ProjectDocument | undefined)?.services ?? {}));
-  const secrets = await planSecrets(project, current?.role, session);
+  const secrets = await planSecrets(await withStoredVolumeNames(project, session), current?.role, session);
   const { documents, pending } = await buildImages([{ ...secrets.source, directory, variables }], flags, session);
   const { force, prune, pull } = flags;
   const options = { force, prune, pull, keep: [...inactiveServices], no_start: flags['no-start'] };
@@ -103,6 +107,7 @@ async function release(project: LocalProject, session: ServicesSession, flags: P
     const response = await withServiceLines(project, sent);
     const plan = response.project as ProjectChangeResponse;
     printNotes(project, flags['dry-run'] ? undefined : plan, session.console);
+    warnOfChangedRules(project, plan, session);
     printWarnings(response, session);
     printSecretPlan(secrets, session);
     printPlan(plan, session, flags['dry-run']);
@@ -161,6 +166,19 @@ async function release(project: LocalProject, session: ServicesSession, flags: P
   } finally {
     interrupts.close();
   }
+}
+
+/** Warns in the release that creates a service, or adopts it from 0.2.0. An adopted service keeps its own volumes. */
+function warnOfChangedRules(
+  { changedRules = [] }: LocalProject,
+  plan: ProjectChangeResponse,
+  { console }: ServicesSession,
+): void {
+  const isCreated = (service: string) => plan.services.some((one) => one.name === service && one.change === 'create');
+  const due = changedRules.filter(
+    ({ rule, service }) => isCreated(service) || (plan.release === 1 && rule !== 'volume'),
+  );
+  if (plan.new && due.length > 0) console.printMessage(`warning: ${describeChangedRules(due)}`);
 }
 
 /** Returns the services' changes under their full names: `PROJECT/APP` or `PROJECT.JOB`. */

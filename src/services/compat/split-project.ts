@@ -36,7 +36,10 @@ export function splitProject(value: Json): readonly SplitService[] {
     ...Object.entries(written?.services ?? {}).flatMap(([name, keys]) =>
       'irreversible' in keys ? [['services', name, 'irreversible']] : [],
     ),
-  ].map((at) => ({ at, why: 'this setting needs releases, which the cluster does not have yet: upgrade it' }));
+  ].map((at) => ({
+    at,
+    why: 'this setting needs releases, which the cluster does not have yet: upgrade it, and unset MESOCTL_COMPOSE_RULES',
+  }));
   const errors = [...invalid, ...(planned?.errors ?? []), ...unsupported];
   if (planned === undefined || errors.length > 0)
     throw invalidFieldsError(errors.map(({ at, why }) => ({ at: ['documents', 0, ...at], why })));

@@ -98,7 +98,7 @@ export function warnOfRenamedVolumes(
 }
 
 const NO_SHARED_VOLUMES =
-  'jobs and several apps can share a volume only from mesoctl 0.3.0 on: upgrade the cluster, or use a volume for each app';
+  'jobs and several apps can share a volume only from mesoctl 0.3.0 on: upgrade the cluster and unset MESOCTL_COMPOSE_RULES, or use a volume for each app';
 
 function instanceVolumesOf(current: ProjectSpec | undefined): readonly OwnVolume[] {
   return Object.entries(current?.services ?? {}).flatMap(([service, { kind, spec }]) => {

@@ -1,6 +1,6 @@
 /**
- * Deploys a Compose project if the scheduler does not support project releases. Each dependency stage is applied like
- * an ordinary `app deploy`. All validation happens before the first change.
+ * Deploys a Compose project if the scheduler does not support project releases, or by the rules of 0.2.0. Each
+ * dependency stage is applied like an ordinary `app deploy`. All validation happens before the first change.
  */
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
@@ -8,6 +8,7 @@ import { MesoError } from '../../../base/error.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { PlanResponse, ProjectChangeResponse } from '../../../services/api/changes.js';
+import { toAppRequest } from '../../../services/api/definition-formats.js';
 import {
   type AppSpec,
   absoluteId,
@@ -15,7 +16,7 @@ import {
   isSpecErrors,
   routesOf,
 } from '../../../services/api/definitions.js';
-import { type AppDocument, readNativeDocument } from '../../../services/api/documents.js';
+import { type AppDocument, findBuilds, readNativeDocument } from '../../../services/api/documents.js';
 import { withVersionNumbers } from '../../../services/api/records/app-versions.js';
 import { isRunFinished, type Run } from '../../../services/api/records/jobs.js';
 import type { AppReport, JobReport } from '../../../services/api/reports.js';
@@ -25,11 +26,13 @@ import {
   type AppDeployFlags,
   applyAndWait,
   applyDocuments,
+  applyOptionsOf,
   planDocuments,
   printChanges,
 } from '../../app/apply-documents.js';
 import { type AppDeleteFlags, describeDeletion } from '../../app/change-apps.js';
 import { setForeignSetting } from '../../app/foreign-settings.js';
+import { type DeployRules, EARLIER_RULES_SETTING } from '../../args/deploy-rules.js';
 import { confirm } from '../../input/confirm.js';
 import { followNewRun } from '../../job/run-job.js';
 import { type ServicesSession, send } from '../../services/services-session.js';
@@ -78,6 +81,7 @@ interface ProjectPlan {
  * release.
  */
 export async function deployInStages(project: LocalProject, session: ServicesSession, flags: ComposeDeployFlags) {
+  if (flags.hasEarlierRules) rejectReleaseFeatures(project, flags);
   const feature =
     project.composeName === undefined
       ? 'kind: project'
@@ -99,6 +103,15 @@ export async function deployInStages(project: LocalProject, session: ServicesSes
   const status = await applyStages(plan, session, flags);
   if (status === 0 && flags.prune) await prune(plan.removed, session);
   return { status, plan: summary };
+}
+
+function rejectReleaseFeatures({ source: { value } }: LocalProject, { pull }: ComposeDeployFlags): void {
+  const feature = pull ? '--pull' : findBuilds(value).length > 0 ? '"build"' : 'backup' in value && '"backup"';
+  if (feature)
+    throw new MesoError(
+      'BAD_INPUT',
+      `${feature} needs a release, which ${EARLIER_RULES_SETTING} prevents: unset that variable, or use "mesoctl project deploy"`,
+    );
 }
 
 function summarize({ name }: LocalProject, plan: ProjectPlan, { prune }: ComposeDeployFlags): ProjectChangeResponse {
@@ -129,7 +142,7 @@ async function planProject(
   session: ServicesSession,
   flags: ComposeDeployFlags,
 ): Promise<ProjectPlan> {
-  const { all, owned, role: ownRole, secrets, services } = await inspectCluster(project, session);
+  const { all, owned, role: ownRole, secrets, services } = await inspectCluster(project, session, flags);
   const foreign = new Set(idsOf(all));
   for (const id of idsOf(owned)) foreign.delete(id);
   const errors = services
@@ -168,7 +181,7 @@ async function planProject(
   if (errors.length > 0) throw new MesoError('BAD_INPUT', errors.join('\n'));
   const steps = [
     ...(await releaseSteps(pruned, services, session)),
-    ...(await withDigests(services, secrets, all, session)),
+    ...(await withDigests(services, secrets, all, session, flags)).map((step) => keepSharedVolumes(step, all)),
   ];
   const length = Math.max(...steps.map(({ stage }) => stage)) + 1;
   const stages = Array.from({ length }, (_, stage) => steps.filter((step) => step.stage === stage));
@@ -188,6 +201,7 @@ export async function withDigests(
   secrets: SecretPlan,
   { jobs }: Workloads,
   session: ServicesSession,
+  rules: DeployRules = {},
 ): Promise<readonly Step[]> {
   const result: Step[] = [];
   for (const step of steps) {
@@ -198,7 +212,12 @@ export async function withDigests(
     });
     const stored = jobs.find(({ spec }) => spec.id === step.id)?.spec.labels[DIGEST_LABEL];
     const plan =
-      stored && (await planDocuments([labelled(stored)], { pending_secrets: pendingSecretsOf(secrets) }, session));
+      stored &&
+      (await planDocuments(
+        [labelled(stored)],
+        { ...applyOptionsOf(rules), pending_secrets: pendingSecretsOf(secrets) },
+        session,
+      ));
     const digest =
       stored && plan && plan.changes[0]?.change === 'none'
         ? stored
@@ -206,6 +225,14 @@ export async function withDigests(
     result.push(step.kind === 'job' ? { ...step, source: labelled(digest) } : step);
   }
   return result;
+}
+
+/** Sends an app that has shared volumes in Marathon's format, which keeps them. A native document would unmount them. */
+function keepSharedVolumes(step: Step, { apps }: Workloads): Step {
+  const spec = apps.find(({ id }) => id === step.id)?.spec.sharedVolumes && specOf(step.source);
+  return spec
+    ? { ...step, source: { ...step.source, value: { ...toAppRequest(spec), sharedVolumes: undefined } } }
+    : step;
 }
 
 function specOf({ value }: SourceDocument): AppSpec | undefined {
@@ -254,13 +281,13 @@ async function planStages(
   stages: ProjectPlan['stages'],
   secrets: SecretPlan,
   session: ServicesSession,
-  { force }: AppDeployFlags,
+  flags: AppDeployFlags,
 ): Promise<PlanResponse['changes']> {
   const pending_secrets = pendingSecretsOf(secrets);
   const plan = (count: number) =>
     planDocuments(
       stages.slice(0, count).flatMap((steps) => steps.map(({ source }) => source)),
-      { force, pending_secrets },
+      { ...applyOptionsOf(flags), pending_secrets },
       session,
     );
   const { changes } = await plan(stages.length);
@@ -323,8 +350,12 @@ async function applyStages(plan: ProjectPlan, session: ServicesSession, flags: C
       if (apps.length === 0) continue;
       for (const { id } of apps) pending.delete(appDisplayName(id));
       const sources = apps.map(({ source }) => source);
-      const apply = async () => (await applyDocuments(sources, { force: flags.force }, session)).changes;
-      const status = await applyAndWait(session, { detach: mayDetach && stage === plan.stages.at(-1) }, apply);
+      const apply = async () => (await applyDocuments(sources, applyOptionsOf(flags), session)).changes;
+      const status = await applyAndWait(
+        session,
+        { ...flags, detach: mayDetach && stage === plan.stages.at(-1) },
+        apply,
+      );
       if (status !== 0) return status;
     }
     return 0;
@@ -375,7 +406,7 @@ async function runToCompletion(
   const { id } = job;
   const fetchLastRun = async () => (await send(session, (signal) => services.job(id, signal)))?.runs[0];
   const options = { ...flags, detach: false, stream: 'stderr' } as const;
-  printChanges((await applyDocuments([job.source], {}, session)).changes, session);
+  printChanges((await applyDocuments([job.source], applyOptionsOf(flags), session)).changes, session);
   const earlier = await fetchLastRun();
   // Waits for any run that an interrupted command left active, because two migrations must not overlap.
   if (earlier !== undefined && !isRunFinished(earlier)) {

@@ -3,9 +3,11 @@ import { COMPOSE_PROJECT_LABEL, parentGroupId, toIdSegment } from '../../../serv
 import { splitProject } from '../../../services/api/documents.js';
 import type { SourceDocument } from '../../../views/operations/parse-definitions.js';
 import { locateError } from '../../../views/operations/submit-documents.js';
+import type { DeployRules } from '../../args/deploy-rules.js';
 import { type ServicesSession, send } from '../../services/services-session.js';
 import { planSecrets } from '../project-secrets.js';
 import { type LocalProject, requireSameProject } from '../read-project.js';
+import { withStoredVolumeNames } from '../volume-names.js';
 import { findImagePorts } from './image-ports.js';
 
 export type SplitService = Awaited<ReturnType<typeof splitProject>>[number];
@@ -16,7 +18,7 @@ export function splitServices(source: SourceDocument): Promise<readonly SplitSer
   });
 }
 
-export async function inspectCluster(project: LocalProject, session: ServicesSession) {
+export async function inspectCluster(project: LocalProject, session: ServicesSession, rules?: DeployRules) {
   const { name } = project;
   const [apps, jobs] = await send(session, (signal) =>
     Promise.all([session.services.apps(signal), session.services.jobs(signal)]),
@@ -35,7 +37,7 @@ export async function inspectCluster(project: LocalProject, session: ServicesSes
   );
   const names = [...Object.keys(project.source.value.services as object), ...project.inactiveServices];
   const current = owned.apps.find(({ id }) => names.some((one) => id === `/${name}/${one}`)) ?? owned.apps[0];
-  const secrets = await planSecrets(project, current?.spec.role, session);
+  const secrets = await planSecrets(await withStoredVolumeNames(project, session, rules), current?.spec.role, session);
   const split = await splitServices(secrets.source);
   const ports = await findImagePorts(project, split, owned.apps, session);
   const services = split.map((service) => {

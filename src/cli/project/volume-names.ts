@@ -1,0 +1,46 @@
+/** Finds the data of Compose volumes that have a `name`. Version 0.2.0 stored it under their key instead. */
+import { mapValues } from '../../base/map-values.js';
+import { persistentVolumesOf } from '../../services/api/definitions.js';
+import type { AppDocument, ProjectDocument } from '../../services/api/documents.js';
+import type { DeployRules } from '../args/deploy-rules.js';
+import { type ServicesSession, send } from '../services/services-session.js';
+import type { LocalProject } from './read-project.js';
+
+/**
+ * Calls a volume by its key if the project has no volume of its name, and either an app has a volume of that key or
+ * the earlier rules apply.
+ */
+export async function withStoredVolumeNames(
+  project: LocalProject,
+  session: ServicesSession,
+  { hasEarlierRules }: DeployRules = {},
+): Promise<LocalProject> {
+  const { source, volumeKeys = [] } = project;
+  const { services, volumes = {} } = source.value as ProjectDocument;
+  const candidates = [...volumeKeys].filter(([, key]) => !Object.hasOwn(volumes, key));
+  if (candidates.length === 0) return project;
+  const [apps, report] = await send(session, (signal) =>
+    Promise.all([session.services.apps(signal), session.services.volumes(signal)]),
+  );
+  const stored = [
+    ...report.volumes.filter(({ state }) => !['deleting', 'failed', 'orphaned'].includes(state)),
+    ...apps.flatMap(({ id, spec }) => persistentVolumesOf(spec).map((one) => ({ appId: id, name: one.containerPath }))),
+  ];
+  const isOfApp = (name: string) =>
+    stored.some((one) => one.appId.startsWith(`/${project.name}/`) && one.name === name);
+  const exists = (name: string) => isOfApp(name) || stored.some(({ appId }) => appId === `/${project.name}:${name}`);
+  const keys = new Map(candidates.filter(([name, key]) => !exists(name) && (hasEarlierRules || isOfApp(key))));
+  const rename = (name: string) => keys.get(name) ?? name;
+  const renameMounts = ({ volumes: mounts }: AppDocument) =>
+    mounts &&
+    mapValues(mounts, (one) => {
+      if (typeof one === 'string') return rename(one);
+      return one.name === undefined || one.driver !== undefined ? one : { ...one, name: rename(one.name) };
+    });
+  const value = {
+    ...source.value,
+    volumes: Object.fromEntries(Object.entries(volumes).map(([name, volume]) => [rename(name), volume])),
+    services: mapValues(services, (service) => ({ ...service, volumes: renameMounts(service as AppDocument) })),
+  };
+  return { ...project, source: { ...source, value } };
+}
