@@ -121,7 +121,30 @@ async function deployEverything(): Promise<void> {
   expect(await mesoctl('job', 'run', 'count')).toBe(`${number}\n`);
 }
 
+/** Deploys a service that appends `word` to a volume with a `name`. Returns the command's records. */
+async function deployWriter(bin: string, project: string, word: string): Promise<Json[]> {
+  const command = ['sh', '-c', `echo ${word} >>/data/words; exec /bin/busybox sleep 100000`];
+  const healthcheck = { test: ['CMD', '/bin/busybox', 'grep', word, '/data/words'], interval: '1s', retries: 100 };
+  const db = {
+    image: IMAGE,
+    network_mode: 'host',
+    stop_grace_period: '1s',
+    command,
+    healthcheck,
+    volumes: ['pg:/data'],
+  };
+  const pg = { name: 'production-pg', 'x-mesoctl': { size: '16m' } };
+  writeFileSync(path('writer.yaml'), JSON.stringify({ name: project, services: { db }, volumes: { pg } }));
+  return JSON.parse(await client.run(bin, ['app', 'deploy', path('writer.yaml'), '--json']));
+}
+
+function wordsOf(project: string): Promise<string> {
+  return client.run(mesoctlPath, ['app', 'exec', `${project}/db`, '--', '/bin/busybox', 'cat', '/data/words']);
+}
+
 step('the released cluster', async () => {
+  await deployWriter(released().binPath, 'old', 'one');
+  expect(await deployWriter(mesoctlPath, 'old', 'one')).toMatchObject([{ change: 'none' }]);
   expect(await hasNativeApi()).toBe(false);
   await deployEverything();
 });
@@ -148,4 +171,20 @@ step('all masters are upgraded', async () => {
 step('the agent is upgraded', async () => {
   for (const agent of cluster.agents) await upgrade(agent);
   await deployEverything();
+});
+
+step('a volume with a name keeps the data that the released command stored under its key', async () => {
+  expect(await deployWriter(mesoctlPath, 'old', 'one')).toMatchObject([{ change: 'none' }]);
+  await deployWriter(mesoctlPath, 'old', 'two');
+  expect(await wordsOf('old')).toBe('one\ntwo\n');
+});
+
+step("the released command updates a service to which today's command gave a shared volume", async () => {
+  await deployWriter(mesoctlPath, 'new', 'one');
+  for (const word of ['two', 'two']) await deployWriter(released().binPath, 'new', word);
+  await client.run(mesoctlPath, ['app', 'set', 'new/db', '--volume-size', '32M']);
+  expect(await wordsOf('new')).toBe('one\ntwo\n');
+  expect(JSON.parse(await client.run(mesoctlPath, ['volume', 'list', 'new/db', '--json']))).toMatchObject([
+    { name: 'new:production-pg', app: '/new/db', path: '/data', size_mb: 32 },
+  ]);
 });

@@ -436,6 +436,7 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['DELETE /mesoctl/v1/volumes/reservations/PROJECT_VOLUME'],
   ['POST /mesoctl/v1/volumes/imports/APP', () => ({ instanceId: 'none' })],
   ['POST /mesoctl/v1/volumes/pauses/APP', () => ({ maxPause: '1s' })],
+  ['POST /mesoctl/v1/volumes/sizes/APP', () => ({ size: 64 })],
   ['DELETE /mesoctl/v1/volumes/orphans/AGENT/ORPHAN'],
   ['PUT /mesoctl/v1/dry-run/apps', apps],
   ['PUT /mesoctl/v1/dry-run/jobs/JOB', job],

@@ -38,6 +38,7 @@ type Send = (
   report: AppReport,
   session: ServicesSession,
   signal: AbortSignal,
+  interrupt?: AbortSignal,
 ) => Promise<{ readonly sent: Omit<ChangeResponse, 'warnings'> | undefined; readonly change?: Change | undefined }>;
 
 function sendAction(toAction: (app: { kind: 'app'; name: string }) => ActionRequest): Send {
@@ -142,7 +143,7 @@ export async function changeAppAndWait(name: string, flags: RolloutControlFlags,
     const report = findApp(await appsOf(change, name), name);
     const shown = appDisplayName(report.id);
     const { change: edit, sent } = await withinTimeout(timeoutMs, 'the response', (signal) =>
-      send(report, session, signal),
+      send(report, session, signal, change.interrupts.stage(0)),
     );
     if (sent !== undefined && flags.detach)
       console.printMessage(`${shown}: change accepted. See: ${sh`mesoctl app show ${shown}`}`);

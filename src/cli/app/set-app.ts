@@ -3,9 +3,12 @@ import { MesoError } from '../../base/error.js';
 import type { AppDocument } from '../../services/api/documents.js';
 import { withConflictAdvice } from '../../services/api/services-error.js';
 import { appDisplayName } from '../../views/fields/services/app-name.js';
+import { readDeployRules } from '../args/deploy-rules.js';
 import { type AppEditInput, parseAppEdit } from './app-edit.js';
-import { applyDocuments, documentOfFlags, planDocuments, printChanges } from './apply-documents.js';
+import { applyDocuments, applyOptionsOf, documentOfFlags, planDocuments, printChanges } from './apply-documents.js';
 import { type AppChangeFlags, changeAppAndWait } from './change-apps.js';
+import { growSharedVolumes, planGrowth } from './grow-volumes.js';
+import { applyVolumeFlags } from './volume-request.js';
 
 export interface AppSetFlags extends AppChangeFlags {
   readonly 'dry-run': boolean;
@@ -14,7 +17,8 @@ export interface AppSetFlags extends AppChangeFlags {
 /** Updates an app from the flags of `app set` and returns the exit status. */
 export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): Promise<number> {
   const edit = parseAppEdit(input, process.env);
-  return changeAppAndWait(name, flags, async ({ id, state }, session, signal) => {
+  const rules = readDeployRules();
+  return changeAppAndWait(name, flags, async ({ id, project, state }, session, signal, interrupt) => {
     const shown = appDisplayName(id);
     if (state === 'deleting') throw new MesoError('NOT_FOUND', `${shown} is being deleted`);
     const app = await session.services.native.app({ name: shown }, signal);
@@ -24,13 +28,16 @@ export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): P
         suggestions: ['mesoctl app deploy FILE'],
       });
     const document = documentOfFlags(edit(app.definition as AppDocument));
-    const options = { force: flags.force, if_version: app.version };
+    const options = { ...applyOptionsOf({ ...flags, ...rules }), if_version: app.version };
+    const sizes = applyVolumeFlags(structuredClone(document.value as AppDocument), input);
+    const growths = await planGrowth(project, sizes, session, signal);
     const submit = flags['dry-run'] ? planDocuments : applyDocuments;
     const { changes } = await submit([document], options, session).catch((error) => {
       throw withConflictAdvice(error, 'version-mismatch', ['run the command again']);
     });
-    printChanges(changes, session, { showsDiff: true });
     const [change] = changes;
+    printChanges(changes, session, { showsDiff: true, showsSummary: change?.change !== 'none' || sizes.size === 0 });
+    await growSharedVolumes(growths, session, { ...flags, interrupt, signal });
     return { change, sent: flags['dry-run'] || change?.change === 'none' ? undefined : change };
   });
 }

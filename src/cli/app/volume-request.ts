@@ -1,5 +1,6 @@
 /** Applies `--volume` to a document. A source that is a name, as in `pgdata:/var/lib/postgresql`, is a persistent volume. Pure. */
 import { parseMegabytes } from '../../base/text/size.js';
+import { isImpliedVolume } from '../../services/api/definitions.js';
 import { SIZE, type VolumeKeys, volumeNameOfPath } from '../../services/api/documents.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { parseTaskVolume } from '../launch/request/task-volume.js';
@@ -13,9 +14,15 @@ export interface VolumeInput {
 
 const DEFAULT_SIZE = '1G';
 
-/** Adds the volumes to `document`, replacing any mount at the same path. Throws BAD_INPUT naming the invalid flag. */
-export function applyVolumeFlags(document: Workload, { volumes = [], volumeSize }: VolumeInput): void {
-  if (volumes.length === 0 && volumeSize === undefined) return;
+/**
+ * Adds the volumes to `document`, replacing any mount at the same path. Returns the new sizes in MB of shared volumes
+ * by name, which the document cannot express. Throws BAD_INPUT naming the invalid flag.
+ */
+export function applyVolumeFlags(
+  document: Workload,
+  { volumes = [], volumeSize }: VolumeInput,
+): ReadonlyMap<string, number> {
+  if (volumes.length === 0 && volumeSize === undefined) return new Map();
   const size = Math.ceil(unwrapParsedFlag('--volume-size', parseMegabytes(volumeSize ?? DEFAULT_SIZE)));
   const options = { hasImage: document.image !== undefined, allowsNames: true };
   const given = volumes.map((text) => unwrapParsedFlag('--volume', parseTaskVolume(text, options)));
@@ -32,13 +39,16 @@ export function applyVolumeFlags(document: Workload, { volumes = [], volumeSize 
   );
   const foreignNames = foreign.flatMap((one) => ('persistent' in one ? one.containerPath : []));
   const named = given.flatMap(({ source }) => source?.docker_volume?.name ?? []);
-  const resized =
-    volumeSize === undefined ? [] : named.length > 0 ? named : [onlyOf([...persistent.keys(), ...foreignNames])];
+  const shared = [...mounts.values()].flatMap(({ driver, name, size }) => (name && !driver && !size ? name : []));
+  const own = [...persistent.keys(), ...foreignNames];
+  const candidates = [own, shared.filter((name) => !isImpliedVolume(name)), shared].find((names) => names.length > 0);
+  const resized = volumeSize === undefined ? [] : named.length > 0 ? named : [onlyOf([...new Set(candidates)])];
 
   for (const { container_path: path, host_path: host, mode, source } of given) {
     const name = source?.docker_volume?.name;
     const read_only = mode === 'RO' || undefined;
     if (name === undefined) mounts.set(path, { host, read_only });
+    else if (shared.includes(name) && !own.includes(name)) mounts.set(path, { name, read_only });
     else if (!foreignNames.includes(name))
       mounts.set(path, { size: SIZE.format(size), ...persistent.get(name), name, read_only });
     else if (name !== path) {
@@ -60,6 +70,7 @@ export function applyVolumeFlags(document: Workload, { volumes = [], volumeSize 
         : one,
     ),
   );
+  return new Map(resized.flatMap((name) => (shared.includes(name) ? [[name, size]] : [])));
 }
 
 function withName(path: string, written: string | VolumeKeys): VolumeKeys {

@@ -16,6 +16,7 @@ import {
   isCurrent,
   isOfInstance,
   parseSharedReference,
+  preferNamed,
   requireOne,
   splitVolumeReference,
 } from './volume-reference.js';
@@ -115,6 +116,11 @@ async function resolveMovedVolume(reference: string, matches: readonly VolumeRow
   if (shared !== undefined && (isNew || matches.some(({ appId }) => appId === shared.appId)))
     return { ...shared, volumeName: splitVolumeReference(shared.appId).path };
   const { app, instance } = findAppAndInstance(apps, target);
+  if (matches.some(({ mount }) => mount !== undefined)) {
+    const volumes = new Map(preferNamed(matches).map((row) => [row.appId, row]));
+    const { appId = '', name } = requireOne([...volumes.values()], reference);
+    return { appId, instance, volumeName: name };
+  }
   return { appId: app.id, instance, volumeName: chooseVolumeName(app.spec, path) };
 }
 

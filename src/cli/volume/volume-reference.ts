@@ -2,6 +2,7 @@
 
 import { isNotFound, MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
+import { absoluteId, isImpliedVolume } from '../../services/api/definitions.js';
 import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import { findAppAndInstance, instanceUuid } from '../../views/fields/services/app-name.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
@@ -35,10 +36,25 @@ export function matchVolumes(rows: readonly VolumeRow[], reference: string): rea
   const ofProject = rows.filter((row) => sharedVolumeIn(row)?.startsWith(`${reference}:`));
   if (ofProject.length > 0) return [...ofProject, ...rows.filter(({ appId }) => appId?.startsWith(`/${reference}/`))];
   const { path, target } = splitVolumeReference(reference);
-  const apps = [...new Set(rows.flatMap(({ appId }) => appId ?? []))].map((id) => ({ id }));
+  const mounted = rows.flatMap((row) => row.mounts?.map((mount) => ({ ...row, mount })) ?? []);
+  const isExact = [...rows, ...mounted].some((row) => appOf(row) === absoluteId(target));
+  const match = (some: readonly VolumeRow[]) => matchByApp(some, isExact ? absoluteId(target) : target, path);
+  // An app's own volumes take precedence over the shared volumes that it mounts.
+  const own = match(rows);
+  return own.length > 0 ? own : [...new Map(match(mounted).map((row) => [`${row.agentId} ${row.id}`, row])).values()];
+}
+
+function appOf({ appId, mount }: VolumeRow): string | undefined {
+  return mount?.appId ?? appId;
+}
+
+function matchByApp(rows: readonly VolumeRow[], target: string, path: string | undefined): readonly VolumeRow[] {
+  const apps = [...new Set(rows.flatMap((row) => appOf(row) ?? []))].map((id) => ({ id }));
   try {
     const { app, instance } = findAppAndInstance(apps, target);
-    return rows.filter((row) => row.appId === app.id && isOfInstance(row, instance) && hasPath(row, path));
+    return rows.filter(
+      (row) => appOf(row) === app.id && isOfInstance(row, instance) && hasPath({ ...row, ...row.mount }, path),
+    );
   } catch (error) {
     if (isNotFound(error)) return [];
     throw error;
@@ -60,8 +76,15 @@ export function isCurrent({ state }: VolumeRow): boolean {
 
 /** Returns the only match. An app's current volumes take precedence over its orphaned or lost ones. Throws like `requireOne`. */
 export function chooseVolume(matches: readonly VolumeRow[], reference: string): VolumeRow {
-  const current = matches.filter((row) => row.appId === undefined || isCurrent(row));
-  return requireOne(current.length > 0 ? current : matches, reference);
+  const preferred = preferNamed(matches);
+  const current = preferred.filter((row) => row.appId === undefined || isCurrent(row));
+  return requireOne(current.length > 0 ? current : preferred, reference);
+}
+
+/** Omits the volumes of a Compose service's local directories, if it also mounts a named volume. */
+export function preferNamed(matches: readonly VolumeRow[]): readonly VolumeRow[] {
+  const named = matches.filter(({ mount, name }) => mount === undefined || !isImpliedVolume(name));
+  return named.length > 0 ? named : matches;
 }
 
 /** Throws NOT_FOUND or AMBIGUOUS unless there is exactly one match. */

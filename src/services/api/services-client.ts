@@ -246,6 +246,11 @@ export class ServicesClient {
     await this.#request({ path: `/mesoctl/v1/volumes/pauses${pathOf(id)}`, json }, signal);
   }
 
+  /** Asks for a shared volume to grow to `size` MB, which happens once its agent has the space. */
+  async growVolume(id: string, size: number, signal: AbortSignal): Promise<void> {
+    await this.#request({ path: `/mesoctl/v1/volumes/sizes${pathOf(id)}`, json: { size } }, signal);
+  }
+
   /** Records that `volume` was imported. Unless `isPartial` is set, the volumes of `instanceId` then replace those of `insteadOf`. */
   async finishImport(
     id: string,

@@ -165,6 +165,7 @@ class AppChecks {
           .map(({ role }) => permissions.whyNotDestroyVolumes(role));
       case 'create-reservation':
       case 'expect-pause':
+      case 'grow-volume':
       case 'finish-import': {
         const app = view.apps.get(change.appId);
         const shared = findImportableVolume(view, change.appId);

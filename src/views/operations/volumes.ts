@@ -89,7 +89,9 @@ export function deletionUnitOf({ agentId, id, instanceId, isPartial, role }: Vol
 
 /** Describes the deletion of `rows`, which is the deletion unit of `first`. The user confirms it by typing `name`. */
 export function volumeDeletionPrompt(first: VolumeRow, rows: readonly VolumeRow[]) {
-  const name = first.appId === undefined ? first.id : appDisplayName(first.appId);
+  // The name of an app confirms the deletion of a shared volume only if no other app mounts it.
+  const { appId } = (first.mounts?.every((one) => one.appId === first.mount?.appId) && first.mount) || first;
+  const name = appId === undefined ? first.id : appDisplayName(appId);
   const items = rows.map(({ host, path, size = 0, state }) => `${path} ${formatMegabytes(size)} on ${host} (${state})`);
   const shown = rows.length === 1 ? first.reference : instanceReference(first);
   return { text: `Delete the data of ${shown}?`, items, name, shown };

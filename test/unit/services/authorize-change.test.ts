@@ -80,6 +80,7 @@ describe('a change of an app', () => {
     { type: 'create-reservation', appId: '/web', agentId: 'a1' },
     { type: 'finish-import', appId: '/web', instanceId },
     { type: 'expect-pause', appId: '/web', maxPauseMs: 1 },
+    { type: 'grow-volume', appId: '/web', size: 1 },
     { type: 'reset-delay', appId: '/web' },
     { type: 'rollout', appId: '/web', action: 'pause' },
   ])("needs the app's role, which the refusal does not reveal: $type", (change) => {

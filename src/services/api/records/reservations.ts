@@ -33,6 +33,8 @@ export interface Reservation {
   readonly createdAt: number;
   /** Shared volumes only: the reserved size in MB. */
   readonly size?: number | undefined;
+  /** Shared volumes only: the size in MB that was requested outside a release. A larger declared size overrides it. */
+  readonly wantedSize?: number | undefined;
   /** True if only the data is retained, because the app was deleted or has no volumes of its own. */
   readonly isKept?: true | undefined;
   /**

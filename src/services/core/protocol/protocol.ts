@@ -266,6 +266,8 @@ type ServicesOperation =
       /** If true, only records `volume`, because more volumes follow. */
       readonly isPartial?: boolean | undefined;
     }
+  /** Enlarges a shared volume to `size` MB, without a release. */
+  | { readonly type: 'grow-volume'; readonly appId: string; readonly size: number }
   /** Announces that a live volume export may pause the tasks of an app or shared volume for up to `maxPauseMs`. */
   | { readonly type: 'expect-pause'; readonly appId: string; readonly maxPauseMs: number }
   | { readonly type: 'evacuate'; readonly agentId: string; readonly action: EvacuationAction }

@@ -108,7 +108,7 @@ function missingVolumesOf({ state }: ServicesContext, { volumes }: VolumeSet): r
 function smallVolumesOf({ state }: ServicesContext, { volumes }: VolumeSet) {
   return [...volumes].flatMap(([volume, size]) => {
     const copy = state.reservations.currentCopyOf(volume);
-    const lacking = size - (copy?.size ?? size);
+    const lacking = Math.max(size, copy?.wantedSize ?? 0) - (copy?.size ?? size);
     return copy?.state === 'created' && lacking > 0 ? { copy, lacking, volume } : [];
   });
 }

@@ -49,6 +49,19 @@ const NEVER_USED = -2;
 const MAX_IMPORTS = 100;
 const DONE = { type: 'done' } as const;
 
+export function growVolume(context: ServicesContext, { appId, size }: Request<'grow-volume'>): AppChangeResult {
+  const volume = sharedVolumeIn({ appId }) ?? '';
+  const copy = context.state.reservations.currentCopyOf(volume);
+  if (copy === undefined || findImportableVolume(context.state, appId)?.set === undefined)
+    return refuse(
+      `cannot enlarge ${appId.slice(1)}: it is not a shared volume that exists and that its project declares`,
+    );
+  if (size < (copy.size ?? 0)) return refuse(`cannot shrink the volume ${volume}: ask for ${copy.size} MB or more`);
+  putReservation(context, { ...copy, wantedSize: size });
+  context.offerManager.reconsiderOffers();
+  return DONE;
+}
+
 export function deleteOrphan(
   context: ServicesContext,
   { agentId, instanceId, volumeIds }: Request<'delete-orphan'>,

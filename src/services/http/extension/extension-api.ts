@@ -32,6 +32,7 @@ import {
   deleteReservation,
   expectPause,
   finishImport,
+  growVolume,
   listVolumes,
 } from './volumes.js';
 
@@ -49,6 +50,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^volumes\/reservations\/(.+)$/, { post: createReservation, delete: deleteReservation }],
   [/^volumes\/imports\/(.+)$/, { post: finishImport }],
   [/^volumes\/pauses\/(.+)$/, { post: expectPause }],
+  [/^volumes\/sizes\/(.+)$/, { post: growVolume }],
   [/^volumes\/orphans\/([^/]+)\/([^/]+)$/, { delete: deleteOrphan }],
   [/^problems$/, { get: listProblems }],
   [/^routes$/, { get: listRoutes }],

@@ -20,8 +20,18 @@ import { forEachInTimeSlices } from '../in-slices.js';
 import { appNotFoundReply, ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
 
 export async function listVolumes(request: ApiRequest): Promise<Reply> {
-  const volumes = await collectVolumes(request);
+  const volumes = (await collectVolumes(request)).map((volume) => ({ ...volume, mounts: mountsOf(request, volume) }));
   return jsonReply({ frameworkId: request.services.view.framework.id, volumes } satisfies VolumesReport);
+}
+
+function mountsOf({ permissions, services: { view } }: ApiRequest, report: VolumeReport): VolumeReport['mounts'] {
+  const shared = sharedVolumeIn(report);
+  if (shared === undefined) return undefined;
+  return Object.keys(view.projects.get(splitSharedVolume(shared).project)?.[0].steps ?? {}).flatMap((appId) => {
+    const spec = view.apps.get(appId)?.spec;
+    const mounts = spec?.role === report.role && permissions.maySee(spec) ? spec.sharedVolumes : undefined;
+    return mounts?.flatMap(({ containerPath: path, volume }) => (volume === shared ? { appId, path } : [])) ?? [];
+  });
 }
 
 /** Returns the volumes that the caller may see. */
@@ -79,7 +89,8 @@ function describeReservation(
     const { name } = splitSharedVolume(shared);
     const state = common.state === 'spare' && isMounted(reservation) ? 'in-use' : common.state;
     const id = place.volumes?.[0]?.id ?? (state === 'deleting' ? undefined : instanceId);
-    const { size } = reservation;
+    const { size, wantedSize = 0 } = reservation;
+    if (wantedSize > (size ?? 0)) common.reason ??= view.sharedVolumeOf(shared).shortage;
     return id === undefined
       ? []
       : [{ ...common, id, name, path: name, size, state, owner: ownerOf(view, shared, role) }];
@@ -144,6 +155,15 @@ export async function finishImport(request: ApiRequest, id: string): Promise<Rep
   const [instanceId, insteadOf, volume] = fields;
   const isPartial = request.flag('partial');
   return changeApp(request, { type: 'finish-import', appId: absoluteId(id), instanceId, insteadOf, volume, isPartial });
+}
+
+export async function growVolume(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await request.readFields();
+  if (isErrorReply(fields)) return fields;
+  const { size } = fields;
+  if (typeof size !== 'number' || !Number.isSafeInteger(size))
+    return new ErrorReply(422, '"size" must be a whole number of MB');
+  return changeApp(request, { type: 'grow-volume', appId: absoluteId(id), size });
 }
 
 export async function expectPause(request: ApiRequest, id: string): Promise<Reply> {

@@ -16,6 +16,8 @@ export interface VolumeRow extends Omit<VolumeReport, 'appId' | 'instanceId' | '
   readonly state: VolumeReport['state'] | 'unused';
   /** The resource of another framework's volume. */
   readonly resource?: mesos.Resource | undefined;
+  /** The mount by which a command selected this shared volume. Its app and path are shown as the volume's. */
+  readonly mount?: NonNullable<VolumeReport['mounts']>[number] | undefined;
   /** The name by which commands accept this volume. */
   readonly reference: string;
   readonly severity: Severity;
@@ -24,10 +26,10 @@ export interface VolumeRow extends Omit<VolumeReport, 'appId' | 'instanceId' | '
 const PROBLEM_STATES: readonly VolumeRow['state'][] = ['orphaned', 'lost', 'failed'];
 
 export const VOLUME_COLUMNS: readonly Column<VolumeRow>[] = [
-  textColumn('app', 1, ({ appId }) => (appId === undefined ? '-' : appDisplayName(appId))),
+  textColumn('app', 1, ({ appId, mount }) => (appId === undefined ? '-' : appDisplayName(mount?.appId ?? appId))),
   textColumn('instance', 1, ({ id, instanceId }) => (instanceId === undefined ? id : shortInstanceId({ instanceId }))),
   textColumn('host', 2, ({ host }) => host),
-  textColumn('path', 3, ({ path }) => path || '-'),
+  textColumn('path', 3, ({ mount, path }) => (mount?.path ?? path) || '-'),
   textColumn('size', 2, ({ size }) => (size === undefined ? '-' : formatMegabytes(size)), { align: 'right' }),
   textColumn('state', 1, ({ state }) => state),
   textColumn('role', 4, ({ role }) => role),
@@ -70,6 +72,8 @@ export function volumeToJson({
   host,
   id,
   instanceId,
+  mount,
+  mounts,
   path,
   reference,
   role,
@@ -79,14 +83,15 @@ export function volumeToJson({
   return {
     name: reference,
     id,
-    app: appId ?? null,
+    app: mount?.appId ?? appId ?? null,
     instance: instanceId ?? null,
     role,
     agent_id: agentId,
     hostname: host,
-    path,
+    path: mount?.path ?? path,
     size_mb: size ?? null,
     state,
+    ...(mounts && { mounts: mounts.map((one) => ({ app: one.appId, path: one.path })) }),
     ...(backup && {
       backup: { job: backup.jobId, last_at: backup.lastAt ? new Date(backup.lastAt).toISOString() : null },
     }),

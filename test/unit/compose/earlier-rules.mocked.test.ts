@@ -1,0 +1,169 @@
+/** What the commands of scripts that were written for 0.2.0 do to the real scheduler, with a simulated agent. */
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { setApp } from '../../../src/cli/app/set-app.js';
+import { deployFiles } from '../../../src/cli/deploy/deploy-files.js';
+import { deployProjectFiles } from '../../../src/cli/project/deploy-project.js';
+import { withServicesSession } from '../../../src/cli/services/services-session.js';
+import { chooseVolume, matchVolumes } from '../../../src/cli/volume/volume-reference.js';
+import { ServicesClient } from '../../../src/services/api/services-client.js';
+import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
+import { toVolumeRows, volumeToJson } from '../../../src/views/fields/services/volume-rows.js';
+import { volumeDeletionPrompt } from '../../../src/views/operations/volumes.js';
+import { ROLE } from '../../sim/services/reserving-cluster.js';
+import { startNativePort } from '../services/http/native-fixture.js';
+import { convertFile, writeProject } from './compose-directory.js';
+
+vi.mock('../../../src/cli/services/services-session.js', async (original) => ({
+  ...(await original<object>()),
+  withServicesSession: vi.fn(),
+}));
+afterEach(() => vi.unstubAllEnvs());
+
+const EARLIER = '0.2.0';
+const PLAIN = { image: 'db', network_mode: 'host', restart: 'always' };
+const DB = { ...PLAIN, volumes: ['pg:/data'] };
+const FLAGS = { detach: true, force: true };
+const compose = (services: object, pg = {}) => ({ services, volumes: { pg: { 'x-mesoctl': { size: '16m' }, ...pg } } });
+
+async function start() {
+  const { converge, machine, port } = await startNativePort({
+    resolveImage: async () => ({ outcome: 'FOUND', digest: `sha256:${'a'.repeat(64)}` }),
+  });
+  const services = new ServicesClient({ address: port.address, access: { authorization: () => 'ops' } });
+  const lines: string[] = [];
+  const session = {
+    services,
+    cluster: { timeoutMs: 60_000 },
+    console: { printMessage: (line: string) => lines.push(line) },
+  };
+  vi.mocked(withServicesSession).mockImplementation((_, run) => run(session as never));
+  const finish = async (command: Promise<number>) => {
+    expect(await command).toBe(0);
+    converge();
+    return lines.splice(0).join('\n');
+  };
+  const app = (id = '/shop/db') => machine.view.apps.get(id);
+  return {
+    ...{ app, finish, port },
+    ownVolumes: () => persistentVolumesOf(app()?.spec ?? {}).map(({ containerPath }) => containerPath),
+    rows: async () => toVolumeRows((await services.volumes(new AbortController().signal)).volumes),
+    set: (input: object, name = 'db') => finish(setApp(name, { words: [], ...input }, FLAGS as never)),
+    deploy(file: object, rules = '') {
+      vi.stubEnv('MESOCTL_COMPOSE_RULES', rules);
+      const flags = { ...FLAGS, role: 'services' in file ? ROLE : undefined };
+      return finish(deployFiles([writeProject(JSON.stringify(file))], flags as never));
+    },
+  };
+}
+
+describe('with the rules of 0.2.0', () => {
+  it('services own their volumes, always restart, and wait until their dependencies are ready', async () => {
+    const { app, deploy, ownVolumes } = await start();
+    const file = compose({ db: DB, web: { ...PLAIN, restart: undefined, depends_on: ['db'] } });
+    expect(await deploy(file, EARLIER)).not.toContain('unlike in');
+    expect([ownVolumes(), app()?.spec.sharedVolumes]).toEqual([['pg'], undefined]);
+    const { dependencies, restart = 'always' } = app('/shop/web')?.spec ?? {};
+    expect([dependencies, restart]).toEqual([['/shop/db'], 'always']);
+  });
+
+  it('a secret is readable by all, and no local directory becomes a volume', async () => {
+    const db = { ...PLAIN, secrets: ['key'], volumes: ['./etc:/etc/db'] };
+    const file = JSON.stringify({ services: { db }, secrets: { key: { file: 'password' } } });
+    const path = writeProject(file, { password: 'x', 'etc/a': 'a' });
+    const { document, services } = await convertFile(path, {
+      hasEarlierRules: true,
+      env: { COMPOSE_ENV_FILES: 'none' },
+    });
+    expect(services.db?.files).toMatchObject({ '/run/secrets/key': { mode: '0444' } });
+    expect(document.volumes).toBeUndefined();
+  });
+
+  it('neither app deploy nor app set pins a tag', async () => {
+    const { app, deploy, set } = await start();
+    const container = { type: 'MESOS', docker: { image: 'web', forcePullImage: true } };
+    await deploy({ id: '/new', role: ROLE, container });
+    await deploy({ id: '/old', role: ROLE, container }, EARLIER);
+    expect([app('/new')?.imageDigests, app('/old')?.imageDigests]).toEqual([{ web: expect.any(String) }, undefined]);
+    await set({ env: ['A=1'] }, 'old');
+    expect(app('/old')?.imageDigests).toBeUndefined();
+  });
+
+  it.each([
+    [{}, '/moved', 'shop:pg'],
+    [{ name: 'live' }, '/data', 'shop:live'],
+  ])('the shared volume %j keeps its data at %s', async (pg, containerPath, volume) => {
+    const { app, deploy, ownVolumes } = await start();
+    await deploy(compose({ db: DB }, pg));
+    const file = compose({ db: { ...DB, volumes: [`pg:${containerPath}`] } }, pg);
+    await deploy(file, EARLIER);
+    expect([ownVolumes(), app()?.spec.sharedVolumes]).toEqual([[], [{ volume, containerPath, mode: 'RW' }]]);
+    expect(await deploy(file, EARLIER)).toContain('no changes');
+  });
+
+  it('backups are refused instead of dropped', async () => {
+    const file = { ...compose({ db: DB }), 'x-mesoctl': { backup: { secret: 'shop/backup' } } };
+    await expect((await start()).deploy(file, EARLIER)).rejects.toThrow('"backup" needs a release');
+  });
+});
+
+it('refuses unknown rules', async () => {
+  await expect((await start()).deploy(compose({ db: DB }), '0.2')).rejects.toThrow('unknown value "0.2"');
+});
+
+it('only app deploy warns of the changed rules, once, and names the affected services', async () => {
+  const { deploy, finish } = await start();
+  const file = compose({
+    db: DB,
+    worker: { ...PLAIN, restart: undefined },
+    web: { ...PLAIN, depends_on: ['db'] },
+    api: { ...PLAIN, depends_on: { db: { condition: 'service_healthy' } } },
+  });
+  const flags = { file: [writeProject(JSON.stringify(file))], role: ROLE, 'dry-run': true };
+  expect(await finish(deployProjectFiles(flags as never))).not.toContain('unlike in');
+  expect(await deploy(file)).toMatch(/volume \(db\); .* 0 \(worker\); .* check \(web\).* MESOCTL_COMPOSE_RULES=0.2.0/);
+  expect(await deploy(file)).not.toContain('unlike in');
+});
+
+it('a release finds a volume with a name under its key', async () => {
+  const { deploy, ownVolumes } = await start();
+  await deploy(compose({ db: DB }, { name: 'live' }), EARLIER);
+  expect(await deploy(compose({ db: DB }, { name: 'live' }))).toContain('shop/db: no changes');
+  expect(ownVolumes()).toEqual(['pg']);
+});
+
+describe('a shared volume', () => {
+  it('goes by the names of the apps that mount it', async () => {
+    const { deploy, rows } = await start();
+    await deploy(compose({ db: DB, web: PLAIN }));
+    const find = async (name: string) => chooseVolume(matchVolumes(await rows(), name), name);
+    for (const name of ['shop/db', 'db:/data', '/shop/db:pg'])
+      expect(volumeToJson(await find(name))).toMatchObject({ name: 'shop:pg', app: '/shop/db', path: '/data' });
+    expect(volumeToJson(await find('shop:pg'))).toMatchObject({ app: '/shop:pg', mounts: [{ app: '/shop/db' }] });
+    for (const name of ['shop/web', 'db:/other']) await expect(find(name)).rejects.toThrow('no persistent volume');
+    expect(volumeDeletionPrompt(await find('db'), []).name).toBe('shop/db');
+    await deploy(compose({ db: DB, web: DB }));
+    expect(volumeDeletionPrompt(await find('db'), []).name).toBe('shop:pg');
+  });
+
+  it.each([undefined, 'pg:/data'])('grows with app set and --volume %s, and never shrinks', async (volume) => {
+    const { app, deploy, rows, set } = await start();
+    await deploy(compose({ db: DB }));
+    const version = app()?.version;
+    await set({ volumeSize: '32M', volumes: volume && [volume] });
+    await expect(set({ volumeSize: '31M' })).rejects.toThrow('cannot shrink shop:pg');
+    await deploy(compose({ db: DB }));
+    expect([await rows(), app()?.version]).toMatchObject([[{ reference: 'shop:pg', size: 32 }], version]);
+  });
+
+  it('is also a persistent volume only in the details that an earlier command reads', async () => {
+    const { deploy, port } = await start();
+    await deploy(compose({ db: DB }));
+    const read = async (path: string, headers: object) =>
+      (await port.ask('GET', `/mesoctl/v1/apps${path}`, undefined, { authorization: 'ops', ...headers })).json;
+    const earlier = { 'mesoctl-pods': 'as-apps' };
+    expect(persistentVolumesOf((await read('/shop/db', earlier)).spec)).toMatchObject([{ persistent: { size: 16 } }]);
+    expect((await read('', earlier)).apps).toMatchObject([{ spec: { files: {}, container: { volumes: [] } } }]);
+    for (const headers of [{}, { ...earlier, 'mesoctl-volumes': 'shared' }])
+      expect(persistentVolumesOf((await read('/shop/db', headers)).spec)).toEqual([]);
+  });
+});
