@@ -49,6 +49,8 @@ class Pass {
   readonly #placed: PlacedTask[] = [];
   readonly #counters = new Map<string, CountedConstraints>();
   readonly #runs = new PriorityQueue<PendingApp>();
+  /** The apps that have not ranked ahead of a run yet. */
+  readonly #appsBehindRuns = new PriorityQueue<PendingApp>();
   /** The demands that each role's claim serves, in order. */
   readonly #claimants = new Map<string, PendingApp[]>();
   /** The number of placed tasks of runs, by role. */
@@ -147,6 +149,7 @@ class Pass {
     const profileQueue = queues.get(profile.key) ?? new ProfileQueue(profile);
     queues.set(profile.key, profileQueue);
     profileQueue.apps.add(pendingApp);
+    this.#appsBehindRuns.add(pendingApp);
     this.#left += pendingApp.left;
   }
 
@@ -174,11 +177,17 @@ class Pass {
   /**
    * Places job runs in order, first placing any apps that rank ahead of each run. A gang may exceed the launch limit,
    * because it cannot be split.
+   *
+   * Offers only shrink, so apps that found no place are not tried before every task. The rounds are repeated only when
+   * another app ranks ahead, or when the per-app launch limit ends because one app is left.
    */
   *placeRuns(): Generator<undefined, void, undefined> {
     const offers = this.#open;
+    let wasLimited = false;
     for (let run = this.#runs.first; run !== undefined; run = this.#runs.first) {
-      while (this.#queues.first?.apps.first?.isBefore(run) === true && (yield* this.round()));
+      if (this.#admitAppsBefore(run) || (wasLimited && this.#waitingApps === 1))
+        while (this.#queues.first?.apps.first?.isBefore(run) === true && (yield* this.round()));
+      wasLimited = this.#waitingApps > 1;
       this.#open = offers;
       this.#runs.removeFirst();
       if (this.#launching >= this.#input.maxLaunching) this.#hasHeldBack = true;
@@ -186,6 +195,13 @@ class Pass {
       else this.#placeRunTask(run);
       yield;
     }
+  }
+
+  /** Returns whether an app ranks ahead of this run that did not rank ahead of the earlier ones. */
+  #admitAppsBefore(run: PendingApp): boolean {
+    const { first } = this.#appsBehindRuns;
+    while (this.#appsBehindRuns.first?.isBefore(run) === true) this.#appsBehindRuns.removeFirst();
+    return this.#appsBehindRuns.first !== first;
   }
 
   /** Returns a comparator that sorts offers by the run's preference, best first. */
