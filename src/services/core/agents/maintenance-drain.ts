@@ -73,13 +73,9 @@ function setAgent(context: ServicesContext, before: KnownAgent | undefined, agen
   const wasSuspect = before?.isSuspect === true;
   const isSuspect = isAway === true && (isRecovered !== true || wasSuspect);
   const excludedScopes = agent.lacksPrivatePorts === true ? context.state.scopes.privateClaims : undefined;
-  const known = {
-    ...agent,
-    awaySince,
-    excludedScopes,
-    isSuspect,
-    launchFault: context.state.launchFailures.faultOf(id),
-  };
+  const launchFault = context.state.launchFailures.faultOf(id);
+  // With `{...agent, more}`, V8 gives nearly every agent its own hidden class, which slows every scan of the agents.
+  const known = Object.assign({}, agent, { awaySince, excludedScopes, isSuspect, launchFault });
   agents.set(id, known);
   if (awaySince !== before?.awaySince) context.state.awayRevision++;
   if (isSuspect !== wasSuspect || ip !== before?.ip) backendChanges.agentChanged(id);
