@@ -145,7 +145,8 @@ class VerdictFeed {
         isLast: index === undefined && isRunFinished({ state: state as RunState }),
       });
     if (typeof jobId === 'string') this.#mark({ kind: 'job', id: jobId });
-    this.#idle.abort();
+    // Every call of `abort` builds an exception with a stack trace, even if the signal is already aborted.
+    if (!this.#idle.signal.aborted) this.#idle.abort();
   }
 
   #mark(subject: Marked): void {

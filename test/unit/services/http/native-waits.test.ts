@@ -40,6 +40,20 @@ describe('a read with ?wait', () => {
     expect((await get('apps/shop/web')).json.verdict.state).toBe('pending');
   });
 
+  it('wakes the verdict feed once for a burst of events', async () => {
+    const { change, get, report, untilWaits } = await startReadsPort();
+    await change('POST', '/v2/apps', { ...WEB, instances: 3 });
+    const waiting = get('apps/shop/web?wait=1m');
+    await untilWaits(1);
+    const abort = vi.spyOn(AbortController.prototype, 'abort');
+    onTestFinished(() => abort.mockRestore());
+    report('shop_web', 'TASK_RUNNING');
+    expect(abort.mock.calls.length).toBeLessThanOrEqual(1);
+    await change('DELETE', '/v2/apps/shop/web?force=true');
+    report('shop_web', 'TASK_KILLED');
+    await waiting;
+  });
+
   it('answers 404 once the app is gone', async () => {
     const { change, get, report, untilWaits } = await startReadsPort();
     await change('POST', '/v2/apps', WEB);
