@@ -8,6 +8,7 @@
  * - A terminal status is acknowledged only after all of the task's output is written.
  * - The framework is always torn down at the end, unless its tasks are detached.
  */
+
 import { MesoError } from '../../base/error.js';
 import { pause } from '../../base/system/pause.js';
 import { createSharedAbortController } from '../../base/system/shared-signal.js';
@@ -20,6 +21,7 @@ import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import type { Address } from '../../net/address.js';
 import { Resources } from '../../offers/resources/resources.js';
 import { displayWidth } from '../../views/text/width.js';
+import { WANTED_VOLUME_LABEL } from '../../wire/app-reservations.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { CLI_LAUNCH_LABEL_KEY } from '../../wire/launch-label.js';
 import type { TaskOutputWriter } from '../sandbox/task-output.js';
@@ -508,13 +510,16 @@ function isAbout({ task_id }: mesos.TaskStatus, { task }: Tracked): boolean {
 
 function frameworkOf({ detach, launch }: TaskRunOptions): mesos.FrameworkInfo {
   const wanted = Resources.sum(launch.parts.map(sumTaskOrGroupResources));
+  const volumeLabels = wanted
+    .persistentVolumes()
+    .entries.map(({ kind }) => ({ key: WANTED_VOLUME_LABEL, value: kind.disk?.persistence?.id }));
   return {
     user: launch.user,
     name: `mesoctl task launch ${launch.name}`,
     roles: [launch.role],
     failover_timeout: detach ? DETACHED_FAILOVER_TIMEOUT_S : FAILOVER_TIMEOUT_S,
     checkpoint: true,
-    labels: { labels: [{ key: CLI_LAUNCH_LABEL_KEY, value: detach ? 'detached' : 'attached' }] },
+    labels: { labels: [{ key: CLI_LAUNCH_LABEL_KEY, value: detach ? 'detached' : 'attached' }, ...volumeLabels] },
     capabilities: [
       { type: 'MULTI_ROLE' },
       { type: 'RESERVATION_REFINEMENT' },

@@ -3,6 +3,7 @@
  * of fair sharing, filters and suppression. Agents and clients have integer slots, so per-pair state is stored as bits.
  * The ledger keeps these records consistent.
  */
+import { isBuiltInFrameworkId, WANTED_VOLUME_LABEL } from '../../wire/app-reservations.js';
 import { RECLAIMS_LABEL } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
@@ -141,6 +142,9 @@ export class FrameworkRoleClient {
   acceptsShared = false;
   acceptsRevocable = false;
   acceptsRefined = false;
+  isBuiltInScheduler = false;
+  /** The persistence ids in the framework's `WANTED_VOLUME_LABEL` labels, if it has any. */
+  wantedVolumes: ReadonlySet<string> | undefined;
   /**
    * `borrows`: the client's offers may include lent resources. `reclaims`: the client sends claims to recover its own
    * lent guarantee.
@@ -177,6 +181,9 @@ export class FrameworkRoleClient {
     this.acceptsShared = hasCapability(info, 'SHARED_RESOURCES');
     this.acceptsRevocable = hasCapability(info, 'REVOCABLE_RESOURCES');
     this.acceptsRefined = hasCapability(info, 'RESERVATION_REFINEMENT');
+    this.isBuiltInScheduler = isBuiltInFrameworkId(framework.id);
+    const volumes = info.labels?.labels?.flatMap(({ key, value }) => (key === WANTED_VOLUME_LABEL && value) || []);
+    this.wantedVolumes = volumes?.length ? new Set(volumes) : undefined;
     this.reclaims = info.labels?.labels?.some(({ key, value }) => key === RECLAIMS_LABEL && value === 'true') === true;
     this.minAllocatable = frameworkMinAllocatable(info, role);
     this.#constraints = compileConstraints(framework.offerConstraints, role);

@@ -49,9 +49,14 @@ export function resourcesVisibleToClient(
 
 /** Returns whether the client is eligible for this kind of resource, regardless of availability. */
 export function isResourceVisible(client: FrameworkRoleClient, { kind }: ResourceEntry): boolean {
-  return (
-    isAllocatableToRole(kind.reservationRole, client.role.path) && missingCapabilityForKind(client, kind) === undefined
-  );
+  return isAllocatableToClient(client, kind) && missingCapabilityForKind(client, kind) === undefined;
+}
+
+/** Whether the kind is unreserved, or its reservation admits the client (src/offers/DESIGN.md#reservations-of-apps). */
+export function isAllocatableToClient(client: FrameworkRoleClient, kind: ResourceKind): boolean {
+  if (!isAllocatableToRole(kind.reservationRole, client.role.path)) return false;
+  if (!kind.isReservedForApp || client.isBuiltInScheduler) return true;
+  return client.wantedVolumes?.has(kind.disk?.persistence?.id ?? '') === true;
 }
 
 /** Returns the capability that the client is missing to be offered this kind of resource, if any. */

@@ -5,12 +5,16 @@
  * agent is from an offer. The fair-share order is not considered here.
  */
 import { FRAMEWORK_GPU_CAPABILITY_BIT, FRAMEWORK_REGION_AWARE_BIT } from '../allocator/allocator-state.js';
-import { canRunTask, isResourceVisible, resourcesVisibleToClient } from '../allocator/eligibility.js';
+import {
+  canRunTask,
+  isAllocatableToClient,
+  isResourceVisible,
+  resourcesVisibleToClient,
+} from '../allocator/eligibility.js';
 import { isAllocatable } from '../allocator/min-allocatable.js';
 import { limitToOfferFraction } from '../allocator/offer-fraction.js';
 import { CONSTANT_RANDOM, shrinkQuotaResources } from '../allocator/shrink.js';
 import { Resources } from '../resources/resources.js';
-import { isAllocatableToRole } from '../resources/roles.js';
 import type { AgentClientPair, ExplainQueryContext } from './context.js';
 import { isRequestMet, type ResourceRequest } from './resource-request.js';
 import type { ExplainReasonCode } from './types.js';
@@ -124,12 +128,8 @@ function availabilityReason(
       agent.total.filter((entry) => isResourceVisible(client, entry)),
     )
   ) {
-    const role = client.role.path;
-    const isOfRole = isRequestMet(
-      request,
-      agent.total.filter(({ kind }) => isAllocatableToRole(kind.reservationRole, role)),
-    );
-    return isOfRole ? 'CAPABILITY' : 'RESERVED';
+    const allocatable = agent.total.filter(({ kind }) => isAllocatableToClient(client, kind));
+    return isRequestMet(request, allocatable) ? 'CAPABILITY' : 'RESERVED';
   }
   const whole = agent.total.filter((entry) => isResourceVisible(client, entry));
   if (!isRequestMet(request, applyOfferFraction(context, pair, whole))) return 'OFFER_FRACTION';

@@ -3,11 +3,11 @@
  */
 import { assertPresent } from '../../base/assert.js';
 import type { RoleNode } from '../allocator/allocator-state.js';
-import { isResourceVisible, missingCapabilityForKind } from '../allocator/eligibility.js';
+import { isAllocatableToClient, isResourceVisible, missingCapabilityForKind } from '../allocator/eligibility.js';
 import { shrinkQuotaResources } from '../allocator/shrink.js';
 import { fromMilli } from '../resources/resource-value.js';
 import { Resources } from '../resources/resources.js';
-import { isAllocatableToRole, isStrictSubroleOf } from '../resources/roles.js';
+import { isStrictSubroleOf } from '../resources/roles.js';
 import { applyOfferFraction, missingCapability, offerableResources, visibleFreeResources } from './blocking-reasons.js';
 import { describeFailedConstraint } from './constraint-text.js';
 import { type AgentClientPair, type ExplainQueryContext, resourceRequestForClient } from './context.js';
@@ -72,9 +72,7 @@ function capabilityDetail(context: ExplainQueryContext, pair: AgentClientPair): 
   const missing = missingCapability(context, pair);
   if (missing !== undefined) return { code: 'CAPABILITY', ...missing };
   const withheld = agent.total.entries.find(
-    ({ kind }) =>
-      isAllocatableToRole(kind.reservationRole, client.role.path) &&
-      missingCapabilityForKind(client, kind) !== undefined,
+    ({ kind }) => isAllocatableToClient(client, kind) && missingCapabilityForKind(client, kind) !== undefined,
   );
   const capability = withheld === undefined ? undefined : missingCapabilityForKind(client, withheld.kind);
   return { code: 'CAPABILITY', capability, lackedBy: 'framework' };
@@ -92,13 +90,12 @@ function reservedDetail(context: ExplainQueryContext, pair: AgentClientPair): Re
   const open = agent.total.filter((entry) => isResourceVisible(client, entry));
   const shortages = findResourceShortfalls(resourceRequestForClient(context, client), open);
   const names = new Set(shortages.map(({ name }) => name));
-  const ofRole = new Map<string, Resources>();
-  for (const role of new Set(agent.total.reserved().entries.map(({ kind }) => kind.reservationRole))) {
-    if (isAllocatableToRole(role, client.role.path)) continue;
-    const part = agent.total.reservedTo(role).filter(({ kind }) => names.size === 0 || names.has(kind.name));
-    if (!part.isEmpty) ofRole.set(role, part);
-  }
-  return { code: 'RESERVED', shortages, holders: Array.from(ofRole, ([role, resources]) => ({ role, resources })) };
+  const withheld = agent.total.filter(
+    ({ kind }) => !isAllocatableToClient(client, kind) && (names.size === 0 || names.has(kind.name)),
+  );
+  const roles = new Set(withheld.entries.map(({ kind }) => kind.reservationRole));
+  const holders = Array.from(roles, (role) => ({ role, resources: withheld.reservedTo(role) }));
+  return { code: 'RESERVED', shortages, holders };
 }
 
 /** Reports how far the agent's largest possible offer falls short of the request. */

@@ -103,7 +103,7 @@ export function formatReason(context: ReasonMessageContext): string {
         return `${agents} ${context.isSingle ? 'has' : 'have'} no revocable resources`;
       return `${agents} ${is} too small even when idle: ${nearest(context)} has ${formatShortfalls(detail.shortages)}`;
     case 'RESERVED':
-      return `${agents} ${context.isSingle ? 'has' : 'have'} enough resources only with other roles' reservations${holdersText(detail.holders, `: ${best} reserves `)}`;
+      return `${agents} ${context.isSingle ? 'has' : 'have'} enough resources only with ${detail.holders?.some(isForApps) ? 'the reservations of apps or other roles' : "other roles' reservations"}${holdersText(detail.holders, `: ${best} reserves `)}`;
     case 'OFFER_FRACTION':
       return `one offer holds at most ${formatShare(detail.fraction ?? 1)} of an agent: on ${context.isSingle ? context.best : `the closest match, ${context.best},`} that is ${formatShortfalls(detail.shortages)}`;
     case 'IN_USE':
@@ -213,8 +213,10 @@ export function recommendedStepFor(
         return step('Request non-revocable resources, or start agents with --oversubscribed-resources.');
       return step(`Request at most ${atMost(detail.shortages)}, or add a larger agent.`, 'mesoctl agent list');
     case 'RESERVED':
+      if (detail.holders?.length && detail.holders.every(isForApps))
+        return step('Request less, add an agent, or delete volumes that apps no longer need.', 'mesoctl volume list');
       return step(
-        `Use the role ${detail.holders?.[0]?.role ?? 'of the reservation'}, or unreserve the resources on ${best}.`,
+        `Use the role ${detail.holders?.find((holder) => !isForApps(holder))?.role ?? 'of the reservation'}, or unreserve the resources on ${best}.`,
         ...onAgent,
       );
     case 'OFFER_FRACTION':
@@ -455,8 +457,15 @@ function raisedText(shortages: readonly ResourceShortfall[] = []): string {
 }
 
 /** Formats the holders' resources and roles after `prefix`. Returns '' if there are no visible holders. */
+function isForApps({ resources }: ResourceHolder): boolean {
+  return !resources.isEmpty && resources.entries.every(({ kind }) => kind.isReservedForApp);
+}
+
 function holdersText(holders: readonly ResourceHolder[] | undefined, prefix: string): string {
-  const texts = (holders ?? []).map(({ role, resources }) => `${formatResourceAmounts(resources)} for role ${role}`);
+  const texts = (holders ?? []).map(
+    (holder) =>
+      `${formatResourceAmounts(holder.resources)} for ${isForApps(holder) ? 'apps of ' : ''}role ${holder.role}`,
+  );
   return texts.length === 0 ? '' : `${prefix}${texts.join(', ')}`;
 }
 

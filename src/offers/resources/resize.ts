@@ -43,9 +43,10 @@ function isScalarOf(name: string): (entry: ResourceEntry) => boolean {
 
 /**
  * Returns whether the entry is allocatable to `role` and matches `entries` in revocability. Revocable and non-revocable
- * resources of the same name cannot be mixed.
+ * resources of the same name cannot be mixed. An app's reservation is usable only by a task that already runs on it.
  */
 function isUsable({ kind }: ResourceEntry, { entries }: Resources, role: string): boolean {
+  if (kind.isReservedForApp && !entries.some((own) => own.kind.key === kind.key)) return false;
   const isRevocable = entries.some((own) => own.kind.name === kind.name && own.kind.revocable);
   return kind.revocable === isRevocable && isAllocatableToRole(kind.reservationRole, role);
 }

@@ -5,6 +5,7 @@
  * because they describe how a disk is used, not which disk it is. Kinds are immutable and shared with derived
  * resources.
  */
+import { isAppReservation } from '../../wire/app-reservations.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import type { RangeList, SetItems } from './resource-value.js';
@@ -20,6 +21,8 @@ export interface ResourceKind {
   readonly reservations: readonly mesos.Resource_ReservationInfo[];
   /** The role of the top reservation, or `*` if unreserved. */
   readonly reservationRole: string;
+  /** Whether the built-in scheduler made the top reservation, for an instance or a project's volume. */
+  readonly isReservedForApp: boolean;
   readonly disk: mesos.Resource_DiskInfo | undefined;
   readonly revocable: boolean;
   readonly shared: boolean;
@@ -88,6 +91,7 @@ function describeKind(resource: mesos.Resource): ResourceKind {
     key: keyOf(resource),
     reservations,
     reservationRole: reservations.at(-1)?.role ?? DEFAULT_ROLE,
+    isReservedForApp: isAppReservation(reservations.at(-1)),
     disk,
     revocable: resource.revocable !== undefined,
     shared: resource.shared !== undefined,

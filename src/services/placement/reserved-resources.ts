@@ -4,16 +4,13 @@
  */
 
 import { assertPresent } from '../../base/assert.js';
+import { FRAMEWORK_LABEL, INSTANCE_LABEL } from '../../wire/app-reservations.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { appIdFromInstanceId, uuidOf } from '../api/records/instance-id.js';
 import type { InstancePlacement } from '../api/records/instances.js';
-import { FRAMEWORK_LABEL, labelOf } from '../api/records/reservations.js';
+import { labelOf } from '../api/records/reservations.js';
 import { formatPersistenceId } from '../spec/rules/resident-rules.js';
 
-/** The start of every framework id that the services generate. */
-export const FRAMEWORK_ID_PREFIX = 'services-';
-
-const INSTANCE_LABEL = 'marathon_task_id';
 const STEPS = ['reserve', 'create', 'unreserve'] as const;
 
 export type ReservationOperationKind = (typeof STEPS)[number];

@@ -17,13 +17,13 @@ import { isFrameworkRemoved } from '../../client/response-error.js';
 import { SchedulerClient, type SchedulerClientOptions } from '../../client/scheduler-client.js';
 import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import { sameList } from '../../offers/resources/resource-value.js';
+import { FRAMEWORK_ID_DIGITS, FRAMEWORK_ID_PREFIX } from '../../wire/app-reservations.js';
 import { RECLAIMS_LABEL } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { toOfferBudgetRequest } from '../../wire/offer-budget.js';
 import { parseTaskDigest } from '../../wire/task-digests.js';
 import { SERVICES_FRAMEWORK_NAME } from '../api/connection/find-services.js';
 import type { ServicesEvent } from '../core/protocol/protocol.js';
-import { FRAMEWORK_ID_PREFIX } from '../placement/reserved-resources.js';
 import type { ShellEffect } from './event-loop.js';
 import { fetchRoleWhitelist } from './role-whitelist.js';
 
@@ -68,8 +68,6 @@ export type FrameworkEffect = Extract<
 /** One year, so that tasks keep running while no scheduler is connected. To stop them, tear down the framework. */
 const FAILOVER_TIMEOUT_SECONDS = 365 * 24 * 3600;
 const CAPABILITIES = ['PARTITION_AWARE', 'MULTI_ROLE', 'REGION_AWARE', 'GPU_RESOURCES', 'SHARED_RESOURCES'] as const;
-/** Number of random hex digits in a framework id, taken from the end of a UUID. */
-const ID_DIGITS = 12;
 const RETRY_MS = 1_000;
 /** Maximum number of attempts for a DECLINE or REVIVE within one subscription. */
 const MAX_ATTEMPTS = 60;
@@ -215,7 +213,7 @@ export class FrameworkConnection {
    * failover timeout.
    */
   async #newId(): Promise<string> {
-    const id = `${FRAMEWORK_ID_PREFIX}${randomUuid().slice(-ID_DIGITS)}`;
+    const id = `${FRAMEWORK_ID_PREFIX}${randomUuid().slice(-FRAMEWORK_ID_DIGITS)}`;
     await this.#options.storeId(id);
     return id;
   }

@@ -1,5 +1,6 @@
 /** The reserved resources and persistent volumes of instances, as the scheduler stores and reports them. */
 
+import { FRAMEWORK_LABEL } from '../../../wire/app-reservations.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { InstancePlacement } from './instances.js';
 
@@ -164,8 +165,6 @@ export interface RestartBlocker {
   /** The exhausted host resource, if that is why the agent is deactivated. */
   readonly full?: string | undefined;
 }
-
-export const FRAMEWORK_LABEL = 'marathon_framework_id';
 
 /** Reads a reservation label, in either the legacy or the refined reservation format. */
 export function labelOf({ reservation, reservations }: mesos.Resource, name: string): string | undefined {

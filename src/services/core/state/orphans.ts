@@ -3,9 +3,9 @@
  * nothing frees them until an operator deletes them. Pure.
  */
 
+import { FRAMEWORK_ID_PREFIX } from '../../../wire/app-reservations.js';
 import { appIdFromInstanceId, formatContainerTaskId, parseTaskId } from '../../api/records/instance-id.js';
 import { listReservedVolumes } from '../../placement/reservation-sizing.js';
-import { FRAMEWORK_ID_PREFIX } from '../../placement/reserved-resources.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
 import type { OrphanedReservation, ServicesView } from '../model/view.js';
 import type { AppEntry } from './app-entry.js';
