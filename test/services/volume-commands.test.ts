@@ -152,6 +152,42 @@ step('backs up a stopped instance, and replaces its files only on request', asyn
   expect(readdirSync(first.directory).sort()).toEqual(['seen', 'value']);
 });
 
+step('gives a single task only the volume that it names, and names that task while the instance waits', async () => {
+  const launch = async (name: string, ...more: mesos.Resource[]) => {
+    const resources = Object.entries({ cpus: 0.01, mem: 32 }).map(([key, value]) => ({
+      name: key,
+      type: 'SCALAR',
+      scalar: { value },
+    }));
+    const task = { name, task_id: { value: name }, agent_id: { value: '' }, command: { value: 'sleep 1000' } };
+    writeFileSync(path('task.json'), JSON.stringify({ ...task, resources: [...resources, ...more] }));
+    return commands.run(['task', 'launch', '-d', '--role', 'marathon', '--file', path('task.json')], env());
+  };
+  const { status, stderr, stdout } = await launch('inspect', {
+    name: 'disk',
+    type: 'SCALAR',
+    scalar: { value: 10 },
+    reservations: [{ type: 'DYNAMIC', role: 'marathon' }],
+    disk: { persistence: { id: first.id }, volume: { container_path: 'data', mode: 'RW' } },
+  });
+  expect(status, stderr).toBe(0);
+  const id = stdout.trim();
+  const { resources = [] } = (await operator.getTasks()).tasks?.find(({ task_id }) => task_id.value === id) ?? {};
+  expect(resources.filter(({ reservations }) => reservations?.length).map(({ name }) => name)).toEqual(['disk']);
+  await scale(1);
+  const isWaiting = async () => (await (await api('/mesoctl/v2/apps/db')).json()).verdict.code === 'volume-unavailable';
+  await until('db waits for its volume', isWaiting, API_POLL);
+  expect(JSON.parse((await commands.run(['why', 'app', 'db', '--json'], env())).stdout)).toMatchObject({
+    summary: expect.stringContaining(`Task ${id} of framework "mesoctl task launch inspect" occupies its reservation`),
+    commands: [`mesoctl task kill ${id}`],
+  });
+  expect(await commands.run(['task', 'kill', id, '--yes'], env())).toMatchObject({ status: 0 });
+  await untilSeen(first, 'backup');
+  await scale(0);
+  await untilStates('db', 'spare');
+  writeFileSync(join(first.directory, 'seen'), '');
+});
+
 step(
   'keeps the data after an oversized import, a disconnect and an agent crash',
   async () => {

@@ -14,6 +14,7 @@ import { describePrivatePorts, explainBlockedBridge } from './blocked-bridge.js'
 import { explainAppPlacement } from './explain-placement.js';
 import { type ExplainClient, explainVerdict, withEvidence } from './explanation.js';
 import { explainImpairedTasks } from './impaired-tasks.js';
+import { explainOccupiedReservation } from './occupied-reservation.js';
 import { explainSilentAgents } from './silent-agents.js';
 
 export async function explainApp(
@@ -28,6 +29,7 @@ export async function explainApp(
   const [ofPorts, ofMaster, ...ofAgents] = await Promise.all([
     describePrivatePorts(client, report, signal),
     explainAppPlacement(client, report, signal),
+    explainOccupiedReservation(client, report, signal),
     explainSilentAgents(client, report, signal).then(
       (silent) => silent ?? explainImpairedTasks(client, { ...spec, name: verdict.subject.name, taskIds }, signal),
     ),
