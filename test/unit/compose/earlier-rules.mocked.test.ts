@@ -4,6 +4,9 @@ import { setApp } from '../../../src/cli/app/set-app.js';
 import { deployFiles } from '../../../src/cli/deploy/deploy-files.js';
 import { deployProjectFiles } from '../../../src/cli/project/deploy-project.js';
 import { withServicesSession } from '../../../src/cli/services/services-session.js';
+import { AgentVolumes } from '../../../src/cli/volume/agent-volumes.js';
+import { withImportTarget } from '../../../src/cli/volume/import-target.js';
+import { VolumeCatalog } from '../../../src/cli/volume/volume-catalog.js';
 import { chooseVolume, matchVolumes } from '../../../src/cli/volume/volume-reference.js';
 import { ServicesClient } from '../../../src/services/api/services-client.js';
 import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
@@ -45,6 +48,7 @@ async function start() {
   const app = (id = '/shop/db') => machine.view.apps.get(id);
   return {
     ...{ app, finish, port },
+    catalog: new VolumeCatalog(session.cluster as never, services),
     ownVolumes: () => persistentVolumesOf(app()?.spec ?? {}).map(({ containerPath }) => containerPath),
     rows: async () => toVolumeRows((await services.volumes(new AbortController().signal)).volumes),
     set: (input: object, name = 'db') => finish(setApp(name, { words: [], ...input }, FLAGS as never)),
@@ -143,6 +147,14 @@ describe('a shared volume', () => {
     expect(volumeDeletionPrompt(await find('db'), []).name).toBe('shop/db');
     await deploy(compose({ db: DB, web: DB }));
     expect(volumeDeletionPrompt(await find('db'), []).name).toBe('shop:pg');
+  });
+
+  it('is the target of an import that names its app and an agent', async () => {
+    const { catalog, deploy, rows } = await start();
+    await deploy(compose({ db: DB }));
+    vi.spyOn(AgentVolumes, 'find').mockResolvedValueOnce({ agentId: (await rows())[0]?.agentId } as never);
+    const target = { reference: 'shop/db', agent: 'a1', signal: new AbortController().signal };
+    expect(await withImportTarget(target, catalog, async ({ row }) => row.reference)).toBe('shop:pg');
   });
 
   it.each([undefined, 'pg:/data'])('grows with app set and --volume %s, and never shrinks', async (volume) => {
