@@ -18,14 +18,34 @@ export async function callAccountApi<Field extends keyof Response>(
   call: Call,
   field: Field,
   what: string,
-  { client, timeoutMs }: Pick<AccountSession, 'client' | 'timeoutMs'>,
+  session: Pick<AccountSession, 'client' | 'timeoutMs'>,
 ): Promise<NonNullable<Response[Field]> | undefined> {
+  return (await sendAccountCall(call, what, session))[field] ?? undefined;
+}
+
+/** Like `callAccountApi`, but returns the whole response. */
+export async function sendAccountCall(
+  call: Call,
+  what: string,
+  { client, timeoutMs }: Pick<AccountSession, 'client' | 'timeoutMs'>,
+): Promise<Response> {
   try {
-    const answer = await withinTimeout(timeoutMs, what, (signal) => client.callExtension(call, { signal }));
-    return answer[field] ?? undefined;
+    return await withinTimeout(timeoutMs, what, (signal) => client.callExtension(call, { signal }));
   } catch (error) {
     throw explain(error, call);
   }
+}
+
+/** Names the teams that no longer list the account that `subject` describes. */
+export function printLeftTeams(
+  subject: string,
+  teams: Response['teams'],
+  { console }: Pick<AccountSession, 'console'>,
+): void {
+  for (const { name } of teams ?? [])
+    console.printMessage(
+      `Removed ${subject} from team ${name}. Remove it from that team's file too, or "team apply" adds it again.`,
+    );
 }
 
 const FEATURES = [

@@ -7,7 +7,14 @@ import type { SetUser, User } from '../../wire/gen/mesoctl-security.js';
 import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import { formatJsonOrYaml, type OutputFormat } from '../output/output-format.js';
 import { formatTable } from '../output/table.js';
-import { type AccountSession, callAccountApi, formatMasterAddress, requestNewToken } from './account-calls.js';
+import {
+  type AccountSession,
+  callAccountApi,
+  formatMasterAddress,
+  printLeftTeams,
+  requestNewToken,
+  sendAccountCall,
+} from './account-calls.js';
 import {
   type AccessLevelName,
   accessLevelName,
@@ -82,8 +89,9 @@ async function setUser(
     run_as: namesFrom(runAs),
     password: password === undefined ? undefined : password ? await promptNewPassword(name, session.console) : '',
   };
-  const [user] =
-    (await callAccountApi({ type: 'SET_USER', set_user }, 'users', `the change to user ${name}`, session)) ?? [];
+  const { teams, users } = await sendAccountCall({ type: 'SET_USER', set_user }, `the change to user ${name}`, session);
+  printLeftTeams(`an earlier account ${name}`, teams, session);
+  const user = users?.[0];
   if (user === undefined) throw new MesoError('PROTOCOL', 'the SET_USER response contains no user');
   return user;
 }
@@ -149,13 +157,21 @@ export interface DeleteUserOptions extends ConfirmOptions {
 /** Deletes a user after confirmation, and returns the exit status. */
 export async function deleteUser(options: DeleteUserOptions, session: AccountSession): Promise<number> {
   const { external, name } = await findUser(options.name, session);
-  const items = ['its tokens are revoked; tasks that it launched keep running'];
+  const items = [
+    'its tokens are revoked; tasks that it launched keep running',
+    'it leaves its teams, and only administrators can use its store namespaces',
+  ];
   if (!(await confirm({ text: `Delete the user ${name}?`, items, hasDryRun: false }, options, session))) return 1;
-  await callAccountApi({ type: 'DELETE_USER', delete_user: { name } }, 'users', `the change to user ${name}`, session);
+  const { teams } = await sendAccountCall(
+    { type: 'DELETE_USER', delete_user: { name } },
+    `the change to user ${name}`,
+    session,
+  );
   await session.console.print(`Deleted ${name}\n`);
+  printLeftTeams(name, teams, session);
   if (external !== undefined)
     session.console.printMessage(
-      `${name} can log in again until you also remove its access at the provider or in the team.`,
+      `Grants to the name ${name} are removed. With a group or CI rule, it can log in again until you also remove its access at the provider or in the team.`,
     );
   return 0;
 }

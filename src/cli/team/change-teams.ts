@@ -3,12 +3,12 @@ import { MesoError } from '../../base/error.js';
 import { diffLines } from '../../base/text/line-diff.js';
 import { sh } from '../../base/text/shell-word.js';
 import { isBoundTo } from '../../security/rules/shares.js';
-import { rolesOfTeam, type Teams } from '../../security/rules/teams.js';
+import { rightsOfMember, rolesOfTeam, type Teams } from '../../security/rules/teams.js';
 import { scalarsOf, toQuotaAmounts } from '../../views/fields/cluster/quota.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import type { SetTeam, Team } from '../../wire/gen/mesoctl-teams.js';
 import { validateTeam } from '../../wire/validation/team-call.js';
-import { callAccountApi } from '../account/account-calls.js';
+import { callAccountApi, printLeftTeams, sendAccountCall } from '../account/account-calls.js';
 import { withSession } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import { formatJsonOrYaml } from '../output/output-format.js';
@@ -115,12 +115,21 @@ async function storeTeam(team: Team, before: Teams, flags: ChangeFlags, session:
   // An unchanged quota is not sent, because the masters would reject it if the role is above its limit.
   const quota = hasSame(team, before.get(name), (document) => document.quota) ? undefined : team.quota;
   const set_team: SetTeam = { team: { ...team, quota }, create: action === 'create', force, dry_run };
-  const users = await callAccountApi({ type: 'SET_TEAM', set_team }, 'users', `the change to team ${name}`, session);
+  const { teams = [], users = [] } = await sendAccountCall(
+    { type: 'SET_TEAM', set_team },
+    `the change to team ${name}`,
+    session,
+  );
   if (!json) await console.print(`${dry_run ? `Would ${action}` : VERBS[action]} team ${name}\n`);
-  for (const { name: user } of dry_run || json ? [] : (users ?? []))
-    console.printMessage(
-      `The account ${user} now gets its rights from teams. To issue a token: ${sh`mesoctl token create --user ${user}`}`,
-    );
+  for (const { name: user } of dry_run ? [] : users) {
+    const listedIt = (other: Team | undefined) => other !== undefined && rightsOfMember([other], user) !== undefined;
+    const left = teams.slice(1).filter((other) => listedIt(before.get(other.name)));
+    printLeftTeams(`an earlier account ${user}`, left, session);
+    if (!json)
+      console.printMessage(
+        `The account ${user} now gets its rights from teams. To issue a token: ${sh`mesoctl token create --user ${user}`}`,
+      );
+  }
   return change;
 }
 
@@ -181,7 +190,7 @@ export async function deleteTeam(name: string, flags: Flags & ConfirmOptions, se
   const send = (dry_run: boolean) =>
     callAccountApi(
       { type: 'DELETE_TEAM', delete_team: { name, dry_run } },
-      'teams',
+      'users',
       `the deletion of team ${name}`,
       session,
     );
@@ -193,11 +202,12 @@ export async function deleteTeam(name: string, flags: Flags & ConfirmOptions, se
       `cannot delete team ${name}: delete its workloads first:${formatList(own.map((one) => one.name))}`,
     );
   const items = [
-    'its quota and notification receivers are removed, and its members lose their rights in it',
-    'its secrets stay, and a new team of this name can read them',
+    'its quota and notification receivers are removed, and its members and bound accounts lose their rights in it',
+    'its secrets and images stay, and a new team of this name needs --force to take them over',
   ];
   if (!(await confirm({ text: `Delete the team ${name}?`, items, hasDryRun: false }, flags, session))) return 1;
-  await send(false);
+  for (const user of (await send(false)) ?? [])
+    session.console.printMessage(`The account ${user.name} lost its roles in team ${name}.`);
   await session.console.print(
     flags.json ? await formatJsonOrYaml('json', [{ name, action: 'delete', diff: [] }]) : `Deleted team ${name}\n`,
   );

@@ -10,7 +10,7 @@ export const teamFileArgs = {
 
 export const teamChangeFlags = {
   force: Flags.boolean({
-    summary: 'accept workloads that violate the team, and a quota that does not fit',
+    summary: 'accept workloads that violate the team, a quota that does not fit, and what a deleted team left',
     default: false,
   }),
   'dry-run': confirmAndDryRunFlags['dry-run'],

@@ -127,10 +127,9 @@ function isWithinRoles(account: AccountCaller, action: Action, object: ActionObj
   if (roles === undefined || !isMesosAction(action)) return true;
   if (!belongsToRoles(action)) return onlyReads(action, object.value);
   if (DIVIDES_CLUSTER.has(action)) return false;
-  // For an action in `OWNER_ACTIONS`, owning the object suffices if the account has the level `framework` or the object
-  // has no roles. Otherwise check the roles.
+  // Ownership suffices only for an object without roles, because the owner's name may have passed to another account.
   const isOwn = OWNER_ACTIONS.has(action) && object.owner !== undefined && object.owner === account.principal;
-  if (isOwn && (account.level === 'framework' || !object.roles?.length)) return true;
+  if (isOwn && !object.roles?.length) return true;
   const ofRule = MESOS_ACTIONS[action].object === 'roles' && object.value !== undefined ? [object.value] : undefined;
   const requested = object.roles ?? ofRule ?? [];
   return requested.length > 0 && requested.every((role) => roles.some((bound) => matchesRolePattern(bound, role)));

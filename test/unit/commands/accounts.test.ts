@@ -151,6 +151,13 @@ describe('users', () => {
     expect(differing.calls).toEqual([]);
   });
 
+  it('name the teams whose files still list a deleted account', async () => {
+    const teams = [{ name: 'shop', policy: {} }];
+    const { console, session } = setUp({ LIST_USERS: { users: [ANN] }, DELETE_USER: { teams } });
+    await deleteUser({ name: 'ann', yes: true, noInput: false }, session);
+    expect(console.stderr).toContain('Removed ann from team shop.');
+  });
+
   it('are deleted only by exact name and after confirmation', async () => {
     const one = setUp({ LIST_USERS: { users: [ANN] } }, { canPrompt: true, answers: ['n', 'y'] });
     const options = { name: 'ann', yes: false, noInput: false };

@@ -1,6 +1,8 @@
 // Tests the authorization of store namespaces and the lease check on scheduler calls.
 import { expect, test } from 'vitest';
 import { type Rejection, reject } from '../../../src/base/rejection.js';
+import { systemClock } from '../../../src/base/system/clock.js';
+import { MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import {
   checkSchedulerLease,
   handleStoreCall,
@@ -11,8 +13,10 @@ import type { Exchange } from '../../../src/http/exchange.js';
 import { ANONYMOUS_CALLER, type Caller, SERVICES_CALLER } from '../../../src/security/caller.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as registry from '../../../src/wire/gen/mesoctl-registry.js';
+import { MemoryRecordStore } from '../../harness/memory-record-store.js';
 
 class StoreCallFixture {
+  readonly registry = { records: new MemoryRecordStore() };
   readonly refusals: [Rejection, Readonly<Record<string, string>>][] = [];
   writer: registry.StoreWriter | undefined;
   result: number | Rejection = 7;
@@ -35,7 +39,11 @@ class StoreCallFixture {
       },
       isCurrentLease: ({ token }: { token: number }) => this.leases.get(String(token)) ?? false,
     };
-    return { store, accountServices: isSecured ? {} : undefined } as unknown as MasterHandlerContext;
+    return {
+      store,
+      registry: this.registry,
+      accountServices: isSecured ? {} : undefined,
+    } as unknown as MasterHandlerContext;
   }
 
   write(namespace: string, isSecured = true): Promise<api.Response | undefined> {
@@ -114,4 +122,19 @@ test('a scheduler call with a superseded lease is rejected, synchronously if tha
   expect(await judge('n/l/5', Promise.resolve(false))).toEqual(gone);
   expect(await judge('n/l/5', Promise.resolve(true))).toBeUndefined();
   expect(await judge('n/l/5', Promise.reject(new Error('no answer')))).toMatchObject({ code: 'unavailable' });
+});
+
+test('each holder of an account name is another owner of namespaces', async () => {
+  const asked = new StoreCallFixture(ann);
+  const accounts = new MasterAccounts({ ...asked.registry, clock: systemClock, pin: () => '' });
+  const owners = new Set<string | undefined>();
+  for (let holder = 0; holder < 3; holder++) {
+    for (const create of [true, false]) {
+      await accounts.setUser({ name: 'ann', create, level: 'OPERATE' }, 'root');
+      await asked.write('n');
+      owners.add(asked.writer?.principal);
+    }
+    await accounts.deleteUser('ann');
+  }
+  expect(owners.size).toBe(3);
 });

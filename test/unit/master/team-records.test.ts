@@ -1,11 +1,15 @@
 /** Teams and their members on an in-memory record store. */
 import { beforeEach, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import { readTeams } from '../../../src/daemon/master/accounts/account-records.js';
+import { readTeams, USER_RECORD_TABLE } from '../../../src/daemon/master/accounts/account-records.js';
+import { findProvider, PROVIDER_ID, PROVIDER_RECORDS } from '../../../src/daemon/master/accounts/external-rights.js';
 import { MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
 import { TeamRecords } from '../../../src/daemon/master/accounts/team-records.js';
+import { REPOSITORY_RECORDS } from '../../../src/daemon/master/images/image-records.js';
 import { RECEIVER_RECORDS } from '../../../src/daemon/master/notifications/notifier.js';
 import type { RecordValue } from '../../../src/daemon/master/registry/record-store.js';
+import { readRunLimits, toRunLimitsRecord } from '../../../src/daemon/master/registry/run-limit-records.js';
+import { SECRET_RECORDS } from '../../../src/daemon/master/secrets/secret-records.js';
 import { ALL_ROLES, type Caller } from '../../../src/security/caller.js';
 import { type Action, MESOS_ACTIONS } from '../../../src/security/rules/actions.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
@@ -22,11 +26,16 @@ beforeEach(() => {
 });
 
 /** Returns the team's user, or the message of the refusal. */
-async function set(name: string, more: Partial<Team> = {}): Promise<string | undefined> {
-  const plan = new TeamRecords(records).planSet({ team: { name, policy: {}, ...more } }, {});
+async function set(name: string, more: Partial<Team> = {}, force = false): Promise<string | undefined> {
+  const plan = new TeamRecords(records).planSet({ team: { name, policy: {}, ...more }, force }, {});
   if (isRejection(plan)) return plan.message;
   await records.change(plan.records.changes as RecordValue[]);
   return readTeams(records).get(name)?.policy.host_user;
+}
+
+async function remove(name: string): Promise<void> {
+  const plan = new TeamRecords(records).planDelete(name);
+  if (!isRejection(plan)) await records.change(plan.records.changes as RecordValue[]);
 }
 
 test('a team keeps its user, and no user is allocated twice', async () => {
@@ -42,8 +51,7 @@ test('deleting a team removes the receivers of its roles, and no others', async 
     const receiver = { name: 'chat', role, format: 'slack', url_secret: 'hook' };
     records.put([RECEIVER_RECORDS.record(`${role}:chat`, { receiver, created_at: 0, cluster: '' })]);
   }
-  const plan = new TeamRecords(records).planDelete('a');
-  if (!isRejection(plan)) await records.change(plan.records.changes as RecordValue[]);
+  await remove('a');
   expect(RECEIVER_RECORDS.all(records).map(({ receiver }) => receiver.role)).toEqual(['ab', undefined]);
 });
 
@@ -93,4 +101,85 @@ test('in a team that it only views, an operator has exactly the rights of a view
   const viewer: Caller = { proof: 'token', level: 'view', roles: ['b', 'b/%'] };
   for (const role of ['b', 'b/web', 'c']) expect(allowed(pat, role)).toEqual(allowed(viewer, role));
   expect(allowed({ ...pat, viewRoles: [ALL_ROLES] }, 'c')).toEqual(allowed(viewer, 'b'));
+});
+
+function addExternal(name: string, issuer: string, subject: string): void {
+  records.put([
+    USER_RECORD_TABLE.record(name, {
+      account: name,
+      user: { name, level: 'UNKNOWN_LEVEL', external: { issuer, subject } },
+    }),
+  ]);
+}
+
+test.each(['ann', 'sso/ann'])('deleting the account %s removes the grants to its name, and no others', async (name) => {
+  const both = [name, 'bob'];
+  addExternal('sso/ann', 'https://id.test', '1');
+  await set('a', { members: { operate: both } });
+  await set('b', { members: { view: both } });
+  records.put([
+    PROVIDER_RECORDS.record(PROVIDER_ID, {
+      issuer: 'https://id.test',
+      client_id: 'c',
+      admin: both,
+      operate: both,
+      view: both,
+    }),
+    ...both.map((account) => toRunLimitsRecord({ role: 'a', account, max_priority: 9 })),
+  ]);
+  await accounts.deleteUser(name);
+  expect([...readTeams(records).values()]).toMatchObject([
+    { members: { operate: ['bob'] } },
+    { members: { view: ['bob'] } },
+  ]);
+  expect(findProvider(records)).toMatchObject({ admin: ['bob'], operate: ['bob'], view: ['bob'] });
+  expect(readRunLimits(records)).toMatchObject([{ account: 'bob' }]);
+});
+
+test.each([
+  ['a team', () => set('b', { members: { operate: ['ann'] } })],
+  ['SET_USER', () => accounts.setUser({ name: 'ann', create: true, member: true }, 'root')],
+])('an account that %s creates does not get a membership that 0.3.0 left', async (_, create) => {
+  await set('a', { members: { operate: ['ann', 'bob'] } });
+  await records.change([USER_RECORD_TABLE.record('ann', undefined)]);
+  await create();
+  await set('b', { members: { operate: ['ann', 'bob'] } });
+  expect(accounts.users().map(({ roles }) => roles?.join())).toEqual(['b,b/%', 'a,a/%,b,b/%']);
+});
+
+test('deleting a team ends its CI account and the bindings to its roles', async () => {
+  await set('a');
+  for (const team of ['a', 'ab']) addExternal(`ci/${team}`, 'ci', team);
+  for (const [name, names] of Object.entries({ inside: ['a/x'], mixed: ['a', 'ab'], unbound: [] }))
+    await accounts.setUser({ name, create: true, level: 'OPERATE', roles: { names } }, 'root');
+  await remove('a');
+  expect(accounts.users()).toMatchObject([
+    { name: 'ci/ab' },
+    { name: 'inside', level: 'UNKNOWN_LEVEL' },
+    { name: 'mixed', level: 'OPERATE', roles: ['ab'] },
+    { name: 'unbound', level: 'OPERATE' },
+  ]);
+});
+
+test.each([
+  ['this release', { host_user: 'www' }, () => remove('a')],
+  ['0.3.0', {}, () => records.change([{ kind: 'team', id: 'a', value: undefined }])],
+])('a team needs force to take over from a team that %s deleted', async (_, policy, deleteTeam) => {
+  records.put([
+    SECRET_RECORDS.record('db', { roles: ['a/x'] }),
+    SECRET_RECORDS.record('other', { roles: ['ab'] }),
+    REPOSITORY_RECORDS.record('web', { roles: ['a'] }),
+  ]);
+  expect(await set('a', { policy })).toMatch(/^\w+$/);
+  await deleteTeam();
+  expect(await set('a')).toContain('still have secret db, image web.');
+  expect(await set('a', {}, true)).toMatch(/^\d+$/);
+  expect(await set('a')).toMatch(/^\d+$/);
+});
+
+test("a team needs force to take a deleted team's user", async () => {
+  const policy = { host_user: await set('a') };
+  await remove('a');
+  expect(await set('b', { policy })).toContain('was the user of team a');
+  expect(await set('b', { policy }, true)).toBe(policy.host_user);
 });

@@ -109,3 +109,18 @@ it.each([
     expect(scheduler.history.filter(({ type }) => type === 'OFFERS')).toHaveLength(count);
   },
 );
+
+it.each([
+  [['new'], 'ERROR'],
+  [['new', 'old'], 'SUBSCRIBED'],
+])("answers an account of the roles %j that resumes its namesake's framework with %s", (roles, type) => {
+  const { harness } = setUp();
+  const first = harness.scheduler({ role: 'old', principal: 'ann' });
+  first.subscribe();
+  harness.advance(2_000);
+  const offer = first.takeOffer();
+  first.launch(offer, taskInfo(offer, 't'));
+  const second = harness.scheduler({ role: 'new', principal: 'ann', id: { value: first.id } });
+  Object.assign(second, { caller: { ...ADMIN, level: 'framework', roles } }).subscribe();
+  expect(second.history[0]?.type).toBe(type);
+});

@@ -137,7 +137,7 @@ describe('access levels', () => {
     expect(approver.approvesAll(account('framework'), 'view_tasks')).toBe(false);
   });
 
-  it.each(['view', 'operate'] as const)('%s loses its own tasks with their role', (level) => {
+  it.each(['view', 'operate', 'framework'] as const)('%s loses its own tasks with their role', (level) => {
     const sees = (roles: string[]) =>
       approver.approves(account(level, { roles: ['blog'] }), 'view_tasks', { owner: 'me', roles });
     expect([['shop'], ['blog'], []].map(sees)).toEqual([false, true, true]);

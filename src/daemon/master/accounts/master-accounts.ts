@@ -33,6 +33,7 @@ import {
   secretMatchesDigest,
 } from '../../../security/tokens/tokens.js';
 import type * as security from '../../../wire/gen/mesoctl-security.js';
+import type { Team } from '../../../wire/gen/mesoctl-teams.js';
 import type { RecordStore, RecordValue } from '../registry/record-store.js';
 import {
   accountToCaller,
@@ -44,13 +45,15 @@ import {
   isTokenExpired,
   publicUser,
   readTeams,
+  TEAM_RECORD_TABLE,
   TOKEN_RECORD_TABLE,
   USER_RECORD_TABLE,
 } from './account-records.js';
 import type { Accounts, BrowserSessionSecrets, JoinGrant } from './accounts.js';
 import { commitRecordsWithRetry, type RecordTransaction } from './change-records.js';
-import { isUnconfirmed } from './external-rights.js';
+import { CI_ISSUER, isUnconfirmed } from './external-rights.js';
 import { JoinTokenRedeemer } from './join-token-redeemer.js';
+import { expectUnchanged, planAccountDeletion, planUnlisting } from './name-reuse.js';
 import { deleteOutdatedTokens } from './token-cleanup.js';
 
 export const MAX_USERS = 10_000;
@@ -234,6 +237,11 @@ export class MasterAccounts implements Accounts {
     return USER_RECORD_TABLE.find(this.#records, name)?.user.external !== undefined;
   }
 
+  /** Returns the teams that list this name, as they will be without it. */
+  teamsListing(name: string): Team[] {
+    return planUnlisting(TEAM_RECORD_TABLE.all(this.#records), [name]).teams;
+  }
+
   /** Creates or updates a user on behalf of the principal `by`. May return `invalid`, `not-found` or `conflict`. */
   async setUser(wanted: security.SetUser, by: string | undefined): Promise<security.User | Rejection> {
     const { name, create = false, password } = wanted;
@@ -241,7 +249,7 @@ export class MasterAccounts implements Accounts {
       return reject('invalid', reservedName(name));
     const stored = password === undefined || password === '' ? undefined : await this.#passwords.hashPassword(password);
     if (isRejection(stored)) return stored;
-    return commitRecordsWithRetry<security.User>(this.#records, () => {
+    const saved = await commitRecordsWithRetry<security.StoredUser>(this.#records, () => {
       const before = USER_RECORD_TABLE.find(this.#records, name);
       if (create && before !== undefined) return reject('conflict', `User ${name} already exists`);
       if (!create && before === undefined) return reject('not-found', `User ${name} not found`);
@@ -257,27 +265,29 @@ export class MasterAccounts implements Accounts {
       };
       // A password change closes all sessions, because anyone who knew the old password may be logged in.
       const sessions = password === undefined ? [] : this.#sessionsOf(name);
+      // A team creates the accounts that it lists, so an entry without an account is that of a deleted one.
+      const stale = create ? planUnlisting(TEAM_RECORD_TABLE.all(this.#records), [name]).changes : [];
+      const changes = [USER_RECORD_TABLE.record(name, after), ...stale];
       return {
-        changes: [
-          USER_RECORD_TABLE.record(name, after),
-          ...sessions.map(({ id }) => TOKEN_RECORD_TABLE.record(id, undefined)),
-        ],
-        expected: [USER_RECORD_TABLE.now(this.#records, name)],
-        answer: publicUser(this.#records, after),
+        changes: [...changes, ...sessions.map(({ id }) => TOKEN_RECORD_TABLE.record(id, undefined))],
+        expected: expectUnchanged(this.#records, changes),
+        answer: after,
       };
     });
+    return isRejection(saved) ? saved : publicUser(this.#records, saved);
   }
 
-  /** Deletes a user. The user's tokens become invalid immediately. */
+  /** Deletes a user and the grants to its name. The user's tokens become invalid immediately. */
   async deleteUser(name: string): Promise<Rejection | undefined> {
     const deleted = await commitRecordsWithRetry<true>(this.#records, () => {
       const user = USER_RECORD_TABLE.find(this.#records, name);
       if (user === undefined) return reject('not-found', `User ${name} not found`);
-      return {
-        changes: [USER_RECORD_TABLE.record(name, undefined)],
-        expected: [USER_RECORD_TABLE.now(this.#records, name)],
-        answer: true,
-      };
+      // The next CI account of this name serves the same team, so its grants end with that team instead.
+      const changes =
+        user.user.external?.issuer === CI_ISSUER
+          ? [USER_RECORD_TABLE.record(name, undefined)]
+          : planAccountDeletion(this.#records, user);
+      return { changes, expected: expectUnchanged(this.#records, changes), answer: true };
     });
     if (isRejection(deleted)) return deleted;
     // If this fails, the remaining tokens are still invalid, and the periodic cleanup deletes them.

@@ -15,11 +15,17 @@ import type { StoredUser, User } from '../../../wire/gen/mesoctl-security.js';
 import type { SetTeam, Team } from '../../../wire/gen/mesoctl-teams.js';
 import { GROUP_PREFIX } from '../../../wire/validation/team-call.js';
 import type { AccountOrigin, TeamChange, TeamPlanner } from '../core/teams.js';
+import { REPOSITORY_RECORDS } from '../images/image-records.js';
 import { RECEIVER_RECORDS } from '../notifications/notifier.js';
 import type { RecordStore } from '../registry/record-store.js';
 import { readRunLimits, toRunLimitsRecord } from '../registry/run-limit-records.js';
+import { SECRET_RECORDS } from '../secrets/secret-records.js';
 import { asMember, countAccounts, isRestrictedUser, TEAM_RECORD_TABLE, USER_RECORD_TABLE } from './account-records.js';
+import { CI_ISSUER } from './external-rights.js';
 import { MAX_USERS } from './master-accounts.js';
+import { expectUnchanged, planAccountDeletion, planUnlisting } from './name-reuse.js';
+
+const MAX_LISTED = 20;
 
 export class TeamRecords implements TeamPlanner {
   readonly #records: Pick<RecordStore, 'all' | 'get'>;
@@ -28,7 +34,7 @@ export class TeamRecords implements TeamPlanner {
     this.#records = records;
   }
 
-  planSet({ create, team: wanted }: SetTeam, origin: AccountOrigin): TeamChange | Rejection {
+  planSet({ create, force, team: wanted }: SetTeam, origin: AccountOrigin): TeamChange | Rejection {
     const { name } = wanted;
     const conflict = (cause: string) => reject('conflict', `cannot store team ${name}: ${cause}`);
     const before = TEAM_RECORD_TABLE.find(this.#records, name);
@@ -38,23 +44,31 @@ export class TeamRecords implements TeamPlanner {
     const host_user = wanted.policy.host_user ?? before?.policy.host_user ?? this.#findUnusedUser();
     if (host_user === undefined) return conflict(`all ${TEAM_USERS.count} users have been allocated. Set host_user`);
     const team = { ...wanted, policy: { ...wanted.policy, host_user }, quota: undefined };
-    for (const other of others) {
-      const overlap = findOverlap(team, other);
-      if (overlap !== undefined) return conflict(`${overlap} belongs to team ${other.name}`);
-    }
+    const cause =
+      describeOverlap(team, others) ?? (force === true ? undefined : this.#describeInheritance(team, before));
+    if (cause !== undefined) return conflict(cause);
     const accounts = this.#planAccounts(team, origin);
     if (isRejection(accounts)) return conflict(accounts.message);
+    const users = accounts.map(({ user }) => user);
+    // These accounts were not members, so an entry in another team is left over and must not take effect.
+    const stale = planUnlisting(
+      others,
+      users.map((user) => user.name),
+    );
+    const ofAccounts = [
+      ...accounts.map((account) => USER_RECORD_TABLE.record(account.user.name, account)),
+      ...stale.changes,
+    ];
     const changes = [
       TEAM_RECORD_TABLE.record(name, team),
       ...(wanted.quota?.run_limits
         ? [toRunLimitsRecord({ ...wanted.quota.run_limits, role: name, account: undefined })]
         : []),
       ...(isAllocatedUser(host_user) ? [{ kind: 'team-user', id: host_user, value: Buffer.from(name) }] : []),
-      ...accounts.map((account) => USER_RECORD_TABLE.record(account.user.name, account)),
+      ...ofAccounts,
     ];
-    const users = accounts.map(({ user }) => user);
-    const expected = users.map((user) => USER_RECORD_TABLE.now(this.#records, user.name));
-    return { records: { changes, expected }, response: { type: 'SET_TEAM', teams: [team], users } };
+    const expected = expectUnchanged(this.#records, ofAccounts);
+    return { records: { changes, expected }, response: { type: 'SET_TEAM', teams: [team, ...stale.teams], users } };
   }
 
   planDelete(name: string): TeamChange | Rejection {
@@ -65,10 +79,54 @@ export class TeamRecords implements TeamPlanner {
     const receivers = [...RECEIVER_RECORDS.entries(this.#records)].flatMap(([id, { receiver }]) =>
       receiver.role && isBoundTo(rolesOfTeam({ name }), receiver.role) ? RECEIVER_RECORDS.record(id, undefined) : [],
     );
+    const accounts = USER_RECORD_TABLE.all(this.#records);
+    // Without the team, a bound account would run unconfined tasks in its roles, and have rights in its successor.
+    const revoked = accounts.flatMap((stored) => {
+      const { roles: bound = [] } = stored.user;
+      const roles = bound.filter((role) => !isBoundTo(rolesOfTeam({ name }), role));
+      if (roles.length === bound.length) return [];
+      return { ...stored, user: roles.length === 0 ? asMember(stored.user) : { ...stored.user, roles } };
+    });
+    const ci = accounts.find(({ user: { external } }) => external?.issuer === CI_ISSUER && external.subject === name);
+    const ofAccounts = [
+      ...revoked.map((stored) => USER_RECORD_TABLE.record(stored.user.name, stored)),
+      ...(ci === undefined ? [] : planAccountDeletion(this.#records, ci)),
+    ];
+    const tombstone = { kind: 'deleted-team', id: name, value: Uint8Array.of(1) };
     return {
-      records: { changes: [TEAM_RECORD_TABLE.record(name, undefined), ...limits, ...receivers] },
-      response: { type: 'DELETE_TEAM' },
+      records: {
+        changes: [...ofAccounts, TEAM_RECORD_TABLE.record(name, undefined), tombstone, ...limits, ...receivers],
+        expected: expectUnchanged(this.#records, ofAccounts),
+      },
+      response: { type: 'DELETE_TEAM', users: revoked.map(({ user }) => user) },
     };
+  }
+
+  /** Returns an error clause if the team would take over what an earlier team has left. */
+  #describeInheritance(team: Team, before: Team | undefined): string | undefined {
+    const records = this.#records;
+    const holders = new Map([...records.all('team-user')].map(([id, name]) => [id, Buffer.from(name).toString()]));
+    const holder = holders.get(team.policy.host_user ?? '') ?? team.name;
+    if (holder !== team.name)
+      return `host_user: ${team.policy.host_user} was the user of team ${holder}, whose files may remain on agents. Remove the key, or add --force`;
+    // A team that 0.3.0 deleted has no tombstone, but its allocated user still names it.
+    const hasExisted = records.all('deleted-team').has(team.name) || [...holders.values()].includes(team.name);
+    if (before !== undefined || !hasExisted) return undefined;
+    const list = (kind: string, entries: Iterable<readonly [string, Pick<User, 'roles'>]>) =>
+      [...entries].flatMap(([id, { roles }]) =>
+        roles?.some((role) => isBoundTo(rolesOfTeam(team), role)) ? `${kind} ${id}` : [],
+      );
+    const left = [
+      ...list(
+        'account',
+        USER_RECORD_TABLE.all(records).map(({ user }) => [user.name, user]),
+      ),
+      ...list('secret', SECRET_RECORDS.entries(records)),
+      ...list('image', REPOSITORY_RECORDS.entries(records)),
+    ];
+    if (left.length === 0) return undefined;
+    const more = left.length > MAX_LISTED ? ` and ${left.length - MAX_LISTED} more` : '';
+    return `a deleted team had this name, and its roles still have ${left.slice(0, MAX_LISTED).join(', ')}${more}. Delete them, choose another name, or add --force to take them over`;
   }
 
   #findUnusedUser(): string | undefined {
@@ -110,6 +168,11 @@ function isAdmin(user: User): boolean {
 
 function isBoundWithin({ level, roles = [] }: User, team: Team): boolean {
   return level !== 'FRAMEWORK' && roles.length > 0 && roles.every((role) => isBoundTo(rolesOfTeam(team), role));
+}
+
+function describeOverlap(team: Team, others: readonly Team[]): string | undefined {
+  const other = others.find((one) => findOverlap(team, one) !== undefined);
+  return other && `${findOverlap(team, other)} belongs to team ${other.name}`;
 }
 
 /** Returns a setting that both teams claim, as `key: value`, or undefined if they do not overlap. */

@@ -43,6 +43,10 @@ export function isTeamKind(kind: string): boolean {
 export type RecordKind =
   /** User accounts, by name. */
   | 'user'
+  /** The id of the last deleted account of each name. */
+  | 'deleted-user'
+  /** The teams that were ever deleted, by name. The value has no meaning. */
+  | 'deleted-team'
   /** Access tokens, join tokens and sessions, by id. */
   | 'token'
   /** Certificate authorities, by fingerprint. */

@@ -122,20 +122,23 @@ function validateResubscription(
 
 /**
  * Returns an error if the caller may not resume the framework because of the roles that it or its tasks have now. A
- * scheduler controls all tasks of its framework, so a former team member must not resume that team's framework, and a
- * team must not adopt another role's framework that has no principal.
+ * scheduler controls all tasks of its framework, so neither a former team member nor the next account of the same
+ * name may resume it, and a team must not adopt another role's framework that has no principal.
  */
 function authorizePresentRoles(
   { approver, state, teams }: Context,
   { caller, frameworkId }: Subscription,
 ): string | undefined {
   const known = state.frameworks.get(frameworkId);
-  if (known === undefined || caller.roles === undefined || teams.size === 0) return undefined;
+  if (known === undefined || caller.roles === undefined) return undefined;
   const isAdoptedByTeam = !known.info.principal && teamsOf(teams, caller.roles).length > 0;
   const tasks = [...known.tasks.values(), ...known.unreachableTasks.values()];
-  const roles = new Set([...known.roles, ...tasks.flatMap(({ resources }) => resources.allocationRole ?? [])]);
-  const isAllowed = [...roles]
-    .filter((role) => isAdoptedByTeam || teamOf(teams, role) !== undefined)
+  const ofTasks = new Set(tasks.flatMap(({ resources }) => resources.allocationRole ?? []));
+  const isAllowed = [...known.roles, ...ofTasks]
+    .filter(
+      (role) =>
+        isAdoptedByTeam || teamOf(teams, role) !== undefined || (Boolean(known.info.principal) && ofTasks.has(role)),
+    )
     .every((value) => approver.approves(caller, 'register_frameworks', { value }));
   return isAllowed
     ? undefined

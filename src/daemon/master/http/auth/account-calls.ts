@@ -118,7 +118,7 @@ async function dispatch(
     case 'SET_USER':
       return requireAdmin(caller, 'change accounts') ?? setUser(accounts, call.set_user, caller);
     case 'DELETE_USER':
-      return requireAdmin(caller, 'delete accounts') ?? (await accounts.deleteUser(call.delete_user?.name ?? '')) ?? {};
+      return requireAdmin(caller, 'delete accounts') ?? deleteUser(accounts, call.delete_user?.name ?? '');
     case 'LIST_TOKENS':
       return listTokens(accounts, call.list_tokens?.user, caller);
     case 'CREATE_TOKEN':
@@ -151,8 +151,14 @@ async function setUser(
   { principal }: Caller,
 ): Promise<Body | Rejection> {
   if (wanted === undefined) return reject('invalid', "Expecting 'set_user' to be present");
+  const teams = wanted.create === true ? accounts.teamsListing(wanted.name) : [];
   const user = await accounts.setUser(wanted, principal);
-  return isRejection(user) ? user : { users: [user] };
+  return isRejection(user) ? user : { users: [user], teams };
+}
+
+async function deleteUser(accounts: MasterAccounts, name: string): Promise<Body | Rejection> {
+  const teams = accounts.teamsListing(name);
+  return (await accounts.deleteUser(name)) ?? { teams };
 }
 
 /** Lists tokens. Only admins may list other users' tokens. */

@@ -16,6 +16,7 @@ import type { MessageFormat } from '../../../../wire/media-type.js';
 import { parseLeaseHeader, SCHEDULER_LEASE, SERVICES_NAMESPACE } from '../../../../wire/validation/store-call.js';
 import type { ReceivedCall } from '../../../http/handle-call.js';
 import { listAccountsOfTeams, readTeams } from '../../accounts/account-records.js';
+import { storeOwnerOf } from '../../accounts/name-reuse.js';
 import type { WriterTeams } from '../../store/limits.js';
 import type { MasterHandlerContext } from '../handler-context.js';
 
@@ -143,7 +144,9 @@ async function dispatch(
 
 function teamsOfWriter(context: MasterHandlerContext, { roles }: Caller): WriterTeams | undefined {
   const teams = roles === undefined ? [] : teamsOf(readTeams(context.registry.records), roles);
-  return teams.length === 0 ? undefined : { teams, accounts: listAccountsOfTeams(context.registry.records, teams) };
+  if (teams.length === 0) return undefined;
+  const { records } = context.registry;
+  return { teams, accounts: listAccountsOfTeams(records, teams).map((name) => storeOwnerOf(records, name)) };
 }
 
 function namespaceOf(call: StoreCall): string {
@@ -157,12 +160,14 @@ function writerOf(context: MasterHandlerContext, caller: Caller, namespace: stri
     isRoot ||
     level === 'admin' ||
     (proof === 'ticket' && principal === SERVICES_CALLER.principal && namespace === SERVICES_NAMESPACE);
-  if (mayAll) return { principal, may_all: true };
+  const hasAccount = level !== undefined && principal !== undefined;
+  const owner = hasAccount ? storeOwnerOf(context.registry.records, principal) : principal;
+  if (mayAll) return { principal: owner, may_all: true };
   if (context.accountServices !== undefined && namespace === SERVICES_NAMESPACE)
     return reject('forbidden', `The namespace ${SERVICES_NAMESPACE} is reserved for the masters`);
   if (level === 'view')
     return reject('forbidden', `${principal} (view) may not use the store: requires level framework or operate`);
-  return { principal };
+  return { principal: owner };
 }
 
 /**
