@@ -2,6 +2,7 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
+import { soleTeamName } from '../../security/rules/teams.js';
 import { parseSecretName } from '../../security/secrets/secret-rules.js';
 import type { SecretUse } from '../../services/api/reports.js';
 import {
@@ -79,6 +80,7 @@ async function submit(request: SetSecret, flags: ChangeSecretFlags, session: Sec
   const { name, roles = [], version } = result.secret;
   if (result.unsealed === true) console.printMessage(UNSEALED_WARNING);
   console.printMessage(`${name}: ${describeSetResult(request, result)}`);
+  if (request.roles === undefined) warnIfSubrolesCanRead(name, roles, session);
   const usage = await fetchSecretUsage(name, flags, session);
   let restarts: readonly string[] | null = [];
   if (usage instanceof MesoError) {
@@ -99,6 +101,14 @@ async function submit(request: SetSecret, flags: ChangeSecretFlags, session: Sec
   const record = { name, version, previous_version: result.previous?.version ?? null, roles, restarts, dry_run };
   if (flags.json) await console.print(await formatJsonOrYaml('json', record));
   return 0;
+}
+
+function warnIfSubrolesCanRead(name: string, roles: readonly string[], { console }: SecretSession): void {
+  const parent = soleTeamName(roles);
+  if (parent !== undefined)
+    console.printMessage(
+      `warning: every role below ${parent} can read ${name}. To prevent that: ${sh`mesoctl secret set ${name} --keep-value --role ${parent}`}`,
+    );
 }
 
 /** Runs `secret delete` and returns the exit status. */

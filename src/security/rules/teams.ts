@@ -37,21 +37,6 @@ export function teamsOf(teams: Teams, roles: readonly string[]): readonly Team[]
   return [...new Set(roles.flatMap((role) => teamOf(teams, role) ?? []))];
 }
 
-/**
- * Returns an error clause if `firstPart` is the name of a team that an account with `boundRoles` does not operate. An
- * unbound account may use any name. A team's name is reserved as the first segment of app, group, job, project, secret
- * and image names.
- */
-export function whyNameIsReserved(
-  teams: Teams,
-  boundRoles: readonly string[] | undefined,
-  firstPart = '',
-): string | undefined {
-  const team = teams.get(firstPart);
-  if (team === undefined || boundRoles === undefined || teamsOf(teams, boundRoles).includes(team)) return undefined;
-  return `the name ${firstPart} and the names below it belong to a team that you do not operate. Choose another name`;
-}
-
 export function rolesOfTeam({ name }: Pick<Team, 'name'>): readonly string[] {
   return [name, `${name}/%`];
 }

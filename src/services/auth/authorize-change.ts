@@ -59,7 +59,12 @@ function firstDenialOf(checks: Checks): string | undefined {
   return undefined;
 }
 
-export function authorizeJobChange(permissions: Permissions, jobs: JobsView, change: JobChange): string | undefined {
+export function authorizeJobChange(
+  permissions: Permissions,
+  view: ServicesView,
+  jobs: JobsView,
+  change: JobChange,
+): string | undefined {
   const id = jobIdInChange(change);
   const current = jobs.jobs.get(id)?.spec.run;
   const run = 'runId' in change ? jobs.findRun(change.runId) : undefined;
@@ -78,7 +83,9 @@ export function authorizeJobChange(permissions: Permissions, jobs: JobsView, cha
     return (
       permissions.whyNotUnderTeamPolicy(defined.run) ??
       permissions.whyNotDefine(defined.run, current) ??
-      (current === undefined ? permissions.whyNotUseId(id) : undefined)
+      (current === undefined
+        ? new AppChecks(permissions, view).ofNewName(`/${id.replaceAll('.', '/')}`, id)
+        : undefined)
     );
   if (change.type === 'renew-run') return undefined;
   const onlyStops =
@@ -145,6 +152,19 @@ class AppChecks {
     const inherited = Object.values((open?.action === 'rollback' ? open.spec.services : open?.before) ?? {});
     for (const service of [...members, ...existing, ...inherited])
       if (service !== null) yield permissions.whyNotRun(workloadOf(service));
+  }
+
+  /** Authorizes a new name, written like an app id. Existing apps and subgroups keep the names below them for their roles. */
+  ofNewName(id: string, subject: string): string | undefined {
+    const { permissions, view } = this;
+    if (permissions.mayUseAllRoles) return undefined;
+    const [, first = '', ...rest] = id.split('/');
+    const delegated = rest
+      .map((_, depth) => ['', first, ...rest.slice(0, depth)].join('/'))
+      .flatMap((parent, depth) => view.apps.get(parent)?.spec.role ?? (depth > 0 ? (this.#rolesOf(parent) ?? []) : []))
+      .find((role) => permissions.mayUseRole(role));
+    const ofProject = rest.length === 0 ? undefined : view.projects.get(first)?.[0].plan.spec.role;
+    return permissions.whyNotUseName(id.slice(1), delegated ?? ofProject, subject);
   }
 
   #effectsOf(change: DefinitionChange, ids: readonly string[]): Checks {
@@ -259,9 +279,9 @@ class AppChecks {
    * Authorizes creating an app or group. Its nearest existing ancestor group must have no role, or a role that the
    * caller may use.
    */
-  #addToGroup(id: string, subject = id): string | undefined {
+  #addToGroup(id: string, subject = id, name = id): string | undefined {
     if (this.permissions.mayUseAllRoles) return undefined;
-    const reserved = this.permissions.whyNotUseId(id, subject);
+    const reserved = this.ofNewName(name, subject);
     if (reserved !== undefined) return reserved;
     for (let group = parentGroupId(id); group !== '/'; group = parentGroupId(group)) {
       const roles = this.#rolesOf(group);
@@ -284,7 +304,7 @@ class AppChecks {
     if (!isGone && group.enforceRole && !this.permissions.mayUseRole(id.slice(1)))
       return `Cannot set enforceRole on ${id}: you may not use role ${id.slice(1)}`;
     const roles = id === '/' ? [] : this.#rolesOf(id);
-    if (roles === undefined) return this.#addToGroup(id);
+    if (roles === undefined) return this.#addToGroup(id, id, `${id}/`);
     if (!canViewGroup(roles, this.permissions)) return HIDDEN_MEMBERS_MESSAGE;
     const isTheirs = roles.length > 0 && roles.every((role) => this.permissions.mayUseRole(role));
     return isTheirs ? undefined : `Cannot change the group ${id}: it does not belong to your roles alone`;

@@ -9,9 +9,10 @@ import { type Caller, SERVICES_PRINCIPAL } from '../../security/caller.js';
 import type { Action } from '../../security/rules/actions.js';
 import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { matchesRolePattern } from '../../security/rules/matching.js';
+import { whyNameIsReserved } from '../../security/rules/names.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
 import { type ContainerNeed, findRoleViolation } from '../../security/rules/team-policy.js';
-import { NO_TEAMS, soleTeamName, type Teams, teamOf, whyNameIsReserved } from '../../security/rules/teams.js';
+import { NO_TEAMS, soleTeamName, type Teams, teamOf } from '../../security/rules/teams.js';
 import type { Release } from '../api/records/projects.js';
 import { workloadOf } from '../core/read/project-definitions.js';
 import type { CallerDefaults, TeamDefaults } from '../spec/account-defaults.js';
@@ -202,10 +203,9 @@ export class Permissions {
     return findRoleViolation(this.teams, workload.role, this.needsOf(workload));
   }
 
-  /** Authorizes the id of a new app, group or job. */
-  whyNotUseId(id: string, subject = id): string | undefined {
-    const firstPart = id.startsWith('/') ? id.split('/')[1] : id.split('.')[0];
-    const cause = whyNameIsReserved(this.teams, this.caller.roles, firstPart);
+  /** Authorizes the name of a new app, group or job. `owner` is the role of its project or subgroup. */
+  whyNotUseName(name: string, owner: string | undefined, subject: string): string | undefined {
+    const cause = whyNameIsReserved(this.teams, this.caller.roles, name, owner);
     return cause && `Cannot create ${subject}: ${cause}`;
   }
 

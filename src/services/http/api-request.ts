@@ -140,10 +140,10 @@ export class ApiRequest {
   }
 
   #authorizeJobs(changes: readonly JobChange[]): ErrorReply | undefined {
-    const { jobs } = this.services;
+    const { jobs, view } = this.services;
     const defined = specsInChanges(changes);
     for (const change of changes) {
-      const whyNot = authorizeJobChange(this.permissions, jobs, change);
+      const whyNot = authorizeJobChange(this.permissions, view, jobs, change);
       const refusal =
         whyNot === undefined ? authorizeParents(this.permissions, jobs, change, defined) : new ErrorReply(403, whyNot);
       if (refusal !== undefined) return refusal;

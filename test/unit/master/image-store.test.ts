@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { USER_RECORD_TABLE } from '../../../src/daemon/master/accounts/account-records.js';
 import { BlobStore } from '../../../src/daemon/master/images/blob-store.js';
 import { ImageStore } from '../../../src/daemon/master/images/image-store.js';
 import { chooseRoles, type ParsedPush } from '../../../src/daemon/master/images/push-rules.js';
@@ -30,7 +31,7 @@ const A = layerOf('a');
 const B = layerOf('b');
 const refusal = (code: string, text: string) => ({ code, message: expect.stringContaining(text) });
 
-function start(others: readonly Partial<RaftMemberView>[] = []) {
+function start(others: readonly Partial<RaftMemberView>[] = [], projectRoles = new Map<string, string>()) {
   const workDir = mkdtempSync(join(tmpdir(), 'mesoctl-image-store-'));
   const stopped = new AbortController();
   onTestFinished(() => {
@@ -41,6 +42,9 @@ function start(others: readonly Partial<RaftMemberView>[] = []) {
   const clock = { now: () => ({ monotonicMs: nowMs, unixMs: nowMs++ }) };
   const records = new MemoryRecordStore();
   records.put([new TypedRecords('team', Team).record('shop', { name: 'shop', policy: {} })]);
+  records.put([
+    USER_RECORD_TABLE.record('bob', { account: '1', user: { name: 'bob', level: 'OPERATE', roles: ['blog'] } }),
+  ]);
   const members = [{ name: 'm1', isSelf: true }, ...others].map((one) => ({ role: 'voter', features: 6, ...one }));
   const store = new ImageStore({
     clock,
@@ -52,6 +56,10 @@ function start(others: readonly Partial<RaftMemberView>[] = []) {
     registry: {
       records,
       members: async () => ({ members }) as unknown as RaftMembersView,
+      queryStore: async ({ read }) => {
+        const role = projectRoles.get(read?.prefix?.split('/')[1] ?? '');
+        return { entries: { revision: 1, entries: role ? [{ key: '', revision: 1, value: Buffer.from(role) }] : [] } };
+      },
       readBarrier: async () => undefined,
       readFormat: async () => ({ format: 5, hasStore: false }),
     },
@@ -201,7 +209,7 @@ it('chooses the roles of a repository, and shares it beyond a team only on reque
   expect(await push(BLOG, 'web', A)).toMatchObject({ code: 'forbidden' });
   expect(await push(BLOG, 'shop/web', A)).toMatchObject({ code: 'forbidden' });
   expect(await push(BLOG, 'mine', A, { roles: ['shop'] })).toMatchObject({ code: 'forbidden' });
-  expect(await push(ADMIN, 'shop/web', A)).toMatchObject(hasRoles('shop', 'shop/%'));
+  expect(await push(ADMIN, 'shop/web', A)).toMatchObject(hasRoles('shop'));
   expect(await push(ADMIN, 'shop/web', A, { for_role: 'blog' })).toMatchObject({ code: 'invalid' });
   expect(await push(ADMIN, 'shop/web', A, { roles: ['blog', 'shop'] })).toMatchObject(hasRoles('blog', 'shop'));
 });
@@ -254,13 +262,26 @@ it.each([
 const SHOP_CI: Caller = { ...SHOP, roles: ['shop/ci', 'shop/test'] };
 
 it.each<[string, Caller, string, string | undefined, string[]]>([
-  ['the roles of a pusher with a part of its team', SHOP_CI, 'shop/web', undefined, ['shop/ci', 'shop/test']],
-  ["the workload's role, if the pusher has a part of its team", SHOP_CI, 'shop/web', 'shop/ci', ['shop/ci']],
+  ['the roles of a pusher with a part of its team', SHOP_CI, 'shop/ci/web', undefined, ['shop/ci', 'shop/test']],
+  ["the workload's role, if the pusher has a part of its team", SHOP_CI, 'shop/ci/web', 'shop/ci', ['shop/ci']],
+  ["only the workload's role, if the name may be a project's", SHOP, 'store/web', 'shop', ['shop']],
   ["the team of the workload's role", ADMIN, 'web', 'shop/ci', ['shop', 'shop/%']],
   ["the workload's role, if the default roles exclude it", ADMIN, 'web', 'blog', ['blog']],
   ['all roles of a pusher without a team', { ...BLOG, roles: ['blog', 'wiki'] }, 'web', 'blog', ['blog', 'wiki']],
 ])('gives a new repository to %s', async (_, caller, name, for_role, roles) => {
   expect(await start().push(caller, name, A, { for_role })).toMatchObject({ image: { roles } });
+});
+
+it('keeps the names below a team or project for its role', async () => {
+  const projectRoles = new Map<string, string>();
+  const { push } = start([], projectRoles);
+  expect(await push(SHOP_CI, 'shop/web', A)).toMatchObject({ code: 'forbidden' });
+  await push(BLOG, 'store/taken', A);
+  projectRoles.set('store', 'shop/prod');
+  expect(await push(BLOG, 'store/web', A)).toMatchObject({ code: 'forbidden' });
+  expect(await push(SHOP, 'store/web', A)).toMatchObject({ image: { roles: ['shop/prod'] } });
+  expect(await push(ADMIN, 'store/taken', B)).toMatchObject(refusal('forbidden', 'pushed it for blog'));
+  expect(await push(ADMIN, 'store/taken', B, { roles: ['shop/prod'] })).toHaveProperty('image');
 });
 
 it('prunes neither tagged nor used images, nor one that awaits its deployment', async () => {

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
-import { TEAM_RECORD_TABLE } from '../../../src/daemon/master/accounts/account-records.js';
+import { TEAM_RECORD_TABLE, USER_RECORD_TABLE } from '../../../src/daemon/master/accounts/account-records.js';
 import type { SecretChange } from '../../../src/daemon/master/core/secrets.js';
 import type { Registry } from '../../../src/daemon/master/registry/registry.js';
 import { DATA_KEY_RECORDS, TOMBSTONE_RECORDS } from '../../../src/daemon/master/secrets/secret-records.js';
@@ -335,6 +335,31 @@ describe('the secrets below a project', () => {
     expect(await set('shop/a/b', 'b', {}, ANN)).toBe(1);
   });
 
+  it.each([ADMIN, account('member', 'operate', ['a', 'db', 'db/%'])])(
+    'get its role from $principal',
+    async (caller) => {
+      const { set, store } = master();
+      addRelease('shop/1', 'shop/key@1');
+      await set('shop/backup', 'x', {}, caller);
+      expect(store.reader.find('shop/backup')?.roles).toEqual(['db']);
+    },
+  );
+
+  it('do not pass a new value to an outsider who took the name first', async () => {
+    const { read, set } = master();
+    records.put([
+      USER_RECORD_TABLE.record('ann', { account: '1', user: { name: 'ann', level: 'OPERATE', roles: ['a'] } }),
+    ]);
+    await set('shop/taken', 'x', {}, ANN);
+    await set('shop/granted', 'x', { roles: ['a'] });
+    addRelease('shop/1', 'shop/key@1');
+    expect([await set('shop/taken', 'y'), await set('shop/granted', 'y')]).toEqual(['forbidden', 2]);
+    expect([await set('shop/taken', 'y', { roles: ['db'] }), await read('shop/taken', 2, ANN)]).toEqual([
+      2,
+      'not-found',
+    ]);
+  });
+
   it('keep an old version while a release names it', async () => {
     const { read, set } = master();
     const readOld = () => Promise.all([1, 2, 3].map((version) => read('shop/key', version)));
@@ -355,4 +380,20 @@ it("keeps new names below a team's name for that team", async () => {
   expect(await master.set('shop/old', 'y', {}, ANN)).toBe(2);
   expect(await master.set('shop/db', 'x', {}, ANN)).toBe('forbidden');
   expect(await master.set('shop/db', 'x', {}, account('sam', 'operate', ['shop']))).toBe(1);
+});
+
+it.each([
+  [['shop', 'shop/%'], 'shop/db', ['shop']],
+  [['shop', 'shop/%'], 'undeployed/db', ['shop']],
+  [['shop', 'shop/%'], 'db', ['shop', 'shop/%']],
+  [['ads', 'shop'], 'shop/db', ['shop']],
+  [undefined, 'shop/db', ['shop']],
+  [['shop/preview'], 'shop/db', undefined],
+  [['shop/%'], 'shop/db', undefined],
+  [['shop/preview'], 'shop/preview/db', ['shop/preview']],
+])('without a project, an account of %j creates %s for the roles %j', async (bound, name, roles) => {
+  const { set, store } = master();
+  records.put(['ads', 'shop'].map((team) => TEAM_RECORD_TABLE.record(team, { name: team, policy: {} })));
+  expect(await set(name, 'x', {}, account('sam', 'operate', bound))).toBe(roles ? 1 : 'forbidden');
+  expect(store.reader.find(name)?.roles).toEqual(roles);
 });

@@ -225,7 +225,7 @@ describe('a change of a job', () => {
     [{ type: 'delete-job', jobId: 'j', stopsRuns: true }, undefined],
   ])("needs the job's role, and its user unless it only stops tasks: %j", (change, refusal) => {
     services.jobs.jobs.set('j', jobOf({ role: 'b', user: 'root' }));
-    expect([NO_ROOT, ANN, UNBOUND].map((one) => authorizeJobChange(one, services.jobs, change))).toEqual(
+    expect([NO_ROOT, ANN, UNBOUND].map((one) => authorizeJobChange(one, services.view, services.jobs, change))).toEqual(
       [refusal, HIDDEN, undefined].map(verdict),
     );
   });
@@ -236,9 +236,9 @@ describe('a change of a job', () => {
     [{ type: 'switch-job', jobId: 'j', isEnabled: false }, { role: 'other' }, undefined],
   ])('needs the roles of the active runs that it changes: %j', (change, definition, refusal) => {
     services.jobs.jobs.set('j', jobOf({ role: 'a' }));
-    expect(authorizeJobChange(ANN, services.jobs, change)).toBeUndefined();
+    expect(authorizeJobChange(ANN, services.view, services.jobs, change)).toBeUndefined();
     services.startRun(jobOf(definition));
-    expect(authorizeJobChange(ANN, services.jobs, change)).toEqual(verdict(refusal));
+    expect(authorizeJobChange(ANN, services.view, services.jobs, change)).toEqual(verdict(refusal));
   });
 
   it('needs the role in which the named run was started', () => {
@@ -246,7 +246,9 @@ describe('a change of a job', () => {
     services.jobs.jobs.set('j', job);
     const runs = [services.startRun(jobOf({ role: 'b' })), services.startRun(job)];
     expect(
-      runs.map(({ id }) => authorizeJobChange(ANN, services.jobs, { type: 'stop-run', jobId: 'j', runId: id })),
+      runs.map(({ id }) =>
+        authorizeJobChange(ANN, services.view, services.jobs, { type: 'stop-run', jobId: 'j', runId: id }),
+      ),
     ).toEqual([verdict(HIDDEN), undefined]);
   });
 });
@@ -312,9 +314,28 @@ describe("a team's name", () => {
   const boundTo = (roles?: readonly string[]) =>
     new Permissions({ ...ANN.caller, roles }, createApprover({ hasAccounts: true }), 'nobody', teams);
 
+  it.each([
+    ['shop/web', 'a role that you may not use'],
+    ['shop/prod/web', 'a role that you may not use'],
+    ['shop/preview/web', undefined],
+    ['shop/granted/web', undefined],
+  ])('decides on the new app and job %s of an account in a subrole', (name, text) => {
+    const role = 'shop/preview';
+    run('/shop/granted/db', role);
+    const change = {
+      type: 'put-job',
+      spec: readJob({ id: name.replaceAll('/', '.'), run: { role, cmd: 'true' } }),
+    } as JobChange;
+    const permissions = boundTo([role]);
+    // The team's policy is not the subject of this test.
+    permissions.whyNotUnderTeamPolicy = () => undefined;
+    expect(authorize(permissions, put(`/${name}`, role))).toEqual(verdict(text));
+    expect(authorizeJobChange(permissions, services.view, services.jobs, change)).toEqual(verdict(text));
+  });
+
   it.each(['/shop', '/shop/web'])('is refused to other bound accounts in the new app %s', (id) => {
     expect(authorize(boundTo(['a']), put(id))).toContain('belong to a team');
-    for (const roles of [undefined, ['a', 'shop/staging']]) expect(authorize(boundTo(roles), put(id))).toBeUndefined();
+    for (const roles of [undefined, ['a', 'shop']]) expect(authorize(boundTo(roles), put(id))).toBeUndefined();
     run(id, 'a');
     expect(authorize(boundTo(['a']), put(id))).toBeUndefined();
   });
@@ -325,6 +346,6 @@ describe("a team's name", () => {
   ])('decides on the new job %s', (id, text) => {
     const spec = readJob({ id, run: { role: 'a', cmd: 'true' } });
     const change = { type: 'put-job', spec } as JobChange;
-    expect(authorizeJobChange(boundTo(['a']), services.jobs, change)).toEqual(verdict(text));
+    expect(authorizeJobChange(boundTo(['a']), services.view, services.jobs, change)).toEqual(verdict(text));
   });
 });

@@ -19,6 +19,7 @@ import type { RecordValue } from '../registry/record-store.js';
 import type { Registry } from '../registry/registry.js';
 import { describeOlderMaster, FEATURE_LEVEL_OF_FORMAT, IMAGES_FEATURE_LEVEL } from '../registry/registry-codec.js';
 import { failedResultToRejection } from '../registry/registry-result.js';
+import { isOutsider, readProjectClaims } from '../secrets/name-owners.js';
 import { type BlobSource, BlobStore, UNCOMMITTED_MS } from './blob-store.js';
 import { blobsOf, IMAGE_RECORDS, ImageCatalog, imageIdOf, REPOSITORY_RECORDS, totalSizeOf } from './image-records.js';
 import { chooseRoles, findExceededImageLimit, MAX_IMAGE_BYTES, type ParsedPush, parsePush } from './push-rules.js';
@@ -35,7 +36,7 @@ interface ImageStoreOptions extends ReplicationOptions {
   readonly clock: Clock;
   readonly approver: Approver;
   readonly config: { readonly workDir: string; readonly imageStoreLimitBytes: number };
-  readonly registry: Pick<Registry, 'members' | 'readBarrier' | 'readFormat' | 'records'>;
+  readonly registry: Pick<Registry, 'members' | 'queryStore' | 'readBarrier' | 'readFormat' | 'records'>;
 }
 
 /**
@@ -241,16 +242,31 @@ export class ImageStore {
     return this.#options.approver.approves(caller, action, { roles: this.catalog.repository(repository).roles });
   }
 
+  async #describePusher(repository: string, caller: Caller) {
+    const { approver, registry } = this.#options;
+    const projectRole = (await readProjectClaims(registry, repository))[0]?.role;
+    const [newest] = this.catalog
+      .all()
+      .filter((image) => image.repository === repository)
+      .sort((a, b) => b.pushed_at - a.pushed_at);
+    return {
+      teams: readTeams(registry.records),
+      boundRoles: caller.roles,
+      projectRole,
+      followsOutsider: isOutsider(registry.records, newest?.pushed_by, repository, projectRole),
+      mayChange: (roles: readonly string[]) => approver.approves(caller, 'change_secrets', { roles }),
+    };
+  }
+
   /**
    * Authorizes a push. Once the sizes of all missing blobs are known, checks the limits and reserves space for those
    * blobs.
    */
   async #plan(push: ParsedPush, caller: Caller): Promise<PushPlan | Rejection> {
-    const { approver, clock, config, registry } = this.#options;
+    const { clock, config } = this.#options;
     const { configBlob, exposed_ports, layers, repository, tag } = push;
     const stored = await this.blobs.list();
-    const mayChange = (roles: readonly string[]) => approver.approves(caller, 'change_secrets', { roles });
-    const pusher = { mayChange, teams: readTeams(registry.records), boundRoles: caller.roles };
+    const pusher = await this.#describePusher(repository, caller);
     const roles = chooseRoles(push, this.catalog.repository(repository).roles, pusher);
     if (isRejection(roles)) return roles;
     const declared = new Map(

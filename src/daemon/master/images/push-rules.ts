@@ -5,6 +5,7 @@ import { formatBytes } from '../../../base/text/format.js';
 import { computeSha256Digest } from '../../../runtime/provision/digest.js';
 import { parseImageConfig } from '../../../runtime/provision/image-config.js';
 import { parseDiffIds } from '../../../runtime/provision/manifest.js';
+import { defaultRolesOfName, ownerOfName, whyNameIsReserved } from '../../../security/rules/names.js';
 import {
   type BoundRoles,
   countLimit,
@@ -13,8 +14,8 @@ import {
   isBoundTo,
   type SharedLimit,
 } from '../../../security/rules/shares.js';
-import { rolesOfTeam, soleTeamOf, type Teams, teamsOf, whyNameIsReserved } from '../../../security/rules/teams.js';
-import { DEFAULT_SECRET_ROLES, SECRET_LIMITS, secretAllowsRole } from '../../../security/secrets/secret-rules.js';
+import { rolesOfTeam, soleTeamOf, type Teams, teamOf, teamsOf } from '../../../security/rules/teams.js';
+import { SECRET_LIMITS, secretAllowsRole } from '../../../security/secrets/secret-rules.js';
 import { type ClusterImageName, parseClusterImageName, type SizedBlob } from '../../../wire/cluster-images.js';
 import type { PushImage, StoredImage } from '../../../wire/gen/mesoctl-images.js';
 import { validateRolePattern } from '../../../wire/validation/roles.js';
@@ -52,6 +53,10 @@ export function parsePush(request: PushImage): ParsedPush | Rejection {
 interface Pusher {
   readonly teams: Teams;
   readonly boundRoles: BoundRoles;
+  /** The role of the project that the repository's first segment names. */
+  readonly projectRole?: string | undefined;
+  /** Whether the repository's newest image is from an account that could not create the repository today. */
+  readonly followsOutsider?: boolean;
   mayChange(roles: readonly string[]): boolean;
 }
 
@@ -62,9 +67,14 @@ interface Pusher {
 export function chooseRoles(push: ParsedPush, before: readonly string[], pusher: Pusher): string[] | Rejection {
   const { for_role, repository, roles: given = [] } = push;
   const { boundRoles, mayChange, teams } = pusher;
-  const reserved = whyNameIsReserved(teams, boundRoles, repository.split('/')[0]);
+  const reserved = whyNameIsReserved(teams, boundRoles, repository, pusher.projectRole);
   if (before.length === 0 ? reserved !== undefined : !mayChange(before))
     return reject('forbidden', reserved ?? 'the repository belongs to other roles. Choose another name');
+  if (given.length === 0 && reserved === undefined && isSquatted(push, before, pusher))
+    return reject(
+      'forbidden',
+      `an account that does not own this name pushed it for ${before.join(', ')}. Choose its roles with "image push --role"`,
+    );
   const base = [given, before].find(({ length }) => length > 0) ?? defaultRolesOf(push, pusher);
   const added = for_role === undefined || secretAllowsRole(base, for_role) ? [] : [for_role];
   const roles = [...new Set([...base, ...added])].sort();
@@ -80,9 +90,20 @@ export function chooseRoles(push: ParsedPush, before: readonly string[], pusher:
   return roles.map(validateRolePattern).find(isRejection) ?? roles;
 }
 
+function isSquatted({ for_role, repository }: ParsedPush, before: readonly string[], pusher: Pusher): boolean {
+  const role = for_role ?? ownerOfName(pusher.teams, repository, pusher.projectRole);
+  return pusher.followsOutsider === true && role !== undefined && !secretAllowsRole(before, role);
+}
+
 function defaultRolesOf({ for_role, repository }: ParsedPush, pusher: Pusher): readonly string[] {
-  const team = pusher.teams.get((for_role ?? repository).split('/')[0] ?? '');
-  const roles = team === undefined ? (pusher.boundRoles ?? DEFAULT_SECRET_ROLES) : rolesOfTeam(team);
+  const { boundRoles, projectRole, teams } = pusher;
+  const team = teamOf(teams, for_role ?? repository);
+  const isQualified = repository.includes('/');
+  if (isQualified && team !== undefined && for_role !== undefined) return [for_role];
+  const roles =
+    team === undefined || isQualified
+      ? defaultRolesOfName(teams, boundRoles, repository, projectRole)
+      : rolesOfTeam(team);
   const isUsable = pusher.mayChange(roles) && (for_role === undefined || secretAllowsRole(roles, for_role));
   if (isUsable) return roles;
   return for_role === undefined ? (pusher.boundRoles ?? roles) : [for_role];

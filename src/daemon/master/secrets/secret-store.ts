@@ -8,6 +8,7 @@ import { isRejection, type Rejection, reject } from '../../../base/rejection.js'
 import type { Logger } from '../../../base/system/logger.js';
 import type { Caller } from '../../../security/caller.js';
 import type { Approver } from '../../../security/rules/approver.js';
+import { defaultRolesOfName, ownerOfName, whyNameIsReserved } from '../../../security/rules/names.js';
 import {
   countLimit,
   findExceededLimit,
@@ -15,16 +16,10 @@ import {
   isBoundTo,
   type SharedLimit,
 } from '../../../security/rules/shares.js';
-import { soleTeamOf, teamsOf, whyNameIsReserved } from '../../../security/rules/teams.js';
-import { decodeSecretClaim, SECRET_CLAIM_PREFIX, type SecretClaim } from '../../../security/secrets/project-claims.js';
-import {
-  DEFAULT_SECRET_ROLES,
-  formatSecretReference,
-  SECRET_LIMITS,
-  secretAllowsRole,
-} from '../../../security/secrets/secret-rules.js';
+import { soleTeamOf, teamsOf } from '../../../security/rules/teams.js';
+import type { SecretClaim } from '../../../security/secrets/project-claims.js';
+import { formatSecretReference, SECRET_LIMITS, secretAllowsRole } from '../../../security/secrets/secret-rules.js';
 import type * as secrets from '../../../wire/gen/mesoctl-secrets.js';
-import { SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 import { readTeams } from '../accounts/account-records.js';
 import type { SecretChange } from '../core/secrets.js';
 import { areBytesEqual, type RecordStore } from '../registry/record-store.js';
@@ -32,6 +27,7 @@ import type { Registry } from '../registry/registry.js';
 import { describeOlderMaster, SECRETS_FEATURE_LEVEL } from '../registry/registry-codec.js';
 import { DataKeys, type EncryptionKey, encryptValue, type SealingCas } from './data-keys.js';
 import { KeyRotation } from './key-rotation.js';
+import { isOutsider, readProjectClaims } from './name-owners.js';
 import { SealedValues } from './sealed-values.js';
 import { SecretReader } from './secret-reader.js';
 import {
@@ -125,7 +121,7 @@ export class SecretStore {
     // Without the barrier, a deposed leader could report a value as unchanged that its successor has replaced.
     await this.#options.registry.readBarrier();
     const unsupported = await this.#checkMasters(request.name);
-    const claims = await this.#readClaims(request.name);
+    const claims = await readProjectClaims(this.#options.registry, request.name);
     return unsupported ?? this.#transactions.run((key) => this.#planSet(request, caller, key, claims));
   }
 
@@ -147,22 +143,26 @@ export class SecretStore {
     });
   }
 
-  /**
-   * For a secret named `PROJECT/...`, reads the secret claims that the services scheduler has stored for that project.
-   * `after` is the pagination cursor.
-   */
-  async #readClaims(name: string, after?: string): Promise<readonly SecretClaim[]> {
-    if (!name.includes('/')) return [];
-    const read = { namespace: SERVICES_NAMESPACE, prefix: `${SECRET_CLAIM_PREFIX}${name.split('/')[0]}/`, after };
-    const { entries = [], more } = (await this.#options.registry.queryStore({ read })).entries ?? {};
-    const rest = more === true ? await this.#readClaims(name, entries.at(-1)?.key) : [];
-    return [...entries.map(({ value }) => decodeSecretClaim(value)), ...rest];
-  }
-
-  #whyNotUseName(name: string, caller: Caller, claims: readonly SecretClaim[]): string | undefined {
-    return claims.some(({ role }) => !this.#mayChange(caller, [role]))
-      ? 'its name is below a project of another role. Choose another name'
-      : whyNameIsReserved(readTeams(this.#records), caller.roles, name.split('/')[0]);
+  /** Returns an error clause if the request takes another role's name, or gives its owner's value to a role that did. */
+  #whyNotUseName(
+    { name, roles = [] }: secrets.SetSecret,
+    before: secrets.StoredSecret | undefined,
+    caller: Caller,
+    projectRole: string | undefined,
+  ): string | undefined {
+    const teams = readTeams(this.#records);
+    const owner = ownerOfName(teams, name, projectRole);
+    if (owner === undefined) return undefined;
+    const isOwner = this.#mayChange(caller, [owner]);
+    if (before === undefined)
+      return projectRole !== undefined && !isOwner
+        ? 'its name is below a project of another role. Choose another name'
+        : whyNameIsReserved(teams, caller.roles, name, projectRole);
+    if (!isOwner || roles.length > 0 || secretAllowsRole(before.roles ?? [], owner)) return undefined;
+    const author = newestVersion(before)?.created_by;
+    return isOutsider(this.#records, author, name, projectRole)
+      ? `its name belongs to role ${owner}, but ${author} stored it for ${before.roles?.join(', ')}. Choose who may read it with "secret set --role"`
+      : undefined;
   }
 
   #planSet(
@@ -176,9 +176,10 @@ export class SecretStore {
       request.value === undefined ? this.#findVisible(name, caller) : SECRET_RECORDS.find(this.#records, name);
     if (isRejection(before)) return before;
     // Authorization comes before any comparison of values. A caller who may change a secret may also reveal it.
-    const roles = this.#authorizeRoles(request, before, caller);
+    const projectRole = claims[0]?.role;
+    const roles = this.#authorizeRoles(request, before, caller, projectRole);
     if (isRejection(roles)) return roles;
-    const taken = before === undefined ? this.#whyNotUseName(name, caller, claims) : undefined;
+    const taken = this.#whyNotUseName(request, before, caller, projectRole);
     if (taken !== undefined) return reject('forbidden', `cannot set secret ${name}: ${taken}`);
     const value = before === undefined ? request.value : this.#changedValue(request, before);
     if (isRejection(value)) return value;
@@ -208,12 +209,15 @@ export class SecretStore {
     { name, roles = [] }: secrets.SetSecret,
     before: secrets.StoredSecret | undefined,
     caller: Caller,
+    projectRole: string | undefined,
   ): string[] | Rejection {
     if (before !== undefined && !this.#mayChange(caller, before.roles))
       return reject('forbidden', `cannot set secret ${name}: this requires permission to use all of its roles`);
-    if (roles.length === 0 && before === undefined && teamsOf(readTeams(this.#records), caller.roles ?? []).length > 1)
+    const teams = readTeams(this.#records);
+    const defaults = defaultRolesOfName(teams, caller.roles, name, projectRole);
+    if (roles.length === 0 && before === undefined && teamsOf(teams, defaults).length > 1)
       return reject('invalid', `cannot set secret ${name}: you are in several teams. Choose its roles with --role`);
-    const wanted = roles.length > 0 ? roles : (before?.roles ?? caller.roles ?? DEFAULT_SECRET_ROLES);
+    const wanted = roles.length > 0 ? roles : (before?.roles ?? defaults);
     const denied = wanted.find((role) => !this.#mayChange(caller, [role]));
     return denied === undefined
       ? [...new Set(wanted)].sort()
