@@ -128,7 +128,7 @@ export interface SetTeam {
   team: Team;
   /** the team must not exist */
   create?: boolean | undefined;
-  /** as in UPDATE_QUOTA */
+  /** as in UPDATE_QUOTA; also takes over what a deleted team left */
   force?: boolean | undefined;
   dry_run?: boolean | undefined;
 }
