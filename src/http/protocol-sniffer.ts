@@ -26,8 +26,10 @@ const MAX_LINE_BYTES = 512;
 export function sniffConnection(socket: Socket, serve: (socket: Socket) => void, options: SniffOptions): void {
   const { sniffers, timeoutMs, onTooSlow, tryExempt } = options;
   let seen: Buffer | undefined;
+  let expiry: NodeJS.Immediate | undefined;
   const cleanUp = () => {
     clearTimeout(timer);
+    clearImmediate(expiry);
     socket.off('readable', onReadable).off('end', destroySocket).off('close', cleanUp);
   };
   const onReadable = () => {
@@ -44,10 +46,14 @@ export function sniffConnection(socket: Socket, serve: (socket: Socket) => void,
     if (sniffer === undefined) serve(socket);
     else sniffer.take(socket);
   };
-  const timer = setTimeout(() => {
+  const onTimeout = () => {
     if (seen === undefined && tryExempt(socket)) return;
     cleanUp();
     onTooSlow(socket);
+  };
+  const timer = setTimeout(() => {
+    // Read pending input first, in case this process was the one that stalled.
+    expiry = setImmediate(onTimeout);
   }, timeoutMs);
   socket.on('error', destroySocket).on('end', destroySocket).on('close', cleanUp).on('readable', onReadable);
 }

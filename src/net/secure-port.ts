@@ -83,7 +83,10 @@ export class TlsAcceptor {
       acceptor.#onFirstBytes(this);
     };
     this.#onSilence = function onSilence(this: Socket) {
-      if (options.silence?.tryExempt(this) !== true) this.destroy();
+      // Read pending input first, in case this process was the one that stalled.
+      setImmediate(() => {
+        if (this.bytesRead === 0 && !this.destroyed && options.silence?.tryExempt(this) !== true) this.destroy();
+      });
     };
     const renew = () => {
       this.#server = this.#prepare();

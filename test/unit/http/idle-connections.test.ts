@@ -187,3 +187,14 @@ describe('idle connections', () => {
     expect([calls.isOpen, await calls.send('POST /ca')]).toEqual([true, '408']);
   });
 });
+
+test.each(['plain', 'plain on a TLS port'] as const)(
+  'a request that arrives while the server stalls for longer than its timeout is served: %s',
+  async (transport) => {
+    const { open } = await start(transport, { connectionCheckIntervalMs: 600_000 });
+    // The server accepts the connection in the iteration of the event loop in which the client connects.
+    const status = (await open()).send(CALL);
+    setImmediate(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LIMITS.headersTimeoutMs + 50));
+    expect(await status).toBe('202');
+  },
+);
