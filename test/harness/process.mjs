@@ -17,6 +17,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { removeAgentNetwork } from './agent-network.mjs';
 
 /** The project's root directory. */
 export const projectRoot = join(dirname(fileURLToPath(import.meta.url)), '../..');
@@ -174,8 +175,8 @@ function parseReady(path) {
 }
 
 /**
- * Sends SIGKILL to every process that has `dir` in its command line or environment, then removes `dir` and the cgroups
- * that are named after it.
+ * Sends SIGKILL to every process that has `dir` in its command line or environment, then removes `dir`, the bridges of
+ * its agents and the cgroups that are named after it.
  */
 export async function sweep(dir) {
   await until(
@@ -187,7 +188,7 @@ export async function sweep(dir) {
     },
     { deadlineMs: 60_000, explain: () => findProcesses(dir).map(describe).join('\n') },
   );
-  removeRuntimeDirs(dir);
+  removeAgentState(dir);
   rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
   const mount = cgroupMount();
   if (mount === undefined) return;
@@ -201,11 +202,12 @@ export async function sweep(dir) {
   }
 }
 
-/** Removes the in-memory runtime directories of the agents in `dir`. <work dir>/runtime is a symlink to each. */
-function removeRuntimeDirs(dir) {
+/** Removes the networks of the agents in `dir`, and their in-memory runtime directories, to which <work dir>/runtime links. */
+function removeAgentState(dir) {
   if (!existsSync(dir)) return;
   for (const entry of readdirSync(dir, { withFileTypes: true })) {
     if (!entry.isDirectory()) continue;
+    removeAgentNetwork(join(dir, entry.name));
     const link = join(dir, entry.name, 'runtime');
     if (lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink())
       rmSync(readlinkSync(link), { recursive: true, force: true });

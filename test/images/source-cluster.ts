@@ -1,5 +1,4 @@
 /** A secured master and three agents on separate hosts, and a directory with a Dockerfile and a Compose file. No registry is reachable. */
-import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -87,10 +86,7 @@ export class SourceCluster {
   }
 
   async stop(): Promise<void> {
-    const { agents, scratchDir } = this.site;
     await this.#commands.stop();
-    await Promise.all(Array.from(agents.values(), (agent) => agent.kill()));
-    for (const name of agents.keys()) spawnSync('umount', ['--lazy', join(scratchDir, name, 'runtime/networks')]);
     await this.site.end();
   }
 }

@@ -63,10 +63,16 @@ test('top lists a new app, scales it, shows its logs and usage, and deletes the 
   await top.end();
 }, 120_000);
 
+/** By default, a project would need root and create a bridge on this machine. */
+function onHostNetwork(services: Readonly<Record<string, object>>) {
+  const entries = Object.entries(services).map(([name, service]) => [name, { ...service, network: 'host' }]);
+  return { services: Object.fromEntries(entries) };
+}
+
 test('top groups apps under their project, rolls back its release, and explains a data risk', async () => {
   const { commandOf, deploy, untilRelease } = await connectToProjects(cluster);
-  await deploy('shop', { services: { web: serve('web-1'), cache: serve('cache') } }, '1 succeeded');
-  await deploy('shop', { services: { web: serve('web-2'), cache: serve('cache') } }, '2 succeeded');
+  await deploy('shop', onHostNetwork({ web: serve('web-1'), cache: serve('cache') }), '1 succeeded');
+  await deploy('shop', onHostNetwork({ web: serve('web-2'), cache: serve('cache') }), '2 succeeded');
   const args = [mesoctlPath, 'top', '--master', cluster.master.address, '--screen', 'apps'];
   const top = new PtyProgram({ command: process.execPath, args });
   const see = (pattern: RegExp) => top.waitFor(String(pattern), (screen) => pattern.test(screen));
@@ -79,7 +85,7 @@ test('top groups apps under their project, rolls back its release, and explains 
   await untilRelease('shop', '3 succeeded');
   expect(await commandOf('/shop/web')).toContain('web-1');
 
-  await deploy('shop', { services: { ...MIGRATED, cache: serve('cache') } }, '4 succeeded');
+  await deploy('shop', onHostNetwork({ ...MIGRATED, cache: serve('cache') }), '4 succeeded');
   top.type('\r');
   await see(/projects > shop.*release 4 succeeded/s);
   top.type('\t');

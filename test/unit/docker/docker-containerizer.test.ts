@@ -32,6 +32,8 @@ const begin = () => Promise.resolve();
 let dir: string;
 let engine: FakeEngine;
 let agent: Agent;
+/** All agents of the current test. One that it has abandoned, as in a crash, would reconnect to Docker forever. */
+const agents: Agent[] = [];
 
 /** Stands in for one agent process: owns a containerizer and records container terminations. */
 class Agent {
@@ -54,6 +56,7 @@ class Agent {
       bootId: BOOT_ID,
       logger: silentLogger,
     });
+    agents.push(this);
   }
 
   launch(command: string, more: Partial<ContainerSpec> = {}, starting = begin) {
@@ -91,7 +94,7 @@ beforeEach(async () => {
 });
 
 afterEach(async () => {
-  await agent.containers.close();
+  await Promise.all(agents.splice(0).map(({ containers }) => containers.close()));
   await engine.stop();
   // A container that a test took away from the engine can still write its exit record.
   await rm(dir, { recursive: true, maxRetries: 5 });
