@@ -1,5 +1,5 @@
 /**
- * A secured cluster of three masters and three agents, each in its own network namespace, set up with the commands of
+ * A secured cluster of one or three masters and three agents, each in its own network namespace, set up with the commands of
  * docs/security.md. The test process is a seventh host. It needs a tier with `hasPrivateNetwork`.
  *
  * - Each agent has the attribute `node:NAME` and the image IMAGE. It was given only the master `joinedAt`.
@@ -7,7 +7,7 @@
  * - Every name below `.test` resolves to the test process, where an ingress can run.
  * - The users `ann` (role a), `bob` (role b) and `admin` have logged in at `joinedAt`.
  */
-import { execFile, execFileSync, spawnSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -39,16 +39,25 @@ const ACCOUNTS = {
 /** A key of ACCOUNTS, or a name that was passed to `logIn`. */
 export type User = string;
 
+interface MultihostOptions {
+  /** Three masters cost much more CPU time, so they are for tests of failover and forwarding. */
+  readonly masters: 1 | 3;
+  /** With this file, the daemons follow `site.setClock`. */
+  readonly clockFile?: string;
+}
+
 export class MultihostCluster {
-  readonly network = Network.createAroundTest([...MASTERS, ...AGENTS]);
+  readonly masters: readonly string[];
+  readonly network: Network;
   readonly site: NamespacedCluster;
   /** The master that `token create --join agent` named. */
   joinedAt = '';
   readonly #commands = new CommandHost();
   readonly #tokens = new Map<User, string>();
 
-  /** With `clockFile`, the daemons follow `site.setClock`. */
-  constructor(clockFile?: string) {
+  constructor({ clockFile, masters }: MultihostOptions) {
+    this.masters = MASTERS.slice(0, masters);
+    this.network = Network.createAroundTest([...this.masters, ...AGENTS]);
     this.site = new NamespacedCluster(this.network, clockFile);
   }
 
@@ -67,9 +76,6 @@ export class MultihostCluster {
 
   async stop(): Promise<void> {
     await this.#commands.stop();
-    await Promise.all([...this.site.agents.values()].map((agent) => agent.kill()));
-    // An agent that has used its bridge has mounted the network namespaces of its containers here.
-    for (const name of this.site.agents.keys()) spawnSync('umount', ['--lazy', this.path(name, 'runtime/networks')]);
     await this.site.end();
   }
 
@@ -139,7 +145,7 @@ export class MultihostCluster {
 
   /** Returns the records of all masters' audit logs. */
   auditRecords(): readonly Readonly<Record<string, unknown>>[] {
-    const lines = MASTERS.flatMap((name) => readFileSync(this.path(`${name}.audit`), 'utf8').split('\n'));
+    const lines = this.masters.flatMap((name) => readFileSync(this.path(`${name}.audit`), 'utf8').split('\n'));
     return lines.filter((line) => line.endsWith('}')).map((line) => JSON.parse(line));
   }
 
@@ -167,7 +173,8 @@ export class MultihostCluster {
   async addAgent(name: string, args: readonly string[] = []): Promise<void> {
     this.network.add(name);
     const token = (await this.#asRoot('token', 'create', '--join', 'agent')).stdout.trim();
-    await this.site.startAgent(name, ['--token', token, '--attributes', `node:${name}`, ...args]);
+    const masters = this.masters.map((master) => `${this.network.ipOf(master)}:${PORTS.master}`).join(',');
+    await this.site.startAgent(name, ['--token', token, '--attributes', `node:${name}`, ...args], masters);
   }
 
   /* ---------------------------------------------------------------- setup */
@@ -177,7 +184,7 @@ export class MultihostCluster {
       ...['no-resolv', 'no-hosts', 'cache-size=0', 'bind-interfaces', `listen-address=${RESOLVER_IP}`],
       `host-record=${INTRANET.name},${INTRANET.ip}`,
       ...['local=/test/', `address=/test/${this.network.ipOf(CLIENTS)}`],
-      ...MASTERS.map((name) => `server=/mesos/${this.network.ipOf(name)}#${PORTS.dns}`),
+      ...this.masters.map((name) => `server=/mesos/${this.network.ipOf(name)}#${PORTS.dns}`),
     ];
     writeFileSync(this.path('dnsmasq.conf'), `${settings.join('\n')}\n`);
     writeFileSync(this.path('resolv.conf'), `nameserver ${RESOLVER_IP}\n`);
@@ -194,11 +201,11 @@ export class MultihostCluster {
   async #startMasters(): Promise<void> {
     const init = ['security', 'init', '--out', this.path('cluster.pem')];
     this.#succeeded(init, await this.run('admin', init));
-    const peers = MASTERS.map((name) => `${name}=${this.site.raftAddressOf(name)}`).join(',');
+    const peers = this.masters.map((name) => `${name}=${this.site.raftAddressOf(name)}`).join(',');
     const args = ['--peers', peers, '--security-file', this.path('cluster.pem'), '--services'];
     const start = (name: string) =>
       this.site.startMaster(name, [...args, '--dns-port', `${PORTS.dns}`, '--audit-log', this.path(`${name}.audit`)]);
-    await Promise.all(MASTERS.map(start));
+    await Promise.all(this.masters.map(start));
   }
 
   async #startAgents(agentArgs: readonly string[]): Promise<void> {
@@ -264,7 +271,7 @@ export class MultihostCluster {
   }
 
   #hostAt(address: string): string {
-    const host = MASTERS.find((name) => address.startsWith(`${this.network.ipOf(name)}:`));
+    const host = this.masters.find((name) => address.startsWith(`${this.network.ipOf(name)}:`));
     return assertPresent(host, `"${address}" is the address of a master`);
   }
 

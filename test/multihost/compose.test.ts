@@ -11,7 +11,7 @@ import { mesoctlPath } from '../harness/process.mjs';
 import { createSteps } from '../harness/steps.js';
 import { buildServerImages } from '../images/server-images.js';
 import { BUILD_TIMEOUT_MS, checkOutRelease, RELEASE_0_2_SECRETS } from '../upgrade/released.js';
-import { AGENTS, IMAGE, MASTERS, MultihostCluster, type User } from './cluster.js';
+import { AGENTS, IMAGE, MultihostCluster, type User } from './cluster.js';
 
 const PASSWORD = 'correct $horse battery';
 const PSQL = 'PGPASSWORD=$(cat /run/secrets/password) psql -XAtq -v ON_ERROR_STOP=1 -h db -U postgres';
@@ -99,7 +99,7 @@ async function page(messages: string): Promise<string> {
 
 beforeAll(async () => {
   const images = buildServerImages();
-  cluster = new MultihostCluster();
+  cluster = new MultihostCluster({ masters: 1 });
   cluster.site.binPath = (await checkOutRelease(RELEASE_0_2_SECRETS)).binPath;
   await cluster.start();
   symlinkSync(join(images, 'postgres.tar'), cluster.path('images', 'postgres.tar'));
@@ -147,7 +147,7 @@ step(
   'after an upgrade, the project is adopted with the same tasks, and a restart applies the deferred settings',
   async () => {
     const before = await oldTasks();
-    for (const hosts of [MASTERS, AGENTS])
+    for (const hosts of [cluster.masters, AGENTS])
       await Promise.all(hosts.map((host) => Object.assign(cluster.daemon(host), { binPath: mesoctlPath }).restart()));
     await cluster.until('the cluster has releases', async () => {
       const { json } = await cluster.request('ann', cluster.urlOf('m1', 'services', '/mesoctl/v2/info'));

@@ -214,7 +214,7 @@ function startNameServer(): void {
 
 beforeAll(async () => {
   const images = buildProjectImages();
-  cluster = new MultihostCluster();
+  cluster = new MultihostCluster({ masters: 1 });
   plugin = new VolumePlugin(cluster.path('disks'));
   await plugin.listen(cluster.path('plugins/disks.sock'));
   await cluster.start(['--resources', 'cpus:4;mem:4096;disk:16384', '--volume-driver-dirs', cluster.path('plugins')]);

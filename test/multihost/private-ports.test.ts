@@ -218,7 +218,7 @@ const step = createSteps();
 
 beforeAll(async () => {
   const images = buildServerImages();
-  cluster = new MultihostCluster();
+  cluster = new MultihostCluster({ masters: 3 });
   await cluster.start(AGENT_ARGS);
   symlinkSync(join(images, 'postgres.tar'), cluster.path('images', 'postgres.tar'));
   cluster.network.add('outside');

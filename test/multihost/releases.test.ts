@@ -144,7 +144,7 @@ class Project {
 }
 
 beforeAll(async () => {
-  cluster = new MultihostCluster();
+  cluster = new MultihostCluster({ masters: 3 });
   const ip = cluster.network.ipOf(CLIENTS);
   await once(gates.listen(8000, ip), 'listening');
   registry = await startPrivateRegistry(cluster.path('registry'), ip);

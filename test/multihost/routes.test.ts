@@ -20,7 +20,7 @@ const WRITE_BACK = `import sys, marathon
 client = marathon.MarathonClient(sys.argv[1], verify=sys.argv[2], auth_token=open(sys.argv[3]).read())
 client.update_app('/web', client.get_app('/web'))`;
 const WEB = 'http://web.test';
-const cluster = new MultihostCluster();
+const cluster = new MultihostCluster({ masters: 3 });
 const step = createSteps();
 let ingress: IngressRun;
 /** The master that receives the test's API requests. */

@@ -43,7 +43,7 @@ beforeAll(async () => {
   vi.stubEnv(CLOCK_VARIABLE, join(directory, 'clock'))
     .stubEnv('SSL_CERT_FILE', join(directory, 'ca.pem'))
     .stubEnv('no_proxy', '*');
-  cluster = new TeamCluster(join(directory, 'clock'));
+  cluster = new TeamCluster({ masters: 3, clockFile: join(directory, 'clock') });
   const origin = (port: number) => `https://${cluster.network.ipOf(CLIENTS)}:${port}`;
   const redirects = MASTERS.map((name) => cluster.urlOf(name, 'master', '/ui'));
   ci = await startCiIssuer(origin(9001));

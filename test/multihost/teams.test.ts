@@ -1,6 +1,6 @@
 /**
- * Teams on one secured cluster of six hosts (cluster.ts). Each group of steps creates its own teams, so that it can run
- * alone with -t. Groups that kill a master come last.
+ * Teams on one secured cluster of four hosts (cluster.ts). Each group of steps creates its own teams, so that it can run
+ * alone with -t.
  */
 import { afterAll, beforeAll, describe } from 'vitest';
 import { TeamCluster } from './team-cluster.js';
@@ -10,7 +10,7 @@ import { declarePolicySteps } from './team-policy-steps.js';
 let cluster: TeamCluster;
 
 beforeAll(async () => {
-  cluster = new TeamCluster();
+  cluster = new TeamCluster({ masters: 1 });
   await cluster.start();
 }, 600_000);
 

@@ -57,7 +57,7 @@ function inWeb(command: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  cluster = new MultihostCluster();
+  cluster = new MultihostCluster({ masters: 3 });
   await cluster.start();
   await Promise.all([
     cluster.deploy('ann', httpApp('/shop/db', 'a', { where: { node: 'a1' } })),
