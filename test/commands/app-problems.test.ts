@@ -50,7 +50,7 @@ test.concurrent('a deployment that is rolled back shows the log of the version t
   const path = join(cluster.scratchDir, 'shop.yaml');
   writeFileSync(
     path,
-    'id: shop\ncmd: echo bad config; exit 7\ncpus: 0.01\nrollout: {on_failure: rollback, deadline: 5s}\n',
+    'id: shop\ncmd: echo bad config; exit 7\ncpus: 0.01\nrollout: {on_failure: rollback, deadline: 20s}\n',
   );
   const { status, stderr } = await mesoctl('app', 'deploy', path);
   expect(stderr).toMatch(/was rolled back[\s\S]*status 7[\s\S]*\n {2}bad config\n/);
@@ -65,8 +65,9 @@ test.concurrent('app show and why app name the command check that keeps killing 
     command,
     gracePeriodSeconds: 0,
     delaySeconds: 0,
-    intervalSeconds: 2,
-    timeoutSeconds: 1,
+    // A check that timed out on a loaded machine would report that instead of its output.
+    intervalSeconds: 31,
+    timeoutSeconds: 30,
     maxConsecutiveFailures: 1,
   };
   await requestApi(api, '/v2/apps', { id: '/sick', ...SLEEP, healthChecks: [check] });

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect } from 'vitest';
 import { agentOf } from '../e2e/agent-fixture.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import { waitForScheduler } from '../e2e/services-fixture.js';
-import { type Cluster, startCluster } from '../harness/cluster.mjs';
+import { type Cluster, freePorts, startCluster } from '../harness/cluster.mjs';
 import { projectRoot, until } from '../harness/process.mjs';
 import { createSteps } from '../harness/steps.js';
 
@@ -26,7 +26,9 @@ let cluster: Cluster;
 beforeAll(async () => {
   // An unprivileged task waits for files in this directory.
   chmodSync(dir, 0o755);
-  await once(collector.listen(0, '127.0.0.1'), 'listening');
+  // The port must stay reserved during the collector's outage.
+  const [port] = await freePorts(1);
+  await once(collector.listen(port, '127.0.0.1'), 'listening');
   cluster = await startCluster({
     agents: 1,
     master: { args: ['--services'] },
@@ -36,7 +38,7 @@ beforeAll(async () => {
   const page = readFileSync(join(projectRoot, 'docs/logs.md'), 'utf8')
     .replaceAll('/var/lib/mesoctl/agent', agentOf(cluster).workDir)
     .replaceAll('/var/lib/log-shipper', join(dir, 'state'))
-    .replace(/target="\S+" port="\d+"/, `target="127.0.0.1" port="${(collector.address() as AddressInfo).port}"`);
+    .replace(/target="\S+" port="\d+"/, `target="127.0.0.1" port="${port}"`);
   expect(page).toContain('target="127.0.0.1"');
   for (const [, name = '', content = ''] of page.matchAll(/^```\w+\n# (\S+)\n(.*?)^```/gms))
     writeFileSync(join(dir, name), content);

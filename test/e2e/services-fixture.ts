@@ -113,12 +113,16 @@ export async function requestApi(
   return until(
     `${method} ${api}${path}`,
     async () => {
+      // POST and DELETE get a long timeout, because the retry of a slow request would be rejected as a duplicate.
+      // The timeout ends with the headers, because the caller reads the body and cannot retry.
+      const timeout = new AbortController();
+      const timer = setTimeout(() => timeout.abort(), method === 'POST' || method === 'DELETE' ? 40_000 : 5_000);
       const response = await fetch(`${api}${path}`, {
         method,
         ...(body === undefined ? {} : { body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } }),
-        // POST and DELETE get a long timeout, because the retry of a slow request would be rejected as a duplicate.
-        signal: AbortSignal.timeout(method === 'POST' || method === 'DELETE' ? 40_000 : 5_000),
+        signal: timeout.signal,
       }).catch(() => undefined);
+      clearTimeout(timer);
       if (response === undefined || response.status >= 500) return undefined;
       if (response.ok) return response;
       throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`);

@@ -71,6 +71,9 @@ async function open(browser: Browser, path: string, user = 'ann') {
     expect
       .poll(async () => (await page.locator('body').allInnerTexts()).join().replaceAll(/\s+/g, ' '), POLL)
       .toMatch(text);
+  // A page shows its forms before it has connected, and rejects their requests until then.
+  const untilConnected = () => see(/\bLive\b/);
+  await untilConnected();
   return {
     page,
     messages,
@@ -80,6 +83,7 @@ async function open(browser: Browser, path: string, user = 'ann') {
     follow: (name: string) => page.getByRole('link', { name, exact: true }).first().click(),
     unexpectedErrors: () => errors.filter((error) => !EXPECTED.test(error)),
     async review(text: string, expected: RegExp | string) {
+      await untilConnected();
       await editor.fill(text);
       await press('Review changes');
       await see(expected);
