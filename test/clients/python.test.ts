@@ -53,7 +53,7 @@ test('the library and its examples pass mypy --strict, which rejects a misspelle
     write('typo.py', `${PREAMBLE}client.run({"cmd": "true", "memory": "1G"})  # type: ignore\n`),
     join(source, 'examples/python'),
   ];
-  await runTool('mypy', ['--cache-dir', '/dev/null', 'src', 'tests/conformance.py', ...programs]);
+  await runTool('mypy', ['--cache-dir', join(source, '../mypy-cache'), 'src', 'tests/conformance.py', ...programs]);
 });
 
 test('the installed wheel passes the unit tests', async () => {

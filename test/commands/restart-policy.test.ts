@@ -2,9 +2,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { mesoctl } from '../e2e/cli-process.js';
+import { CommandHost } from '../e2e/cli-process.js';
 import { killServices, type ServicesCluster, startServicesCluster, waitForScheduler } from '../e2e/services-fixture.js';
 import { schemaErrors } from '../harness/schemas.js';
+
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
 
 const SMALL = { cpus: 0.01, mem: '32M' };
 /** A check that never passes keeps the command waiting until the task has exited. */

@@ -7,12 +7,16 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { AppResource } from '../../src/services/api/resources.js';
 import { savedFiles } from '../contract/images/saved-image.js';
-import { mesoctl } from '../e2e/cli-process.js';
+import { CommandHost } from '../e2e/cli-process.js';
 import { requestApi, running } from '../e2e/services-fixture.js';
 import { type Cluster, freePorts, startCluster } from '../harness/cluster.mjs';
 import { FakeEngine } from '../harness/fake-engine.js';
 import { until } from '../harness/process.mjs';
 import { tar } from '../unit/fetcher/archives.js';
+
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
 
 describe('apps with images', () => {
   let api: string;

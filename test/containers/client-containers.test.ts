@@ -54,7 +54,9 @@ describe('containers launched through the agent API', () => {
     await agentOf(cluster).restart();
     const show = ['agent', 'show', String(agentOf(cluster).ready.id), '--master', cluster.master.address];
     // The command omits the section if the agent does not respond within a second.
-    await expect.poll(async () => (await mesoctl(show)).stdout).toMatch(/STANDALONE CONTAINERS\n.*\n +plugin +\d+/);
+    await expect
+      .poll(async () => (await mesoctl(show)).stdout, { interval: 1_000 })
+      .toMatch(/STANDALONE CONTAINERS\n.*\n +plugin +\d+/);
     const waited = wait({ value: 'plugin' });
     await post({ type: 'KILL_CONTAINER', kill_container: { container_id: { value: 'plugin' } } });
     expect(await waited).toEqual({ exit_status: 9 });

@@ -9,11 +9,15 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { agentOf, Framework, findMarked, startAgentCluster } from '../e2e/agent-fixture.js';
-import { mesoctl } from '../e2e/cli-process.js';
+import { CommandHost } from '../e2e/cli-process.js';
 import { get, type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { tar } from '../unit/fetcher/archives.js';
+
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
 
 function opens(pid: number, directory: string): boolean {
   try {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { assertPresent } from '../../src/base/assert.js';
-import { mesoctl } from '../e2e/cli-process.js';
+import { CommandHost } from '../e2e/cli-process.js';
 import {
   killServices,
   requestApi,
@@ -14,6 +14,10 @@ import {
 } from '../e2e/services-fixture.js';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
+
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
 
 /**
  * Returns the pod definition. `fill` writes the page and exits; `side` fails when a file named after its task appears.

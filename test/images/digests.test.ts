@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import type { ResolveImage } from '../../src/wire/gen/mesoctl-images.js';
 import { DockerRegistry } from '../contract/images/docker-registry.js';
-import { mesoctl } from '../e2e/cli-process.js';
+import { CommandHost } from '../e2e/cli-process.js';
 import {
   idsOf,
   running,
@@ -23,6 +23,10 @@ import { filesContaining } from '../harness/secret-messages.js';
 import { createSteps } from '../harness/steps.js';
 import { tar } from '../unit/fetcher/archives.js';
 import { descriptorOf, digestOf, OCI } from '../unit/images/fake-registry.js';
+
+const commands = new CommandHost();
+const mesoctl = commands.run;
+afterAll(commands.stop);
 
 const AUTH = btoa('me:secret');
 /** The user `me` with the password `secret`, in the format of `htpasswd -B`. */
