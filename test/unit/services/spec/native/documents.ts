@@ -32,7 +32,9 @@ export function expectFaithfulDocument(stored: Spec): void {
   expect(read({ ...document, labels }, { existing: stored }), context).toEqual({ ...stored, labels });
   const copy = read(document, { defaults: { chooseHostUser: () => 'root' } });
   expect(toNativeDocument(copy), context).toEqual(document);
-  expect(meaningOf(copy), context).toEqual(meaningOf(stored));
+  // The current count of an autoscaled app is not part of its document, so a new app starts with its minimum.
+  const initial = 'autoscale' in stored && stored.autoscale ? { ...stored, instances: stored.autoscale.min } : stored;
+  expect(meaningOf(copy), context).toEqual(meaningOf(initial));
 }
 
 /** Reduces a definition to what takes effect, so that equivalent forms are equal. */

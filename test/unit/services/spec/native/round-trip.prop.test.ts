@@ -51,6 +51,11 @@ it('a pod whose mounts are printed in another order, one of them with an explici
   expectFaithfulDocument(valid(store({ id: '/pod', containers, volumes })));
 });
 
+it.each([0, 2, 3])('an autoscaled app that has %i instances', (instances) => {
+  const autoscale = { min: 2, max: 6, cpu: 0.5 };
+  expectFaithfulDocument(valid(store({ id: '/web', cmd: 'serve', autoscale, instances })));
+});
+
 function edgeValues(value: unknown): readonly unknown[] {
   if (Array.isArray(value)) return [[], [...value, ...value], value.toReversed()];
   if (typeof value === 'string') return ['', '8080'];
