@@ -1,0 +1,72 @@
+# shellcheck shell=bash
+# Assertions for the scripts. The first command that fails ends a script.
+set -Eeuo pipefail
+trap 'echo "Failed at line $LINENO of $0: $BASH_COMMAND" >&2' ERR
+
+fail() {
+  echo "Failed at line ${BASH_LINENO[-2]} of $0: $*" >&2
+  exit 1
+}
+
+# prints TEXT COMMAND...: the command succeeds, and its stdout is TEXT.
+prints() {
+  local output
+  output=$("${@:2}") || fail "${*:2} exited with status $?"
+  [[ $output == "$1" ]] || fail "${*:2} printed '$output' instead of '$1'"
+}
+
+# exits STATUS COMMAND...
+exits() {
+  local status=0
+  "${@:2}" || status=$?
+  [[ $status == "$1" ]] || fail "${*:2} exited with status $status instead of $1"
+}
+
+# COMMAND --json | satisfies FILTER: the jq filter yields true.
+satisfies() {
+  local json
+  json=$(cat)
+  [[ $(jq "$1" <<<"$json") == true ]] || fail "$1 does not hold for $json"
+}
+
+# COMMAND | has_columns NAMES: the table starts with these columns. A later release may append others.
+has_columns() {
+  local header
+  header=$(sed -n '1s/  */ /gp')
+  [[ "$header " == "$1 "* ]] || fail "the columns are '$header' instead of '$1'"
+}
+
+# eventually COMMAND...: repeats the command, with growing pauses, until it succeeds.
+eventually() {
+  local pause
+  for pause in {1..15}; do
+    if ("$@") 2>/dev/null; then return; fi
+    sleep "$pause"
+  done
+  "$@" || fail "$* never succeeded"
+}
+
+# push_image REPOSITORY VERSION: pushes BusyBox as REPOSITORY:latest, with VERSION in the file /version.
+push_image() (
+  local url=http://$REGISTRY/v2/$1 type=application/vnd.oci.image applet blob upload
+  cd "$(mktemp -d -p .)"
+  mkdir -p root/{bin,etc}
+  cp /bin/busybox root/bin
+  for applet in cat chmod chown ls sh sleep stat su test touch; do ln -s busybox "root/bin/$applet"; done
+  printf '%s\n' root:x:0:0::/:/bin/sh app:x:999:999::/:/bin/sh >root/etc/passwd
+  printf '%s\n' root:x:0: app:x:999: >root/etc/group
+  echo "$2" >root/version
+  tar -C root -cf layer .
+
+  digest() { echo "sha256:$(sha256sum "$1" | cut -d ' ' -f 1)"; }
+  descriptor() { echo "{mediaType: \"$type.$2\", digest: \"$(digest "$1")\", size: $(stat -c %s "$1")}"; }
+  jq -n --arg architecture "$(dpkg --print-architecture)" --arg layer "$(digest layer)" '{
+    os: "linux", $architecture, rootfs: {type: "layers", diff_ids: [$layer]},
+    config: {Env: ["PATH=/bin"], Cmd: ["sh", "-c", "trap exit TERM; sleep 3600 & wait"]}}' >config
+  for blob in layer config; do
+    upload=$(curl -fsS -X POST -w '%header{location}' "$url/blobs/uploads/")
+    curl -fsS -T "$blob" "$upload&digest=$(digest "$blob")"
+  done
+  jq -n "{schemaVersion: 2, config: $(descriptor config config.v1+json), layers: [$(descriptor layer layer.v1.tar)]}" |
+    curl -fsS -X PUT -H "Content-Type: $type.manifest.v1+json" --data-binary @- "$url/manifests/latest"
+)
