@@ -72,7 +72,7 @@ describe('the SDK', () => {
   beforeAll(() => {
     const declarations = releases.map((release) => release.declarations);
     narrowed = findNarrowedExports([...declarations, widened(declarations[0] ?? {})], projectRoot);
-  });
+  }, 300_000);
 
   /** Returns the declarations of an imaginary release with one more export and one wider parameter. */
   function widened(declarations: Declarations): Declarations {

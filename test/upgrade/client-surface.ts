@@ -16,6 +16,15 @@ const WIRE = /^wire\/gen\//;
 /** Virtual directory that holds the released declarations during the comparison. Nothing is written to disk. */
 const RELEASED = 'released-sdk';
 
+/** It makes a class incompatible with every other declaration, so it is removed on both sides. */
+const PRIVATE_MARKER = /^\s*#private;\n/gm;
+/** The arguments with which generic types are compared. `Api` has the requests and responses of all operations. */
+const TYPE_ARGUMENTS: Readonly<Record<string, string>> = {
+  RequestOf: "<'getJob'>",
+  ResponseOf: "<'getJob'>",
+  Change: '<never>',
+};
+
 const OPTIONS: ts.CompilerOptions = {
   target: ts.ScriptTarget.ES2023,
   module: ts.ModuleKind.NodeNext,
@@ -42,11 +51,10 @@ export function readDeclarations(root: string): Declarations {
   return Object.fromEntries(Object.entries(found).sort());
 }
 
-/** Strips comments, and also `#private`, which would make a class incompatible with every other declaration. */
 function withoutComments(text: string): string {
   const file = ts.createSourceFile('one.d.ts', text, ts.ScriptTarget.ES2023);
   const printed = ts.createPrinter({ removeComments: true }).printFile(file);
-  return printed.replace(/^\s*#private;\n/gm, '');
+  return printed.replace(PRIVATE_MARKER, '');
 }
 
 /**
@@ -127,7 +135,8 @@ function comparisonOf(exports: readonly Exported[], folder: string): string {
     'type Keys<T> = T extends unknown ? keyof T : never;',
     ...exports.map(({ name, kind }) => {
       if (kind === 'namespace') return `import type { ${name} } from './sdk/index.js'; // ${name}`;
-      if (kind === 'type') return `export const ${name}_: Fits<released.${name}, today.${name}> = 'fits'; // ${name}`;
+      const type = name + (TYPE_ARGUMENTS[name] ?? '');
+      if (kind === 'type') return `export const ${name}_: Fits<released.${type}, today.${type}> = 'fits'; // ${name}`;
       return `export const ${name}_ = (now: New<typeof today.${name}>): Old<typeof released.${name}> => now; // ${name}`;
     }),
   ].join('\n');
@@ -138,6 +147,7 @@ function comparisonOf(exports: readonly Exported[], folder: string): string {
  */
 function hostWith(files: ReadonlyMap<string, string>, dist: string): ts.CompilerHost {
   const host = ts.createCompilerHost(OPTIONS);
+  host.jsDocParsingMode = ts.JSDocParsingMode.ParseNone;
   const textOf = (path: string): string | undefined => {
     const name = relative(join(dist, RELEASED), path).replace(/^\d+\//, '');
     if (!WIRE.test(name)) return files.get(path);
@@ -145,7 +155,7 @@ function hostWith(files: ReadonlyMap<string, string>, dist: string): ts.Compiler
   };
   const { fileExists, readFile, getSourceFile, directoryExists } = host;
   host.fileExists = (path) => textOf(path) !== undefined || fileExists(path);
-  host.readFile = (path) => textOf(path) ?? readFile(path);
+  host.readFile = (path) => textOf(path) ?? readFile(path)?.replace(PRIVATE_MARKER, '');
   host.directoryExists = (path) => path.startsWith(join(dist, RELEASED)) || directoryExists?.(path) !== false;
   host.getSourceFile = (path, version) => {
     const text = textOf(path);

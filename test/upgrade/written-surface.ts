@@ -37,7 +37,13 @@ export function findBreaks(released: Surface, today: Surface): readonly string[]
 
 /** Reads the surface of the built checkout at `root`. */
 export function readWrittenSurface(root: string): Surface {
-  return { ...readCommands(root), ...readSchemas(root), ...readMessages(root), ...readEnvironment(root) };
+  return {
+    ...readCommands(root),
+    ...readSchemas(root),
+    ...readNativeApi(root),
+    ...readMessages(root),
+    ...readEnvironment(root),
+  };
 }
 
 /** Error codes, as JSON errors name them, with the exit status of each. */
@@ -137,6 +143,33 @@ function readSchemas(root: string): Surface {
       [...new Set(entriesOfSchema(readJson(join(directory, file)) as Schema))].sort(),
     ]),
   );
+}
+
+interface Operation {
+  readonly operationId: string;
+  readonly parameters?: readonly { readonly name: string; readonly in: string; readonly required?: boolean }[];
+  readonly responses: object;
+}
+
+/** Reads the operations and types of /mesoctl/v2, from which the client libraries are generated. */
+function readNativeApi(root: string): Surface {
+  const file = join(root, 'docs/schemas/openapi.json');
+  if (!existsSync(file)) return {};
+  const { components, paths } = readJson(file) as {
+    readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
+    readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
+  };
+  const surface: Record<string, readonly string[]> = {};
+  for (const [name, schema] of Object.entries(components.schemas))
+    surface[`type ${name} in /mesoctl/v2`] = [...new Set(entriesOfSchema(schema))].sort();
+  for (const [path, operations] of Object.entries(paths))
+    for (const [method, { operationId, parameters = [], responses }] of Object.entries(operations))
+      surface[`${method.toUpperCase()} ${path}`] = [
+        operationId,
+        ...parameters.flatMap((one) => [`${one.name} in ${one.in}`, ...(one.required ? [NEED + one.name] : [])]),
+        ...Object.keys(responses).map((status) => `responds ${status}`),
+      ];
+  return surface;
 }
 
 function entriesOfSchema(whole: Schema): readonly string[] {
