@@ -17,6 +17,8 @@ import { type S3Server, startS3Server } from '../harness/s3-server.js';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 import { createSteps } from '../harness/steps.js';
 import { serverImageArchive } from '../images/server-images.js';
+import { RELEASE_0_3 } from '../upgrade/released.js';
+import { copyFixture, resticSettings } from '../upgrade/stored-state.js';
 import { AUDIT, auditCopy, INITDB, query, underPgbench, WAIT } from './postgres.js';
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 });
@@ -274,4 +276,24 @@ step('restores the project into a new cluster before it first starts', async () 
   expect(await inFiles(LIST_FILES)).toBe(files);
   expect(files).toContain('999:7 604 2');
   expect(Number(await query(IP, PORT, AUDIT))).toBeGreaterThan(transactions);
+});
+
+step('lists and restores the backups that release 0.3.0 made', async () => {
+  const copy = copyFixture(RELEASE_0_3.commit);
+  onTestFinished(() => rmSync(copy, { recursive: true }));
+  const repository = ['--env-file', write('released.env', resticSettings(copy))];
+  const listed: { app: string }[] = await json('volume', 'backups', 'notes', ...repository);
+  expect(listed.map(({ app }) => app).sort()).toEqual(['notes/files', 'notes:data']);
+  const service = { image: 'postgres', command: ['sleep', '9999'], init: true };
+  const compose = {
+    name: 'notes',
+    'x-mesoctl': { release: { stable_for: '1s' }, volumes: { data: { size: '16M' } } },
+    volumes: { data: {} },
+    services: { files: { ...service, volumes: ['data:/shared'], 'x-mesoctl': { volumes: { '/data': '16M' } } } },
+  };
+  await run('project', 'deploy', '-f', write('notes.yaml', JSON.stringify(compose)), '--timeout', '5m', '--no-start');
+  await run('volume', 'restore', 'notes', '--from', 'notes', ...repository);
+  await run('project', 'start', 'notes', '--timeout', '5m');
+  const script = 'for file in /shared/note /data/note; do echo $(cat $file; stat -c "%u:%g %a" $file); done';
+  expect(await run('app', 'exec', 'notes/files', '--', 'sh', '-ec', script)).toBe('shared 999:7 640\nown 999:7 640\n');
 });

@@ -11,7 +11,9 @@ import { mesoctlPath, sweep } from '../harness/process.mjs';
 import { RELEASES } from '../upgrade/released.js';
 import { readStoredKeys } from '../upgrade/stored-keys.js';
 import { copyFixture, fixtureDirectory, readFiles, readMaster, startStoredMaster } from '../upgrade/stored-state.js';
-import { findBreaks } from '../upgrade/written-surface.js';
+import { findBreaks, type Surface } from '../upgrade/written-surface.js';
+
+let storedKeys: Surface | undefined;
 
 describe.each(RELEASES.filter(({ hasServices }) => hasServices).map(({ commit }) => commit))(
   'the state that %s stored',
@@ -21,7 +23,8 @@ describe.each(RELEASES.filter(({ hasServices }) => hasServices).map(({ commit })
     // Stored JSON is cast to its type without validation, so a renamed optional field would otherwise be lost silently.
     // To rename one, keep the stored key in a type of its own, name that type in stored-types.ts, and convert when reading.
     test('has only keys and values that the stored types still declare', () => {
-      expect(findBreaks(readRecorded('stored-keys.json'), readStoredKeys())).toEqual([]);
+      storedKeys ??= readStoredKeys();
+      expect(findBreaks(readRecorded('stored-keys.json'), storedKeys)).toEqual([]);
     });
 
     describe('is read back as the release reported it', () => {

@@ -101,7 +101,9 @@ export function testUpgrade(release: Release): void {
   if (hasProjects)
     step('a release of the project replaces only the service that has changed', async () => {
       await cluster.mesoctl('project deploy --timeout 3m -f', writeProject('2'));
-      expect(JSON.parse(await cluster.mesoctl('project show shop --json')).release.number).toBe(1);
+      expect(JSON.parse(await cluster.mesoctl('project show shop --json')).release.number).toBe(
+        release.hasTeams ? 2 : 1,
+      );
       const tasks = Object.entries((await readWorkload()).processes).filter(([id]) => id.startsWith('shop_'));
       const changes = tasks.map(([id, identity]) => [id.split('.')[0], identity !== before.processes[id]]);
       expect(changes.sort()).toEqual([

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { join } from 'node:path';
+import type { TLSSocket } from 'node:tls';
 import type { Access } from '../../src/client/index.js';
 import type { Json } from '../harness/api.mjs';
 import { type Cluster, cleanEnvironment, type Daemon } from '../harness/cluster.mjs';
@@ -17,6 +18,8 @@ export interface Endpoint {
 export interface Credentials {
   readonly caFile: string;
   readonly tokenFile: string;
+  /** Accepts a certificate of the CA that has expired, for a daemon whose clock is in the past. */
+  readonly mayHaveExpired?: boolean;
 }
 
 export interface HttpResponse {
@@ -93,9 +96,17 @@ export class ClusterClient {
       const sent =
         access === undefined
           ? httpRequest(target)
-          : httpsRequest({ ...target, ca: access.authorities?.join(''), checkServerIdentity: () => undefined });
+          : httpsRequest({
+              ...target,
+              ca: access.authorities?.join(''),
+              checkServerIdentity: () => undefined,
+              rejectUnauthorized: !this.credentials?.mayHaveExpired,
+            });
       sent.on('error', reject);
       sent.on('response', (response) => {
+        const { authorizationError } = response.socket as TLSSocket;
+        if (authorizationError && String(authorizationError) !== 'CERT_HAS_EXPIRED')
+          reject(new Error(`Cannot verify ${ip}:${port}: ${authorizationError}`));
         const { headers, statusCode: status = 0 } = response;
         response.setEncoding('utf8');
         response.toArray().then((chunks) => resolve({ status, headers, text: chunks.join('') }), reject);

@@ -7,7 +7,7 @@ import type { Json } from '../harness/api.mjs';
 import { startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath } from '../harness/process.mjs';
 import { ClusterClient } from './cluster-client.js';
-import { RELEASE_0_2, RELEASE_0_2_SECRETS } from './released.js';
+import { RELEASES } from './released.js';
 import { buildBeforeAll, STEP_OPTIONS } from './rolling-upgrade.js';
 import { SERVICES_ARGS } from './services-workload.js';
 
@@ -97,7 +97,7 @@ async function deployNativeDocuments({ deploy, mesoctl }: Site): Promise<void> {
     },
     { kind: 'pod', name: 'shop/site', containers: { main: { cmd: SLEEP, ...SMALL, ports: { http: 0 } } } },
     { kind: 'job', name: 'shop/count', cmd: 'echo 3; sleep 1', ...SMALL, timeout: '1h', retries: 2 },
-    // The release refuses the native route before it has read this large request.
+    // A release before 0.3.0 refuses the native route before it has read this large request.
     { kind: 'job', name: 'large', cmd: 'true', 'x-padding': 'x'.repeat(900_000) },
   ];
   const changesOf = async () => (await deploy(documents, '--dry-run')).map(({ change }: Json) => change);
@@ -112,7 +112,7 @@ async function all(...steps: readonly Promise<void>[]): Promise<void> {
   if (failed !== undefined) throw failed.reason;
 }
 
-for (const release of [RELEASE_0_2, RELEASE_0_2_SECRETS])
+for (const release of RELEASES.filter(({ hasServices }) => hasServices))
   describe.concurrent(`release ${release.commit}`, () => {
     const released = buildBeforeAll(release);
 

@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { mesoctl } from '../e2e/cli-process.js';
 import { requestApi, startServicesCluster } from '../e2e/services-fixture.js';
-import { RELEASE_0_2_SECRETS, RELEASES } from './released.js';
+import { RELEASES } from './released.js';
 import { buildBeforeAll, STEP_OPTIONS } from './rolling-upgrade.js';
 
 describe.each(RELEASES)('an agent of $version', (release) => {
@@ -25,10 +25,10 @@ describe.each(RELEASES)('an agent of $version', (release) => {
     expect(await mesoctl(['job', 'logs', job, '--since', '1h', '--master', cluster.master.address])).toMatchObject({
       status: 0,
       stdout: expect.stringMatching(/^\S+ \| 1\n\S+ \| 2\n\S+ \| 3\n$/),
-      stderr: expect.stringMatching(/runs an older release.*showing the whole stdout/s),
+      stderr: release.hasTeams ? '' : expect.stringMatching(/runs an older release.*showing the whole stdout/s),
     });
     const rotated = await readLog('seq 30000');
-    const expected = release === RELEASE_0_2_SECRETS ? [200, /^2\n3\n.*\n30000\n$/s] : [409, /Upgrade the agent/];
+    const expected = release.hasSecrets ? [200, /^2\n3\n.*\n30000\n$/s] : [409, /Upgrade the agent/];
     expect([rotated.status, await rotated.text()]).toEqual([expected[0], expect.stringMatching(expected[1] as RegExp)]);
   });
 });

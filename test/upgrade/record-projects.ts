@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Json } from '../harness/api.mjs';
 import type { ClusterClient } from './cluster-client.js';
 
-interface Recording {
+export interface Recording {
   readonly binPath: string;
   readonly scratchDir: string;
   /** An image that has /bin/busybox as its entry point. */

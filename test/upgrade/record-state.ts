@@ -4,17 +4,20 @@
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, lstatSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { savedFiles } from '../contract/images/saved-image.js';
 import type { Json } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { projectRoot, sweep } from '../harness/process.mjs';
+import { PROVIDER_CA } from '../multihost/sso/provider.js';
 import { tar } from '../unit/fetcher/archives.js';
 import { ADMIN, ClusterClient, runCommand } from './cluster-client.js';
 import { deployFullDefinitions } from './full-definitions.js';
 import { OldFramework } from './old-framework.js';
 import { addProjectsAndBatchWork } from './record-projects.js';
+import { addTeamsAndReleases, causeProblem } from './record-teams.js';
 import { checkOutRelease, releaseOf } from './released.js';
 import { SERVICES_ARGS, ServicesWorkload } from './services-workload.js';
 import { readStoredKeys } from './stored-keys.js';
@@ -48,7 +51,7 @@ if (process.env.MESOCTL_TEST_RECORDING !== '1') {
   );
 }
 
-const { binPath, commit, dir: releaseDir, hasSecrets } = await checkOutRelease(releaseOf(process.argv[2]));
+const { binPath, commit, dir: releaseDir, hasSecrets, hasTeams } = await checkOutRelease(releaseOf(process.argv[2]));
 if (spawnSync('git', ['diff', '--quiet', commit, '--', 'src', ':!*.md'], { cwd: projectRoot }).status !== 0)
   throw new Error(`src/ differs from ${commit}. The fixture must be read back by the release's own code`);
 
@@ -256,7 +259,7 @@ async function addContexts({ master, scratchDir }: Cluster, token: string): Prom
 
 async function addBackups({ master, scratchDir }: Cluster, client: ClusterClient): Promise<void> {
   const backup = join(scratchDir, 'backup');
-  mkdirSync(backup);
+  mkdirSync(backup, { recursive: true });
   await runCommand(binPath, ['security', 'export', '--work-dir', master.workDir, '--out', join(backup, 'cluster.pem')]);
   await client.run(binPath, ['master', 'snapshot', 'save', join(backup, 'registry.snapshot')]);
 }
@@ -273,9 +276,11 @@ async function recordFiles(fixture: string): Promise<void> {
     DOMAIN,
     ...SERVICES_ARGS,
   ];
+  const providerCa = join(tmpdir(), `mesoctl-provider-${process.pid}.pem`);
+  writeFileSync(providerCa, PROVIDER_CA.certificate);
   const cluster = await startCluster({
     agents: 0,
-    master: { binPath, args, deadlineMs: 300_000 },
+    master: { binPath, args, env: { SSL_CERT_FILE: providerCa }, deadlineMs: 300_000 },
     agent: { deadlineMs: 300_000 },
   });
   try {
@@ -284,10 +289,13 @@ async function recordFiles(fixture: string): Promise<void> {
     const agentIds = await addAgents(cluster, client);
     const token = await addAccounts(cluster, client, agentIds.localhost);
     await addOperatorSettings(cluster, client, agentIds);
+    if (hasTeams) await causeProblem(client);
     await addContexts(cluster, token);
     await addFrameworks(client, agentIds.localhost.value);
     await addServices(client);
-    if (hasSecrets) await addProjectsAndBatchWork(client, { binPath, scratchDir: cluster.scratchDir, image: IMAGE });
+    const recording = { binPath, scratchDir: cluster.scratchDir, image: IMAGE };
+    if (hasSecrets) await addProjectsAndBatchWork(client, recording);
+    if (hasTeams) await addTeamsAndReleases(client, recording);
     await addBackups(cluster, client);
     // Until it is flushed, an image is valid only in the boot that pulled it.
     const images = join(cluster.scratchDir, IMAGE_STORE, 'images.json');
@@ -303,6 +311,7 @@ async function recordFiles(fixture: string): Promise<void> {
     // The network namespaces of the bridged containers are mounted there.
     spawnSync('umount', ['--recursive', '--lazy', join(cluster.scratchDir, 'agent/runtime/networks')]);
     await cluster.stop();
+    rmSync(providerCa);
   }
 }
 

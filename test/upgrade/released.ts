@@ -37,7 +37,7 @@ export const RELEASE_0_3: Release = {
   hasSecrets: true,
   hasTeams: true,
 };
-export const RELEASES: readonly Release[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_2_SECRETS];
+export const RELEASES: readonly Release[] = [RELEASE_0_1, RELEASE_0_2, RELEASE_0_2_SECRETS, RELEASE_0_3];
 
 export interface ReleasedCheckout extends Release {
   readonly dir: string;

@@ -4,13 +4,15 @@
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { readProductVersion } from '../../src/base/system/product-version.js';
+import { savedFiles } from '../contract/images/saved-image.js';
 import type { Json } from '../harness/api.mjs';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { isLong } from '../harness/long.js';
 import { mesoctlPath } from '../harness/process.mjs';
+import { tar } from '../unit/fetcher/archives.js';
 import { ClusterClient, runCommand } from './cluster-client.js';
 import { readContent, readTasks } from './cluster-content.js';
 import { OldFramework } from './old-framework.js';
@@ -214,6 +216,25 @@ export class RollingCluster {
     return stdin;
   }
 
+  /** Deploys the project `notes`, whose app and job share a volume. */
+  async deployProject(age: Age): Promise<void> {
+    const common = { cpus: 0.1, mem: '32M', user: userInfo().username, network: 'host', volumes: { data: 'data' } };
+    const services = {
+      writer: { ...common, cmd: 'echo started >>data/starts && exec sleep 100000' },
+      reader: { ...common, kind: 'job', cmd: 'cat data/starts' },
+    };
+    const project = {
+      kind: 'project',
+      name: 'notes',
+      services,
+      volumes: { data: '16M' },
+      release: { stable_for: '1s' },
+    };
+    const file = join(this.#cluster.scratchDir, 'notes.yaml');
+    writeFileSync(file, JSON.stringify(project));
+    await this.run(age, 'project', 'deploy', '-f', file);
+  }
+
   /** Waits until an app has this many running tasks, and returns their ids. */
   untilRunning(app: string, count: number): Promise<readonly string[]> {
     return this.#client.until(`${app} has ${count} running tasks`, async () => {
@@ -250,15 +271,17 @@ export class RollingCluster {
     for (const name of ['detached-1', 'detached-2'])
       await this.run('old', 'task', 'launch', '--name', name, '--mem', '32', '--detach', '--', 'sleep', '100000');
     if (this.#released.hasServices) this.#workload = await ServicesWorkload.deploy(this.#client);
-    const { hasSecrets = false } = this.#released;
+    const { hasSecrets = false, hasTeams = false } = this.#released;
     if (hasSecrets) await this.#deployRoutedApp();
     await this.run('old', 'quota', 'set', 'eng', '--guarantee', 'cpus=1', '--limit', 'cpus=3,mem=1G');
     await this.run('old', 'maintenance', 'schedule', first ?? '', '--start', 'in 2h', '--duration', '1h');
     await this.run('old', 'agent', 'deactivate', second ?? '');
+    // The project's volume has to be on the active agent.
+    if (hasTeams) await Promise.all([this.#addTeamAndImage(), this.deployProject('old')]);
     this.#expected = await this.#read();
     assert.equal(
       Object.keys(this.#expected.tasks).length,
-      5 + (this.#workload === undefined ? 0 : WORKLOAD_TASKS) + Number(hasSecrets),
+      5 + (this.#workload === undefined ? 0 : WORKLOAD_TASKS) + Number(hasSecrets) + Number(hasTeams),
     );
   }
 
@@ -289,6 +312,22 @@ export class RollingCluster {
     );
   }
 
+  async #addTeamAndImage(): Promise<void> {
+    const [name, file] = ['wiki/pages:1', join(this.#cluster.scratchDir, 'image.tar')];
+    writeFileSync(file, tar(savedFiles({ [name]: { layers: [tar([{ path: 'page', data: 'text' }])], config: {} } })));
+    await this.run('old', 'team', 'create', 'wiki', '--member', 'bob', '--domain', 'wiki.test');
+    await this.run('old', 'image', 'push', name, '--file', file, '--role', 'wiki');
+  }
+
+  async #readTeamImageAndProject(): Promise<Json> {
+    const { number, state } = (await this.#client.services('GET', '/mesoctl/v2/projects/notes')).release;
+    return {
+      teams: (await this.callExtension('LIST_TEAMS')).teams,
+      images: (await this.callExtension('LIST_IMAGES', { name: 'wiki/pages:1' })).images,
+      release: { number, state },
+    };
+  }
+
   async #readSecretAndRoutes(): Promise<Json> {
     const { routes } = await this.#client.services('GET', '/mesoctl/v1/routes');
     return {
@@ -305,6 +344,7 @@ export class RollingCluster {
       lostWrites: await this.#writer.findLost(leader),
       ...(this.#released.hasServices && { accounts: await this.#readAccounts(leader) }),
       ...(this.#released.hasSecrets && (await this.#readSecretAndRoutes())),
+      ...(this.#released.hasTeams && (await this.#readTeamImageAndProject())),
     };
   }
 

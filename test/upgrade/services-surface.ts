@@ -95,6 +95,9 @@ export const SERVICES_PATHS: readonly string[] = [
     'problems?overview',
     'routes',
     'secret-uses',
+    'image-uses',
+    'needs',
+    'volumes/pauses/shop/db',
     'defaults',
     'features',
     'features/used',
@@ -105,6 +108,10 @@ export const SERVICES_PATHS: readonly string[] = [
     'dry-run/apps',
     'dry-run/jobs/report',
   ].map((path) => `/mesoctl/v1/${path}`),
+  // written-surface.ts reads all operations and fields of this API from its OpenAPI document.
+  ...['info', 'projects', 'apps/shop/db', 'jobs/report', 'volumes', 'plan', 'apply', 'actions'].map(
+    (path) => `/mesoctl/v2/${path}`,
+  ),
 ];
 const EVENT_STREAMS = ['/v2/events', '/mesoctl/v1/events'];
 

@@ -19,6 +19,10 @@ const PRIVATE_TYPES: Readonly<Record<string, readonly [file: string, type: strin
   'containers/live-volumes': ['src/runtime/volumes/live-volumes.ts', 'Attachment'],
   'agent/forwarding': ['src/runtime/network/forwarding.ts', 'GuardRecord'],
   'agent/secret-values': ['src/daemon/agent/shell/secret-value-store.ts', 'StoredSecret'],
+  'services/files': ['src/services/store/file-contents.ts', 'StoredFile'],
+  'containers/file-mount-points': ['src/runtime/volumes/file-mount-points.ts', 'MountPoint'],
+  'containers/oom-group': ['src/runtime/cgroups/oom-groups.ts', 'OomGroupRecord'],
+  'master/usage': ['src/daemon/master/usage/usage-ledger.ts', 'StoredDay'],
 };
 
 const OPTIONS: ts.CompilerOptions = {

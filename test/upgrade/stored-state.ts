@@ -11,11 +11,8 @@ import { checkpointDirectory } from '../../src/daemon/agent/checkpoint/location.
 import { SqliteCheckpointStore } from '../../src/daemon/agent/checkpoint/sqlite-store.js';
 import { readKeys } from '../../src/daemon/auth/nodes/key-files.js';
 import { readSecurityFile } from '../../src/daemon/auth/nodes/security-file.js';
-import { registryFile } from '../../src/daemon/master/registry/registry-location.js';
-import { RegistryStateMachine } from '../../src/daemon/master/registry/registry-state-machine.js';
-import { MIGRATIONS } from '../../src/daemon/master/registry/sqlite/registry-schema.js';
 import { servicesMarkerPath } from '../../src/daemon/master/services-choice.js';
-import { LogStore } from '../../src/raft/sqlite/log-store.js';
+import { PrivatePortStore } from '../../src/runtime/network/private-port-store.js';
 import { ScopeStore } from '../../src/runtime/network/scope-store.js';
 import { ImageList } from '../../src/runtime/provision/store/image-list.js';
 import { ImageUses } from '../../src/runtime/provision/store/image-uses.js';
@@ -27,7 +24,9 @@ import { type Daemon, startMaster } from '../harness/cluster.mjs';
 import { projectRoot } from '../harness/process.mjs';
 import { silentLogger } from '../unit/http/fixture.js';
 import { ClusterClient, runCommand } from './cluster-client.js';
+import { LOGINS_FILE, readDatedState } from './dated-state.js';
 import { SERVICES_ARGS } from './services-workload.js';
+import { withRegistry } from './stored-registry.js';
 
 /** The password of the account `ann`. */
 export const TEST_PASSWORD = 'throwaway test password';
@@ -40,6 +39,16 @@ export function fixtureDirectory(commit: string): string {
   return join(projectRoot, `test/fixtures/state-${commit}`);
 }
 
+/** Returns the contents of an `--env-file` for the repository in a fixture. */
+export function resticSettings(directory: string): string {
+  return `RESTIC_REPOSITORY=${directory}/backup/restic\nRESTIC_PASSWORD=throwaway-test-password\n`;
+}
+
+/** Whether the fixture has what record-teams.ts adds. */
+function hasTeams(copy: string): boolean {
+  return existsSync(join(copy, LOGINS_FILE));
+}
+
 /** Returns a temporary copy. Git does not keep file modes, and the daemons reject keys that other users can read. */
 export function copyFixture(commit: string): string {
   const copy = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
@@ -49,7 +58,7 @@ export function copyFixture(commit: string): string {
   return copy;
 }
 
-/** Call it before `startStoredMaster`, which changes the registry and renews an expired certificate. */
+/** Call it before `startStoredMaster`, which changes the registry. */
 export async function readFiles(copy: string, binPath: string): Promise<Json> {
   return toJson({
     registry: {
@@ -63,23 +72,13 @@ export async function readFiles(copy: string, binPath: string): Promise<Json> {
     images: await readImages(join(copy, IMAGE_STORE)),
     contexts: await readContexts(copy, binPath),
     snapshot: await restoreSnapshot(copy, binPath),
+    privatePorts: readPrivatePorts(join(copy, 'agent')),
+    ...(hasTeams(copy) && (await readDatedState(copy))),
   });
 }
 
 function readRegistry(workDir: string): Json {
-  let machine: RegistryStateMachine | undefined;
-  const store = LogStore.open({
-    file: registryFile(workDir),
-    migrations: MIGRATIONS,
-    createStateMachine: (options) => {
-      machine = new RegistryStateMachine(options);
-      return machine;
-    },
-    newId: () => 'unused',
-    nowMs: () => 0,
-  });
-  try {
-    if (machine === undefined) throw new Error('The log store created no state machine');
+  return withRegistry(workDir, (machine, store) => {
     const { identity, stored } = store.load();
     const state = machine.readState();
     const { agents, unreachable, gone, tombstones, weights, deactivated, machines, schedule, quotas } = state;
@@ -94,9 +93,7 @@ function readRegistry(workDir: string): Json {
       frameworks: Array.from(state.frameworks, ([id, { info, disconnectedAt }]) => ({ id, info, disconnectedAt })),
       minimumCapabilities: state.minimumCapabilities,
     });
-  } finally {
-    store.close();
-  }
+  });
 }
 
 function readKeyFiles(copy: string): Json {
@@ -133,6 +130,12 @@ function readScopes(workDir: string): Json {
   store.load();
   const keys = existsSync(directory) ? readdirSync(directory) : [];
   return Object.fromEntries(keys.map((key) => [key, store.servicesOf(key)]));
+}
+
+function readPrivatePorts(workDir: string): Json {
+  const store = new PrivatePortStore(join(checkpointDirectory(workDir), 'private-ports.json'), silentLogger);
+  store.load();
+  return store.rules;
 }
 
 async function readImages(storeDir: string): Promise<Json> {
@@ -188,7 +191,12 @@ async function restoreSnapshot(copy: string, binPath: string): Promise<Json> {
 /** No agent runs, so the master and the services report only what they have read from the work directory. */
 export function startStoredMaster(copy: string, binPath: string): Promise<Daemon> {
   const args = ['--name', 'm1', '--hostname', 'localhost', '--ip', '127.0.0.1', '--domain', DOMAIN, ...SERVICES_ARGS];
-  return startMaster({ scratchDir: copy, binPath, args });
+  // The wall clock stands at the end of the recording. Otherwise the services would drop the outcomes of an array after a week,
+  // and stop reporting instances as ready after 15 s without their agent.
+  const { time } = JSON.parse(readFileSync(join(copy, 'master/audit.log'), 'utf8').trim().split('\n').at(-1) ?? '');
+  const env = { STOPPED_CLOCK_MS: String(new Date(time).getTime() + 60_000) };
+  const nodeArgs = ['--require', join(projectRoot, 'test/upgrade/stopped-clock.cjs')];
+  return startMaster({ scratchDir: copy, binPath, args, env, nodeArgs });
 }
 
 /** Uses the CA and the token that `mesoctl login` stored. */
@@ -198,19 +206,18 @@ export async function readMaster(copy: string, master: Daemon): Promise<Json> {
     join(config, new RegExp(`${key}: (.+)`).exec(readFileSync(join(config, 'config.yaml'), 'utf8'))?.[1] ?? '');
   const client = new ClusterClient(
     { masters: [master], logs: () => master.log() },
-    { caFile: fileOf(' ca'), tokenFile: fileOf('token_file') },
+    { caFile: fileOf(' ca'), tokenFile: fileOf('token_file'), mayHaveExpired: true },
   );
   // Until then, the lease names the port of the recorded cluster.
   const log = join(copy, 'master.log');
   await client.until('the services take over', () => readFileSync(log, 'utf8').includes('"records":'));
   await client.untilServicesRespond();
-  // No agent runs, so the services stop reporting instances as ready when the reconnection grace period is over. They are read first.
-  const services = await readServices(client);
   return toJson({
     accounts: await readAccounts(client, master),
     operator: await readOperatorSettings(client, master),
     secrets: await readSecrets(client, master),
-    ...services,
+    ...(await readServices(client)),
+    ...(hasTeams(copy) && (await readTeamsAndProjects(client, master))),
   });
 }
 
@@ -221,7 +228,8 @@ async function readAccounts(client: ClusterClient, master: Daemon): Promise<Json
   });
   return {
     whoami: (await client.callExtension(master, 'WHOAMI')).whoami,
-    users: (await client.callExtension(master, 'LIST_USERS')).users,
+    // dated-state.ts reads the accounts of single sign-on.
+    users: (await client.callExtension(master, 'LIST_USERS')).users.filter(({ external }: Json) => !external),
     tokens: (await client.callExtension(master, 'LIST_TOKENS', {})).tokens.filter(
       ({ created_at, expires_at = Number.POSITIVE_INFINITY }: Json) => expires_at - created_at > LONG_LIVED_SECONDS,
     ),
@@ -252,6 +260,21 @@ async function readOperatorSettings(client: ClusterClient, master: Daemon): Prom
     machines: await client.call(master, 'GET_MAINTENANCE_STATUS'),
     agents: await client.call(master, 'GET_AGENTS'),
     store: entries,
+  };
+}
+
+async function readTeamsAndProjects(client: ClusterClient, master: Daemon): Promise<Json> {
+  const call = (type: string, payload?: Json) => client.callExtension(master, type, payload);
+  const { provider, ci_audience } = (await call('GET_SSO')).sso;
+  const { receivers, destinations } = (await call('LIST_RECEIVERS')).notifications;
+  const paths = ['projects', 'releases/notes', 'releases/notes/2', 'releases/blog/1', 'volumes'];
+  const read = async (path: string) => [path, await client.services('GET', `/mesoctl/v2/${path}`)];
+  return {
+    teams: await call('LIST_TEAMS'),
+    sso: { provider, ci_audience },
+    notifications: { destinations, receivers: receivers.map((one: Json) => ({ ...one, delivery: undefined })) },
+    pushedImages: { ...(await call('LIST_IMAGES', {})), ...(await client.services('GET', '/mesoctl/v1/image-uses')) },
+    projects: Object.fromEntries(await Promise.all(paths.map(read))),
   };
 }
 
@@ -298,6 +321,8 @@ function toJson(value: unknown): Json {
     const original = this[key];
     // The services compute the first from the current date, and reset the second when they take over.
     if (key === 'nextRunAt' || key === 'progressAt') return undefined;
+    // These two are not stored. They are derived from the other fields, and their wording may change.
+    if (key === 'verdict' || key === 'autoscaling') return undefined;
     if (typeof original === 'bigint') return String(original);
     if (original instanceof Uint8Array) return Buffer.from(original).toString('base64');
     return typeof original === 'object' && original?.[Symbol.iterator] !== undefined ? [...original] : converted;

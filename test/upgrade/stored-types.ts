@@ -3,6 +3,7 @@
  * keys: released-state.test.ts compares them with those of the release. Protobuf records are pinned by the released surface.
  */
 
+import type { StoredMasters } from '../../src/cli/context/stored-masters.js';
 import type { InitProcessIdentity } from '../../src/runtime/docker/init-process.js';
 import type { OutputProgressRecord } from '../../src/runtime/docker/output/output-record.js';
 import type { BridgeAttachmentPlan } from '../../src/runtime/network/bridge/bridge-plan.js';
@@ -11,12 +12,14 @@ import type { ListedImage } from '../../src/runtime/provision/store/image-list.j
 import type { ImageUse } from '../../src/runtime/provision/store/image-uses.js';
 import type { LayerMetadata } from '../../src/runtime/provision/store/layer-metadata.js';
 import type { StoredDriverVolume } from '../../src/runtime/volumes/drivers/volume-drivers.js';
+import type { Caller } from '../../src/security/caller.js';
 import type { Route } from '../../src/services/api/records/routes.js';
 import type { StoredRecord } from '../../src/services/core/protocol/protocol.js';
 import type { ValuePartsRef } from '../../src/services/store/codec.js';
 import type { StoredInstance } from '../../src/services/store/stored-instance.js';
 import type { StoredRuns } from '../../src/services/store/stored-runs.js';
-import type { Scope } from '../../src/wire/gen/mesoctl-scopes.js';
+import type { BackupPlan } from '../../src/wire/backup-task.js';
+import type { PrivatePortRules, Scope } from '../../src/wire/gen/mesoctl-scopes.js';
 
 /** The keys are quoted paths, which the recorded lists begin with. Do not rename them. */
 export interface StoredTypes {
@@ -34,4 +37,8 @@ export interface StoredTypes {
   'docker/output': OutputProgressRecord;
   'agent/scopes': Scope;
   'ingress/routes': Route;
+  'agent/private-ports': PrivatePortRules;
+  'agent/backup-plan': BackupPlan;
+  'master/receiver-creator': Caller;
+  'client/masters': StoredMasters;
 }

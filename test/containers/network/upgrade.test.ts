@@ -48,7 +48,7 @@ describe.each(RELEASES.filter(({ hasServices }) => hasServices))('a bridge task 
       (await task('exec', id, '--', 'getent', 'hosts')).match(/\S+(?=\.example)/g)?.sort();
 
     const [oldOfA, oldOfB] = await Promise.all([launch('a', 'a-old'), launch('b', 'b-old')]);
-    expect(await namesIn(oldOfA)).toEqual(['a-old', 'b-old']);
+    expect(await namesIn(oldOfA)).toEqual(release.hasTeams ? ['a-old'] : ['a-old', 'b-old']);
     await agent.stop();
     agent.binPath = cluster.master.binPath;
     await agent.restart();

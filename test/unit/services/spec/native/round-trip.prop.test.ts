@@ -31,12 +31,13 @@ function specsIn(value: unknown): Spec[] {
 }
 
 // Release 0.1.0 has no apps and jobs.
-it.each(['30911955', '142d5a1c5'])('the definitions that %s stored', (commit) => {
+it.each(['30911955', '142d5a1c5', '84104da84'])('the definitions that %s stored', (commit) => {
   const path = new URL(`../../../../fixtures/state-${commit}/reported.json`, import.meta.url);
   const { apps, jobs, scheduledJob } = JSON.parse(readFileSync(path, 'utf8'));
   const specs = specsIn([apps, jobs, scheduledJob]);
   expect(specs.length).toBeGreaterThan(10);
-  for (const spec of specs) expectFaithfulDocument(spec);
+  // The scheduler adds `accountDefaults` when it accepts a definition. No document has them.
+  for (const spec of specs) expectFaithfulDocument({ ...spec, accountDefaults: undefined } as Spec);
 });
 
 it.each([...FULL_APPS, ...FULL_JOBS])('the full definition $id', (json) => expectFaithfulDocument(valid(store(json))));
