@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { commitSeed } from './test/harness/commit-seed.js';
 import { isLong } from './test/harness/long.js';
-import { EXCLUSIVE_KINDS, foldersOf, TIERS } from './test/tiers.mjs';
+import { patternsOf, TIERS } from './test/tiers.mjs';
 import { bundledTop } from './tools/test/bundled-top.mjs';
 import { compiledSources } from './tools/test/compiled-sources.mjs';
 import { privateNetworkPool } from './tools/test/private-network-pool.mjs';
@@ -19,7 +19,6 @@ const JIT_FLAGS =
   process.versions.node.startsWith('20.') && !isLong ? ['--no-turbo-inlining', '--interrupt-budget=400000'] : [];
 
 function projectOf(tier: (typeof TIERS)[number]): TestProjectInlineConfiguration {
-  const pattern = tier.kind === undefined ? '*.test.{ts,tsx}' : `*.${tier.kind}.test.ts`;
   return {
     extends: true,
     // `vi.mock` and watch mode work only on modules that vitest loads itself.
@@ -27,9 +26,8 @@ function projectOf(tier: (typeof TIERS)[number]): TestProjectInlineConfiguration
       process.env.MESOCTL_TEST_RUNNER === '1' && tier.kind !== 'mocked' ? [bundledTop, compiledSources] : [bundledTop],
     test: {
       name: tier.name,
-      include: foldersOf(tier).map((folder) => `${folder}**/${pattern}`),
-      exclude: tier.kind === undefined ? EXCLUSIVE_KINDS.map((kind) => `**/*.${kind}.test.ts`) : [],
-      env: { ...tier.env, ...(tier.seedOffset !== undefined && { MESOCTL_SEED: String(commitSeed(tier.seedOffset)) }) },
+      ...patternsOf(tier),
+      env: { ...tier.env },
       globalSetup: (tier.conda ?? tier.installers) === undefined ? [] : ['test/harness/install-programs.ts'],
       // Files of one tier share a worker, which then loads each source module only once. `vi.mock` needs a new one.
       isolate: tier.kind === 'mocked' || tier.hasPrivateNetwork === true,

@@ -1,5 +1,6 @@
-// The table of test tiers. Each tier is a vitest project (vitest.config.ts); the test commands (tools/test.mjs) and the
-// CI selection (tools/test/select-tiers.mjs) read the same rows.
+// The table of test tiers. Each tier is a vitest project (vitest.config.ts); the test commands (tools/test.mjs) and
+// CI (tools/ci.mjs) read the same rows.
+import { COSTS } from '../tools/test/costs.mjs';
 
 /**
  * @typedef {object} Tier
@@ -7,27 +8,32 @@
  * @property {string} summary
  * @property {string[]} [folders] Folders below test/ that hold the tier's files. Default: the folder of its name.
  * @property {string} [kind] The tier takes only the files named *.KIND.test.ts.
+ * @property {string[]} [files] The tier takes only these files, and takes them away from the tier of their folder.
  * @property {Record<string, string>} [env] Environment variables of the tier's workers.
- * @property {number} [seedOffset] Is added to the commit's seed, so that the tier checks other cases than `npm test`.
  * @property {string[]} [needs] Keys of PREREQUISITES in tools/test/prerequisites.mjs.
  * @property {Record<string, number>} [conda] Major versions of conda-forge packages to cache before the tier starts.
  * @property {string[]} [installers] Modules below test/ whose `install()` caches other programs before the tier starts.
  * @property {string[]} [longNeeds] Additional prerequisites of the long form.
- * @property {string[]} [sources] Path prefixes of the code that the tier exists to test. A change there selects it in CI.
- * @property {number} [seconds] Approximate share of a CI run on two cores. It orders tiers and sizes the rotation.
  * @property {boolean} [hasLongForm] `npm run test:long` runs the tier, with `isLong` (test/harness/long.ts) set.
+ * @property {boolean} [isSelectedByPath] `npm test -- PATH` runs the tier's matching files together with its own.
  * @property {boolean} [isNeverRerun] A failure is final: the tier is deterministic, or a rerun could hide a real fault.
  * @property {boolean} [hasPrivateNetwork] Each test file runs in a new network namespace.
  */
 
 const UNIT_FOLDERS = ['unit', 'golden', 'sim'];
 
+/** Files of these kinds belong only to the tier of that kind. A *.prop.test.ts file is in the tier of its folder as well. */
+const EXCLUSIVE_KINDS = ['mocked', 'slow'];
+
+/** A file in the unit folders whose recorded CPU time exceeds this belongs to the integration tier. */
+const MAX_UNIT_CPU_SECONDS = 0.8;
+
 /** The tiers of `npm test`. They need only what the README lists. @type {Tier[]} */
 export const DEFAULT_TIERS = [
-  { name: 'e2e', summary: 'real daemons and commands on loopback', folders: ['e2e', 'contract', 'harness'] },
+  { name: 'smoke', summary: 'a task, a framework, an app, `top` and a failover on real daemons', isNeverRerun: true },
   {
     name: 'unit',
-    summary: 'unit, property and golden tests, and samples of the simulations',
+    summary: 'unit, property and golden tests',
     folders: UNIT_FOLDERS,
     hasLongForm: true,
     isNeverRerun: true,
@@ -54,8 +60,6 @@ export const SYSTEM_TIERS = [
     needs: [...DOCKER, 'micromamba', 'maven', 'zookeeper', 'libsvn1', 'libsasl2-modules', 'openssl', 'curl'],
     longNeeds: ['git-history', 'nftables'],
     installers: ['frameworks/install-singularity.ts', 'frameworks/install-python.ts'],
-    sources: ['src/daemon/master/', 'src/daemon/agent/', 'src/daemon/libprocess/', 'src/offers/', 'docs/migration.md'],
-    seconds: 200,
     hasLongForm: true,
     hasPrivateNetwork: true,
   },
@@ -66,16 +70,6 @@ export const SYSTEM_TIERS = [
       ...['root', 'iproute2', 'openssl', 'python3-venv', 'default-jdk-headless', 'maven'],
       ...['cmake', 'libcurl4-openssl-dev', 'nlohmann-json3-dev', 'libgtest-dev', 'clang-tidy', 'clang-format'],
     ],
-    sources: [
-      'clients/',
-      'examples/',
-      'src/client/',
-      'src/sdk/',
-      'src/services/api/',
-      'src/cli/context/',
-      'src/services/http/native/',
-    ],
-    seconds: 200,
     hasLongForm: true,
   },
   {
@@ -87,31 +81,18 @@ export const SYSTEM_TIERS = [
       ...['busybox-static', 'lxc', 'docker-registry', 'e2fsprogs', 'openssl', 'curl', 'procps'],
       ...['bzip2', 'xz-utils', 'zstd'],
     ],
-    sources: ['src/runtime/', 'src/daemon/agent/'],
-    seconds: 260,
     hasLongForm: true,
   },
   {
     name: 'docker',
     summary: 'tasks in a real Docker Engine',
     needs: [...DOCKER, 'nftables', 'curl', 'docker-registry'],
-    sources: ['src/runtime/docker/', 'src/runtime/supervisor/', 'src/runtime/network/bridge/'],
-    seconds: 65,
     hasLongForm: true,
   },
   {
     name: 'images',
     summary: 'images are built, real servers run from them, and containers are compared with those of docker run',
     needs: [...DOCKER, 'nftables', 'docker-registry', 'skopeo', 'buildah', 'podman', ...SERVERS],
-    sources: [
-      'src/runtime/',
-      'src/daemon/agent/',
-      'src/services/placement/',
-      'src/cli/launch/',
-      'src/cli/image/',
-      'src/wire/docker-',
-    ],
-    seconds: 55,
     hasLongForm: true,
     hasPrivateNetwork: true,
   },
@@ -132,15 +113,6 @@ export const SYSTEM_TIERS = [
     ],
     longNeeds: ['xfsprogs'],
     conda: { 'minio-server': 2025, restic: 0 },
-    sources: [
-      'docs/disaster-recovery.md',
-      'src/runtime/volumes/',
-      'src/runtime/cgroups/',
-      'src/cli/volume/',
-      'src/services/core/',
-      'src/daemon/agent/shell/',
-    ],
-    seconds: 85,
     hasLongForm: true,
     hasPrivateNetwork: true,
   },
@@ -148,8 +120,6 @@ export const SYSTEM_TIERS = [
     name: 'kills',
     summary: "agent, supervisors and executors are killed at each point of a container's life",
     needs: ['root'],
-    sources: ['src/runtime/supervisor/', 'src/runtime/launcher/', 'src/daemon/agent/checkpoint/'],
-    seconds: 10,
     hasLongForm: true,
   },
   {
@@ -157,51 +127,26 @@ export const SYSTEM_TIERS = [
     summary: 'cgroup v2 limits in a QEMU guest',
     folders: ['vm'],
     needs: [...GUEST, ...DOCKER, 'lxc', 'xfsprogs', 'e2fsprogs'],
-    sources: ['src/runtime/cgroups/', 'src/runtime/isolators/', 'src/runtime/disk/', 'src/runtime/devices/'],
-    seconds: 220,
   },
   {
     name: 'cluster',
     summary: 'clusters of several masters on loopback, under restarts and kills',
-    sources: [
-      'src/daemon/master/',
-      'src/daemon/auth/',
-      'src/raft/node/',
-      'src/daemon/link/',
-      'src/cli/master/',
-      'src/client/',
-    ],
-    seconds: 85,
     hasLongForm: true,
   },
   {
     name: 'commands',
     summary: 'the command line against real daemons',
     needs: ['root', 'rsyslog'],
-    sources: [
-      'docs/logs.md',
-      'src/cli/',
-      'src/commands/',
-      'src/daemon/dev/',
-      'src/daemon/emulator/',
-      'src/services/',
-      'src/client/',
-    ],
-    seconds: 115,
   },
   {
     name: 'founding',
     summary: 'masters lose their disks and restart; a second cluster never forms',
-    sources: ['src/raft/core/bootstrap/', 'src/raft/node/', 'src/raft/sqlite/'],
-    seconds: 50,
     hasLongForm: true,
   },
   {
     name: 'failover',
     summary: 'leaders are killed, stopped and partitioned; the history is linearizable',
     needs: ['root', 'iproute2', ...GO],
-    sources: ['src/raft/', 'src/daemon/master/registry/', 'src/daemon/link/'],
-    seconds: 40,
     hasLongForm: true,
     hasPrivateNetwork: true,
   },
@@ -209,17 +154,6 @@ export const SYSTEM_TIERS = [
     name: 'secured',
     summary: 'certificate renewal, CA rotation and a packet capture across network namespaces',
     needs: ['root', 'iproute2', 'wireshark-common'],
-    sources: [
-      'src/security/',
-      'src/net/',
-      'src/daemon/auth/',
-      'src/daemon/agent/auth/',
-      'src/daemon/master/accounts/',
-      'src/daemon/master/auth/',
-      'src/daemon/master/ca/',
-      'src/daemon/master/http/auth/',
-    ],
-    seconds: 25,
     hasLongForm: true,
     hasPrivateNetwork: true,
   },
@@ -246,21 +180,6 @@ export const SYSTEM_TIERS = [
       ...['wireguard-go', 'wireguard-tools'],
     ],
     conda: { traefik: 3, 'docker-compose': 5 },
-    sources: [
-      'examples/mpi/',
-      'src/cli/ingress/',
-      'src/daemon/master/sso/',
-      'src/services/',
-      'src/runtime/volumes/',
-      'src/cli/volume/',
-      'src/cli/compose/',
-      'src/cli/project/',
-      'src/security/',
-      'src/runtime/network/',
-      'src/daemon/link/',
-      'src/cli/context/',
-    ],
-    seconds: 400,
     hasLongForm: true,
     hasPrivateNetwork: true,
   },
@@ -280,8 +199,6 @@ export const SYSTEM_TIERS = [
       ...SERVERS,
     ],
     conda: { traefik: 3 },
-    sources: ['docs/tutorial.md'],
-    seconds: 40,
     hasPrivateNetwork: true,
   },
   {
@@ -289,35 +206,31 @@ export const SYSTEM_TIERS = [
     summary: 'Compose files are read as docker-compose reads them',
     needs: ['micromamba'],
     conda: { 'docker-compose': 5 },
-    sources: ['src/cli/compose/'],
-    seconds: 3,
     isNeverRerun: true,
   },
   {
     name: 'services',
     summary: 'rolling updates and scheduled jobs while their scheduler is killed',
-    sources: ['src/services/', 'src/daemon/master/history/', 'src/daemon/master/notifications/'],
-    seconds: 75,
     hasLongForm: true,
   },
   {
     name: 'api',
     summary: "the native API is used with Python's urllib, and fuzzed with Schemathesis",
     needs: ['python3-venv'],
-    sources: ['src/services/http/', 'src/services/api/', 'src/services/plan/', 'src/services/spec/native/'],
-    seconds: 70,
     hasLongForm: true,
   },
   {
     name: 'upgrade',
-    summary: 'rolling upgrades from each release, and clusters of two releases',
+    summary: 'rolling upgrades from the older releases, and clusters of two releases',
     needs: ['git-history'],
-    sources: [
-      ...['src/wire/proto/mesoctl/', 'src/daemon/link/', 'src/daemon/master/registry/', 'src/daemon/agent/checkpoint/'],
-      ...['src/raft/sqlite/', 'src/raft/transport/', 'src/services/store/', 'src/cli/upgrade/'],
-      'src/services/compat/',
-    ],
-    seconds: 210,
+    hasLongForm: true,
+  },
+  {
+    name: 'last-release',
+    summary: 'a rolling upgrade from the newest release',
+    folders: ['upgrade'],
+    files: ['test/upgrade/rolling-84104da84.test.ts'],
+    needs: ['git-history'],
     hasLongForm: true,
   },
   {
@@ -325,8 +238,6 @@ export const SYSTEM_TIERS = [
     summary: "scripts that follow each release's manual still have the same outcomes",
     needs: ['root', 'iproute2', 'nftables', 'busybox-static', 'docker-registry', 'restic', 'curl', 'jq', 'shellcheck'],
     longNeeds: ['git-history'],
-    sources: ['src/cli/'],
-    seconds: 60,
     hasLongForm: true,
     hasPrivateNetwork: true,
   },
@@ -340,52 +251,27 @@ export const SYSTEM_TIERS = [
       ...['prometheus-alertmanager', 'micromamba'],
     ],
     conda: { ntfy: 2 },
-    sources: [
-      'src/daemon/master/notifications/',
-      'src/wire/',
-      'src/http/',
-      'src/services/http/',
-      'src/services/auth/',
-      'src/services/dns/',
-      'src/daemon/metrics/',
-      'monitoring/',
-    ],
-    seconds: 45,
   },
   {
     name: 'drivers',
     summary: 'frameworks on the libmesos drivers, with a real ZooKeeper',
     needs: ['root', 'iproute2', ...GO, 'zookeeper'],
-    sources: ['src/daemon/libprocess/', 'src/daemon/master/drivers/', 'src/daemon/agent/drivers/'],
-    seconds: 40,
     hasLongForm: true,
   },
   {
     name: 'languages',
     summary: 'the example frameworks that use the Mesos v1 API without a client library',
     needs: GO,
-    sources: ['examples/go/', 'examples/javascript/'],
-    seconds: 20,
   },
   {
     name: 'terminal',
     summary: 'shell completion, manual pages, and `top` in tmux',
     needs: ['zsh', 'fish', 'tmux', 'mandoc', 'groff'],
-    sources: ['src/cli/completion/', 'src/cli/top/', 'src/views/tui/', 'man/'],
-    seconds: 25,
   },
   {
     name: 'web',
     summary: 'every page of the web UI in a real browser',
     needs: ['root', 'iproute2', 'chromium-headless-shell', 'nginx'],
-    sources: [
-      'src/views/web/',
-      'src/views/web-backend/',
-      'src/views/control/',
-      'src/views/operations/',
-      'tools/web.mjs',
-    ],
-    seconds: 110,
     hasLongForm: true,
     // Chromium aborts its requests with ERR_NETWORK_CHANGED whenever another test adds an interface to its namespace.
     hasPrivateNetwork: true,
@@ -398,17 +284,6 @@ export const SYSTEM_TIERS = [
       ...['python3-venv', 'default-jdk-headless', 'maven'],
     ],
     longNeeds: [...GUEST, 'lintian', 'qemu-user-static', 'g++-aarch64-linux-gnu'],
-    sources: [
-      'packaging/',
-      'tools/release',
-      'tools/prepare.mjs',
-      'package.json',
-      'tools/bundle.mjs',
-      'src/cli/single-executable/',
-      'bin/',
-      'docs/install.md',
-    ],
-    seconds: 130,
     hasLongForm: true,
   },
   {
@@ -416,55 +291,78 @@ export const SYSTEM_TIERS = [
     summary: 'unit tests on the Node and the SQLite that releases carry',
     folders: ['other-node'],
     needs: ['micromamba'],
-    sources: ['package-lock.json'],
-    seconds: 45,
     hasLongForm: true,
     isNeverRerun: true,
   },
-  // Files start in the order of this table. These two tiers never wait, so they keep the cores busy at the end of a run.
+  {
+    name: 'e2e',
+    summary: 'real daemons and commands on loopback',
+    folders: ['e2e', 'contract', 'harness'],
+    isSelectedByPath: true,
+  },
+  // Files start in the order of this table. The last three tiers rarely wait, so they keep the cores busy at the end of a run.
   {
     name: 'simulation',
     summary: 'Raft, services and the allocator in long simulations, and the bugs that these must find',
     folders: UNIT_FOLDERS,
     kind: 'slow',
-    sources: [
-      'src/raft/core/',
-      'src/raft/sqlite/',
-      'src/offers/',
-      'src/simulator/',
-      'src/services/core/',
-      'test/sim/',
-      'test/reference/',
-    ],
-    seconds: 100,
+    hasLongForm: true,
+    isNeverRerun: true,
+  },
+  {
+    name: 'integration',
+    summary: 'the expensive unit, property and golden tests, and samples of the simulations',
+    folders: UNIT_FOLDERS,
+    files: Object.keys(COSTS).filter((path) => isUnitFile(path) && COSTS[path][1] > MAX_UNIT_CPU_SECONDS),
+    isSelectedByPath: true,
     hasLongForm: true,
     isNeverRerun: true,
   },
   {
     name: 'properties',
-    summary: 'the property tests of the unit tier, with another seed and twice their CPU time budget',
+    summary: 'the property tests of the unit and integration tiers, with twice their CPU time budget',
     folders: UNIT_FOLDERS,
     kind: 'prop',
     env: { MESOCTL_RANDOM_BUDGET_MS: '200' },
-    seedOffset: 1,
-    sources: ['src/offers/', 'src/daemon/master/core/', 'src/daemon/agent/core/', 'src/services/core/'],
-    seconds: 35,
     isNeverRerun: true,
   },
 ];
 
 export const TIERS = [...DEFAULT_TIERS, ...SYSTEM_TIERS];
 
+/** The system tiers of each CI job (.ci/run). The landing job runs `npm test` first. */
+export const JOBS = {
+  landing: [
+    ...['integration', 'e2e', 'multihost', 'containers', 'kills', 'cluster', 'commands', 'founding', 'failover'],
+    ...['secured', 'compose', 'services', 'terminal', 'web', 'last-release', 'simulation'],
+  ],
+  compatibility: [
+    ...['guest', 'upgrade', 'scripts', 'frameworks', 'clients', 'release', 'node', 'interop', 'drivers', 'languages'],
+    ...['tutorial', 'images', 'backups', 'docker', 'api', 'properties', 'simulation'],
+  ],
+};
+
 /** Returns the folders of a tier's test files, relative to the project root. */
 export function foldersOf({ name, folders = [name] }) {
   return folders.map((folder) => `test/${folder}/`);
 }
 
-/** Files of these kinds belong only to the tier of that kind. A *.prop.test.ts file is in the unit tier as well. */
-export const EXCLUSIVE_KINDS = ['mocked', 'slow'];
+function isUnitFile(path) {
+  return (
+    UNIT_FOLDERS.some((folder) => path.startsWith(`test/${folder}/`)) &&
+    !EXCLUSIVE_KINDS.some((kind) => path.endsWith(`.${kind}.test.ts`))
+  );
+}
 
-/** Returns whether a file in one of the tier's folders is a test file of the tier. */
-export function isFileOf({ kind }, path) {
-  const hasKind = (name) => path.endsWith(`.${name}.test.ts`);
-  return kind === undefined ? /\.test\.tsx?$/.test(path) && !EXCLUSIVE_KINDS.some(hasKind) : hasKind(kind);
+/** Returns the glob patterns of a tier's test files, as vitest takes them. */
+export function patternsOf(tier) {
+  const folders = foldersOf(tier);
+  if (tier.files !== undefined) return { include: tier.files, exclude: [] };
+  if (tier.kind !== undefined)
+    return { include: folders.map((folder) => `${folder}**/*.${tier.kind}.test.ts`), exclude: [] };
+  const taken = TIERS.flatMap(({ files = [] }) => files).filter((path) => folders.some((one) => path.startsWith(one)));
+  return {
+    include: folders.map((folder) => `${folder}**/*.test.{ts,tsx}`),
+    exclude: [...EXCLUSIVE_KINDS.map((kind) => `**/*.${kind}.test.ts`), ...taken],
+  };
 }

@@ -1,5 +1,6 @@
 // The three test commands: `npm test`, `npm run test:system` and `npm run test:long`. See USAGE, and CONTRIBUTING.md.
 import { spawnSync } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { availableParallelism, constants } from 'node:os';
 import { isAbsolute, join, relative } from 'node:path';
@@ -13,7 +14,7 @@ import { testFilesOf } from './test/tier-files.mjs';
 
 const root = join(import.meta.dirname, '..');
 
-const USAGE = `usage: npm test            [-- TIER|PATH... OPTIONS]   tests that need only the README's prerequisites
+const USAGE = `usage: npm test            [-- TIER|PATH... OPTIONS]   quick tests that need only the README's prerequisites
        npm run test:system [-- TIER|PATH... OPTIONS]   tests that need root, other programs or much time
        npm run test:long   [-- TIER|PATH... OPTIONS]   long forms of the tiers; hours in total
 
@@ -22,6 +23,7 @@ const USAGE = `usage: npm test            [-- TIER|PATH... OPTIONS]   tests that
   --verbose          prints every test with its duration, and complete error messages
   --json FILE        writes all results to FILE
   --duration TIME    sets how long each soak test of test:long runs, such as 20m
+  --new-seed         gives random tests a new seed, as test:long does, unless MESOCTL_SEED is set
   --no-build         uses dist/ as it is
   --list             lists the tiers and what they lack on this machine`;
 
@@ -33,6 +35,7 @@ const OPTIONS = {
   json: { type: 'string' },
   duration: { type: 'string' },
   'no-build': { type: 'boolean' },
+  'new-seed': { type: 'boolean' },
   list: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
 };
@@ -54,7 +57,8 @@ function parseCommandLine() {
 /** Each word is the name of a tier, or else a part of a file path. */
 function selectTiers(available, words) {
   const filters = words.filter((word) => !TIERS.some(({ name }) => name === word)).map(asFilter);
-  const paths = filters.length === 0 ? [] : TIERS.flatMap((tier) => testFilesOf(tier));
+  const filesByTier = new Map(filters.length === 0 ? [] : TIERS.map((tier) => [tier, testFilesOf(tier)]));
+  const paths = [...filesByTier.values()].flat();
   const unknown = filters.find((filter) => !paths.some((path) => path.includes(filter)));
   if (unknown !== undefined) exitWithUsage(`No tier or test file matches "${unknown}". ${describeTiers(available)}`);
   const named = TIERS.filter(({ name }) => words.includes(name));
@@ -63,10 +67,13 @@ function selectTiers(available, words) {
   if (named.length > 0 || filters.length === 0) return { tiers: named.length > 0 ? named : available, filters };
   // Tiers without a matching file are left out, so that their missing prerequisites are not reported.
   const owners = filters.flatMap((filter) => {
-    const hasMatch = (tier) => testFilesOf(tier).some((path) => path.includes(filter));
-    // A path may name a file of another command, such as `npm test -- test/web`.
-    const own = available.filter(hasMatch);
-    return own.length > 0 ? own : TIERS.filter(hasMatch);
+    const matches = paths.filter((path) => path.includes(filter));
+    // A path may name files of another command, such as `npm test -- test/web`. A file of two tiers runs in the first.
+    const tiers = matches.map((path) => TIERS.find((tier) => filesByTier.get(tier).includes(path)));
+    const own = tiers.filter(
+      (tier) => available.includes(tier) || (available === DEFAULT_TIERS && tier.isSelectedByPath),
+    );
+    return own.length > 0 ? own : tiers;
   });
   return { tiers: [...new Set(owners)], filters };
 }
@@ -103,7 +110,7 @@ if (values.help) {
 }
 if (values.list) {
   for (const tier of available)
-    console.log([`${tier.name.padEnd(12)}${tier.summary}`, ...remediesFor(tier)].join(`\n${' '.repeat(14)}first: `));
+    console.log([`${tier.name.padEnd(14)}${tier.summary}`, ...remediesFor(tier)].join(`\n${' '.repeat(16)}first: `));
   process.exit(0);
 }
 if (values.duration !== undefined && !values.long) exitWithUsage('--duration applies only to npm run test:long.');
@@ -117,6 +124,10 @@ process.env.MESOCTL_TEST_RUNNER = '1';
 if (available === DEFAULT_TIERS) process.env.VITEST_MAX_WORKERS ??= String(Math.min(3 * availableParallelism(), 16));
 if (values.long) process.env.MESOCTL_TEST_LONG = '1';
 if (values.duration !== undefined) process.env.MESOCTL_TEST_DURATION = values.duration;
+if (values.long || values['new-seed']) {
+  process.env.MESOCTL_SEED ||= String(randomInt(2 ** 28));
+  console.log(`To repeat the random tests of this run, set MESOCTL_SEED=${process.env.MESOCTL_SEED}.`);
+}
 if (!values['no-build']) {
   const build = spawnSync(process.execPath, ['tools/build.mjs'], { cwd: root, stdio: 'inherit' });
   if (build.status !== 0) process.exit(build.status ?? 1);

@@ -1,15 +1,6 @@
-/**
- * Returns the seed for random tests. It is derived from the HEAD commit, so that each commit tests new cases
- * reproducibly, and is 1 without git. MESOCTL_SEED overrides it. `offset` is added unless MESOCTL_SEED is set.
- */
-import { spawnSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+const FIXED_SEED = 1;
 
-export function commitSeed(offset = 0): number {
-  const given = process.env.MESOCTL_SEED;
-  if (given !== undefined && given !== '') return Number(given);
-  const cwd = fileURLToPath(new URL('../..', import.meta.url));
-  const { stdout } = spawnSync('git', ['rev-parse', 'HEAD'], { cwd, encoding: 'utf8' });
-  const seed = Number.parseInt((stdout ?? '').slice(0, 7), 16);
-  return (Number.isNaN(seed) ? 1 : seed) + offset;
+/** Returns the seed of random tests. The runner's `--new-seed` option and the long forms set MESOCTL_SEED. */
+export function commitSeed(): number {
+  return Number(process.env.MESOCTL_SEED || FIXED_SEED);
 }

@@ -13,6 +13,7 @@ import { testFilesOf } from '../../tools/test/tier-files.mjs';
 import { installFromConda } from '../harness/conda.js';
 import { isLong } from '../harness/long.js';
 import { sweep } from '../harness/process.mjs';
+import { TIERS } from '../tiers.mjs';
 import { copyCheckout } from './copy-checkout.js';
 
 /** The checkout's build of this package fits only the Node that installed it. All other native modules use Node-API. */
@@ -60,9 +61,11 @@ test(`the unit tier passes on Node ${NODE_MAJOR} with the released ${SQLITE}`, {
   const options = { cwd: checkout, env, extendEnv: false, all: true, reject: false } as const;
   const resultsPath = join(scratch, 'results.json');
   const given = process.env.MESOCTL_UNIT_FILTER?.split(' ').filter((word) => word !== '') ?? [];
-  const all = testFilesOf({ name: 'unit' }).filter((path) => isLong || VERSION_DEPENDENT.test(path));
+  const all = TIERS.filter(({ name }) => name === 'unit' || name === 'integration')
+    .flatMap(testFilesOf)
+    .filter((path) => (isLong ? path.startsWith('test/unit/') : VERSION_DEPENDENT.test(path)));
   const filters = given.length > 0 ? given : [...all, '.mocked.'];
-  const args = ['tools/test.mjs', '--no-build', '--json', resultsPath, 'unit', 'mocked', ...filters];
+  const args = ['tools/test.mjs', '--no-build', '--json', resultsPath, ...filters];
   const { all: output, exitCode } = await execa(join(bin, 'node'), args, options);
 
   if (!existsSync(resultsPath)) throw new Error(`The unit tier wrote no results:\n${output}`);

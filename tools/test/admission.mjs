@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { availableParallelism, cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { hintedSeconds } from './sequencer.mjs';
+import { recordedSeconds } from './sequencer.mjs';
 
 const POLL_MS = 100;
 /** A further file starts once the cores have been idle for this share of its duration, which bounds the unused CPU time. */
@@ -55,7 +55,7 @@ export async function startAdmissionServer() {
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy());
     socket.once('data', (path) => {
-      const seconds = hintedSeconds({ moduleId: String(path) }) || DEFAULT_FILE_SECONDS;
+      const seconds = recordedSeconds(String(path)) || DEFAULT_FILE_SECONDS;
       const remove = queue.add(seconds, () => socket.write('\n'));
       socket.once('close', remove);
     });

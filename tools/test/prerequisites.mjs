@@ -99,7 +99,7 @@ const OTHERS = {
 };
 
 /** Returns the trimmed output of a git command in this checkout, or undefined if the command fails. */
-export function gitOutput(...args) {
+function gitOutput(...args) {
   const { status, stdout } = spawnSync('git', args, { cwd: import.meta.dirname, encoding: 'utf8' });
   return status === 0 ? stdout.trim() : undefined;
 }

@@ -1,28 +1,27 @@
 // The order of test files. Long files start first, so that no worker is left alone with one at the end of the run.
-import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { BaseSequencer } from 'vitest/node';
 import { TIERS } from '../../test/tiers.mjs';
+import { COSTS } from './costs.mjs';
 
 const root = join(import.meta.dirname, '../..');
-const DURATIONS = JSON.parse(readFileSync(join(root, 'test/durations.json'), 'utf8'));
+const LONG_FILE_SECONDS = 60;
 
-export function hintedSeconds({ moduleId }) {
-  return DURATIONS[relative(root, moduleId)] ?? 0;
-}
-
-function tierIndex({ project }) {
-  return TIERS.findIndex(({ name }) => name === project.name);
+/** Returns the recorded duration of the file at an absolute path, or 0 if it is trivial or new. */
+export function recordedSeconds(path) {
+  return COSTS[relative(root, path)]?.[0] ?? 0;
 }
 
 export class TierSequencer extends BaseSequencer {
   /** The other files stay grouped by tier, because vitest reuses a worker only for consecutive files of one project. */
   async sort(files) {
-    const keyed = (await super.sort(files)).map((file) => ({
-      file,
-      seconds: hintedSeconds(file),
-      tier: tierIndex(file),
-    }));
-    return keyed.sort((a, b) => b.seconds - a.seconds || a.tier - b.tier).map(({ file }) => file);
+    const keyed = files.map((file) => {
+      const seconds = recordedSeconds(file.moduleId);
+      const group = seconds >= LONG_FILE_SECONDS ? -1 : TIERS.findIndex(({ name }) => name === file.project.name);
+      return { file, seconds, group };
+    });
+    return keyed
+      .sort((a, b) => a.group - b.group || b.seconds - a.seconds || (a.file.moduleId < b.file.moduleId ? -1 : 1))
+      .map(({ file }) => file);
   }
 }
