@@ -1,4 +1,4 @@
-/** How the reservations of the built-in scheduler are told apart from those of other frameworks. */
+/** Distinguishes the reservations of the built-in scheduler from those of other frameworks. */
 import type * as mesos from './gen/mesos.js';
 
 /** The reservation labels that name the framework and the instance. Marathon uses the same keys. */

@@ -456,11 +456,11 @@ function raisedText(shortages: readonly ResourceShortfall[] = []): string {
   return raised.length === 0 ? '' : ` to ${formatAmounts(raised)}`;
 }
 
-/** Formats the holders' resources and roles after `prefix`. Returns '' if there are no visible holders. */
 function isForApps({ resources }: ResourceHolder): boolean {
   return !resources.isEmpty && resources.entries.every(({ kind }) => kind.isReservedForApp);
 }
 
+/** Formats the holders' resources and roles after `prefix`. Returns '' if there are no visible holders. */
 function holdersText(holders: readonly ResourceHolder[] | undefined, prefix: string): string {
   const texts = (holders ?? []).map(
     (holder) =>
