@@ -9,7 +9,10 @@ import { countAgentReleases } from '../../core/read/agent-releases.js';
 import type { RecordKind } from '../../registry/record-store.js';
 import type { MasterHandlerContext } from '../handler-context.js';
 
-const CONTENT_OF_RECORD: Readonly<Record<RecordKind, api.Response_Releases_Content>> = {
+/** The tombstones of names are no obstacle to a downgrade. */
+type ReportedKind = Exclude<RecordKind, 'deleted-user' | 'deleted-team'>;
+
+const CONTENT_OF_RECORD: Readonly<Record<ReportedKind, api.Response_Releases_Content>> = {
   user: 'ACCOUNTS',
   token: 'ACCOUNTS',
   'driver-volume': 'ACCOUNTS',
@@ -41,7 +44,7 @@ export async function describeClusterVersions(context: MasterHandlerContext): Pr
   const counts = countAgentReleases(context.view());
   try {
     const { format, hasStore } = await registry.readFormat();
-    const kinds = (Object.keys(CONTENT_OF_RECORD) as RecordKind[]).filter(
+    const kinds = (Object.keys(CONTENT_OF_RECORD) as ReportedKind[]).filter(
       (kind) => registry.records.all(kind).size > 0,
     );
     const contents = new Set(kinds.map((kind) => CONTENT_OF_RECORD[kind]));
