@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
-import { commitSeed } from './test/harness/commit-seed.js';
 import { isLong } from './test/harness/long.js';
+import { testSeed } from './test/harness/seed.js';
 import { patternsOf, TIERS } from './test/tiers.mjs';
 import { bundledTop } from './tools/test/bundled-top.mjs';
 import { compiledSources } from './tools/test/compiled-sources.mjs';
@@ -47,7 +47,7 @@ export default defineConfig({
     // Without its stack, a warning cannot be traced to one of the many files that a worker runs.
     execArgv: [...V8_FLAGS, ...JIT_FLAGS, '--trace-warnings'],
     sequence: { sequencer: TierSequencer },
-    env: { MESOCTL_SEED: String(commitSeed()) },
+    env: { MESOCTL_SEED: String(testSeed()) },
     setupFiles: ['test/harness/setup.ts'],
     tags: [{ name: NO_RERUN_TAG, description: 'A failure is final, even in a tier whose failed tests are rerun.' }],
     projects: TIERS.map(projectOf),

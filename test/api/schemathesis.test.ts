@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { requestApi, startServicesCluster } from '../e2e/services-fixture.js';
-import { commitSeed } from '../harness/commit-seed.js';
 import { isLong, soakDurationMs } from '../harness/long.js';
 import { OPENAPI_FILE } from '../harness/openapi.js';
 import { installFromPypi } from '../harness/pypi.js';
+import { testSeed } from '../harness/seed.js';
 
 const VERSION = '4.32.5';
 const BUDGET_MS = isLong ? soakDurationMs('10m') : 50_000;
@@ -49,7 +49,7 @@ test('Schemathesis finds no server error and no response outside the description
   const { all, exitCode } = await execa(
     join(programs, 'schemathesis'),
     [
-      ...['run', OPENAPI_FILE, '--url', api, '--checks', CHECKS.join(), '--seed', String(commitSeed())],
+      ...['run', OPENAPI_FILE, '--url', api, '--checks', CHECKS.join(), '--seed', String(testSeed())],
       ...['--max-time', String(Math.ceil(BUDGET_MS / 1000)), '--max-redirects', '0', '--request-timeout', '30'],
       ...['--suppress-health-check', 'all', '--generation-database', 'none', '--no-color'],
     ],

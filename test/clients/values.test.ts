@@ -10,9 +10,9 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import type { mesos } from '../../src/client/index.js';
 import { RemainingOffer } from '../../src/client/remaining-offer.js';
 import { toMilli } from '../../src/offers/resources/resource-value.js';
-import { commitSeed } from '../harness/commit-seed.js';
 import { identityOf, newAuthority } from '../harness/identities.js';
 import { projectRoot, until } from '../harness/process.mjs';
+import { testSeed } from '../harness/seed.js';
 import { ConformanceProgram } from './conformance-program.js';
 import { BUILD_TIMEOUT_MS, installLibrary, LIBRARIES, type Programs } from './libraries.js';
 
@@ -62,7 +62,7 @@ const OFFERS = fc.sample(
       .map((lists) => lists.flat() as mesos.Resource[]),
     needs: fc.array(need, { minLength: 1, maxLength: 4 }),
   }),
-  { seed: commitSeed(), numRuns: 1000 },
+  { seed: testSeed(), numRuns: 1000 },
 );
 
 /** Returns what the SDK takes for each need. A need that does not fit takes nothing. */

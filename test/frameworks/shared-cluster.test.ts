@@ -6,8 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Random, seededRandom } from '../../src/base/random.js';
 import type { mesos } from '../../src/client/index.js';
-import { commitSeed } from '../harness/commit-seed.js';
 import { isLong, soakDurationMs } from '../harness/long.js';
+import { testSeed } from '../harness/seed.js';
 import { AGENT_CPUS, FrameworkCluster } from './framework-cluster.js';
 import { between, builtInJobs, type Round, singularityRuns, toilWorkflows, type Workload } from './shared-workloads.js';
 import { Singularity } from './singularity.js';
@@ -141,7 +141,7 @@ if (isLong)
       batch: builtInJobs(cluster),
     };
 
-    const seed = commitSeed();
+    const seed = testSeed();
     log(`seed ${seed}, ${DURATION_MS / 1000} s`);
     const soak = new Soak(cluster, singularity);
     const loops = Object.entries(workloads).map(([role, workload], index) =>

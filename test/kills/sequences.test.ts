@@ -7,8 +7,8 @@
  * checks work. All of this is one file, because the long form's search for leftovers must not see another cluster.
  */
 import { afterAll, describe, expect, test } from 'vitest';
-import { commitSeed } from '../harness/commit-seed.js';
 import { isLong } from '../harness/long.js';
+import { testSeed } from '../harness/seed.js';
 import { expectFaultDetected, expectLeaksDetected, FAULTS, FaultyCopy } from './planted-faults.js';
 import { LONG_SEQUENCES, nameOfRound, ROUND, Suite } from './suite.js';
 
@@ -16,7 +16,7 @@ const SEQUENCES = isLong ? LONG_SEQUENCES : 10;
 const OPTIONS = { timeout: 15 * 60_000, tags: ['no-rerun'] };
 
 describe('random kills', () => {
-  const suite = new Suite(commitSeed());
+  const suite = new Suite(testSeed());
   afterAll(() => suite.stop());
 
   for (let from = 0; from < SEQUENCES; from += ROUND) {

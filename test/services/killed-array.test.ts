@@ -18,8 +18,8 @@ import {
 } from '../e2e/services-fixture.js';
 import { waitForLeader } from '../failover/api.js';
 import type { Cluster, Daemon } from '../harness/cluster.mjs';
-import { commitSeed } from '../harness/commit-seed.js';
 import { until } from '../harness/process.mjs';
+import { testSeed } from '../harness/seed.js';
 
 const COUNT = 1_000;
 const LIMIT = 50;
@@ -56,7 +56,7 @@ test('runs every index once and at most 50 at a time', { tags: ['no-rerun'], tim
   const run = { cmd, cpus: 0.01, mem: 8, user: userInfo().username, array: `0-${COUNT - 1}%${LIMIT}` };
   await requestApi(api, '/mesoctl/v1/jobs/sweep', { id: 'sweep', run }, 'PUT');
   await requestApi(api, '/v1/jobs/sweep/runs', {});
-  const random = seededRandom(commitSeed());
+  const random = seededRandom(testSeed());
   for (let kill = 0; kill < KILLS; kill++) {
     const count = starts().length + LIMIT + Math.ceil(random.next() * 100);
     await until(`${count} indexes have started`, () => starts().length >= Math.min(count, COUNT), waiting);

@@ -3,8 +3,8 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '../../src/base/random.js';
-import { commitSeed } from '../harness/commit-seed.js';
 import { isLong } from '../harness/long.js';
+import { testSeed } from '../harness/seed.js';
 import { createSteps } from '../harness/steps.js';
 import { KilledJobs } from './killed-jobs.js';
 
@@ -24,7 +24,7 @@ const step = createSteps();
 
 step(
   `serves every due time and ends every run across ${KILLS} kills of the scheduler`,
-  () => jobs.killScheduler(KILLS, seededRandom(commitSeed())),
+  () => jobs.killScheduler(KILLS, seededRandom(testSeed())),
   { timeout: (isLong ? 120 : 10) * 60_000 },
 );
 

@@ -4,9 +4,9 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { expect, it } from 'vitest';
-import { commitSeed } from '../harness/commit-seed.js';
 import { compileProgram } from '../harness/compiled.js';
 import { isLong, soakDurationMs } from '../harness/long.js';
+import { testSeed } from '../harness/seed.js';
 import type { SeedOutcome } from './simulate-seed.js';
 
 const SEEDS = 50;
@@ -17,7 +17,7 @@ const MAX_WEAK_SHARE = 0.04;
 
 function* seeds(): Generator<number> {
   if (!isLong) {
-    const first = commitSeed();
+    const first = testSeed();
     for (let seed = first; seed < first + SEEDS; seed++) yield seed;
     return;
   }

@@ -10,9 +10,9 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, type TestContext } from 'vitest';
 import { seededRandom } from '../../src/base/random.js';
-import { commitSeed } from '../harness/commit-seed.js';
 import { isLong, soakDurationMs } from '../harness/long.js';
 import { mesoctlPath } from '../harness/process.mjs';
+import { testSeed } from '../harness/seed.js';
 import { createSteps, type StepBody } from '../harness/steps.js';
 import { type Audit, audit } from './mixed-audit.js';
 import { DEADLINE_MS, MixedCluster, runProgram } from './mixed-cluster.js';
@@ -27,7 +27,7 @@ export function declareMixedReleaseTests(release: Release): void {
   // The short form takes every kind of step once, without pauses between them.
   const halfMs = isLong ? soakDurationMs('1h') / 2 : 0;
   const program = resolve(process.env.MESOCTL_TEST_PROGRAM ?? mesoctlPath);
-  const seed = commitSeed();
+  const seed = testSeed();
   const random = seededRandom(seed);
   const plan = { masters: planMasters(halfMs, random), agents: planAgents(halfMs, random) };
   const released = buildBeforeAll(release);

@@ -6,8 +6,8 @@
 import { loadavg } from 'node:os';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { commitSeed } from '../../harness/commit-seed.js';
 import { isLong, soakDurationMs } from '../../harness/long.js';
+import { testSeed } from '../../harness/seed.js';
 import { goScheduler } from '../framework.js';
 import { shareZooKeeper } from '../shared-zookeeper.js';
 import {
@@ -45,7 +45,7 @@ afterAll(() => site?.stop());
 test('five frameworks share by weight and lose no task while masters, agents and schedulers are killed', {
   timeout: DURATION_MS + MARGIN_MS,
 }, async ({ annotate }) => {
-  const seed = commitSeed();
+  const seed = testSeed();
   const command = `MESOCTL_SEED=${seed} npm run ${isLong ? 'test:long' : 'test:system'} -- test/drivers/soak`;
   const figures = await runSoak(site, DURATION_MS, seed).catch((cause: unknown) => {
     throw new Error(`The soak failed. To repeat it: ${command}`, { cause });

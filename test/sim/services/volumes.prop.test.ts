@@ -1,7 +1,7 @@
 /** Persistent volumes: under any fault and any crash of the scheduler, no data is lost and no reservation is leaked. */
 import { describe, expect, it } from 'vitest';
-import { commitSeed } from '../../harness/commit-seed.js';
 import { budgetedRuns } from '../../harness/random-budget.js';
+import { testSeed } from '../../harness/seed.js';
 import { residentSpec } from './resident-simulation.js';
 import { VolumeChaos } from './volume-chaos.js';
 import { VolumeRules } from './volume-rules.js';
@@ -13,7 +13,7 @@ describe('persistent volumes', () => {
   it('are destroyed only on request, and always on request', () => {
     for (const run of budgetedRuns(SEEDS, 3)) {
       // These are the seeds with which volumes.slow.test.ts finds its planted bugs. Each commit starts with another.
-      const seed = 1 + ((commitSeed() + run) % SEEDS);
+      const seed = 1 + ((testSeed() + run) % SEEDS);
       expect(() => new VolumeChaos(seed).run(), `seed ${seed}`).not.toThrow();
     }
   });

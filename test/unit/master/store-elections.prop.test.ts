@@ -7,8 +7,8 @@ import { isRejection, type Rejection } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { acquireLease, type Lease } from '../../../src/client/lease.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
-import { commitSeed } from '../../harness/commit-seed.js';
 import { budgetedRuns } from '../../harness/random-budget.js';
+import { testSeed } from '../../harness/seed.js';
 import { SimulatedCluster, type SimulatedMaster, sleep } from './support/simulated-masters.js';
 
 const SEEDS = 6;
@@ -121,7 +121,7 @@ async function add(cluster: SimulatedCluster, client: string, history: History):
 
 test('a lease never has two holders, and no acknowledged write is lost', async () => {
   for (const run of budgetedRuns(SEEDS)) {
-    const seed = commitSeed() + run;
+    const seed = testSeed() + run;
     await simulate(seed).catch((cause: unknown) => {
       throw new Error(`The simulation failed with MESOCTL_SEED=${seed}.`, { cause });
     });

@@ -2,8 +2,8 @@
 import { randomInt } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { describe, it } from 'vitest';
-import { commitSeed } from '../../harness/commit-seed.js';
 import { isLong, soakDurationMs } from '../../harness/long.js';
+import { testSeed } from '../../harness/seed.js';
 import { CROWD_SEARCHES } from '../../reference/crowd-searches.js';
 import { findViolation } from '../../reference/trial.js';
 
@@ -13,7 +13,7 @@ const SOAK_MS = isLong ? soakDurationMs('20m') / searches.length : 0;
 describe('the allocator with many roles or frameworks', () => {
   it.for(searches)('%s', { timeout: SOAK_MS + 15 * 60_000 }, async ([, search], { signal }) => {
     const endMs = performance.now() + SOAK_MS;
-    let seed = isLong ? randomInt(2 ** 30) : commitSeed();
+    let seed = isLong ? randomInt(2 ** 30) : testSeed();
     do {
       const violation = findViolation({ ...search, seed });
       if (violation !== undefined)

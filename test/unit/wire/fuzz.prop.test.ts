@@ -15,12 +15,12 @@ import { validateSubscription } from '../../../src/wire/validation/framework-inf
 import { validateMasterCall } from '../../../src/wire/validation/master-call.js';
 import { validateSchedulerCall } from '../../../src/wire/validation/scheduler-call.js';
 import { validateTaskInfo } from '../../../src/wire/validation/task.js';
-import { commitSeed } from '../../harness/commit-seed.js';
 import { budgetedRuns, cpuTimeMs } from '../../harness/random-budget.js';
+import { testSeed } from '../../harness/seed.js';
 import { type AnyMessageType, MESSAGE_TYPES } from './all-types.js';
 import { Dice, randomMessage } from './random-message.js';
 
-const SEED = commitSeed();
+const SEED = testSeed();
 const MIN_CASES = 2_000;
 const MAX_CASES = 100_000;
 /** CPU time, which other load does not inflate. A linear decoder needs a fraction of it, and a quadratic one minutes. */

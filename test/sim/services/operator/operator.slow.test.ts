@@ -2,9 +2,9 @@
 import { randomInt } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { commitSeed } from '../../../harness/commit-seed.js';
 import { isLong, soakDurationMs } from '../../../harness/long.js';
 import { cpuTimeMs } from '../../../harness/random-budget.js';
+import { testSeed } from '../../../harness/seed.js';
 import { checkSeed, MODELS } from './find-violation.js';
 
 const SEEDS = 300;
@@ -17,7 +17,7 @@ function* seeds(): Generator<number> {
     for (let seed = randomInt(2 ** 30); performance.now() < endMs; seed++) yield seed;
     return;
   }
-  const [first, endMs] = [commitSeed(), cpuTimeMs() + CPU_BUDGET_MS];
+  const [first, endMs] = [testSeed(), cpuTimeMs() + CPU_BUDGET_MS];
   for (let seed = first; seed < first + SEEDS && cpuTimeMs() < endMs; seed++) yield seed;
 }
 

@@ -1,7 +1,7 @@
 /** The queue model over many seeds, and the planted bugs that it must find. The long form draws new seeds until `--duration` is over. */
 import { expect, it } from 'vitest';
-import { commitSeed } from '../../../harness/commit-seed.js';
 import { isLong, soakDurationMs } from '../../../harness/long.js';
+import { testSeed } from '../../../harness/seed.js';
 import { checkSeed, play } from './check-seed.js';
 import { plantProduct, QUEUE_BUGS } from './planted-bugs.js';
 import { isFortnight, scenarioOf } from './scenario.js';
@@ -16,7 +16,7 @@ const MAX_SEEDS_FOR_BUG = 499;
 
 function* seeds(): Generator<number> {
   yield* SEEDS_WITH_ESTIMATES;
-  const [first, endMs] = [commitSeed(), performance.now() + SOAK_MS];
+  const [first, endMs] = [testSeed(), performance.now() + SOAK_MS];
   for (let seed = first; isLong ? performance.now() < endMs : seed < first + SHORT_FORM_SEED_COUNT; seed++)
     if (isLong || !isFortnight(seed)) yield seed;
 }
