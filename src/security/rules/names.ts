@@ -31,7 +31,7 @@ export function whyNameIsReserved(
   const subroles =
     topLevelRole(owner) === segments[0] ? segments.slice(2).map((_, at) => segments.slice(0, at + 2).join('/')) : [];
   if ([owner, ...subroles].some((role) => isBoundTo(boundRoles, role))) return undefined;
-  return `${subject} a role that you may not use. Choose another name${team ? ", such as one below your role's name" : ''}`;
+  return `${subject} a role that you may not use. Choose another name${team ? ", such as one below your role's name, or have a team member deploy the project once in your role" : ''}`;
 }
 
 /** Returns the roles of a new secret or repository whose creator chooses none. */

@@ -86,7 +86,7 @@ function findProblem(
     const roles = [...new Set([...(secret?.roles ?? []), ...neededRoles])];
     const roleFlag = sh` --role ${roles.join(',')}`;
     const create = `${set}${roles.every((one) => DEFAULT_SECRET_ROLES.includes(one)) ? '' : roleFlag}`;
-    return `no secret ${name} for role ${role}. ${secret === undefined ? `Create it: ${create}` : `Allow the role: ${set} --keep-value${roleFlag}`}`;
+    return `no secret ${name} for role ${role}. ${secret === undefined ? `Create it: ${create}` : `To share it with the roles that can read it now: ${set} --keep-value${roleFlag}`}`;
   }
   const stored = secret.versions?.find((one) => one.version === (version ?? secret.version));
   if (stored !== undefined && stored.lost !== true) return undefined;

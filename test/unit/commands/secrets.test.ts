@@ -177,7 +177,7 @@ env:
   });
   const secrets = [info('other', '*'), info('lost', 'eng/%', true), info('fine', 'eng/%')];
   expect(() => requireUsableSecrets(plans, secrets)).toThrow(
-    `secrets.pw.source: no secret other for role eng/web. Allow the role: mesoctl secret set other --keep-value --role '*,eng/web'
+    `secrets.pw.source: no secret other for role eng/web. To share it with the roles that can read it now: mesoctl secret set other --keep-value --role '*,eng/web'
 env.B: the value of secret lost is lost. Set it again: mesoctl secret set lost
 env.C: version 1 of secret fine does not exist. See: mesoctl secret show fine
 container.docker.pullConfig: no secret missing for role eng/web. Create it: mesoctl secret set missing --role eng/web

@@ -397,3 +397,18 @@ it.each([
   expect(await set(name, 'x', {}, account('sam', 'operate', bound))).toBe(roles ? 1 : 'forbidden');
   expect(store.reader.find(name)?.roles).toEqual(roles);
 });
+
+it("does not pass a member's value to a subrole that took the name before its project existed", async () => {
+  const { set } = master();
+  const [ci, member] = [account('ci', 'operate', ['shop/preview']), account('sam', 'operate', ['shop', 'shop/%'])];
+  records.put([
+    TEAM_RECORD_TABLE.record('shop', { name: 'shop', policy: {} }),
+    USER_RECORD_TABLE.record('ci', { account: '1', user: { name: 'ci', level: 'OPERATE', roles: ['shop/preview'] } }),
+  ]);
+  await set('wiki/taken', 'x', {}, ci);
+  await set('wiki/granted', 'x', { roles: ['shop/preview'] }, member);
+  expect(await set('wiki/taken', 'y', {}, member)).toBe('forbidden');
+  expect(await set('wiki/granted', 'y', {}, member)).toBe(2);
+  expect(await set('wiki/taken', 'y', {}, ci)).toBe(2);
+  expect(await set('wiki/taken', 'z', { roles: ['shop'] }, member)).toBe(3);
+});

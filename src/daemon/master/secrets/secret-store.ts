@@ -16,7 +16,7 @@ import {
   isBoundTo,
   type SharedLimit,
 } from '../../../security/rules/shares.js';
-import { soleTeamOf, teamsOf } from '../../../security/rules/teams.js';
+import { soleTeamOf, teamOf, teamsOf } from '../../../security/rules/teams.js';
 import type { SecretClaim } from '../../../security/secrets/project-claims.js';
 import { formatSecretReference, SECRET_LIMITS, secretAllowsRole } from '../../../security/secrets/secret-rules.js';
 import type * as secrets from '../../../wire/gen/mesoctl-secrets.js';
@@ -152,16 +152,17 @@ export class SecretStore {
   ): string | undefined {
     const teams = readTeams(this.#records);
     const owner = ownerOfName(teams, name, projectRole);
-    if (owner === undefined) return undefined;
-    const isOwner = this.#mayChange(caller, [owner]);
     if (before === undefined)
-      return projectRole !== undefined && !isOwner
+      return projectRole !== undefined && !this.#mayChange(caller, [projectRole])
         ? 'its name is below a project of another role. Choose another name'
         : whyNameIsReserved(teams, caller.roles, name, projectRole);
-    if (!isOwner || roles.length > 0 || secretAllowsRole(before.roles ?? [], owner)) return undefined;
+    // A name without an owner may be that of a project that a team member is about to deploy.
+    const role = owner ?? (name.includes('/') ? teamOf(teams, before.roles?.[0] ?? '')?.name : undefined);
+    if (role === undefined || !this.#mayChange(caller, [role])) return undefined;
+    if (roles.length > 0 || secretAllowsRole(before.roles ?? [], role)) return undefined;
     const author = newestVersion(before)?.created_by;
-    return isOutsider(this.#records, author, name, projectRole)
-      ? `its name belongs to role ${owner}, but ${author} stored it for ${before.roles?.join(', ')}. Choose who may read it with "secret set --role"`
+    return isOutsider(this.#records, author, name, role)
+      ? `${author}, who lacks the role ${role}, stored it for ${before.roles?.join(', ')}. Choose who may read it with "secret set --role"`
       : undefined;
   }
 
