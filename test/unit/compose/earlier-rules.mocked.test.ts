@@ -167,6 +167,15 @@ describe('a shared volume', () => {
     expect([await rows(), app()?.version]).toMatchObject([[{ reference: 'shop:pg', size: 32 }], version]);
   });
 
+  it('stays as it is when the definition that an earlier command shows is deployed again', async () => {
+    const { deploy, ownVolumes, port } = await start();
+    await deploy(compose({ db: DB }));
+    const headers = { authorization: 'ops', 'mesoctl-pods': 'as-apps' };
+    const { spec } = (await port.ask('GET', '/mesoctl/v1/apps/shop/db', undefined, headers)).json;
+    expect(await deploy(spec)).toContain('shop/db: no changes');
+    expect(ownVolumes()).toEqual([]);
+  });
+
   it('is also a persistent volume only in the details that an earlier command reads', async () => {
     const { deploy, port } = await start();
     await deploy(compose({ db: DB }));

@@ -33,7 +33,7 @@ export function withEarlierVolumes(spec: AppSpec, sizeOf: (volume: string) => nu
 }
 
 /**
- * Returns the volumes of a request without `sharedVolumes`, which keeps the stored ones. A new persistent volume with
+ * Returns the volumes of a request that omits or repeats the stored `sharedVolumes`. A new persistent volume with
  * the name or else the path of a named volume means that volume, whose data it would otherwise hide.
  */
 export function inheritSharedVolumes({ container }: AppJson, existing: AppSpec | undefined) {

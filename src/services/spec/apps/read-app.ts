@@ -13,6 +13,7 @@ import {
 import { absoluteId } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { hasDockerSemantics, hasPersistentVolumes, isOnHostNetwork, UNCHECKED_SECONDS } from '../app-traits.js';
+import { isDeepEqual } from '../configuration.js';
 import { requestedImageSettings, validateImageLabels, withoutImageLabels } from '../images/image-labels.js';
 import { defaultUserFor, resolveImageSettings, validateImageSettings } from '../images/image-semantics.js';
 import { validatePrivatePorts } from '../network/private-ports.js';
@@ -61,9 +62,10 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   if (id === undefined) return new SpecErrors('type', [{ at: ['id'], why: 'is required' }]);
   const { app, errors } = convertDeprecatedFields(read);
   const isMerged = isPartial && existing !== undefined;
-  // Keep the stored shared volumes unless the request sets the key, because Marathon clients never see it.
+  // Keep the stored shared volumes unless the request changes the key, because Marathon clients never see it.
+  const { sharedVolumes } = json as AppJson;
   const shared =
-    (json as AppJson).sharedVolumes === undefined
+    sharedVolumes === undefined || isDeepEqual(sharedVolumes, existing?.sharedVolumes)
       ? inheritSharedVolumes(app, existing)
       : { fields: { sharedVolumes: app.sharedVolumes }, warnings: [] };
   const merged = { ...(isMerged && inheritedFields(app, existing)), ...app, ...shared.fields };
