@@ -3,7 +3,7 @@
  * container's life that plan.ts names. Each task must get exactly one terminal state, which must match what the task
  * itself recorded. Nothing may be left on the machine, and agent and master must agree that all resources are free.
  *
- * The sequences follow from the commit's seed. The long form runs 500 of them, and shows with planted faults that the
+ * The sequences follow from the run's seed. The long form runs 500 of them, and shows with planted faults that the
  * checks work. All of this is one file, because the long form's search for leftovers must not see another cluster.
  */
 import { afterAll, describe, expect, test } from 'vitest';

@@ -12,7 +12,7 @@ const DB = '/db';
 describe('persistent volumes', () => {
   it('are destroyed only on request, and always on request', () => {
     for (const run of budgetedRuns(SEEDS, 3)) {
-      // These are the seeds with which volumes.slow.test.ts finds its planted bugs. Each commit starts with another.
+      // These are the seeds with which volumes.slow.test.ts finds its planted bugs. The run's seed chooses the first.
       const seed = 1 + ((testSeed() + run) % SEEDS);
       expect(() => new VolumeChaos(seed).run(), `seed ${seed}`).not.toThrow();
     }

@@ -3,7 +3,7 @@
  * is shrunk and printed as a golden script: paste it into test/golden/allocator as a regression test.
  * reference-planted.slow.test.ts verifies that these tests detect bugs.
  *
- * The sequences derive from the commit's seed (test/harness/seed.ts). To run all of them with another seed:
+ * The sequences derive from the run's seed (test/harness/seed.ts). To run all of them with another seed:
  *   MESOCTL_SEED=$RANDOM npm run test:long -- reference.prop
  */
 import fc from 'fast-check';

@@ -191,7 +191,7 @@ function decideByAnswer(image: ResolvedImage, workload: WorkloadToPin, use: Imag
   const keptDigest = pin ?? (outcome === 'REFUSED' && mayFetchLogin(spec) ? undefined : digest);
   if (options.pull && keptDigest !== undefined && !awaitsSecret)
     return {
-      error: `cannot pull ${use.name}: ${message}. Try again, or deploy without --pull to use the digest ${shortDigest(keptDigest)}`,
+      error: `cannot pull the tag (omit --pull to use the digest ${shortDigest(keptDigest)}): ${message}`,
       isTemporary: outcome !== 'REFUSED',
     };
   if (pin !== undefined)

@@ -63,7 +63,7 @@ export function describeSetResult(
   const roleChange = roles === oldRoles ? '' : `, roles ${oldRoles} -> ${roles}`;
   const origin = from_version === undefined ? '' : ` (the value of version ${from_version})`;
   if (previous.version !== secret.version)
-    return `version ${previous.version} -> ${secret.version}${origin}${roleChange}.`;
+    return `version ${previous.version} -> ${secret.version}${origin}${roleChange || `, roles ${roles}`}.`;
   return `value unchanged, version ${secret.version}${roleChange}.${if_absent === true ? ' To generate a new value, add --force.' : ''}`;
 }
 
