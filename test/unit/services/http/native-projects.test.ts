@@ -394,7 +394,7 @@ describe('authorization', () => {
         failure(403, 'shop belongs to a role that you may not use'),
       );
     expect(await apply([{ kind: 'app', name: 'shop/x', ...WEB }])).toMatchObject(
-      failure(403, 'the group /shop belongs'),
+      failure(403, 'the name shop and the names below it belong to a role that you may not use'),
     );
     expect((await apply([{ kind: 'job', name: 'shop/x', ...WEB }])).status).toBe(409);
     expect(machine.view.projects.get('shop')).toHaveLength(1);

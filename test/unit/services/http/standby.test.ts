@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import type { Address } from '../../../../src/net/address.js';
+import { freePorts } from '../../../harness/cluster.mjs';
 import { FakeMaster } from '../../client/fake-master.js';
 import { ask, startPort, type TestPort } from './fixture.js';
 
@@ -7,6 +8,12 @@ async function pair(): Promise<{ leader: TestPort; standby: TestPort }> {
   const leader = await startPort();
   const standby = await startPort({ services: () => undefined, holder: () => leader.address });
   return { leader, standby };
+}
+
+/** Returns an address that refuses connections. The port of a closed server could be assigned to another test. */
+async function unusedAddress(): Promise<Address> {
+  const [port = 0] = await freePorts(1);
+  return { host: '127.0.0.1', port };
 }
 
 it('a standby proxies requests to the active scheduler', async () => {
@@ -54,10 +61,8 @@ it('returns 502 for a proxy loop', async () => {
 });
 
 it('returns 502 when the active scheduler refuses connections', async () => {
-  const gone = await startPort();
-  const { address } = gone;
+  const address = await unusedAddress();
   const standby = await startPort({ services: () => undefined, holder: () => address });
-  await gone.close();
   // Retries must not leak listeners, which Node would report as a warning.
   const warnings: Error[] = [];
   const keep = (warning: Error) => void warnings.push(warning);
@@ -69,11 +74,10 @@ it('returns 502 when the active scheduler refuses connections', async () => {
 });
 
 it('retries at the new scheduler when the previous one is gone', async () => {
-  const [gone, next] = [await startPort(), await startPort()];
+  const [gone, next] = [await unusedAddress(), await startPort()];
   let asked = 0;
-  const holder = () => (++asked > 2 ? next.address : gone.address);
+  const holder = () => (++asked > 2 ? next.address : gone);
   const standby = await startPort({ services: () => undefined, holder });
-  await gone.close();
   const created = await standby.ask('POST', '/v2/apps', { id: '/web', cmd: 'true' });
   expect([created.status, next.services.asked.length]).toEqual([201, 1]);
 });
