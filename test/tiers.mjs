@@ -334,7 +334,7 @@ export const TIERS = [...DEFAULT_TIERS, ...SYSTEM_TIERS];
 export const JOBS = {
   landing: [
     ...['integration', 'e2e', 'multihost', 'containers', 'kills', 'cluster', 'commands', 'founding', 'failover'],
-    ...['secured', 'compose', 'services', 'terminal', 'web', 'last-release', 'simulation'],
+    ...['secured', 'compose', 'services', 'terminal', 'web', 'last-release'],
   ],
   compatibility: [
     ...['guest', 'upgrade', 'scripts', 'frameworks', 'clients', 'release', 'node', 'interop', 'drivers', 'languages'],
