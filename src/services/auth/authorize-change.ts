@@ -22,6 +22,7 @@ import { isReservationRetained } from '../core/state/reservation-index.js';
 import { findImportableVolume } from '../core/state/volume-sets.js';
 import { parentGroupId } from '../spec/app-id.js';
 import { isDeepEqual } from '../spec/configuration.js';
+import { projectNameOf } from '../spec/project-spec.js';
 import type { RolesByGroupId } from './group-roles.js';
 import { canViewGroup, findGroupRoles, HIDDEN_MEMBERS_MESSAGE } from './group-roles.js';
 import type { Permissions } from './permissions.js';
@@ -83,9 +84,7 @@ export function authorizeJobChange(
     return (
       permissions.whyNotUnderTeamPolicy(defined.run) ??
       permissions.whyNotDefine(defined.run, current) ??
-      (current === undefined
-        ? new AppChecks(permissions, view).ofNewName(`/${id.replaceAll('.', '/')}`, id)
-        : undefined)
+      (current === undefined ? new AppChecks(permissions, view).ofNewJobName(id, defined.run.role) : undefined)
     );
   if (change.type === 'renew-run') return undefined;
   const onlyStops =
@@ -165,6 +164,13 @@ class AppChecks {
       .find((role) => permissions.mayUseRole(role));
     const ofProject = rest.length === 0 ? undefined : view.projects.get(first)?.[0].plan.spec.role;
     return permissions.whyNotUseName(id.slice(1), delegated ?? ofProject, subject);
+  }
+
+  ofNewJobName(id: string, role: string): string | undefined {
+    const name = id.replaceAll('.', '/');
+    // The core refuses a job in a project of another role, and clients rely on its status 409.
+    if (this.view.projects.has(projectNameOf(id) ?? '')) return this.permissions.whyNotUseName(name, role, id);
+    return this.ofNewName(`/${name}`, id);
   }
 
   #effectsOf(change: DefinitionChange, ids: readonly string[]): Checks {
