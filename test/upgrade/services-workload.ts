@@ -83,7 +83,9 @@ export class ServicesWorkload {
     await this.#change('POST', '/v2/pods', { id: '/shop/site', user, containers }, () => this.#app('/shop/site'));
     await this.#change('PUT', jobPath, { id: JOB_ID, run: app, schedules }, () => client.services('GET', jobPath));
     await this.#change('POST', `${jobPath}/runs`, {}, async () => (await client.services('GET', jobPath)).runs[0]);
-    for (const id of APP_IDS) await this.#untilApp(id, ({ state }) => state === 'running');
+    // From 0.3.0, a version's report still changes when its stability period ends.
+    for (const id of APP_IDS)
+      await this.#untilApp(id, ({ state, versions }) => state === 'running' && versions[0].isUnproven !== true);
     await this.#change(
       'PATCH',
       '/v2/apps/shop/web',
