@@ -51,6 +51,7 @@ describe('the table of costs', () => {
     ['takes the figures of a file that passed', {}, { [path]: [7, 2.3] }],
     ['ignores a run that failed', { tests: [{ state: 'failed' }] }, { [path]: [5, 1] }],
     ['ignores a file that ran twice', { tests: [{ state: 'flaky' }] }, { [path]: [5, 1] }],
+    ['ignores a run with a larger budget', { tier: 'properties' }, { [path]: [5, 1] }],
     ['drops a file that has become trivial', { seconds: 0.2 }, {}],
     ['omits a deleted file', { path: 'test/deleted.test.ts' }, { [path]: [5, 1] }],
   ])('%s', (_title, changed, expected) => {
