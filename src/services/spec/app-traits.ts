@@ -137,3 +137,13 @@ export function isSchedulerCheck(check: HealthCheck): boolean {
 export function hasDockerSemantics({ imageSemantics }: ImageSettings): boolean {
   return imageSemantics === 'docker';
 }
+
+/** Sockets, devices and the time zone, which files often mount without `:ro`. */
+const SYSTEM_PATH = /^\/(dev|proc|sys|run|var\/run|lib\/modules|etc\/localtime|etc\/timezone)(\/|$)|\.sock$/;
+
+/** Returns the host paths in which the workload's tasks can keep data. */
+export function dataHostPathsOf({ container }: Pick<AppSpec, 'container'>): readonly string[] {
+  return (container?.volumes ?? [])
+    .flatMap((volume) => ('hostPath' in volume && volume.mode === 'RW' ? volume.hostPath : []))
+    .filter((path) => path.startsWith('/') && !SYSTEM_PATH.test(path));
+}
