@@ -1,7 +1,9 @@
 /**
  * How the scheduler asks an agent to run its backup program as a task. See src/runtime/volumes/backup/DESIGN.md. Pure.
  */
+
 import type * as mesos from './gen/mesos.js';
+import type { DataVersion } from './volume-transfer.js';
 
 /** The environment variable that holds the `BackupPlan` as JSON. */
 export const BACKUP_PLAN_VARIABLE = 'MESOCTL_BACKUP_PLAN';
@@ -22,6 +24,7 @@ export interface BackupVolume {
   readonly name: string;
   /** An id that all copies of the same data share. A move changes `instance`, but not this id. */
   readonly lineage?: string | undefined;
+  readonly data?: DataVersion | undefined;
   /** When this copy became the current one of its lineage, in Unix ms. */
   readonly since?: number | undefined;
   /** The user of the volume's tasks, for mapping file owners. An empty name stands for the framework's user. */

@@ -21,6 +21,30 @@ export function parseMaxPause(text = '10s'): number | Rejection {
 
 export const TAR_MEDIA_TYPE = 'application/x-tar';
 
+/** Identifies the content of a volume, or of one instance's volumes. Exports, backups and imports carry it. */
+export interface DataVersion {
+  /** An id that is new for each volume that starts empty. */
+  readonly id: string;
+  /**
+   * Rises at each launch that can write, to at least the Unix time in ms. A number is therefore not used again after a
+   * return to older data.
+   */
+  readonly generation: number;
+}
+
+export interface ArchivedVersion extends DataVersion {
+  /** True if no task was using the volume, so that the archive has all writes of its generation. */
+  readonly isFinal?: true | undefined;
+}
+
+/** Returns the version in parsed JSON, or undefined if it is malformed. */
+export function readArchivedVersion(json: unknown): ArchivedVersion | undefined {
+  const { generation, id, isFinal } = (json ?? {}) as Record<string, unknown>;
+  if (typeof id !== 'string' || !/^[\w.:-]{1,200}$/.test(id) || typeof generation !== 'number') return undefined;
+  const isValid = Number.isInteger(generation) && generation >= 0 && generation < 2 ** 52;
+  return isValid ? { id, generation, isFinal: isFinal === true || undefined } : undefined;
+}
+
 export interface AgentVolume {
   readonly role: string;
   /** The persistence id. */

@@ -9,7 +9,7 @@ import { sh } from '../../base/text/shell-word.js';
 import { describeSystemError } from '../../runtime/util/system-error.js';
 import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import { instanceReference, type VolumeRow, volumeToJson } from '../../views/fields/services/volume-rows.js';
-import { TRANSFER_IDLE_TIMEOUT_MS, type VolumeImportResult } from '../../wire/volume-transfer.js';
+import { type ArchivedVersion, TRANSFER_IDLE_TIMEOUT_MS, type VolumeImportResult } from '../../wire/volume-transfer.js';
 import { type ImportTarget, withImportTarget } from './import-target.js';
 import { runTransfer } from './run-transfer.js';
 import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
@@ -64,17 +64,21 @@ export async function importArchive(
   archive: AsyncIterable<Buffer>,
   {
     agent,
+    data,
     finish,
     replace,
     signal,
-  }: Pick<ImportFlags, 'agent' | 'finish' | 'replace'> & { readonly signal: AbortSignal },
+  }: Pick<ImportFlags, 'agent' | 'finish' | 'replace'> & {
+    readonly signal: AbortSignal;
+    readonly data?: ArchivedVersion | undefined;
+  },
   catalog: VolumeCatalog,
 ) {
   const { result, target } = await withImportTarget({ reference, agent, signal }, catalog, async (target) => ({
     target,
     result: await target.agent.import(target.row, archive, { replace, signal }),
   }));
-  const { messages, row } = await handOverToApp(target, finish, catalog);
+  const { messages, row } = await handOverToApp(target, finish, data, catalog);
   return { messages, result, row, summary: describeImport(row, result) };
 }
 
@@ -82,6 +86,7 @@ export async function importArchive(
 async function handOverToApp(
   { replaced, row }: ImportTarget,
   finish: boolean,
+  data: ArchivedVersion | undefined,
   catalog: VolumeCatalog,
 ): Promise<{ readonly row: VolumeRow; readonly messages: readonly string[] }> {
   const { appId, instanceId } = row;
@@ -92,7 +97,7 @@ async function handOverToApp(
     (await catalog.ofApp(appId)).filter((one) => one.instanceId === instanceId && one.state !== 'orphaned');
   const others = (await readRows()).filter(({ id }) => id !== row.id).map(({ path }) => path);
   const isPartial = others.length > 0 && !finish;
-  const request = { instanceId, insteadOf: replaced?.instanceId, volume: row.name, isPartial };
+  const request = { instanceId, insteadOf: replaced?.instanceId, volume: row.name, isPartial, data };
   await catalog.callServices((services, signal) => services.finishImport(appId, request, signal));
   if (isPartial)
     return {

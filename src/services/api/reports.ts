@@ -237,6 +237,10 @@ export interface VolumeReport
   readonly mayBeOutdated?: true | undefined;
   /** For a volume that was moved or imported, the id that its backups share with those of its earlier copies. */
   readonly lineage?: string | undefined;
+  /** The version of the content. Undefined for an orphan, and from a scheduler before 0.4.0. */
+  readonly data?: ReservationStatus['data'];
+  /** True if an unfinished restore has yet to fill the volume. */
+  readonly isUnrestored?: true | undefined;
   /** The job that backs the volume up, and the start of its last successful run in Unix ms. */
   readonly backup?: { readonly jobId: string; readonly lastAt?: number | undefined } | undefined;
   /** The persistence id. */

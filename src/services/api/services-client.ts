@@ -4,6 +4,7 @@
  */
 
 import { isNotFound, MesoError } from '../../base/error.js';
+import type { ArchivedVersion } from '../../wire/volume-transfer.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import { absoluteId } from '../spec/app-id.js';
 import type { GroupSettings } from '../spec/apps/read-group.js';
@@ -251,6 +252,11 @@ export class ServicesClient {
     await this.#request({ path: `/mesoctl/v1/volumes/sizes${pathOf(id)}`, json: { size } }, signal);
   }
 
+  /** Keeps tasks off the volumes with these persistence ids until each is imported, or withdraws that. */
+  async markRestore(ids: readonly string[], isUnrestored: boolean, signal: AbortSignal): Promise<void> {
+    await this.#request({ path: '/mesoctl/v1/volumes/restores', json: { ids, isUnrestored } }, signal);
+  }
+
   /** Records that `volume` was imported. Unless `isPartial` is set, the volumes of `instanceId` then replace those of `insteadOf`. */
   async finishImport(
     id: string,
@@ -262,6 +268,7 @@ export class ServicesClient {
       readonly insteadOf: string | undefined;
       readonly volume: string;
       readonly isPartial: boolean;
+      readonly data: ArchivedVersion | undefined;
     },
     signal: AbortSignal,
   ): Promise<void> {

@@ -101,6 +101,7 @@ export function appIdsInChange(view: ServicesView, change: DefinitionChange): re
   if (change.type === 'apps') return change.apps.map(({ id }) => id);
   if (change.type === 'delete-orphan') return [appIdFromInstanceId(change.instanceId)];
   if (change.type === 'evacuate') return [];
+  if (change.type === 'mark-restore') return [...new Set(change.volumes.map(({ appId }) => appId))];
   if (change.type === 'kill') return [...new Set(change.instances.map(appIdFromInstanceId))];
   return change.type === 'cancel' ? (view.deployments.get(change.deploymentId)?.affectedApps ?? []) : [change.appId];
 }
@@ -205,6 +206,10 @@ class AppChecks {
           ...users.map((one) => permissions.whyNotRun(one)),
         ];
       }
+      case 'mark-restore':
+        return change.volumes.flatMap(({ appId, instanceId }) => [
+          ...this.#effectsOf({ type: 'finish-import', appId, instanceId }, ids),
+        ]);
       case 'evacuate':
         return [permissions.whyNotDrainAgents()];
       case 'reset-delay':

@@ -2,6 +2,8 @@
 
 import { FRAMEWORK_LABEL } from '../../../wire/app-reservations.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import type { DataVersion } from '../../../wire/volume-transfer.js';
+import { uuidOf } from './instance-id.js';
 import type { InstancePlacement } from './instances.js';
 
 export type ReservationState =
@@ -43,6 +45,10 @@ export interface Reservation {
    * a part, because the tasks and the executor exit separately.
    */
   readonly cpus?: number | undefined;
+  /** The version of the volumes' content. Read it with `dataVersionOf`. */
+  readonly data?: DataVersion | undefined;
+  /** Names of the volumes that an unfinished restore has yet to fill. No task starts on the reservation meanwhile. */
+  readonly unrestoredVolumes?: readonly string[] | undefined;
   /** True while an import is unfinished. No task starts on the reservation meanwhile. */
   readonly isImporting?: true | undefined;
   /** The instance whose data an unfinished import is moving here. */
@@ -111,6 +117,12 @@ export interface SharedVolumeStatus {
 /** Returns the shared volume of which the reservation is a copy, if any. */
 export function sharedVolumeIn({ appId = '' }: { readonly appId?: string | undefined }): string | undefined {
   return appId.includes(':') ? appId.slice(1) : undefined;
+}
+
+/** Returns the version of the reservation's content. A record that stores none is at generation 0. */
+export function dataVersionOf({ appId, data, instanceId, lineage }: Reservation): DataVersion {
+  // The lineage of a shared volume is its name, which a recreated volume also has.
+  return data ?? { id: (sharedVolumeIn({ appId }) ? undefined : lineage?.id) ?? uuidOf(instanceId), generation: 0 };
 }
 
 /** Whether the reservation is retained even if no app has its `appId`. */

@@ -19,7 +19,7 @@ import type { ServicesContext } from '../step/context.js';
 import { checkRoleShare } from '../validation/shared-limits.js';
 import { expectPause } from '../volumes/backups.js';
 import { isVolumeMounted, releaseReservation } from '../volumes/reservations.js';
-import { createReservation, deleteOrphan, finishImport, growVolume } from '../volumes/volume-requests.js';
+import { createReservation, deleteOrphan, finishImport, growVolume, markRestore } from '../volumes/volume-requests.js';
 import { changeApps } from './changes.js';
 import { buildAppRevertChanges, buildGroupRevertChanges } from './revert.js';
 import { addDueSecretUpdate } from './secret-updates.js';
@@ -42,6 +42,8 @@ export function handleChangeRequest(
       return createReservation(context, change);
     case 'finish-import':
       return finishImport(context, change);
+    case 'mark-restore':
+      return markRestore(context, change);
     case 'grow-volume':
       return growVolume(context, change);
     case 'expect-pause':

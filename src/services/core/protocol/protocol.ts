@@ -13,6 +13,7 @@ import type { Load } from '../../../wire/gen/mesoctl-usage.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { QuotaConfig } from '../../../wire/gen/quota.js';
 import type { OfferBudget } from '../../../wire/offer-budget.js';
+import type { ArchivedVersion } from '../../../wire/volume-transfer.js';
 import type { App, AppEvent, ChangeAuthorAndMessage, ConfigId, Rollout } from '../../api/records/apps.js';
 import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
@@ -265,6 +266,14 @@ type ServicesOperation =
       readonly volume?: string | undefined;
       /** If true, only records `volume`, because more volumes follow. */
       readonly isPartial?: boolean | undefined;
+      /** The version of the archive, if it has one. */
+      readonly data?: ArchivedVersion | undefined;
+    }
+  /** Marks all targets of a restore until each is imported, or withdraws the marks. */
+  | {
+      readonly type: 'mark-restore';
+      readonly volumes: readonly { readonly appId: string; readonly instanceId: string; readonly name: string }[];
+      readonly isUnrestored: boolean;
     }
   /** Enlarges a shared volume to `size` MB, without a release. */
   | { readonly type: 'grow-volume'; readonly appId: string; readonly size: number }

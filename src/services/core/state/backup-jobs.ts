@@ -14,7 +14,12 @@ import {
 } from '../../../wire/backup-task.js';
 import { parseMaxPause } from '../../../wire/volume-transfer.js';
 import { uuidOf } from '../../api/records/instance-id.js';
-import { type Reservation, type ReservationStatus, sharedVolumeIn } from '../../api/records/reservations.js';
+import {
+  dataVersionOf,
+  type Reservation,
+  type ReservationStatus,
+  sharedVolumeIn,
+} from '../../api/records/reservations.js';
 import { AGENT_ID_FIELD } from '../../placement/field-value.js';
 import { jobIdOfName } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -144,7 +149,16 @@ function toBackupVolume(
     'pod' in owner && owner.pod
       ? undefined
       : { name: hostUsersOf(owner)[0] ?? '', isContainerRoot: hasDockerSemantics(owner) };
-  return { id, app: appId.slice(1), instance: uuidOf(instanceId).slice(0, 8), name, lineage, since, user };
+  return {
+    id,
+    app: appId.slice(1),
+    instance: uuidOf(instanceId).slice(0, 8),
+    name,
+    lineage,
+    data: dataVersionOf(reservation),
+    since,
+    user,
+  };
 }
 
 function hostUsersOf(workload: AppSpec | RunSpec): readonly (string | undefined)[] {

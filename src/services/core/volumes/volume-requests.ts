@@ -222,6 +222,32 @@ function reserveSharedCopy(context: ServicesContext, reservation: Reservation, o
   return [];
 }
 
+export function markRestore(
+  context: ServicesContext,
+  { isUnrestored, volumes }: Request<'mark-restore'>,
+): AppChangeResult {
+  for (const { appId, instanceId } of volumes) {
+    const reservation = context.state.reservations.get(instanceId);
+    if (reservation?.appId !== appId) return { type: 'unknown', what: `${appId} has no such volumes` };
+    const hasTask = (context.state.instance(instanceId)?.phase ?? 'waiting') !== 'waiting';
+    if (isUnrestored && reservation.state === 'created' && (hasTask || isVolumeMounted(context, reservation)))
+      return refuse(
+        `cannot restore ${appId.slice(1)}: a task may be using it. Stop its project, or scale its app to 0`,
+      );
+  }
+  for (const { instanceId, name } of volumes) setUnrestored(context, instanceId, name, isUnrestored);
+  return DONE;
+}
+
+function setUnrestored(context: ServicesContext, instanceId: string, name: string, isUnrestored: boolean): void {
+  const reservation = context.state.reservations.get(instanceId);
+  const before = reservation?.unrestoredVolumes ?? [];
+  if (reservation === undefined || before.includes(name) === isUnrestored) return;
+  const names = isUnrestored ? [...before, name] : before.filter((one) => one !== name);
+  putReservation(context, { ...reservation, unrestoredVolumes: names.length > 0 ? names : undefined });
+  requestNewOffers(context, reservation.appId);
+}
+
 export function finishImport(
   context: ServicesContext,
   { appId, insteadOf: named, instanceId, isPartial, volume }: Request<'finish-import'>,

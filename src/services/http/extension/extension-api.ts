@@ -34,6 +34,7 @@ import {
   finishImport,
   growVolume,
   listVolumes,
+  markRestore,
 } from './volumes.js';
 
 const ACTIONS = ['promote', 'pause', 'resume', 'abort'] as const;
@@ -49,6 +50,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^volumes$/, { get: listVolumes }],
   [/^volumes\/reservations\/(.+)$/, { post: createReservation, delete: deleteReservation }],
   [/^volumes\/imports\/(.+)$/, { post: finishImport }],
+  [/^volumes\/restores$/, { post: markRestore }],
   [/^volumes\/pauses\/(.+)$/, { post: expectPause }],
   [/^volumes\/sizes\/(.+)$/, { post: growVolume }],
   [/^volumes\/orphans\/([^/]+)\/([^/]+)$/, { delete: deleteOrphan }],

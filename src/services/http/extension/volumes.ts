@@ -1,8 +1,8 @@
 /** The routes below `/mesoctl/v1/volumes`. Volume data never passes through the scheduler; clients transfer it with the agents. */
 
 import { isRejection } from '../../../base/rejection.js';
-import { parseMaxPause } from '../../../wire/volume-transfer.js';
-import { outlivesApp, type ReservationStatus, sharedVolumeIn } from '../../api/records/reservations.js';
+import { parseMaxPause, readArchivedVersion } from '../../../wire/volume-transfer.js';
+import { dataVersionOf, outlivesApp, type ReservationStatus, sharedVolumeIn } from '../../api/records/reservations.js';
 import type { VolumeReport, VolumesReport } from '../../api/reports.js';
 import type { ServicesView } from '../../core/model/view.js';
 import type { ServicesChange } from '../../core/protocol/protocol.js';
@@ -82,8 +82,10 @@ function describeReservation(
     insteadOf,
     isKept,
     lineage: reservation.lineage?.id,
+    data: dataVersionOf(reservation),
     mayBeOutdated: (reservation.restoreHold?.otherCopies.length ?? 0) > 0 || undefined,
   };
+  const named = (name: string) => ({ name, isUnrestored: reservation.unrestoredVolumes?.includes(name) || undefined });
   const shared = sharedVolumeIn(reservation);
   if (shared !== undefined) {
     const { name } = splitSharedVolume(shared);
@@ -93,7 +95,7 @@ function describeReservation(
     if (wantedSize > (size ?? 0)) common.reason ??= view.sharedVolumeOf(shared).shortage;
     return id === undefined
       ? []
-      : [{ ...common, id, name, path: name, size, state, owner: ownerOf(view, shared, role) }];
+      : [{ ...common, id, ...named(name), path: name, size, state, owner: ownerOf(view, shared, role) }];
   }
   // Merge both lists, because `place.volumes` lacks the volumes that were added since the last task started.
   const names = new Map(
@@ -103,7 +105,7 @@ function describeReservation(
   return Array.from(names, ([id, name]) => {
     const defined = spec && persistentVolumesOf(spec).find(({ containerPath }) => containerPath === name);
     const size = reservation.volumes?.find((volume) => volume.id === id)?.size ?? defined?.persistent.size;
-    return { ...common, id, name, path: spec === undefined ? name : volumeMountPathOf(spec, name), size };
+    return { ...common, id, ...named(name), path: spec === undefined ? name : volumeMountPathOf(spec, name), size };
   });
 }
 
@@ -143,18 +145,43 @@ function stateOf(
 
 /** Reserves empty volumes for an import on a chosen agent. */
 export async function createReservation(request: ApiRequest, id: string): Promise<Reply> {
-  const fields = await readStrings(request, 'agentId', 'insteadOf');
+  const fields = readStrings(await request.readFields(), 'agentId', 'insteadOf');
   if (isErrorReply(fields)) return fields;
   const [agentId, insteadOf] = fields;
   return changeApp(request, { type: 'create-reservation', appId: absoluteId(id), agentId, insteadOf });
 }
 
 export async function finishImport(request: ApiRequest, id: string): Promise<Reply> {
-  const fields = await readStrings(request, 'instanceId', 'insteadOf', 'volume');
+  const body = await request.readFields();
+  if (isErrorReply(body)) return body;
+  const data = readArchivedVersion(body.data);
+  if (body.data !== undefined && data === undefined)
+    return new ErrorReply(422, '"data" must have the "id" and "generation" of a volume');
+  const fields = readStrings(body, 'instanceId', 'insteadOf', 'volume');
   if (isErrorReply(fields)) return fields;
   const [instanceId, insteadOf, volume] = fields;
   const isPartial = request.flag('partial');
-  return changeApp(request, { type: 'finish-import', appId: absoluteId(id), instanceId, insteadOf, volume, isPartial });
+  return changeApp(request, {
+    type: 'finish-import',
+    appId: absoluteId(id),
+    instanceId,
+    insteadOf,
+    volume,
+    isPartial,
+    data,
+  });
+}
+
+export async function markRestore(request: ApiRequest): Promise<Reply> {
+  const fields = await request.readFields();
+  if (isErrorReply(fields)) return fields;
+  const { ids, isUnrestored } = fields;
+  if (!Array.isArray(ids) || ids.length === 0 || typeof isUnrestored !== 'boolean')
+    return new ErrorReply(422, '"ids" must list persistence ids, and "isUnrestored" must be a boolean');
+  const wanted = new Set(ids);
+  const volumes = (await collectVolumes(request)).filter(({ id, isKept }) => wanted.has(id) && isKept !== true);
+  if (volumes.length < wanted.size) return new ErrorReply(404, 'No app or project has all of these volumes');
+  return change(request, () => ({ type: 'mark-restore', volumes, isUnrestored }));
 }
 
 export async function growVolume(request: ApiRequest, id: string): Promise<Reply> {
@@ -167,7 +194,7 @@ export async function growVolume(request: ApiRequest, id: string): Promise<Reply
 }
 
 export async function expectPause(request: ApiRequest, id: string): Promise<Reply> {
-  const fields = await readStrings(request, 'maxPause');
+  const fields = readStrings(await request.readFields(), 'maxPause');
   if (isErrorReply(fields)) return fields;
   const maxPauseMs = parseMaxPause(fields[0]);
   if (isRejection(maxPauseMs)) return new ErrorReply(422, `"maxPause" ${maxPauseMs.message}`);
@@ -209,12 +236,11 @@ function changeApp(request: ApiRequest, planned: ServicesChange & { readonly app
   });
 }
 
-async function readStrings(
-  request: ApiRequest,
+function readStrings(
+  fields: Readonly<Record<string, unknown>> | ErrorReply,
   required: string,
   ...optional: readonly string[]
-): Promise<readonly [string, ...(string | undefined)[]] | ErrorReply> {
-  const fields = await request.readFields();
+): readonly [string, ...(string | undefined)[]] | ErrorReply {
   if (isErrorReply(fields)) return fields;
   const first = fields[required];
   if (typeof first !== 'string') return new ErrorReply(422, `"${required}" must be a string`);
