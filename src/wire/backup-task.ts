@@ -3,7 +3,7 @@
  */
 
 import type * as mesos from './gen/mesos.js';
-import type { DataVersion } from './volume-transfer.js';
+import type { ArchivedVersion } from './volume-transfer.js';
 
 /** The environment variable that holds the `BackupPlan` as JSON. */
 export const BACKUP_PLAN_VARIABLE = 'MESOCTL_BACKUP_PLAN';
@@ -24,7 +24,8 @@ export interface BackupVolume {
   readonly name: string;
   /** An id that all copies of the same data share. A move changes `instance`, but not this id. */
   readonly lineage?: string | undefined;
-  readonly data?: DataVersion | undefined;
+  /** The version when the job was last built. Unless it is final, a task may have raised the generation since. */
+  readonly data?: ArchivedVersion | undefined;
   /** When this copy became the current one of its lineage, in Unix ms. */
   readonly since?: number | undefined;
   /** The user of the volume's tasks, for mapping file owners. An empty name stands for the framework's user. */
@@ -36,6 +37,12 @@ export interface BackupPlan {
   readonly volumes: readonly BackupVolume[];
   /** The lineages that these volumes may have replaced. Undefined if they are unknown, as in a rebuilt cluster. */
   readonly predecessors?: readonly string[] | undefined;
+  /** The framework id of the cluster's scheduler. */
+  readonly cluster?: string | undefined;
+  /** The position of an app's instance in the order in which the instances start, from 0. */
+  readonly rank?: number | undefined;
+  /** The writable mounts of the app or project that no backup covers, as `SERVICE:PATH`. */
+  readonly uncovered?: readonly string[] | undefined;
   readonly maxPauseMs: number;
   /** The number of backups to keep for each period in `KEEP_PERIODS`. */
   readonly keep?: Readonly<Record<string, number | undefined>> | undefined;

@@ -48,6 +48,7 @@ backup: "[Backs up](docs/backups.md) the persistent volumes. A change restarts n
 backup.secret: The secret with restic's settings.
 backup.cron: When backups run, as a cron expression.
 backup.max_pause: The longest pause of the tasks. The default is `10s`.
+backup.exclude: The volumes, host paths and mounts (`SERVICE:PATH`) that need no backup.
 backup.keep: The backups that stay. The default is all.
 keep.last: The number of newest backups.
 keep.hourly: &keep The number of such periods whose last backup stays.

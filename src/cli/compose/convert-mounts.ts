@@ -89,6 +89,14 @@ export class MountConverter {
     return { volumes: Object.fromEntries(volumes), files: Object.fromEntries(files) };
   }
 
+  /** Translates a source as the file writes it to its writable mounts as `SERVICE:PATH`, unless it is a volume's name. */
+  labelsOf(source: string): readonly string[] {
+    const labels = [...this.#mounts].flatMap(([{ key }, mounts]) =>
+      mounts.flatMap((one) => (one.source === source && !one.read_only ? `${key}:${one.target}` : [])),
+    );
+    return labels.length === 0 || this.volumes.has(source) ? [source] : labels;
+  }
+
   get #statelessRemedy(): string {
     return this.#project.options.hasEarlierRules
       ? 'the rules of 0.2.0 create no volume for it, so use a named volume'

@@ -46,7 +46,12 @@ export function convertProject(project: Project, role: string | undefined, root:
   for (const key of Object.keys(project.overrides).filter((one) => !PROJECT_OVERRIDES.includes(one)))
     root.at(EXTENSION_KEY, key).fail(`not supported at the top level, which takes ${PROJECT_OVERRIDES.join(', ')}`);
   const own = merge(withoutEmpty({ kind: 'project', name: project.name, role, volumes }), project.overrides) as Json;
-  const document: Json = { ...own, services };
+  const exclude = valueAt(own, ['backup', 'exclude']);
+  const backup = Array.isArray(exclude) && {
+    ...(own.backup as Json),
+    exclude: exclude.flatMap((one) => mounts.labelsOf(one)),
+  };
+  const document: Json = { ...own, ...(backup && { backup }), services };
   const sourceOf = (at: FieldPath): FieldPath => {
     const [section, name = '', ...rest] = at;
     const context = section === 'services' ? contexts.get(String(name)) : undefined;

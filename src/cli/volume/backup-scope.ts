@@ -5,7 +5,12 @@ import { describeSystemError } from '../../runtime/util/system-error.js';
 import { Restic } from '../../runtime/volumes/backup/restic.js';
 import { readResticSettings } from '../../runtime/volumes/backup/restic-settings.js';
 import { parseSecretReference, type SecretReference } from '../../security/secrets/secret-rules.js';
-import { type AppSpec, persistentVolumesOf, volumeMountPathOf } from '../../services/api/definitions.js';
+import {
+  type AppSpec,
+  backupMountsOf,
+  persistentVolumesOf,
+  warnOfUncoveredMounts,
+} from '../../services/api/definitions.js';
 import type { ProjectDocument } from '../../services/api/documents.js';
 import { findAppAndInstance } from '../../views/fields/services/app-name.js';
 import { toVolumeRows, type VolumeRow } from '../../views/fields/services/volume-rows.js';
@@ -37,6 +42,12 @@ export interface BackupScope {
   readonly role: string | undefined;
   readonly secret: string | undefined;
   readonly owners: readonly VolumeOwner[];
+  /** The framework id of the cluster's scheduler. */
+  readonly cluster?: string | undefined;
+  /** The volumes that the services of the whole project mount, selected or not. Undefined outside a project. */
+  readonly mounted?: readonly { readonly app: string; readonly name: string }[] | undefined;
+  /** Warnings about the writable mounts that no backup covers. */
+  readonly uncovered?: readonly string[];
 }
 
 /** Resolves `PROJECT[:VOLUME]` or `APP[/INSTANCE][:PATH]` to volumes. An app includes the shared volumes it mounts. */
@@ -46,7 +57,8 @@ export async function resolveBackupScope(
 ): Promise<BackupScope> {
   const { path, target } = splitVolumeReference(reference);
   const apps = await catalog.callServices((services, signal) => services.apps(signal));
-  const all = toVolumeRows((await catalog.callServices((services, signal) => services.volumes(signal))).volumes);
+  const report = await catalog.callServices((services, signal) => services.volumes(signal));
+  const all = toVolumeRows(report.volumes);
   const projects = await catalog.callServices((services, signal) => services.projects(signal));
   const isProject = (name: string) => projects.some((one) => one.name === name);
   const { app, instance } = isProject(target.replace(/^\//, '')) ? {} : findAppAndInstance(apps, target);
@@ -57,13 +69,26 @@ export async function resolveBackupScope(
     : undefined;
   const project = resource?.definition as ProjectDocument | undefined;
   const rowsOf = (name: string | undefined) => all.filter(({ appId }) => appId === `/${name}`);
-  const mounts = app
-    ? (app.spec.sharedVolumes ?? []).map(({ containerPath, volume }) => ({
-        name: volume.slice(group.length + 1),
-        path: containerPath,
-      }))
-    : Object.keys(project?.volumes ?? {}).map((name) => ({ name, path: name }));
-  const shared = [...new Set(mounts.filter((one) => hasPath(one, path)).map(({ name }) => name))]
+  const serviceOf = (id: string) =>
+    id.startsWith(`/${group}/`) ? project?.services[id.slice(group.length + 2)] : undefined;
+  const jobIds = Object.entries(project?.services ?? {}).flatMap(([name, { kind }]) =>
+    kind === 'job' ? `${group}.${name}` : [],
+  );
+  const jobs = jobIds.length === 0 ? [] : await catalog.callServices((services, signal) => services.jobs(signal));
+  const deployed = [...apps.filter(({ id }) => serviceOf(id)), ...jobs.filter(({ spec }) => jobIds.includes(spec.id))];
+  const selected = app ? [app] : deployed;
+  const settings = app?.spec.backup ?? project?.backup;
+  const mountsOf = (services: typeof deployed) =>
+    services
+      .flatMap(({ spec }) => backupMountsOf(spec, settings))
+      .flatMap(({ app, ...mount }) => (app === undefined ? [] : { app, ...mount }));
+  // An excluded volume can still be named, to restore an earlier backup.
+  const mounts = mountsOf(selected).filter((one) => (path === undefined ? !one.isExcluded : hasPath(one, path)));
+  // A project also has the volume that is named, and those that only the instances of an unfinished update still mount.
+  const others = all.filter(
+    (row) => !app && row.appId === `/${group}:${row.name}` && (path ? row.name === path : row.backup),
+  );
+  const shared = [...new Set([...mounts.filter((one) => one.app.includes(':')), ...others].map(({ name }) => name))]
     .map((name) => ({
       app: `${group}:${name}`,
       volumeNames: [name],
@@ -73,13 +98,9 @@ export async function resolveBackupScope(
       instances: 1,
     }))
     .filter(({ rows }) => rows.length > 0);
-  const serviceOf = (id: string) =>
-    id.startsWith(`/${group}/`) ? project?.services[id.slice(group.length + 2)] : undefined;
   const ownerOf = (spec: AppSpec): VolumeOwner => ({
     app: spec.id.slice(1),
-    volumeNames: persistentVolumesOf(spec).flatMap(({ containerPath: name }) =>
-      hasPath({ name, path: volumeMountPathOf(spec, name) }, path) ? name : [],
-    ),
+    volumeNames: mounts.flatMap((one) => (one.app === spec.id.slice(1) ? one.name : [])),
     rows: rowsOf(spec.id.slice(1)).filter((row) => isOfInstance(row, instance)),
     instances:
       instance === undefined ? Number((serviceOf(spec.id) as { instances?: unknown } | undefined)?.instances) || 1 : 0,
@@ -87,17 +108,19 @@ export async function resolveBackupScope(
     hasOneVolume: persistentVolumesOf(spec).length === 1,
     agentId: rowsOf(spec.sharedVolumes?.[0]?.volume).find(isCurrent)?.agentId,
   });
-  const own = (app ? [app] : apps.filter(({ id }) => serviceOf(id))).map(({ spec }) => ownerOf(spec));
+  const own = selected.flatMap(({ spec }) => ('run' in spec ? [] : ownerOf(spec)));
+  const uncovered = selected.flatMap(({ spec }) => warnOfUncoveredMounts(spec, settings));
   const owners = [
     ...shared,
     ...own.filter(({ rows, instances, volumeNames }) => volumeNames.length > 0 && rows.length + instances > 0),
   ];
   if (owners.length === 0)
-    throw new MesoError('NOT_FOUND', `no persistent volume matches "${reference}"`, {
+    throw new MesoError('NOT_FOUND', [`no persistent volume matches "${reference}"`, ...uncovered].join('; '), {
       suggestions: ['mesoctl volume list'],
     });
   const name = (path !== undefined && shared[0]?.app) || base;
-  return { name, owners, role: app?.spec.role ?? project?.role, secret: (app?.spec.backup ?? project?.backup)?.secret };
+  const [role, mounted] = [app?.spec.role ?? project?.role, project && mountsOf(deployed)];
+  return { name, owners, role, secret: settings?.secret, cluster: report.frameworkId, mounted, uncovered };
 }
 
 export function noBackupKeyError({ name }: BackupScope, alternative = ''): MesoError {

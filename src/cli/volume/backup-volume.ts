@@ -23,7 +23,8 @@ export function backUpVolumes(reference: string, flags: JobRunFlags & { readonly
       callServices: (request) => send(session, (signal) => request(services, signal)),
     });
     if (scope.secret === undefined) throw noBackupKeyError(scope);
-    const rows = scope.owners.flatMap((owner) => owner.rows);
+    const rows = scope.owners.flatMap((owner) => owner.rows.filter(({ name }) => owner.volumeNames.includes(name)));
+    for (const warning of scope.uncovered ?? []) console.printMessage(`Warning: ${warning}.`);
     const held = findHeldVolume(rows);
     if (held !== undefined)
       throw new MesoError(
@@ -31,8 +32,15 @@ export function backUpVolumes(reference: string, flags: JobRunFlags & { readonly
         `cannot back up ${held.reference}: after the snapshot restore, another copy may have newer data. Export that copy, and then import or delete it`,
         { suggestions: ['mesoctl volume list'] },
       );
+    if (rows.some((row) => row.isUnrestored && isCurrent(row)))
+      throw new MesoError('REFUSED', `cannot back up ${scope.name}: its restore is unfinished`, {
+        suggestions: [sh`mesoctl volume restore ${reference} --replace`],
+      });
     const jobs = new Set(rows.flatMap(({ backup }) => backup?.jobId ?? []));
-    if (jobs.size === 0) throw new MesoError('NOT_FOUND', `${scope.name} has no volume with data to back up`);
+    if (jobs.size === 0)
+      throw new MesoError('NOT_FOUND', `${scope.name} has no volume with data to back up`, {
+        suggestions: ['mesoctl volume list'],
+      });
     for (const row of rows.filter((one) => isCurrent(one) && one.backup === undefined))
       console.printMessage(`Warning: ${row.reference} (${row.state}) has no backup job, and is not backed up.`);
     let failure = 0;

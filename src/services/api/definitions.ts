@@ -30,6 +30,7 @@ export {
   persistentVolumesOf,
   volumeMountPathOf,
 } from '../spec/app-traits.js';
+export { backupMountsOf, warnOfUncoveredMounts } from '../spec/backup-coverage.js';
 export type { FileMap, FileSpec, SecretDeclarations } from '../spec/common-spec.js';
 export { isDeepEqual } from '../spec/configuration.js';
 export { describeDockerEngineRequirement, dockerEngineOnlyFields } from '../spec/images/docker-requirements.js';

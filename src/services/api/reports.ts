@@ -241,7 +241,9 @@ export interface VolumeReport
   readonly data?: ReservationStatus['data'];
   /** True if an unfinished restore has yet to fill the volume. */
   readonly isUnrestored?: true | undefined;
-  /** The job that backs the volume up, and the start of its last successful run in Unix ms. */
+  /** Set for a spare on which its app would not start again: whether it is older than a copy that the app would use. */
+  readonly surplus?: 'older' | 'newer' | undefined;
+  /** The job that backs the volume up, and the start of the last run that saved it, in Unix ms. */
   readonly backup?: { readonly jobId: string; readonly lastAt?: number | undefined } | undefined;
   /** The persistence id. */
   readonly id: string;

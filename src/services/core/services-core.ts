@@ -79,6 +79,9 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
     // Retry refused backup jobs after any request, which may have removed the cause of the refusal.
     context.state.haveBackupInputsChanged ||=
       context.state.backupRefusals.size > 0 && events.some(({ kind }) => kind === 'request' || kind === 'job-request');
+    context.state.haveBackupInputsChanged ||= context.state.stoppingWithBackup.some(
+      (id) => context.state.instancesOf(id).size === 0,
+    );
     if (context.state.haveBackupInputsChanged || events.some(({ kind }) => kind === 'teams' || kind === 'connected'))
       reconcileBackupJobs(context);
     context.state.haveBackupInputsChanged = false;

@@ -6,6 +6,7 @@ import type { AppSpec } from '../spec/app-spec.js';
 import type { ReadAppOptions } from '../spec/apps/read-app.js';
 import { readAppOrPod } from '../spec/apps/read-pod.js';
 import { withoutShortPortLabels } from '../spec/apps/short-forms.js';
+import { warnOfUncoveredMounts } from '../spec/backup-coverage.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { isNativeDocument } from '../spec/native/parse-document.js';
 import { readNativeDocument } from '../spec/native/read-document.js';
@@ -30,7 +31,7 @@ export function planApp(definition: Definition, state: PlanState): PlannedApp | 
   const { hasChanges, text: summary } = describeChange(before, spec);
   const change = hasChanges ? changeOf(before, spec) : 'none';
   const restarts = change === 'retry' ? (before?.outdated ?? 0) > 0 : change === 'restart' && before?.wanted !== 0;
-  const warnings = [...fileEncodingWarnings(before?.spec, spec)];
+  const warnings = [...fileEncodingWarnings(before?.spec, spec), ...warnOfUncoveredMounts(spec, spec.backup)];
   return { kind: 'app', definition, spec, before, change, restarts, summary, warnings };
 }
 

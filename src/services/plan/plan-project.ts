@@ -5,6 +5,7 @@ import { invalidFieldsError } from '../api/invalid-fields.js';
 import type { Release } from '../api/records/projects.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { hasPrivatePorts, isPrivatePort, PRIVATE_PORT_LABEL } from '../spec/app-traits.js';
+import { validateBackupExclusions, warnOfUncoveredMounts } from '../spec/backup-coverage.js';
 import { isDeepEqual } from '../spec/configuration.js';
 import { digestOf, type ImageDigests } from '../spec/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
@@ -122,9 +123,17 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
   const others = Object.keys(current?.services ?? {}).filter(
     (name) => !Object.hasOwn(document.services, name) && !keep.includes(name),
   );
+  const kept = Object.entries(current?.services ?? {}).flatMap(([name, service]) =>
+    Object.hasOwn(document.services, name) || (prune && others.includes(name)) ? [] : service,
+  );
+  const deployed = [...objects, ...kept].map(({ spec }) => spec);
+  const unmatched = prefixWarningPaths(at, validateBackupExclusions(deployed, document.backup));
+  // An exclusion may belong to a service of an inactive profile, whose mounts are unknown until it is deployed.
+  if (unmatched.length > 0 && keep.every((name) => current?.services[name])) throw invalidFieldsError(unmatched);
+  const uncovered = deployed.flatMap((spec) => warnOfUncoveredMounts(spec, document.backup));
   return {
     objects,
-    warnings,
+    warnings: [...warnings, ...unmatched, ...uncovered.map((why) => ({ at: [...at, 'backup'], why }))],
     spec: toProjectSpec(document, Object.fromEntries(steps.map(({ entry, service }) => [entry.name, service]))),
     services: steps.map(({ entry }) => entry),
     images: steps.map(({ images }) => images),

@@ -141,9 +141,13 @@ export function hasDockerSemantics({ imageSemantics }: ImageSettings): boolean {
 /** Sockets, devices and the time zone, which files often mount without `:ro`. */
 const SYSTEM_PATH = /^\/(dev|proc|sys|run|var\/run|lib\/modules|etc\/localtime|etc\/timezone)(\/|$)|\.sock$/;
 
+export function isDataHostPath(path: string): boolean {
+  return path.startsWith('/') && !SYSTEM_PATH.test(path);
+}
+
 /** Returns the host paths in which the workload's tasks can keep data. */
 export function dataHostPathsOf({ container }: Pick<AppSpec, 'container'>): readonly string[] {
   return (container?.volumes ?? [])
     .flatMap((volume) => ('hostPath' in volume && volume.mode === 'RW' ? volume.hostPath : []))
-    .filter((path) => path.startsWith('/') && !SYSTEM_PATH.test(path));
+    .filter(isDataHostPath);
 }

@@ -64,4 +64,6 @@ export interface BackupSettings {
   readonly timezone?: string | undefined;
   readonly keep?: Readonly<Record<string, number | undefined>> | undefined;
   readonly max_pause?: string | undefined;
+  /** The names of volumes, host paths, and mounts as `SERVICE:PATH`, that need no backup. */
+  readonly exclude?: readonly string[] | undefined;
 }

@@ -40,6 +40,8 @@ function explainProblem({ problem, spec, verdict }: AppReport): WhyExplanation |
         text: 'Finish the deployment, or abort it.',
         commands: [sh`mesoctl app resume ${name}`, sh`mesoctl app abort ${name}`],
       });
+    case 'backup-missing':
+      return toEvidence(summary, { text: 'Back up that data, or exclude it.', commands: ['mesoctl volume list'] });
     case 'unplaced':
     case 'secret-outdated':
     case 'secret-unavailable':

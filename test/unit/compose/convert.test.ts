@@ -453,6 +453,14 @@ test.each([
   expect((await convertFile(file)).notes).toEqual(texts.map((text) => expect.stringContaining(text)));
 });
 
+test('backup.exclude takes the sources of mounts as the file writes them', async () => {
+  const { document } = await convert(`
+services: {db: {image: db, volumes: ["pg:/pg", "./data:/local", "cache:/cache"]}}
+volumes: {cache: , pg: {driver_opts: {type: none, o: bind, device: /srv/pg}}}
+x-mesoctl: {backup: {secret: a, exclude: [pg, ./data, cache]}}`);
+  expect(document).toMatchObject({ backup: { exclude: ['db:/pg', 'db:/local', 'cache'] } });
+});
+
 test('x-mesoctl takes an autoscaling range, whose updates replace one instance at a time at any count', async () => {
   const converted = await web('deploy: {replicas: 3}, x-mesoctl: {instances: {min: 1, max: 10, cpu: 70%}}');
   expect(converted.services.web).toMatchObject({ instances: { min: 1, max: 10, cpu: '70%' }, ...rollout('90%', '0%') });

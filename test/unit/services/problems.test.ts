@@ -77,6 +77,7 @@ function viewOf({
     agents: new Map(),
     projects: new Map(),
     backupRefusals: new Map(),
+    backupGaps: new Map(),
     secrets: new SecretCatalog(),
     usage: new Map([['/web', { cpus: 0.25, mem_mb: 2 }]]),
     versionsOf: () => [app],

@@ -42,8 +42,10 @@ const services = {
   projects: async () => [{ name: 'shop' }],
   native: { project: async () => ({ definition }) },
 };
-const resolve = (reference: string) =>
-  resolveBackupScope(reference, { callServices: (call) => call(services as never, new AbortController().signal) });
+const resolve = (reference: string, more = {}) =>
+  resolveBackupScope(reference, {
+    callServices: (call) => call({ ...services, ...more } as never, new AbortController().signal),
+  });
 
 const FILES = { app: 'shop:files', volumeNames: ['files'], instances: 1, hasOneVolume: true };
 const DB = { app: 'shop/db', volumeNames: ['data', 'wal'], instances: 2, hasOneVolume: false, allRows: [{}, {}] };
@@ -69,4 +71,19 @@ it('an app outside a project has its own role and secret, and gets one instance'
 
 it.each(['stateless', 'shop:unused', 'shop/db:other', 'shop/db/f'])('%s matches no volume', async (reference) => {
   await expect(resolve(reference)).rejects.toThrow(`no persistent volume matches "${reference}"`);
+});
+
+const defining = (keys: object) => ({ native: { project: async () => ({ definition: { ...definition, ...keys } }) } });
+
+it('selects a volume that an app or job mounts, although the latest release does not declare it', async () => {
+  expect((await resolve('shop', defining({ volumes: {} }))).owners).toMatchObject([FILES, DB, WEB]);
+  const jobs = async () => [{ spec: { id: 'shop.seed', run: { sharedVolumes } } }];
+  const ofJob = defining({ volumes: {}, services: { seed: { kind: 'job' } } });
+  expect((await resolve('shop', { ...ofJob, jobs })).owners).toMatchObject([FILES]);
+});
+
+it('selects an excluded volume only by its name', async () => {
+  const excluding = defining({ backup: { exclude: ['files', 'db:/var/wal'] } });
+  expect((await resolve('shop', excluding)).owners).toMatchObject([{ ...DB, volumeNames: ['data'] }, WEB]);
+  expect((await resolve('shop:files', excluding)).owners).toMatchObject([FILES]);
 });

@@ -50,6 +50,8 @@ export const SEVERITIES = {
   'rolled-back': 'waiting',
   /** A job skips its scheduled runs because an earlier run has not ended. */
   'run-skipped': 'waiting',
+  /** Despite `backup`, an app or job has a mount that no backup can cover, or a volume without a backup so far. */
+  'backup-missing': 'waiting',
   /** A reservation or a volume belongs to no app, and is retained until an operator deletes it. */
   orphaned: 'waiting',
 } as const;

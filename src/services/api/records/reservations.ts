@@ -2,7 +2,7 @@
 
 import { FRAMEWORK_LABEL } from '../../../wire/app-reservations.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import type { DataVersion } from '../../../wire/volume-transfer.js';
+import type { ArchivedVersion, DataVersion } from '../../../wire/volume-transfer.js';
 import { uuidOf } from './instance-id.js';
 import type { InstancePlacement } from './instances.js';
 
@@ -49,6 +49,10 @@ export interface Reservation {
   readonly data?: DataVersion | undefined;
   /** Names of the volumes that an unfinished restore has yet to fill. No task starts on the reservation meanwhile. */
   readonly unrestoredVolumes?: readonly string[] | undefined;
+  /** The last successful backup: its start in Unix ms, and the persistence ids and the version that it saved. */
+  readonly lastBackup?:
+    | { readonly at: number; readonly volumes: readonly string[]; readonly data: ArchivedVersion }
+    | undefined;
   /** True while an import is unfinished. No task starts on the reservation meanwhile. */
   readonly isImporting?: true | undefined;
   /** The instance whose data an unfinished import is moving here. */

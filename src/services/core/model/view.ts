@@ -48,6 +48,8 @@ export interface ServicesView {
   readonly teams: Teams;
   /** Why a backup job could not be stored, by the name of each app or shared volume that it covers. */
   readonly backupRefusals: ReadonlyMap<string, string>;
+  /** For the id of each app and job to which `backup` applies, what lacks a backup and how to fix that. */
+  readonly backupGaps: ReadonlyMap<string, ReadonlySet<string>>;
   /** The latest measurements, by app or job id. A workload without a measured task has no entry. */
   readonly usage: ReadonlyMap<string, Load>;
   /** Returns the app's instances by id, in creation order. */

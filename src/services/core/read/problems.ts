@@ -69,7 +69,8 @@ export function appStatusOf(view: ServicesView, app: App, now: number): AppStatu
     diagnoseCapacity(snapshot) ??
     diagnoseDeployment(snapshot) ??
     diagnoseRefusedBackup(snapshot) ??
-    diagnoseWarnings(snapshot);
+    diagnoseWarnings(snapshot) ??
+    diagnoseMissingBackup(view.backupGaps, app);
   const state = deployments.length > 0 || isRolloutActive(rollout) ? 'deploying' : steadyStateOf(snapshot);
   return {
     verdict,
@@ -172,6 +173,12 @@ function diagnoseRefusedBackup({ app, view }: AppSnapshot): Diagnosis | undefine
   return { code: 'backup-stale', summary: 'has a backup job that was refused', cause, since: Date.parse(app.version) };
 }
 
+function diagnoseMissingBackup(gaps: ServicesView['backupGaps'], { spec, version }: App | Job): Diagnosis | undefined {
+  const cause = [...(gaps.get(spec.id) ?? [])].join('; ');
+  if (cause === '') return undefined;
+  return { code: 'backup-missing', summary: 'has data without a backup', cause, since: Date.parse(version) };
+}
+
 function diagnoseWarnings(snapshot: AppSnapshot): Diagnosis | undefined {
   const { app, lastFailure: failure, now, rollout, wait } = snapshot;
   if (wait !== undefined && wait.delayLeftMs === 0 && now - wait.since >= PLACEMENT_GRACE_MS) {
@@ -207,6 +214,7 @@ export function findJobProblem(
   jobs: Pick<JobsView, 'queue' | 'runsOf'>,
   secrets: SecretCatalogView,
   now: number,
+  backupGaps: ServicesView['backupGaps'] = new Map(),
 ): ServiceProblem | undefined {
   const runs = jobs.runsOf(spec.id);
   const isScheduled =
@@ -237,7 +245,10 @@ export function findJobProblem(
   // Report a run that was skipped because of an overlap. If a failed dependency (`blockedBy`) caused the skip, the
   // problem is reported for that dependency's job.
   const newest = runs.find(isRunFinished);
-  if (live.length === 0 || newest?.state !== 'skipped' || newest.blockedBy !== undefined) return undefined;
+  if (live.length === 0 || newest?.state !== 'skipped' || newest.blockedBy !== undefined) {
+    const missing = diagnoseMissingBackup(backupGaps, { spec, version });
+    return missing && toProblem('job', spec.id, missing);
+  }
   const cause = 'an earlier run is still active';
   return toProblem('job', spec.id, { code: 'run-skipped', summary: 'skipped a run', cause, since: newest.dueAt });
 }

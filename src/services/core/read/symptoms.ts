@@ -221,7 +221,7 @@ function isStartedByHand({ projects }: ServicesView, { spec }: Job): boolean {
 }
 
 function findJobSymptom(view: ServicesView, jobs: JobsView, job: Job, now: number): Symptom | undefined {
-  const problem = findJobProblem(job, jobs, view.secrets, now);
+  const problem = findJobProblem(job, jobs, view.secrets, now, view.backupGaps);
   if (problem === undefined) return undefined;
   const symptom: Symptom = {
     ...toSymptom(problem),

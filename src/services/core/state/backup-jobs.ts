@@ -1,6 +1,6 @@
 /**
- * Derives backup jobs from the `backup` setting of apps and projects: one job for each instance with volumes, and one
- * for each set of shared volumes. Pure.
+ * Derives backup jobs from the mounts of the deployed services that have `backup`: one job for each instance with
+ * volumes, and one for each set of shared volumes. Pure.
  */
 
 import { isRootUser } from '../../../security/rules/root-user.js';
@@ -14,6 +14,7 @@ import {
 } from '../../../wire/backup-task.js';
 import { parseMaxPause } from '../../../wire/volume-transfer.js';
 import { uuidOf } from '../../api/records/instance-id.js';
+import { isRunFinished } from '../../api/records/jobs.js';
 import {
   dataVersionOf,
   type Reservation,
@@ -23,28 +24,33 @@ import {
 import { AGENT_ID_FIELD } from '../../placement/field-value.js';
 import { jobIdOfName } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { hasDockerSemantics, persistentVolumesOf } from '../../spec/app-traits.js';
+import { hasDockerSemantics } from '../../spec/app-traits.js';
+import { backupMountsOf, warnOfUncoveredMounts } from '../../spec/backup-coverage.js';
 import type { BackupSettings } from '../../spec/common-spec.js';
+import { isDeepEqual } from '../../spec/configuration.js';
 import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import { scheduleOf } from '../../spec/jobs/read-job.js';
 import { expandNetwork } from '../../spec/network/scope.js';
-import { projectNameOf } from '../../spec/project-spec.js';
-import { splitSharedVolume } from '../../spec/shared-volumes.js';
+import { projectNameOf, serviceNameOf } from '../../spec/project-spec.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
-import { hasCurrentData } from './reservation-index.js';
-import { declaredSpecOf, volumeSetsOf } from './volume-sets.js';
+import { compareByPreference, hasCurrentData } from './reservation-index.js';
+import { joinVolumes } from './volume-sets.js';
 
-/** The volumes that are cloned together. */
-interface BackupUnit {
+/** A project, or an app outside a project, that has `backup`. */
+interface BackupSubject {
   readonly name: string;
   readonly settings: BackupSettings;
-  readonly reservation: ReservationStatus;
-  readonly volumes: readonly BackupVolume[];
-  readonly predecessors?: BackupPlan['predecessors'];
-  readonly workloads: readonly (AppSpec | RunSpec)[];
-  /** True if the workload is stopped. It then gets no scheduled backups, which would only displace older ones. */
-  readonly isStopped: boolean;
+  /** The deployed definitions, including the earlier ones that instances still run. */
+  readonly services: readonly (AppSpec | JobSpec)[];
+}
+
+/** The volumes that are cloned together. */
+interface BackupUnit extends Pick<BackupPlan, 'predecessors' | 'rank'> {
+  readonly name: string;
+  readonly volumes: readonly { readonly copy: ReservationStatus; readonly id: string; readonly name: string }[];
+  /** The services that mount the volumes. */
+  readonly users: BackupSubject['services'];
 }
 
 /** How late a backup may start. After that it counts as missed. */
@@ -79,52 +85,110 @@ export function backupSettingsOf(
   return backup ?? (project?.[0].steps[id] && project[0].plan.spec.backup);
 }
 
-export function buildBackupJobs(view: ServicesView): readonly JobSpec[] {
-  return [...sharedUnitsOf(view), ...instanceUnitsOf(view)].map((unit) => buildJob(view, unit));
+export function* listBackupSubjects(view: ServicesView, { jobs }: JobsView): Iterable<BackupSubject> {
+  const specsOf = (id: string): BackupSubject['services'] => {
+    const [app, ...older] = view.versionsOf(id);
+    if (app === undefined || app.isDeleting) return [jobs.get(id)?.spec ?? []].flat();
+    const running = new Set(Array.from(view.instancesOf(id).values(), ({ configId }) => configId));
+    running.delete(app.lastConfigChangeAt);
+    return [app, ...older.filter((one) => running.delete(one.lastConfigChangeAt))].map(({ spec }) => spec);
+  };
+  for (const [name, [{ plan, steps }]] of view.projects)
+    if (plan.spec.backup) yield { name, settings: plan.spec.backup, services: Object.keys(steps).flatMap(specsOf) };
+  for (const [id, { spec }] of view.apps)
+    if (spec.backup) yield { name: id.slice(1), settings: spec.backup, services: specsOf(id) };
 }
 
-function* instanceUnitsOf(view: ServicesView): Iterable<BackupUnit> {
-  for (const { isDeleting, spec } of view.apps.values()) {
-    const settings = backupSettingsOf(view, spec);
-    if (settings === undefined || isDeleting) continue;
-    const isStopped = spec.instances === 0;
-    const all = view.reservationsOf(spec.id);
+/** Returns the subject's backup jobs, and by service id what lacks a backup. */
+export function planBackups(view: ServicesView, jobs: JobsView, subject: BackupSubject) {
+  const { name, services, settings } = subject;
+  const units = [...sharedUnitsOf(view, subject), ...instanceUnitsOf(view, subject)];
+  const gaps = new Map(services.map((spec) => [spec.id, new Set(warnOfUncoveredMounts(spec, settings))]));
+  const specs = units.flatMap((unit) => {
+    // A backup of an unfinished restore would combine volumes from different times.
+    if (unit.volumes.some(({ copy }) => copy.unrestoredVolumes !== undefined)) return [];
+    const isIdle = !unit.users.some((spec) => mayHaveTask(view, jobs, spec));
+    const unsaved = unit.volumes.flatMap((one) =>
+      lastBackupAt(one.copy, one.id) === undefined && (!isIdle || hasUnsavedWrites(one.copy)) ? one.name : [],
+    );
+    for (const { id } of unsaved.length > 0 ? unit.users : [])
+      gaps.get(id)?.add(`there is no backup of ${unsaved.join(', ')} yet: run "mesoctl volume backup ${name}"`);
+    return buildJob(view, subject, unit, isIdle) ?? [];
+  });
+  return { specs, gaps };
+}
+
+/** Whether the service has a task, or can get one without a request. */
+function mayHaveTask(view: ServicesView, jobs: JobsView, spec: AppSpec | JobSpec): boolean {
+  if (!('run' in spec)) return spec.instances > 0 || view.instancesOf(spec.id).size > 0;
+  const isTriggered = spec.dependencies !== undefined && !spec.suspended;
+  return isTriggered || spec.schedules.some(({ enabled }) => enabled) || !jobs.runsOf(spec.id).every(isRunFinished);
+}
+
+/** Returns the start of the last backup that saved this volume's data, in Unix ms. */
+export function lastBackupAt(copy: Reservation, volumeId: string): number | undefined {
+  const { at, data, volumes } = copy.lastBackup ?? {};
+  return data?.id === dataVersionOf(copy).id && volumes?.includes(volumeId) ? at : undefined;
+}
+
+function hasUnsavedWrites(copy: Reservation): boolean {
+  const data = dataVersionOf(copy);
+  return copy.lastBackup ? !isDeepEqual(copy.lastBackup.data, { ...data, isFinal: true }) : data.generation > 0;
+}
+
+function includedMountsOf({ services, settings }: BackupSubject) {
+  return services.flatMap((spec) => backupMountsOf(spec, settings)).filter(({ isExcluded }) => !isExcluded);
+}
+
+function* instanceUnitsOf(view: ServicesView, subject: BackupSubject): Iterable<BackupUnit> {
+  const mounts = includedMountsOf(subject);
+  for (const name of new Set(mounts.flatMap(({ app }) => (app === undefined || app.includes(':') ? [] : app)))) {
+    const users = subject.services.filter(({ id }) => id === `/${name}`);
+    const all = view.reservationsOf(`/${name}`);
     const lost = all.flatMap((one) => (one.state === 'lost' && hasCurrentData(one) ? lineageOf(one).id : [])).sort();
     const oldestSince = Math.min(...all.filter(hasData).map((one) => lineageOf(one).since));
-    for (const reservation of all.filter((one) => hasData(one) && (isStopped || !one.isSpare))) {
+    for (const [rank, copy] of inStartOrder(all).entries()) {
+      if (copy.isSpare && view.apps.get(copy.appId)?.spec.instances !== 0) continue;
       // An instance that has joined older ones was added by scaling, unless it replaces a lost one.
-      const predecessors = lineageOf(reservation).since > oldestSince ? lost : undefined;
-      const volumes = (reservation.place.volumes ?? [])
-        .filter((one) => persistentVolumesOf(spec).some(({ containerPath }) => containerPath === one.containerPath))
-        .map(({ containerPath, id }) => toBackupVolume(reservation, id, containerPath, spec));
-      if (volumes.length > 0)
-        yield { name: spec.id.slice(1), settings, reservation, volumes, predecessors, workloads: [spec], isStopped };
+      const predecessors = lineageOf(copy).since > oldestSince ? lost : undefined;
+      const volumes = (copy.place.volumes ?? [])
+        .filter(({ containerPath }) => mounts.some((one) => one.app === name && one.name === containerPath))
+        .map(({ containerPath, id }) => ({ copy, id, name: containerPath }));
+      yield { name, volumes, predecessors, rank, users };
     }
   }
 }
 
-function* sharedUnitsOf(view: ServicesView): Iterable<BackupUnit> {
-  for (const [name, project] of view.projects) {
-    const settings = project[0].plan.spec.backup;
-    if (settings === undefined) continue;
-    for (const set of volumeSetsOf(declaredSpecOf(project))) {
-      const workloads = [...set.apps, ...set.jobs];
-      const copies = [...set.volumes.keys()].sort().flatMap((one) => view.sharedVolumeOf(one).current ?? []);
-      const [[owner], [reservation]] = [workloads, copies.filter(hasData)];
-      if (owner === undefined || reservation === undefined) continue;
-      const volumes = copies.map((copy) =>
-        toBackupVolume(copy, copy.place.volumes?.[0]?.id ?? '', splitSharedVolume(copy.appId).name, owner),
-      );
-      yield {
-        name,
-        settings,
-        reservation,
-        volumes,
-        workloads,
-        isStopped: project[0].plan.isStopped === true,
-      };
-    }
+function* sharedUnitsOf(view: ServicesView, subject: BackupSubject): Iterable<BackupUnit> {
+  const names = new Map(
+    includedMountsOf(subject).flatMap(({ app, name }) => (app?.includes(':') ? [[app, name]] : [])),
+  );
+  for (const set of joinVolumes(new Map(Array.from(names.keys(), (volume) => [volume, 0])), subject.services)) {
+    const volumes = [...set.volumes.keys()].sort().flatMap((volume) => {
+      const copy = view.sharedVolumeOf(volume).current;
+      return copy ? { copy, id: copy.place.volumes?.[0]?.id ?? '', name: names.get(volume) ?? '' } : [];
+    });
+    const users = [...set.apps, ...subject.services.filter((one) => 'run' in one && set.jobs.includes(one.run))];
+    if (volumes.some(({ copy }) => hasData(copy))) yield { name: subject.name, volumes, users };
   }
+}
+
+function inStartOrder(copies: readonly ReservationStatus[]): readonly ReservationStatus[] {
+  return copies
+    .filter(hasData)
+    .sort((a, b) => (a.isSpare || b.isSpare ? compareByPreference(a, b) : 0) || a.createdAt - b.createdAt);
+}
+
+/** Returns, by instance id, the copies that the app does not use at its last number of instances above 0. */
+export function findSurplusCopies(view: ServicesView, appId: string): ReadonlyMap<string, 'older' | 'newer'> {
+  const plan = view.projects.get(projectNameOf(appId) ?? '')?.[0].plan;
+  const stopped = plan?.isStopped && plan.spec.services[serviceNameOf(appId)];
+  const [current, ...earlier] = view.versionsOf(appId).map(({ spec }) => spec.instances);
+  const count = [current, stopped?.kind === 'app' ? stopped.spec.instances : 0, ...earlier].find(Boolean);
+  const copies = inStartOrder(view.reservationsOf(appId));
+  const newestUsed = Math.max(...copies.slice(0, count).map(({ createdAt }) => createdAt));
+  const surplus = copies.slice(count ?? copies.length);
+  return new Map(surplus.map(({ createdAt, instanceId }) => [instanceId, createdAt < newestUsed ? 'older' : 'newer']));
 }
 
 function hasData(reservation: ReservationStatus): boolean {
@@ -137,13 +201,12 @@ export function lineageOf({ appId, createdAt, instanceId, lineage }: Reservation
 }
 
 function toBackupVolume(
-  reservation: ReservationStatus,
-  id: string,
-  name: string,
+  { copy, id, name }: BackupUnit['volumes'][number],
   owner: AppSpec | RunSpec,
+  isIdle: boolean,
 ): BackupVolume {
-  const { appId, instanceId } = reservation;
-  const { id: lineage, since } = lineageOf(reservation);
+  const { id: lineage, since } = lineageOf(copy);
+  const data = { ...dataVersionOf(copy), isFinal: isIdle || undefined };
   // As in an export, the user and group ids of a pod's files are not translated.
   const user =
     'pod' in owner && owner.pod
@@ -151,11 +214,11 @@ function toBackupVolume(
       : { name: hostUsersOf(owner)[0] ?? '', isContainerRoot: hasDockerSemantics(owner) };
   return {
     id,
-    app: appId.slice(1),
-    instance: uuidOf(instanceId).slice(0, 8),
+    app: copy.appId.slice(1),
+    instance: uuidOf(copy.instanceId).slice(0, 8),
     name,
     lineage,
-    data: dataVersionOf(reservation),
+    data,
     since,
     user,
   };
@@ -166,13 +229,27 @@ function hostUsersOf(workload: AppSpec | RunSpec): readonly (string | undefined)
   return ('pod' in workload && workload.pod?.containers.map(({ user }) => user || common)) || [common];
 }
 
-function buildJob({ teams }: ServicesView, unit: BackupUnit): JobSpec {
-  const { isStopped, name, predecessors, reservation, volumes } = unit;
-  const { cron, keep, max_pause, secret, timezone } = unit.settings;
+function buildJob(
+  { framework, teams }: ServicesView,
+  subject: BackupSubject,
+  unit: BackupUnit,
+  isIdle: boolean,
+): JobSpec | undefined {
+  const { name, predecessors, rank } = unit;
+  const { cron, keep, max_pause, secret, timezone } = subject.settings;
+  const workloads = unit.users.map((spec) => ('run' in spec ? spec.run : spec));
+  const copies = unit.volumes.map(({ copy }) => copy);
+  const [[owner], reservation] = [workloads, copies.find(hasData)];
+  if (owner === undefined || reservation === undefined) return undefined;
   const { place, role } = reservation;
-  const plan: BackupPlan = { volumes, predecessors, maxPauseMs: parseMaxPause(max_pause) as number, keep };
-  const users = unit.workloads.flatMap(hostUsersOf);
-  const schedule = { timezone, overlap: 'forbid', catch_up: MAX_DELAY_SECONDS, enabled: !isStopped } as const;
+  const volumes = unit.volumes.map((volume) => toBackupVolume(volume, owner, isIdle));
+  const uncovered = includedMountsOf(subject).flatMap(({ app, label }) => (app === undefined ? label : []));
+  const maxPauseMs = parseMaxPause(max_pause) as number;
+  const plan: BackupPlan = { volumes, predecessors, cluster: framework.id, rank, uncovered, maxPauseMs, keep };
+  const users = workloads.flatMap(hostUsersOf);
+  // Idle volumes get one more backup, for their last writes. Further ones would only displace older backups.
+  const enabled = !isIdle || copies.some(hasUnsavedWrites);
+  const schedule = { timezone, overlap: 'forbid', catch_up: MAX_DELAY_SECONDS, enabled } as const;
   return {
     id: `${jobIdOfName(name)}.backup-${volumes[0]?.instance}`,
     description: `Backs up ${volumes.map((one) => one.name).join(', ')} of ${name}`,

@@ -121,6 +121,9 @@ export class ServicesState implements ServicesView {
    */
   haveBackupInputsChanged = false;
   readonly backupRefusals = new Map<string, string>();
+  backupGaps: ServicesView['backupGaps'] = new Map();
+  /** The ids of the apps whose backup jobs change once their last instance is gone. */
+  stoppingWithBackup: readonly string[] = [];
 
   appEntry(appId: string): AppEntry | undefined {
     return this.#entries.get(appId);

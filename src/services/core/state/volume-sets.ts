@@ -6,7 +6,7 @@
 import { isReleaseActive, type Project } from '../../api/records/projects.js';
 import { sharedVolumeIn } from '../../api/records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import type { RunSpec } from '../../spec/job-spec.js';
+import type { JobSpec, RunSpec } from '../../spec/job-spec.js';
 import { type ProjectSpec, projectNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf, splitSharedVolume } from '../../spec/shared-volumes.js';
 import type { ServicesView } from '../model/view.js';
@@ -32,21 +32,34 @@ export function declaredSpecOf(project: Project): ProjectSpec {
 export function volumeSetsOf(project: ProjectSpec): readonly VolumeSet[] {
   const known = cache.get(project);
   if (known !== undefined) return known;
-  let sets = Object.entries(project.volumes).flatMap<VolumeSet>(([name, { perInstance, size }]) =>
-    perInstance === undefined ? { volumes: new Map([[`${project.name}:${name}`, size]]), apps: [], jobs: [] } : [],
+  const sizes = Object.entries(project.volumes).flatMap(([name, { perInstance, size }]) =>
+    perInstance === undefined ? [[`${project.name}:${name}`, size] as const] : [],
   );
-  for (const { kind, spec } of Object.values(project.services)) {
-    const mounted = sharedVolumesOf(kind === 'app' ? spec : spec.run);
+  const sets = joinVolumes(
+    new Map(sizes),
+    Object.values(project.services).map(({ spec }) => spec),
+  );
+  cache.set(project, sets);
+  return sets;
+}
+
+/** Groups the volumes that the services mount together. */
+export function joinVolumes(
+  sizes: VolumeSet['volumes'],
+  services: readonly (AppSpec | JobSpec)[],
+): readonly VolumeSet[] {
+  let sets = Array.from(sizes, (entry): VolumeSet => ({ volumes: new Map([entry]), apps: [], jobs: [] }));
+  for (const spec of services) {
+    const mounted = sharedVolumesOf('run' in spec ? spec.run : spec);
     const own = sets.filter(({ volumes }) => mounted.some((volume) => volumes.has(volume)));
     if (own.length === 0) continue;
     const joined = {
       volumes: new Map(own.flatMap(({ volumes }) => [...volumes])),
-      apps: [...own.flatMap(({ apps }) => apps), ...(kind === 'app' ? [spec] : [])],
-      jobs: [...own.flatMap(({ jobs }) => jobs), ...(kind === 'job' ? [spec.run] : [])],
+      apps: [...own.flatMap(({ apps }) => apps), ...('run' in spec ? [] : [spec])],
+      jobs: [...own.flatMap(({ jobs }) => jobs), ...('run' in spec ? [spec.run] : [])],
     };
     sets = [...sets.filter((set) => !own.includes(set)), joined];
   }
-  cache.set(project, sets);
   return sets;
 }
 

@@ -35,6 +35,7 @@ import type { JobRecord, JobsView } from '../protocol/job-protocol.js';
 import type { ProjectRecord } from '../protocol/project-protocol.js';
 import type { ServicesEvent, StoreOrigin } from '../protocol/protocol.js';
 import type { AppEntry } from '../state/app-entry.js';
+import { isBackupJob } from '../state/backup-jobs.js';
 import { ALL_WORK, type FailedLaunch } from '../state/launch-failures.js';
 import { ServicesState } from '../state/services-state.js';
 import { IncrementalWork } from './incremental-work.js';
@@ -394,8 +395,15 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
     findOtherOwner: (id, role) => context.state.findOtherOwner(id, role),
     put(record) {
       context.outbox.put(record);
-      if (record.kind === 'runs') context.projectChanged(projectNameOf(record.jobId));
-      if (record.kind === 'run') context.projectChanged(projectNameOf(record.run.jobId));
+      if (record.kind === 'job')
+        context.state.haveBackupInputsChanged ||= context.state.backupGaps.has(record.job.spec.id);
+      if (record.kind !== 'runs' && record.kind !== 'run') return;
+      const { jobId } = record.kind === 'run' ? record.run : record;
+      context.projectChanged(projectNameOf(jobId));
+      const spec = context.jobs.jobs.get(jobId)?.spec;
+      context.state.haveBackupInputsChanged ||=
+        (record.kind === 'runs' && isBackupJob(spec)) ||
+        (spec?.run.sharedVolumes !== undefined && context.state.backupGaps.has(jobId));
     },
     remove: (name) => context.outbox.remove(name),
     kill: (kill) => context.kills.enqueue(kill),

@@ -4,6 +4,7 @@
  */
 import { TRANSFER_IDLE_TIMEOUT_MS } from '../../../wire/volume-transfer.js';
 import type { Instance } from '../../api/records/instances.js';
+import { dataVersionOf } from '../../api/records/reservations.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import type { JobChange } from '../protocol/job-protocol.js';
@@ -11,16 +12,26 @@ import {
   backupNamesOf,
   backupPlanOf,
   backupSettingsOf,
-  buildBackupJobs,
   isBackupJob,
   listBackupPlans,
+  listBackupSubjects,
+  planBackups,
 } from '../state/backup-jobs.js';
 import type { ServicesContext } from '../step/context.js';
+import { putReservation } from './reservations.js';
 
-export function reconcileBackupJobs({ jobs, jobsHost, options, outbox, state }: ServicesContext): void {
+export function reconcileBackupJobs(context: ServicesContext): void {
+  const { jobs, jobsHost, options, outbox, state } = context;
   // Wait until the scheduler has connected. Only then are the teams known, which determine a job's network.
   if (options.jobs === undefined || !state.framework.isConnected) return;
-  const wanted = new Map(buildBackupJobs(state).map((spec) => [spec.id, spec]));
+  recordBackups(context);
+  const subjects = [...listBackupSubjects(state, jobs)];
+  const plans = subjects.map((subject) => planBackups(state, jobs, subject));
+  const wanted = new Map(plans.flatMap(({ specs }) => specs).map((spec) => [spec.id, spec]));
+  state.backupGaps = new Map(plans.flatMap(({ gaps }) => [...gaps]));
+  state.stoppingWithBackup = [...state.backupGaps.keys()].filter(
+    (id) => state.apps.get(id)?.spec.instances === 0 && state.instancesOf(id).size > 0,
+  );
   state.backupRefusals.clear();
   // Do not back up possibly outdated copies: that backup would become the newest, which a restore uses by default.
   const doubtful = findPossiblyOutdatedVolumes(state);
@@ -46,6 +57,22 @@ export function reconcileBackupJobs({ jobs, jobsHost, options, outbox, state }: 
     outbox.log('warn', 'failed to update a backup job', { reason: result.message });
     if (change.type === 'put-job')
       for (const { app } of backupPlanOf(change.spec).volumes) state.backupRefusals.set(app, result.message);
+  }
+}
+
+/** Stores each job's last success with the volumes that it saved, because jobs are replaced and change their volumes. */
+function recordBackups(context: ServicesContext): void {
+  const { jobs, state } = context;
+  for (const [jobId] of listBackupPlans(jobs)) {
+    const run = jobs.runsOf(jobId).find((one) => one.state === 'succeeded');
+    if (run === undefined) continue;
+    const [at, { volumes }] = [run.startedAt ?? run.dueAt, backupPlanOf(run.spec)];
+    for (const { app, data, id } of volumes) {
+      const copy = state.reservations.of(`/${app}`).find(({ place }) => place.volumes?.some((one) => one.id === id));
+      if (copy === undefined || (copy.lastBackup?.at ?? 0) >= at) continue;
+      const lastBackup = { at, volumes: volumes.map((one) => one.id), data: data ?? dataVersionOf(copy) };
+      putReservation(context, { ...copy, lastBackup });
+    }
   }
 }
 

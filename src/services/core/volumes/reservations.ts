@@ -9,7 +9,7 @@
 import { assertPresent } from '../../../base/assert.js';
 import { formatInstanceId } from '../../api/records/instance-id.js';
 import type { Instance, InstancePlacement } from '../../api/records/instances.js';
-import { outlivesApp, type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
+import { dataVersionOf, outlivesApp, type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { isDeepEqual } from '../../spec/configuration.js';
 import { stopInstance } from '../instances/instances.js';
@@ -44,8 +44,9 @@ export function putReservation(context: ServicesContext, reservation: Reservatio
 
 /** Returns the fields of a reservation that backup jobs depend on. A task relaunch changes none of them. */
 function backupInputsOf(reservation: Reservation): readonly unknown[] {
-  const { appId, isKept, isSpare, lineage, place, role, state } = reservation;
-  return [appId, role, state, isKept, isSpare, lineage, hasCurrentData(reservation), place.agentId, place.volumes];
+  const { appId, isKept, isSpare, lineage, place, role, state, unrestoredVolumes } = reservation;
+  const content = [lineage, dataVersionOf(reservation).id, hasCurrentData(reservation), unrestoredVolumes];
+  return [appId, role, state, isKept, isSpare, content, place.agentId, place.volumes];
 }
 
 export function deleteReservationRecord(context: ServicesContext, reservation: Reservation): void {

@@ -6,7 +6,7 @@ import { dataVersionOf, outlivesApp, type ReservationStatus, sharedVolumeIn } fr
 import type { VolumeReport, VolumesReport } from '../../api/reports.js';
 import type { ServicesView } from '../../core/model/view.js';
 import type { ServicesChange } from '../../core/protocol/protocol.js';
-import { listBackupPlans } from '../../core/state/backup-jobs.js';
+import { findSurplusCopies, lastBackupAt, listBackupPlans } from '../../core/state/backup-jobs.js';
 import { findImportableVolume, findVolumeSet } from '../../core/state/volume-sets.js';
 import { findUsedVolumes } from '../../core/state/volume-users.js';
 import { absoluteId } from '../../spec/app-id.js';
@@ -40,7 +40,8 @@ export async function collectVolumes({ permissions, services: { jobs, view } }: 
   const volumes: VolumeReport[] = [];
   const orphans = view.orphans();
   const orphanedIds = new Set(orphans.flatMap((one) => (one.isPartial ? one.volumes.map(({ id }) => id) : [])));
-  await forEachInTimeSlices(view.allReservations(), (reservation) => {
+  const reservations = view.allReservations();
+  await forEachInTimeSlices(reservations, (reservation) => {
     if (permissions.maySee(specOf(view, reservation) ?? reservation))
       volumes.push(...describeReservation(view, reservation, isMounted).filter(({ id }) => !orphanedIds.has(id)));
   });
@@ -54,12 +55,17 @@ export async function collectVolumes({ permissions, services: { jobs, view } }: 
     for (const { containerPath: name, id, size } of orphan.volumes)
       volumes.push({ ...common, id, name, path: name, size });
   }
-  const backups = new Map<string, VolumeReport['backup']>();
-  for (const [jobId, plan] of listBackupPlans(jobs)) {
-    const lastAt = jobs.runsOf(jobId).find(({ state }) => state === 'succeeded')?.startedAt;
-    for (const { id } of plan.volumes) backups.set(id, { jobId, lastAt });
-  }
-  return volumes.map((volume) => ({ ...volume, backup: backups.get(volume.id) }));
+  const jobIds = new Map(
+    [...listBackupPlans(jobs)].flatMap(([jobId, plan]) => plan.volumes.map(({ id }) => [id, jobId])),
+  );
+  const copies = new Map(reservations.map((one) => [one.instanceId, one]));
+  const withSpares = new Set(reservations.flatMap(({ appId, isSpare }) => (isSpare ? appId : [])));
+  const surplus = new Map([...withSpares].flatMap((appId) => [...findSurplusCopies(view, appId)]));
+  return volumes.map((volume) => {
+    const [jobId, copy] = [jobIds.get(volume.id), copies.get(volume.instanceId)];
+    const backup = jobId === undefined ? undefined : { jobId, lastAt: copy && lastBackupAt(copy, volume.id) };
+    return { ...volume, backup, surplus: surplus.get(volume.instanceId) };
+  });
 }
 
 function describeReservation(

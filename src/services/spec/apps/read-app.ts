@@ -13,6 +13,7 @@ import {
 import { absoluteId } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { hasDockerSemantics, hasPersistentVolumes, isOnHostNetwork, UNCHECKED_SECONDS } from '../app-traits.js';
+import { validateBackupExclusions } from '../backup-coverage.js';
 import { isDeepEqual } from '../configuration.js';
 import { requestedImageSettings, validateImageLabels, withoutImageLabels } from '../images/image-labels.js';
 import { defaultUserFor, resolveImageSettings, validateImageSettings } from '../images/image-semantics.js';
@@ -165,6 +166,9 @@ function resolveBackup(json: unknown, app: AppJson, existing: AppSpec | undefine
 }
 
 function* validateBackup(spec: AppSpec, existing: AppSpec | undefined): Iterable<FieldError> {
+  // Check only changed exclusions, because a rollback can remove the mount that a stored one names.
+  if (spec.backup?.exclude?.join() !== existing?.backup?.exclude?.join())
+    yield* validateBackupExclusions([spec], spec.backup);
   // Skip the check if the stored app already has `backup` without volumes. A rollback can cause that, and it must not
   // block later changes.
   if (existing?.backup !== undefined && !hasPersistentVolumes(existing)) return;

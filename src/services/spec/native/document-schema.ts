@@ -445,7 +445,7 @@ const podRefusals = {
 
 const backup = key(
   backupSchema,
-  '`{secret, cron, timezone, keep, max_pause}`: [backs up](docs/backups.md) the persistent volumes of an app or a whole project.',
+  '`{secret, cron, timezone, keep, max_pause, exclude}`: [backs up](docs/backups.md) the persistent volumes of an app or a whole project.',
 );
 
 export const documentSchemas = {

@@ -16,6 +16,7 @@ export const backupSchema = z
       .strictObject(Object.fromEntries(KEEP_PERIODS.map((period) => [period, count.min(1).optional()])))
       .optional(),
     max_pause: nonEmptyText.max(64).optional(),
+    exclude: z.array(nonEmptyText).max(500).optional(),
   })
   .superRefine(({ cron, max_pause, secret, timezone = 'UTC' }, context) => {
     const fail = (key: string, message: string) => context.addIssue({ code: 'custom', path: [key], message });

@@ -4,15 +4,18 @@ import { expect, it, vi } from 'vitest';
 import { previousReleaseOf } from '../../../../src/services/api/records/app-versions.js';
 import type { JobChange } from '../../../../src/services/core/protocol/job-protocol.js';
 import { appStatusOf, findJobProblem } from '../../../../src/services/core/read/problems.js';
-import { listBackupPlans } from '../../../../src/services/core/state/backup-jobs.js';
+import { isBackupJob, listBackupPlans } from '../../../../src/services/core/state/backup-jobs.js';
+import type { ApiRequest } from '../../../../src/services/http/api-request.js';
+import { collectVolumes } from '../../../../src/services/http/extension/volumes.js';
 import type { AppSpec, HealthCheck } from '../../../../src/services/spec/app-spec.js';
+import type { BackupSettings } from '../../../../src/services/spec/common-spec.js';
 import { BACKUP_INIT_VARIABLE } from '../../../../src/wire/backup-task.js';
 import { runSpec } from '../job-simulation.js';
 import { residentSpec } from '../resident-simulation.js';
 import { app } from './project-simulation.js';
-import { owning, project, sharing, VolumeScenario } from './volume-scenario.js';
+import { owning, project, seeding, sharing, VolumeScenario } from './volume-scenario.js';
 
-const backup = { secret: 'shop/backup', cron: '0 3 * * *', max_pause: '30s' };
+const backup: BackupSettings = { secret: 'shop/backup', cron: '0 3 * * *', max_pause: '30s' };
 const services = [
   sharing('db', ['data', 'wal']),
   sharing('web', ['uploads']),
@@ -27,11 +30,32 @@ function start(given = spec) {
   const jobs = () => [...world.core.jobs.jobs.values()];
   const plans = () =>
     Array.from(listBackupPlans(world.core.jobs), ([, { volumes }]) => volumes.map(({ name }) => name).join()).sort();
-  return { jobs, plans, scenario, world };
+  function backUp() {
+    for (const { id: jobId, run } of jobs()
+      .map((job) => job.spec)
+      .filter(isBackupJob)) {
+      world.overrides.set(run.cmd ?? '', 'exit 1');
+      world.secrets.set('shop/backup', '');
+      world.secrets.setRoles('shop/backup', [run.role]);
+      world.submitJobChange({ type: 'run-job', jobId });
+    }
+    scenario.rest();
+  }
+  const scheduled = () => jobs().filter((job) => isBackupJob(job.spec) && job.nextDueAt !== undefined).length;
+  const request = () => ({ permissions: { maySee: () => true }, services: world.core }) as unknown as ApiRequest;
+  const volumes = () => collectVolumes(request());
+  const db = () => world.core.view.apps.get('/shop/db') ?? expect.unreachable();
+  const problem = () => appStatusOf(world.core.view, db(), world.unixMs).problem;
+  function scale(instances: number) {
+    const change = { id: '/shop/db', spec: { ...db().spec, instances }, basedOn: db().version };
+    expect(scenario.ask({ type: 'apps', apps: [change], force: false }).type).toBe('deployed');
+    scenario.rest();
+  }
+  return { backUp, jobs, plans, problem, scale, scenario, scheduled, volumes, world };
 }
 
 it('follows the volumes through a takeover, a stop, a move and the removal of the key', () => {
-  const { jobs, plans, scenario, world } = start();
+  const { backUp, jobs, plans, scenario, world } = start();
   expect(plans()).toEqual(['data,wal', 'own', 'own', 'uploads']);
   const versions = () =>
     jobs()
@@ -42,6 +66,7 @@ it('follows the volumes through a takeover, a stop, a move and the removal of th
   scenario.rest();
   expect(versions()).toEqual(before);
   scenario.release({ action: 'stop' });
+  backUp();
   expect(jobs().map(({ nextDueAt }) => nextDueAt)).toEqual(Array(4).fill(undefined));
   const other = scenario.copyOf('uploads')?.place.agentId === 'a1' ? 'a2' : 'a1';
   const planned = () =>
@@ -191,7 +216,8 @@ it('lets no client change, copy or depend on a backup job', () => {
 
 it('reports a refused backup job as a problem of its app, until the cause is removed', () => {
   const declared = { ...project([sharing('db', ['data'])], { data: 10 }), backup };
-  const { jobs, plans, scenario, world } = start(declared);
+  const { backUp, jobs, plans, scenario, world } = start(declared);
+  backUp();
   const { view } = world.core;
   const problems = () => Array.from(view.apps.values(), (one) => appStatusOf(view, one, world.unixMs).problem);
   const { id, run } = jobs()[0]?.spec ?? expect.unreachable();
@@ -254,4 +280,92 @@ it('runs on the agent of the volumes, and excuses unanswered checks for no longe
   expect([probe(true), probe(false)]).toEqual([0, 0]);
   world.advance(33_000);
   expect(probe(false)).toBe(1);
+});
+
+const withData = (...all: typeof services) => ({ ...project(all, { data: 10 }), backup });
+
+it('keeps backing up a service that runs although the latest release omits it', () => {
+  const { plans, scenario } = start();
+  scenario.deploy({ ...project([sharing('db', ['data', 'wal'])], { data: 10, wal: 10 }), backup });
+  expect(plans()).toEqual(['data,wal', 'own', 'own', 'uploads']);
+});
+
+it.each([sharing('db', ['data']), owning('db', { own: 10 })])(
+  'schedules backups until the last writes are saved, even in a stopped project (%#)',
+  (db) => {
+    const { backUp, scale, scenario, scheduled } = start(withData(db));
+    backUp();
+    scenario.release({ action: 'stop' });
+    expect(scheduled()).toBe(1);
+    backUp();
+    expect(scheduled()).toBe(0);
+    scale(1);
+    backUp();
+    expect(scheduled()).toBe(1);
+    scale(0);
+    backUp();
+    expect(scheduled()).toBe(0);
+  },
+);
+
+it('gives a volume an age only once a run has saved it, and keeps the age when the job is replaced', async () => {
+  const { backUp, problem, scenario, volumes, world } = start(withData(sharing('db', ['data'])));
+  const saved = async () => (await volumes()).flatMap((one) => (one.backup?.lastAt ? one.name : [])).sort();
+  backUp();
+  for (const names of [
+    ['data', 'wal'],
+    ['archive', 'data', 'wal'],
+  ]) {
+    scenario.deploy({ ...project([sharing('db', names)], { archive: 10, data: 10, wal: 10 }), backup });
+    expect(await saved()).toEqual(['data']);
+  }
+  expect(problem()).toMatchObject({ code: 'backup-missing', cause: expect.stringContaining('of archive, wal yet') });
+  backUp();
+  world.restart();
+  scenario.rest();
+  expect([await saved(), problem()]).toEqual([['archive', 'data', 'wal'], undefined]);
+});
+
+it('backs up the new volume of a service that a failed release has left in place', () => {
+  const { plans, world } = start(withData(sharing('db', ['data'])));
+  const next = project([sharing('db', ['data', 'wal']), app('web', 'crash 0', { db: 'ready' })], { data: 10, wal: 10 });
+  expect(world.release({ ...next, release: { ...next.release, onFailure: 'none' }, backup })).toBe('failed');
+  expect(plans()).toEqual(['data,wal']);
+});
+
+it('reports a writable host path until it is excluded, and saves no excluded volume', () => {
+  const volumes = [{ containerPath: 'pg', hostPath: '/srv/pg', mode: 'RW' as const }];
+  const container = { ...(residentSpec('/any').container ?? expect.unreachable()), volumes };
+  const declared = project([sharing('db', ['data', 'wal'], { container }), owning('kv', { own: 10 })], {
+    data: 10,
+    wal: 10,
+  });
+  const { backUp, plans, problem, scenario, world } = start({ ...declared, backup });
+  backUp();
+  expect(problem()).toMatchObject({
+    code: 'backup-missing',
+    severity: 'waiting',
+    cause: expect.stringContaining('/srv/pg'),
+  });
+  expect([...listBackupPlans(world.core.jobs)][0]?.[1].uncovered).toEqual(['db:pg']);
+  scenario.deploy({ ...declared, backup: { ...backup, exclude: ['/srv/pg', 'wal', 'kv:own'] } });
+  expect([problem(), plans()]).toEqual([undefined, ['data']]);
+});
+
+it('does not back up a set of volumes while its restore is unfinished', () => {
+  const { plans, scenario } = start();
+  scenario.release({ action: 'stop' });
+  const { appId, instanceId } = scenario.copyOf('wal') ?? expect.unreachable();
+  scenario.ask({ type: 'mark-restore', volumes: [{ appId, instanceId, name: 'wal' }], isUnrestored: true });
+  expect(plans()).toEqual(['own', 'own', 'uploads']);
+});
+
+it('schedules a backup when a job writes to a volume of a stopped project', () => {
+  const { backUp, scenario, scheduled, world } = start(withData(seeding('data')));
+  scenario.release({ action: 'stop' });
+  backUp();
+  expect(scheduled()).toBe(0);
+  world.submitJobChange({ type: 'run-job', jobId: 'shop.seed' });
+  world.settle();
+  expect(scheduled()).toBe(1);
 });

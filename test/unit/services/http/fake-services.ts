@@ -93,6 +93,7 @@ export class FakeServices implements ActiveScheduler {
       scopes: new ScopeIndex(),
       usage: new Map(),
       backupRefusals: new Map(),
+      backupGaps: new Map(),
       watchBackends: () => ({ take: () => new Set(this.apps.keys()) }),
       awayRevision: 0,
       awaySinceOf: () => undefined,

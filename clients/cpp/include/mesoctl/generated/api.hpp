@@ -17,13 +17,14 @@ struct BackupKeepSpec {
   static BackupKeepSpec from_json(const Json& json);
 };
 
-/// `{secret, cron, timezone, keep, max_pause}`: backs up the persistent volumes of an app or a whole project.
+/// `{secret, cron, timezone, keep, max_pause, exclude}`: backs up the persistent volumes of an app or a whole project.
 struct BackupSpec {
   std::string secret{};
   std::optional<std::string> cron{};
   std::optional<std::string> timezone{};
   Box<BackupKeepSpec> keep{};
   std::optional<std::string> max_pause{};
+  Box<std::vector<std::string>> exclude{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static BackupSpec from_json(const Json& json);
@@ -258,7 +259,7 @@ struct AppDocument {
   std::string name{};
   /// The role whose resources are used. The default is the only role of the account, or `*`.
   std::optional<std::string> role{};
-  /// `{secret, cron, timezone, keep, max_pause}`: backs up the persistent volumes of an app or a whole project.
+  /// `{secret, cron, timezone, keep, max_pause, exclude}`: backs up the persistent volumes of an app or a whole project.
   Box<BackupSpec> backup{};
   /// Labels of the workload and its tasks.
   Box<std::map<std::string, std::string>> labels{};
@@ -729,13 +730,14 @@ struct ProjectBackupKeepSpec {
   static ProjectBackupKeepSpec from_json(const Json& json);
 };
 
-/// `{secret, cron, timezone, keep, max_pause}`: backs up the persistent volumes of an app or a whole project.
+/// `{secret, cron, timezone, keep, max_pause, exclude}`: backs up the persistent volumes of an app or a whole project.
 struct ProjectBackupSpec {
   std::string secret{};
   std::optional<std::string> cron{};
   std::optional<std::string> timezone{};
   Box<ProjectBackupKeepSpec> keep{};
   std::optional<std::string> max_pause{};
+  Box<std::vector<std::string>> exclude{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;
   static ProjectBackupSpec from_json(const Json& json);
@@ -770,7 +772,7 @@ struct ProjectDocument {
   Box<std::map<std::string, std::variant<std::string, ProjectVolumeSpec>>> volumes{};
   /// Secrets by name, which services use as `{secret: PROJECT/NAME}`. The command stores the value of `{from: LOCAL_PATH}` or `{env: VARIABLE}`, and sends `{version}`. Services get a new version only with a release.
   Box<std::map<std::string, ProjectSecretSpec>> secrets{};
-  /// `{secret, cron, timezone, keep, max_pause}`: backs up the persistent volumes of an app or a whole project.
+  /// `{secret, cron, timezone, keep, max_pause, exclude}`: backs up the persistent volumes of an app or a whole project.
   Box<ProjectBackupSpec> backup{};
   /// `{stable_for: 10s, deadline: 10m, on_failure: rollback}`: how long changed services must stay ready, the time limit without progress, and `rollback`, `pause` or `none`.
   Box<ProjectReleaseSpec> release{};

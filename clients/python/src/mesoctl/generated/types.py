@@ -13,12 +13,13 @@ class BackupKeepSpec(TypedDict):
     yearly: NotRequired[int]
 
 class BackupSpec(TypedDict):
-    """`{secret, cron, timezone, keep, max_pause}`: backs up the persistent volumes of an app or a whole project."""
+    """`{secret, cron, timezone, keep, max_pause, exclude}`: backs up the persistent volumes of an app or a whole project."""
     secret: str
     cron: NotRequired[str]
     timezone: NotRequired[str]
     keep: NotRequired[BackupKeepSpec]
     max_pause: NotRequired[str]
+    exclude: NotRequired[list[str]]
 
 _WhereSpec = TypedDict("_WhereSpec", {"not": NotRequired[str | list[str]]})
 class WhereSpec(_WhereSpec):
@@ -185,7 +186,7 @@ class AppDocument(TypedDict):
     role: NotRequired[str]
     """The role whose resources are used. The default is the only role of the account, or `*`."""
     backup: NotRequired[BackupSpec]
-    """`{secret, cron, timezone, keep, max_pause}`: backs up the persistent volumes of an app or a whole project."""
+    """`{secret, cron, timezone, keep, max_pause, exclude}`: backs up the persistent volumes of an app or a whole project."""
     labels: NotRequired[Mapping[str, str]]
     """Labels of the workload and its tasks."""
     network: NotRequired[str]
@@ -620,12 +621,13 @@ class ProjectBackupKeepSpec(TypedDict):
     yearly: NotRequired[int]
 
 class ProjectBackupSpec(TypedDict):
-    """`{secret, cron, timezone, keep, max_pause}`: backs up the persistent volumes of an app or a whole project."""
+    """`{secret, cron, timezone, keep, max_pause, exclude}`: backs up the persistent volumes of an app or a whole project."""
     secret: str
     cron: NotRequired[str]
     timezone: NotRequired[str]
     keep: NotRequired[ProjectBackupKeepSpec]
     max_pause: NotRequired[str]
+    exclude: NotRequired[list[str]]
 
 class ProjectReleaseSpec(TypedDict):
     """`{stable_for: 10s, deadline: 10m, on_failure: rollback}`: how long changed services must stay ready, the time limit without progress, and `rollback`, `pause` or `none`."""
@@ -652,7 +654,7 @@ class ProjectDocument(TypedDict):
     secrets: NotRequired[Mapping[str, ProjectSecretSpec]]
     """Secrets by name, which services use as `{secret: PROJECT/NAME}`. The command stores the value of `{from: LOCAL_PATH}` or `{env: VARIABLE}`, and sends `{version}`. Services get a new version only with a release."""
     backup: NotRequired[ProjectBackupSpec]
-    """`{secret, cron, timezone, keep, max_pause}`: backs up the persistent volumes of an app or a whole project."""
+    """`{secret, cron, timezone, keep, max_pause, exclude}`: backs up the persistent volumes of an app or a whole project."""
     release: NotRequired[ProjectReleaseSpec]
     """`{stable_for: 10s, deadline: 10m, on_failure: rollback}`: how long changed services must stay ready, the time limit without progress, and `rollback`, `pause` or `none`."""
 

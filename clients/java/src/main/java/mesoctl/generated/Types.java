@@ -31,7 +31,7 @@ public final class Types {
     public BackupKeepSpec yearly(long value) { set("yearly", value); return this; }
   }
 
-  /** <code>{secret, cron, timezone, keep, max_pause}</code>: backs up the persistent volumes of an app or a whole project. */
+  /** <code>{secret, cron, timezone, keep, max_pause, exclude}</code>: backs up the persistent volumes of an app or a whole project. */
   public static final class BackupSpec extends JsonObject {
     public BackupSpec() { }
     public BackupSpec(ObjectNode json) { super(json); }
@@ -45,6 +45,9 @@ public final class Types {
     public BackupSpec keep(BackupKeepSpec value) { set("keep", value); return this; }
     public String maxPause() { return readField("max_pause", STRING); }
     public BackupSpec maxPause(String value) { set("max_pause", value); return this; }
+    public List<String> exclude() { return readField("exclude", listOf(STRING)); }
+    public BackupSpec exclude(List<String> value) { set("exclude", value); return this; }
+    public BackupSpec addExclude(String value) { appendItem("exclude", value); return this; }
   }
 
   /** Selects agents by attribute or <code>hostname</code>. A value is text, a list of alternatives, <code>{not: VALUES}</code> or <code>{matches: REGEX}</code>. */
@@ -392,9 +395,9 @@ public final class Types {
     public String role() { return readField("role", STRING); }
     /** The role whose resources are used. The default is the only role of the account, or <code>*</code>. */
     public AppDocument role(String value) { set("role", value); return this; }
-    /** <code>{secret, cron, timezone, keep, max_pause}</code>: backs up the persistent volumes of an app or a whole project. */
+    /** <code>{secret, cron, timezone, keep, max_pause, exclude}</code>: backs up the persistent volumes of an app or a whole project. */
     public BackupSpec backup() { return readField("backup", objectOf(BackupSpec::new)); }
-    /** <code>{secret, cron, timezone, keep, max_pause}</code>: backs up the persistent volumes of an app or a whole project. */
+    /** <code>{secret, cron, timezone, keep, max_pause, exclude}</code>: backs up the persistent volumes of an app or a whole project. */
     public AppDocument backup(BackupSpec value) { set("backup", value); return this; }
     /** Labels of the workload and its tasks. */
     public Map<String, String> labels() { return readField("labels", mapOf(STRING)); }
@@ -1556,7 +1559,7 @@ public final class Types {
     public ProjectBackupKeepSpec yearly(long value) { set("yearly", value); return this; }
   }
 
-  /** <code>{secret, cron, timezone, keep, max_pause}</code>: backs up the persistent volumes of an app or a whole project. */
+  /** <code>{secret, cron, timezone, keep, max_pause, exclude}</code>: backs up the persistent volumes of an app or a whole project. */
   public static final class ProjectBackupSpec extends JsonObject {
     public ProjectBackupSpec() { }
     public ProjectBackupSpec(ObjectNode json) { super(json); }
@@ -1570,6 +1573,9 @@ public final class Types {
     public ProjectBackupSpec keep(ProjectBackupKeepSpec value) { set("keep", value); return this; }
     public String maxPause() { return readField("max_pause", STRING); }
     public ProjectBackupSpec maxPause(String value) { set("max_pause", value); return this; }
+    public List<String> exclude() { return readField("exclude", listOf(STRING)); }
+    public ProjectBackupSpec exclude(List<String> value) { set("exclude", value); return this; }
+    public ProjectBackupSpec addExclude(String value) { appendItem("exclude", value); return this; }
   }
 
   /** <code>{stable_for: 10s, deadline: 10m, on_failure: rollback}</code>: how long changed services must stay ready, the time limit without progress, and <code>rollback</code>, <code>pause</code> or <code>none</code>. */
@@ -1629,9 +1635,9 @@ public final class Types {
     public ProjectDocument secrets(Map<String, ProjectSecretSpec> value) { set("secrets", value); return this; }
     /** Secrets by name, which services use as <code>{secret: PROJECT/NAME}</code>. The command stores the value of <code>{from: LOCAL_PATH}</code> or <code>{env: VARIABLE}</code>, and sends <code>{version}</code>. Services get a new version only with a release. */
     public ProjectDocument putSecrets(String key, ProjectSecretSpec value) { setEntry("secrets", key, value); return this; }
-    /** <code>{secret, cron, timezone, keep, max_pause}</code>: backs up the persistent volumes of an app or a whole project. */
+    /** <code>{secret, cron, timezone, keep, max_pause, exclude}</code>: backs up the persistent volumes of an app or a whole project. */
     public ProjectBackupSpec backup() { return readField("backup", objectOf(ProjectBackupSpec::new)); }
-    /** <code>{secret, cron, timezone, keep, max_pause}</code>: backs up the persistent volumes of an app or a whole project. */
+    /** <code>{secret, cron, timezone, keep, max_pause, exclude}</code>: backs up the persistent volumes of an app or a whole project. */
     public ProjectDocument backup(ProjectBackupSpec value) { set("backup", value); return this; }
     /** <code>{stable_for: 10s, deadline: 10m, on_failure: rollback}</code>: how long changed services must stay ready, the time limit without progress, and <code>rollback</code>, <code>pause</code> or <code>none</code>. */
     public ProjectReleaseSpec release() { return readField("release", objectOf(ProjectReleaseSpec::new)); }
