@@ -37,6 +37,13 @@ export interface ArchivedVersion extends DataVersion {
   readonly isFinal?: true | undefined;
 }
 
+/** Whether a volume may have writes that the archive lacks. False if either version is unknown. */
+export function hasWritesBeyond(volume: DataVersion | undefined, archive: ArchivedVersion | undefined): boolean {
+  if (volume === undefined || archive === undefined) return false;
+  if (volume.id !== archive.id) return volume.generation > 0;
+  return archive.isFinal ? volume.generation > archive.generation : volume.generation >= archive.generation;
+}
+
 /** Returns the version in parsed JSON, or undefined if it is malformed. */
 export function readArchivedVersion(json: unknown): ArchivedVersion | undefined {
   const { generation, id, isFinal } = (json ?? {}) as Record<string, unknown>;

@@ -124,8 +124,8 @@ const RESTORE: Readonly<Record<NonNullable<Probe['damages']>, (role: string) => 
     const isCreated = ({ appId, state }: { appId: string; state: string }) =>
       appId === `/${project.name}:data` && state === 'spare';
     const find = async () => (await prepare('services', 'GET', '/mesoctl/v1/volumes')).volumes.find(isCreated);
-    const { instanceId } = await until(`the volume of ${project.name}`, find, API_POLL);
-    return { ids: { PROJECT: project.name, PROJECT_VOLUME: instanceId } };
+    const { id, instanceId } = await until(`the volume of ${project.name}`, find, API_POLL);
+    return { ids: { PROJECT: project.name, PROJECT_VOLUME: instanceId, PERSISTENCE_ID: id } };
   },
   async orphan(role) {
     const { agentId, frameworkId } = targetOf(role);

@@ -23,13 +23,14 @@ export function deleteVolume(reference: string, flags: DeleteFlags): Promise<num
   return withVolumeCatalog(flags, async (catalog) => {
     const { console } = catalog.cluster;
     const { first, rows } = await findDeletable(reference, flags, catalog);
-    const { shown, ...question } = volumeDeletionPrompt(first, rows);
+    const { shown, warning, ...question } = volumeDeletionPrompt(first, rows);
     const prompt = { ...question, hasDryRun: false };
     if (!(await confirmByName(prompt, { confirm: flags.confirm, noInput: flags['no-input'] }, console))) return 1;
     // A task may have started on the volume while the prompt was open.
     if (flags.confirm === undefined) await findDeletable(shown, { agent: first.agentId }, catalog);
     await sendVolumeDeletion(first, catalog);
     console.printMessage(`${shown} will be deleted from ${first.host}.`);
+    if (warning !== undefined) console.printMessage(warning);
     if (flags.json) await console.print(`${JSON.stringify(rows.map(volumeToJson))}\n`);
     return 0;
   });

@@ -1,4 +1,5 @@
 /** Implements `volume export`. A file gets its name only when the archive is complete and on disk. */
+
 import { addAbortSignal } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { getErrorMessage, MesoError } from '../../base/error.js';
@@ -9,6 +10,7 @@ import { parseMaxPause } from '../../wire/volume-transfer.js';
 import { unwrapParsedFlag } from '../args/bad-flag.js';
 import { type ChunkWriter, saveFile } from '../sandbox/save-file.js';
 import { AgentVolumes } from './agent-volumes.js';
+import { withVersion } from './archive-version.js';
 import { copyArchive } from './copy-archive.js';
 import { runTransfer } from './run-transfer.js';
 import { type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
@@ -36,7 +38,8 @@ export function exportVolume(
     const row = chooseVolume(await catalog.find(reference, flags.agent), reference);
     const agent = await AgentVolumes.of(row, catalog);
     return runTransfer(`Exporting ${row.reference}`, cluster, async (transfer) => {
-      const { appId, state } = row;
+      const { appId, data, state } = row;
+      const version = data && { ...data, isFinal: state !== 'in-use' || maxPauseMs === undefined || undefined };
       if (maxPauseMs !== undefined && appId !== undefined && state === 'in-use')
         await catalog
           .callServices((services, signal) => services.expectPause(appId, maxPauseMs, signal))
@@ -45,7 +48,7 @@ export function exportVolume(
           );
       const copy = async (write: ChunkWriter) => {
         const body = addAbortSignal(transfer.signal, await agent.openExport(row, transfer.signal, maxPauseMs));
-        return copyArchive(transfer.count(body), write).catch((error: unknown) => {
+        return copyArchive(transfer.count(withVersion(body, version)), write).catch((error: unknown) => {
           throw error instanceof MesoError ? error : incompleteExportError(row, error);
         });
       };

@@ -3,13 +3,19 @@
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import type { Readable } from 'node:stream';
-import { MesoError } from '../../base/error.js';
+import { getErrorMessage, MesoError } from '../../base/error.js';
 import { formatBytes, formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { describeSystemError } from '../../runtime/util/system-error.js';
 import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import { instanceReference, type VolumeRow, volumeToJson } from '../../views/fields/services/volume-rows.js';
-import { type ArchivedVersion, TRANSFER_IDLE_TIMEOUT_MS, type VolumeImportResult } from '../../wire/volume-transfer.js';
+import {
+  type ArchivedVersion,
+  hasWritesBeyond,
+  TRANSFER_IDLE_TIMEOUT_MS,
+  type VolumeImportResult,
+} from '../../wire/volume-transfer.js';
+import { watchVersion } from './archive-version.js';
 import { type ImportTarget, withImportTarget } from './import-target.js';
 import { runTransfer } from './run-transfer.js';
 import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
@@ -74,12 +80,30 @@ export async function importArchive(
   },
   catalog: VolumeCatalog,
 ) {
+  const { chunks, readVersion } = watchVersion(archive);
   const { result, target } = await withImportTarget({ reference, agent, signal }, catalog, async (target) => ({
     target,
-    result: await target.agent.import(target.row, archive, { replace, signal }),
+    result: await target.agent.import(target.row, chunks, { replace, signal }),
   }));
-  const { messages, row } = await handOverToApp(target, finish, data, catalog);
-  return { messages, result, row, summary: describeImport(row, result) };
+  const version = data ?? (await readVersion());
+  const { messages, row } = await handOverToApp(target, finish, version, catalog);
+  return {
+    messages,
+    result,
+    row,
+    summary: [...describeImport(row, result), ...(replace ? warnOfOverwrite(target.row, version) : [])],
+  };
+}
+
+function warnOfOverwrite(row: VolumeRow, archive: ArchivedVersion | undefined): readonly string[] {
+  const isNewest = row.state === 'outdated' ? row.hasNewerWrites : row.state !== 'importing';
+  if (!isNewest || !hasWritesBeyond(row.data, archive)) return [];
+  return [`Warning: ${describeNewerWrites(row, archive)}. Any writes that the archive lacks were overwritten.`];
+}
+
+function describeNewerWrites({ data, host, reference }: VolumeRow, archive: ArchivedVersion | undefined): string {
+  const use = archive?.isFinal ? 'was used after the export' : 'may have been used after the archive was made';
+  return `${reference} on ${host} ${data?.id === archive?.id ? use : 'was used with other data than the archive has'}`;
 }
 
 /** After a move, lets the app use the imported volumes. Returns the volume's new state and the user's next steps. */
@@ -92,13 +116,25 @@ async function handOverToApp(
   const { appId, instanceId } = row;
   const isMove =
     row.state === 'importing' || row.state === 'outdated' || row.mayBeOutdated === true || replaced !== undefined;
-  if (!isMove || appId === undefined || instanceId === undefined) return { row, messages: [] };
+  if (appId === undefined || instanceId === undefined) return { row, messages: [] };
+  const request = { instanceId, insteadOf: replaced?.instanceId, volume: row.name, data };
+  const record = (isPartial: boolean) =>
+    catalog.callServices((services, signal) => services.finishImport(appId, { ...request, isPartial }, signal));
+  if (!isMove) {
+    try {
+      if (row.isUnrestored || (row.data && data && !row.isKept)) await record(true);
+      return { row, messages: [] };
+    } catch (error) {
+      const message = `the scheduler has not recorded the import into ${row.reference}, so repeat it: ${getErrorMessage(error)}`;
+      if (row.isUnrestored) throw new MesoError('CONNECTION_LOST', message, { cause: error });
+      return { row, messages: [`Warning: ${message}`] };
+    }
+  }
   const readRows = async () =>
     (await catalog.ofApp(appId)).filter((one) => one.instanceId === instanceId && one.state !== 'orphaned');
   const others = (await readRows()).filter(({ id }) => id !== row.id).map(({ path }) => path);
   const isPartial = others.length > 0 && !finish;
-  const request = { instanceId, insteadOf: replaced?.instanceId, volume: row.name, isPartial, data };
-  await catalog.callServices((services, signal) => services.finishImport(appId, request, signal));
+  await record(isPartial);
   if (isPartial)
     return {
       row,
@@ -112,7 +148,16 @@ async function handOverToApp(
       ? `The instance is now ${instanceReference(row)}, and starts on ${row.host} with this data.`
       : `${shared} is now on ${row.host}. Its services start there once all their volumes are on that agent.`,
   ];
-  if (replaced !== undefined && replaced.state !== 'lost')
+  if (replaced?.obstacle === 'away' || replaced?.obstacle === 'absent')
+    messages.push(
+      `Warning: ${replaced.host} is not connected, so a task may still run on the old copy. Make sure that the machine is off.`,
+    );
+  const old = (await catalog.ofApp(appId)).find(({ id }) => id === replaced?.id);
+  if (old?.hasNewerWrites && old.state !== 'lost')
+    messages.push(
+      `Warning: ${describeNewerWrites(old, data)}, and has the only copy of those writes. To get them, run: ${sh`mesoctl volume export ${old.reference} FILE`}`,
+    );
+  else if (replaced !== undefined && replaced.state !== 'lost')
     messages.push(
       `The old data stays on ${replaced.host} until you run: ${sh`mesoctl volume delete ${instanceReference(replaced)}`}`,
     );

@@ -34,6 +34,13 @@ export function encodeTarHeader(entry: NewTarEntry, moreRecords: readonly PaxRec
   return Buffer.concat([encodeBlock(extension), padded(data), encodeBlock(entry)]);
 }
 
+/** Returns a global header with a comment, which readers ignore. `git archive` records its commit in the same way. */
+export function encodeTarComment(text: string): Buffer {
+  const data = encodeRecord(['comment', text]);
+  const entry = { type: 'g', path: 'pax_global_header', linkPath: '', mode: 0o644, uid: 0, gid: 0, mtimeNs: 0n };
+  return Buffer.concat([encodeBlock({ ...entry, size: data.length }), padded(data)]);
+}
+
 /** Returns the headers and the map of a sparse file. The data of `segments` must follow, in ascending order. */
 export function encodeSparseTarHeader(
   entry: NewTarEntry,

@@ -226,7 +226,10 @@ export interface VolumesReport {
 }
 
 export interface VolumeReport
-  extends Pick<ReservationStatus, 'appId' | 'instanceId' | 'role' | 'obstacle' | 'reason' | 'insteadOf' | 'isKept'> {
+  extends Pick<
+    ReservationStatus,
+    'appId' | 'instanceId' | 'role' | 'obstacle' | 'reason' | 'insteadOf' | 'isKept' | 'hasNewerWrites'
+  > {
   /** Shared volumes only: the apps that mount the volume, with an entry for each path. */
   readonly mounts?: readonly { readonly appId: string; readonly path: string }[] | undefined;
   /** Shared volumes only: the user settings of the services. Exports and imports use them to map file owners. */

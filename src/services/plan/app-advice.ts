@@ -6,7 +6,13 @@ import { relevantRejections } from '../api/messages/offer-rejections.js';
 import { uuidOf } from '../api/records/instance-id.js';
 import type { Instance } from '../api/records/instances.js';
 import type { OfferRejectionReason } from '../api/records/queues.js';
-import type { ReservationStatus, ResizeObstacle, RestartBlocker } from '../api/records/reservations.js';
+import {
+  dataHoldOf,
+  type ReservationStatus,
+  type ResizeObstacle,
+  type RestartBlocker,
+  sharedVolumeIn,
+} from '../api/records/reservations.js';
 import type { AppReport } from '../api/reports.js';
 import type { Advice, VerdictCode } from '../api/verdict.js';
 import type { AppSpec } from '../spec/app-spec.js';
@@ -132,7 +138,9 @@ export function adviseOnBlocker({ full, host, obstacle }: Omit<RestartBlocker, '
 
 /** Advises on a reservation whose instance cannot start. */
 export function adviseOnReservation(reservation: ReservationStatus): Advice {
-  const { appId, full, isImporting, isMissing, isOutdated, obstacle, place, restoreHold } = reservation;
+  const { appId, full, isMissing, place, restoreHold } = reservation;
+  const hold = dataHoldOf(reservation);
+  const obstacle = hold === 'lost' ? 'absent' : reservation.obstacle;
   const name = appId.slice(1);
   const referenceTo = ({ instanceId }: { readonly instanceId: string }) => `${name}/${uuidOf(instanceId).slice(0, 8)}`;
   const own = referenceTo(reservation);
@@ -147,19 +155,26 @@ export function adviseOnReservation(reservation: ReservationStatus): Advice {
         `${importOwn} ${isMissing === true || obstacle !== undefined ? sh`--agent ${copy.host}` : '--replace'}`,
       ],
     };
-  if (restoreHold !== undefined)
+  if (hold === 'unverified')
     return {
       text: 'Wait for a minute, and start any agent that is still RECOVERED.',
       commands: ['mesoctl agent list'],
     };
-  if (isMissing === true) return { text: `Import a backup. ${RESTIC_HINT} ${WIPE}`, commands: [importElsewhere] };
-  if (isOutdated === true)
+  if (hold === 'missing') return { text: `Import a backup. ${RESTIC_HINT} ${WIPE}`, commands: [importElsewhere] };
+  if (hold === 'outdated')
     return {
       text: 'Import a backup. To start with the outdated data, export it to a file and import that. Deleting the copy starts the instance with empty volumes.',
       commands: [sh`mesoctl volume export ${own} FILE`, `${importOwn} --replace`],
     };
+  if (obstacle === undefined && hold === 'unrestored') {
+    const volume = sharedVolumeIn(reservation) ?? `${own}:${reservation.unrestoredVolumes?.[0]}`;
+    return {
+      text: 'Wait for the restore, or repeat it with --replace. To start on volumes from different times instead, export this one and import that file.',
+      commands: [sh`mesoctl volume export ${volume} FILE`, sh`mesoctl volume import ${volume} FILE --replace`],
+    };
+  }
   if (obstacle === undefined)
-    return isImporting === true
+    return hold === 'importing'
       ? {
           text: 'Wait for the import. If it has failed, repeat it or delete those volumes.',
           commands: [sh`mesoctl volume list ${name}`],

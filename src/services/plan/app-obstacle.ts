@@ -5,12 +5,7 @@ import { sh } from '../../base/text/shell-word.js';
 import { findFailedCheck } from '../api/messages/failed-check.js';
 import { describeOfferRejections, formatFullAgents } from '../api/messages/offer-rejections.js';
 import { adviseOnQuota } from '../api/messages/queue-messages.js';
-import {
-  describeAgentObstacle,
-  describeResize,
-  describeRestartBlocker,
-  describeRestoreWait,
-} from '../api/messages/reservation-messages.js';
+import { describeResize, describeRestartBlocker, describeVolumeWait } from '../api/messages/reservation-messages.js';
 import { adviseOnSecret, describeUnavailableSecret } from '../api/messages/secret-messages.js';
 import { effectiveHealthChecks, type Instance, isQueued, taskIdOf } from '../api/records/instances.js';
 import type { SharedVolumeStatus } from '../api/records/reservations.js';
@@ -27,7 +22,7 @@ import {
   adviseOnResize,
 } from './app-advice.js';
 import { currentStreakOf } from './failure-streak.js';
-import { findMountObstacle } from './shared-volume-obstacle.js';
+import { findCreationObstacle, findMountObstacle } from './shared-volume-obstacle.js';
 
 type InstanceFacts = Instance & { readonly isAgentAway?: true | undefined };
 
@@ -49,6 +44,7 @@ export interface AppFacts
   > {
   readonly isDeleting: boolean;
   readonly sharedVolumes?: readonly SharedVolumeStatus[] | undefined;
+  readonly orphanedCopy?: SharedVolumeStatus['otherCopy'];
   /** True until the current configuration has passed its stability period. */
   readonly isUnproven: boolean;
   /** True if the app has no earlier version. */
@@ -154,19 +150,17 @@ function isIdle({ finished, isAgentAway, isReady, phase }: InstanceFacts): boole
 function findVolumeObstacle({
   instances,
   lastFailure,
+  orphanedCopy,
   reservations = [],
   rollout,
+  spec,
   wait,
 }: AppFacts): Obstacle | undefined {
   const code = 'volume-unavailable';
+  if (wait && orphanedCopy) return findCreationObstacle({ volume: spec.id.slice(1), otherCopy: orphanedCopy });
   const idle = new Set(instances.filter(isIdle).map(({ id }) => id));
   for (const reservation of reservations.filter(({ instanceId }) => idle.has(instanceId))) {
-    const { full, isImporting, isOutdated, obstacle, place } = reservation;
-    const cause =
-      describeRestoreWait(reservation) ??
-      (isOutdated && `its volumes on ${place.host} are the outdated copy of a move`) ??
-      (obstacle && `its volumes are on ${place.host}, which ${describeAgentObstacle(obstacle, full)}`) ??
-      (isImporting && `an import into its volumes on ${place.host} has not finished`);
+    const cause = describeVolumeWait(reservation);
     if (cause !== undefined) return { code, cause, advice: adviseOnReservation(reservation) };
   }
   const failed = reservations.find(({ instanceId, reason }) => reason && lastFailure?.taskId.startsWith(instanceId));

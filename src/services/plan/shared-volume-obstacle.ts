@@ -5,7 +5,7 @@
 
 import { formatMegabytes } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { describeAgentObstacle, describeRestoreWait } from '../api/messages/reservation-messages.js';
+import { describeVolumeWait } from '../api/messages/reservation-messages.js';
 import type { ReservationStatus, SharedVolumeStatus } from '../api/records/reservations.js';
 import { splitSharedVolume } from '../spec/shared-volumes.js';
 import { adviseOnBlocker, adviseOnReservation, RESTIC_HINT } from './app-advice.js';
@@ -55,10 +55,10 @@ export function findMountObstacle(volumes: readonly SharedVolumeStatus[], own: r
 function findAccessObstacle({ current, volume }: SharedVolumeStatus, all: readonly SharedVolumeStatus[]) {
   if (current === undefined) return undefined;
   const { full, isMissing, obstacle = current.state === 'lost' ? 'absent' : undefined, place, restoreHold } = current;
-  const where = obstacle && `is on ${place.host}, which ${describeAgentObstacle(obstacle, full)}`;
-  const cause = describeRestoreWait(current) ?? (where && `its volume ${volume} ${where}`);
+  const cause = describeVolumeWait(current);
   if (cause === undefined) return undefined;
-  if (restoreHold !== undefined) return { code, cause, advice: adviseOnReservation(current) } as const;
+  if (restoreHold !== undefined || (obstacle ?? isMissing) === undefined)
+    return { code, cause, advice: adviseOnReservation(current) } as const;
   const advice = adviseOnBlocker({ full, host: place.host, obstacle: obstacle ?? 'absent' });
   if (isMissing !== true && obstacle !== 'absent' && obstacle !== 'away') return { code, cause, advice } as const;
   const { project } = splitSharedVolume(volume);

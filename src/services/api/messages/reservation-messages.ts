@@ -1,7 +1,14 @@
 /** Describes why a reservation cannot be used or resized. The problem list and `why app` share these texts. Pure. */
 import { formatCountWithNoun, formatMegabytes } from '../../../base/text/format.js';
 import { uuidOf } from '../records/instance-id.js';
-import type { ReservationStatus, ResizeStatus, ResourceShortage, RestartBlocker } from '../records/reservations.js';
+import {
+  dataHoldOf,
+  type ReservationStatus,
+  type ResizeStatus,
+  type ResourceShortage,
+  type RestartBlocker,
+  sharedVolumeIn,
+} from '../records/reservations.js';
 
 const AGENT_OBSTACLES: Readonly<Record<RestartBlocker['obstacle'], string>> = {
   absent: 'is not in the cluster',
@@ -23,16 +30,28 @@ export function describeRestartBlocker({ full, host, obstacle }: RestartBlocker)
   return `its task could not start again on ${host}, which ${describeAgentObstacle(obstacle, full)}`;
 }
 
-/**
- * Returns a clause that explains why no task may use the reservation after a snapshot restore. Undefined if no restore
- * blocks it.
- */
-export function describeRestoreWait({ isMissing, place, restoreHold }: ReservationStatus): string | undefined {
+/** Returns a clause that explains why the reservation's data or agent lets no task start. Undefined if neither does. */
+export function describeVolumeWait(reservation: ReservationStatus): string | undefined {
+  const { full, place } = reservation;
+  const hold = dataHoldOf(reservation);
+  const shared = sharedVolumeIn(reservation);
+  if (hold === 'unverified' || hold === 'missing') return describeSnapshotHold(reservation);
+  if (hold === 'outdated') return `its volumes on ${place.host} are the outdated copy of a move`;
+  const obstacle = hold === 'lost' ? 'absent' : reservation.obstacle;
+  if (obstacle !== undefined)
+    return `${shared ? `its volume ${shared} is` : 'its volumes are'} on ${place.host}, which ${describeAgentObstacle(obstacle, full)}`;
+  if (hold === 'importing') return `an import into its volumes on ${place.host} has not finished`;
+  return (
+    hold && `a restore has not finished: it has yet to fill ${shared ?? reservation.unrestoredVolumes?.join(', ')}`
+  );
+}
+
+function describeSnapshotHold({ isMissing, place, restoreHold }: ReservationStatus): string {
   const copies = restoreHold?.otherCopies.map(({ host, instanceId }) => `${uuidOf(instanceId).slice(0, 8)} on ${host}`);
   const own = `its volumes on ${place.host} ${isMissing === true ? 'were deleted after' : 'date from before'} the restored snapshot`;
   if (copies !== undefined && copies.length > 0) return `${own}, and newer data may be in ${copies.join(', ')}`;
   if (copies !== undefined) return `${own}, and an agent that has not returned yet may have newer data`;
-  return isMissing && own;
+  return own;
 }
 
 /** Formats resources as a list, such as `2 cpus, 1G mem, port 5432`. */

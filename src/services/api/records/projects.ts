@@ -1,5 +1,6 @@
 /** Projects and their releases, as the scheduler stores them. Times named `...At` are Unix milliseconds. */
 
+import type { DataVersion } from '../../../wire/volume-transfer.js';
 import type { ProjectSpec, ServiceSpec } from '../../spec/project-spec.js';
 import type { Advice, VerdictCode } from '../verdict.js';
 import type { ChangeAuthorAndMessage, ConfigId } from './apps.js';
@@ -87,6 +88,8 @@ export interface ReleaseStep {
   readonly hasStarted?: true | undefined;
   /** Whether the job's run is still due or has succeeded. Set only for a job that another service needs. */
   readonly migration?: 'due' | 'succeeded' | undefined;
+  /** The data on which the migration has succeeded. Undefined if a scheduler before 0.4.0 recorded the success. */
+  readonly migratedData?: readonly DataVersion[] | undefined;
   readonly runId?: string | undefined;
   /** Number of consecutive failures that crash-loop detection ignores, because a dependency was not ready. */
   readonly excusedFailures?: number | undefined;

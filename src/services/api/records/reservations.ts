@@ -12,7 +12,7 @@ export type ReservationState =
   | 'created'
   /** The volumes were never created, and any reserved resources are to be unreserved. */
   | 'failed'
-  /** The agent is gone. If its disk reappears under another agent id, the reservation becomes spare. */
+  /** The agent is gone. If its disk reappears under another agent id, the reservation is recovered. */
   | 'lost'
   /** Wiped, or its app was deleted. The volumes are to be destroyed. */
   | 'released';
@@ -47,6 +47,14 @@ export interface Reservation {
   readonly cpus?: number | undefined;
   /** The version of the volumes' content. Read it with `dataVersionOf`. */
   readonly data?: DataVersion | undefined;
+  /** The generations that an import has skipped. The content lacks what was written between them. */
+  readonly gap?: { readonly after: number; readonly before: number } | undefined;
+  /** True for an outdated copy that may have writes which the copy that replaced it lacks. */
+  readonly hasNewerWrites?: true | undefined;
+  /** True for a lost reservation for which its instance waits, instead of starting on empty volumes. */
+  readonly isAwaited?: true | undefined;
+  /** When the data took its place among the app's instances, in Unix ms. Defaults to `createdAt`. */
+  readonly joinedAt?: number | undefined;
   /** Names of the volumes that an unfinished restore has yet to fill. No task starts on the reservation meanwhile. */
   readonly unrestoredVolumes?: readonly string[] | undefined;
   /** The last successful backup: its start in Unix ms, and the persistence ids and the version that it saved. */
@@ -127,6 +135,19 @@ export function sharedVolumeIn({ appId = '' }: { readonly appId?: string | undef
 export function dataVersionOf({ appId, data, instanceId, lineage }: Reservation): DataVersion {
   // The lineage of a shared volume is its name, which a recreated volume also has.
   return data ?? { id: (sharedVolumeIn({ appId }) ? undefined : lineage?.id) ?? uuidOf(instanceId), generation: 0 };
+}
+
+/**
+ * Returns why the reservation's volumes may not hold the data that their service last wrote. No task starts on them
+ * unless this is undefined. See core/volumes/DESIGN.md.
+ */
+export function dataHoldOf(reservation: ReservationStatus) {
+  if (reservation.restoreHold !== undefined) return 'unverified';
+  if (reservation.isMissing) return 'missing';
+  if (reservation.isOutdated) return 'outdated';
+  if (reservation.state === 'lost') return 'lost';
+  if (reservation.isImporting) return 'importing';
+  return reservation.unrestoredVolumes?.length ? 'unrestored' : undefined;
 }
 
 /** Whether the reservation is retained even if no app has its `appId`. */

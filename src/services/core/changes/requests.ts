@@ -18,7 +18,7 @@ import { isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
 import { checkRoleShare } from '../validation/shared-limits.js';
 import { expectPause } from '../volumes/backups.js';
-import { isVolumeMounted, releaseReservation } from '../volumes/reservations.js';
+import { isVolumeMounted, putReservation, releaseReservation } from '../volumes/reservations.js';
 import { createReservation, deleteOrphan, finishImport, growVolume, markRestore } from '../volumes/volume-requests.js';
 import { changeApps } from './changes.js';
 import { buildAppRevertChanges, buildGroupRevertChanges } from './revert.js';
@@ -120,6 +120,10 @@ function killInstances(
     }
     answer = changeApps(context, { type: 'apps', apps: scaleDownChanges(context, instances), force: change.force }, by);
     if (answer.type !== 'deployed') return answer;
+    // The caller has chosen which data leaves the service.
+    const { unixMs } = context.now;
+    for (const one of instances.flatMap(({ id, phase }) => (phase !== 'stopping' && state.reservations.get(id)) || []))
+      putReservation(context, { ...one, isSpare: true, usedUntil: unixMs, joinedAt: unixMs });
   }
   const cause = `${by.principal ?? 'a client'} requested a ${change.wipe ? 'wipe' : 'kill'}`;
   for (const instance of instances) recordInstanceEvent(context, instance, 'stopped', cause);

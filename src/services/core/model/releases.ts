@@ -173,3 +173,10 @@ export function rollbackTargetOf(project: Project, requested?: number): Release 
     return succeeded.find(({ plan }) => !isDeepEqual(plan.spec.services, current.plan.spec.services));
   return succeeded.find(({ number }) => number === current?.plan.restores) ?? succeeded[0];
 }
+
+/** Returns the ids of the services that must be defined before `id`: its dependencies and, for a job, its parents. */
+export function prerequisitesOf(spec: ProjectSpec, id: string): readonly string[] {
+  const service = findService(spec, id);
+  const parents = service?.kind === 'job' ? (service.spec.dependencies ?? []) : [];
+  return [...needsOf(spec, id).map(([needed]) => needed), ...parents.filter((parent) => findService(spec, parent))];
+}

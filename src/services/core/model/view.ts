@@ -90,6 +90,8 @@ export interface ServicesView {
   /** Returns the reservations of all apps, including the released ones of deleted apps. */
   allReservations(): readonly ReservationStatus[];
   sharedVolumeOf(volume: string): SharedVolumeStatus;
+  /** Returns an orphan that may have the only data of a project's service, which then gets no empty volumes. */
+  orphanedCopyOf(spec: App['spec']): SharedVolumeStatus['otherCopy'];
   orphans(): readonly OrphanedReservation[];
   failingAgents(): readonly FailingAgent[];
   /** Returns the app's launch queue status, or undefined if no instance is waiting. */

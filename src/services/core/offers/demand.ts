@@ -20,7 +20,6 @@ import type { ClaimCandidate } from '../protocol/job-hooks.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { InstanceStatus, InstancesByStatus } from '../state/instance-index.js';
 import { launchKeyOf } from '../state/launch-failures.js';
-import { hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { reservationPlacementsOf } from '../volumes/residents.js';
 import type { OfferDemand } from './role-demand.js';
@@ -217,14 +216,12 @@ function residentDemandOf(
   instances: ReadonlyMap<string, Instance>,
 ): Partial<PlacementDemand> {
   const tasks = waitingOf(instances, instances.size);
+  const added = tasks.filter(({ instanceId }) => state.reservations.get(instanceId) === undefined);
   return {
-    waiting: tasks.filter(({ instanceId }) => state.reservations.get(instanceId) === undefined),
+    waiting: added.length > 0 && state.orphanedCopyOf(appEntry.app.spec) ? [] : added,
     returning: tasks.flatMap((task) => {
       const reservation = state.reservations.get(task.instanceId);
-      if (state.restoreHolds.has(task.instanceId)) return [];
-      return reservation !== undefined && isReservationRetained(reservation) && hasCurrentData(reservation)
-        ? [{ ...task, home: reservation.place }]
-        : [];
+      return reservation !== undefined && state.mayLaunchOn(reservation) ? [{ ...task, home: reservation.place }] : [];
     }),
     placed: reservationPlacementsOf(state, appEntry),
     placedCount: undefined,

@@ -19,7 +19,7 @@ import { resourceProfileOf } from '../../placement/resource-profile.js';
 import { markInstancePlaced } from '../instances/instances.js';
 import { isVolumeUnfilled } from '../state/volume-sets.js';
 import type { OfferHandler, ServicesContext } from '../step/context.js';
-import { recordReservation } from '../volumes/reservations.js';
+import { recordReservation, recordSharedWrites } from '../volumes/reservations.js';
 import { ClaimManager } from './claim-manager.js';
 import { buildAppOfferDemand, buildAppPlacementDemands, firstAppsFor } from './demand.js';
 import { type MergedOffers, mergeOffers, roleOf } from './merge-offers.js';
@@ -425,6 +425,7 @@ export class OfferManager implements OfferHandler {
       else markInstancePlaced(context, appEntry, instance, placed.place);
       if (instance !== undefined && placed.place.volumes !== undefined)
         recordReservation(context, instance, placed.place);
+      if (state.mountableVolumes.size > 0) recordSharedWrites(context, placed.task);
     }
     if (ofJobs.length > 0) options.jobs?.placed(ofJobs, context.jobsHost);
     for (const [offerId, own] of groupBy(tasks, (task) => task.offerId)) {
@@ -516,9 +517,11 @@ function countLaunching({ state, options }: ServicesContext): number {
 
 function isStillWanted(
   { state, options }: ServicesContext,
-  { instanceId, task, taskId, configId }: PlacedTask,
+  { instanceId, place, task, taskId, configId }: PlacedTask,
 ): boolean {
-  // A move or a deletion of a shared volume may have finished during the pass.
+  // A volume may have been moved, deleted or marked for a restore during the pass.
+  const own = place.volumes && state.reservations.get(instanceId);
+  if (own !== undefined && !state.mayLaunchOn(own)) return false;
   if (task.resources?.some(({ disk, shared }) => shared && !state.mountableVolumes.has(disk?.persistence?.id ?? '')))
     return false;
   if (parseTaskId(taskId) === undefined) return options.jobs?.isWaiting(taskId) === true;

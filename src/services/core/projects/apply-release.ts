@@ -7,10 +7,9 @@ import { nameOf } from '../../plan/planner.js';
 import { verdictOf } from '../../plan/verdict.js';
 import { needsNewTasks } from '../../spec/configuration.js';
 import type { NeedCondition, ServiceSpec } from '../../spec/project-spec.js';
-import { needsOf, runsMigrations, targetOf } from '../model/releases.js';
+import { needsOf, prerequisitesOf, runsMigrations, targetOf } from '../model/releases.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices } from './data-risk.js';
-import { prerequisitesOf } from './plan-release.js';
 import { appStatusOf, changeRun, deployService } from './services.js';
 import { awaitPredecessors, watchApp, withStep } from './steps.js';
 

@@ -1,12 +1,26 @@
 /** Decides which migrations are due, and follows their runs, which can outlast the release that started them. */
 
 import { sh } from '../../../base/text/shell-word.js';
+import type { DataVersion } from '../../../wire/volume-transfer.js';
 import { isRunFinished } from '../../api/records/jobs.js';
 import type { Project, Release, ReleaseFailure, ReleasePlan, ReleaseStep } from '../../api/records/projects.js';
+import { dataVersionOf, type Reservation } from '../../api/records/reservations.js';
+import { hasPersistentVolumes } from '../../spec/app-traits.js';
 import { isDeepEqual } from '../../spec/configuration.js';
-import { type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
-import { findService, runsMigrations } from '../model/releases.js';
+import { parentsFirst } from '../../spec/jobs/dependency-graph.js';
+import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
+import { sharedVolumesOf } from '../../spec/shared-volumes.js';
+import { findService, prerequisitesOf, runsMigrations } from '../model/releases.js';
+import { workloadOf } from '../read/project-definitions.js';
+import {
+  compareByPreference,
+  compareBySeniority,
+  hasCurrentData,
+  holdsData,
+  isReservationRetained,
+} from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
+import { raiseGeneration } from '../volumes/reservations.js';
 import { changeRun } from './services.js';
 import { withStep } from './steps.js';
 import { storeRelease } from './store-release.js';
@@ -14,22 +28,67 @@ import { storeRelease } from './store-release.js';
 /**
  * Returns the state of a migration job in a new release. The migration is due until it has succeeded with the same job
  * definition. It is due again if its results were lost, or if the project returns to this definition after a different
- * one has run. Returns undefined instead of `due` if no service needs the job. `resetAt` is when the job's data was
- * last created empty, in Unix ms.
+ * one has run. Returns undefined instead of `due` if no service needs the job.
  */
 export function migrationOf(
+  context: ServicesContext,
   project: Project | undefined,
   { action, spec }: Pick<ReleasePlan, 'action' | 'spec'>,
   job: ServiceSpec,
-  { deployed, resetAt }: { readonly deployed: ServiceSpec | undefined; readonly resetAt: number },
-): ReleaseStep['migration'] {
+  { deployed, steps }: { readonly deployed: ServiceSpec | undefined; readonly steps: Release['steps'] },
+): Pick<ReleaseStep, 'migration' | 'migratedData'> {
   const { id } = job.spec;
   const record = project?.find((release) => release.steps[id]?.migration !== undefined && hasJob(release, job));
-  const lastRun = project?.find(({ steps }) => steps[id]?.hasStarted);
+  const lastRun = project?.find((release) => release.steps[id]?.hasStarted);
   const returns = action === 'deploy' && !isSameJob(deployed, job) && lastRun !== undefined && !hasJob(lastRun, job);
-  const isReset = resetAt > (record?.endedAt ?? Number.MAX_VALUE);
-  if (record?.steps[id]?.migration === 'succeeded' && !isReset && !returns) return 'succeeded';
-  return Object.values(spec.services).some(({ needs }) => Object.hasOwn(needs, serviceNameOf(id))) ? 'due' : undefined;
+  const { migratedData, migration } = record?.steps[id] ?? {};
+  const data = dataUnder(context, spec, id);
+  const isReset =
+    neededBy(spec, id).some((one) => one.startsWith('/') && steps[one]?.change === 'create') ||
+    data.some(([copy]) => copy === undefined || !hasResults(copy, migratedData, record?.endedAt));
+  if (migration === 'succeeded' && !isReset && !returns)
+    return { migration, migratedData: migratedData ?? data.flat().map(dataVersionOf) };
+  const isNeeded = Object.values(spec.services).some(({ needs }) => Object.hasOwn(needs, serviceNameOf(id)));
+  return { migration: isNeeded ? 'due' : undefined };
+}
+
+function neededBy(spec: ProjectSpec, id: string): readonly string[] {
+  return parentsFirst([id], (one) => prerequisitesOf(spec, one)).order;
+}
+
+/**
+ * Returns the data of a job and its dependencies: a list for each shared volume, and for each app with its own volumes.
+ * A list begins with the copy that is used first, and is empty if the volume has yet to be created.
+ */
+function dataUnder({ state }: ServicesContext, spec: ProjectSpec, id: string): readonly (readonly Reservation[])[] {
+  const services = neededBy(spec, id)
+    .flatMap((one) => findService(spec, one) ?? [])
+    .filter(({ deferred }) => deferred === undefined);
+  const shared = [...new Set(services.map(workloadOf).flatMap(sharedVolumesOf))]
+    .filter((volume) => state.sharedVolumeOf(volume).otherCopy === undefined)
+    .map((volume) => [state.reservations.currentCopyOf(volume) ?? []].flat());
+  const own = services
+    .filter(({ kind, spec }) => kind === 'app' && hasPersistentVolumes(spec))
+    .map(({ spec }) =>
+      state.reservations
+        .of(spec.id)
+        .filter((one) => isReservationRetained(one) && holdsData(one) && hasCurrentData(one))
+        .sort((a, b) => ((a.isSpare || b.isSpare) && compareByPreference(a, b)) || compareBySeniority(a, b)),
+    );
+  return [...shared, ...own];
+}
+
+/** Whether the copy has what a migration wrote. Without its versions, only a volume that started empty since lacks that. */
+function hasResults(
+  copy: Reservation,
+  migrated: readonly DataVersion[] | undefined,
+  endedAt = Number.MAX_VALUE,
+): boolean {
+  if (migrated === undefined) return (copy.lineage ?? copy.usedUntil) !== undefined || copy.createdAt <= endedAt;
+  const { after = 0, before = 0 } = copy.gap ?? {};
+  return migrated.some(
+    ({ generation, id }) => id === dataVersionOf(copy).id && (generation <= after || generation >= before),
+  );
 }
 
 /**
@@ -42,10 +101,14 @@ export function recordMigrations(context: ServicesContext, name: string): void {
     const job = findService(owner.plan.spec, id);
     if (job === undefined || owner.steps[id]?.migration !== 'due') continue;
     const hasSucceeded = run.state === 'succeeded';
+    // A new generation tells the backups with the migration's results from those without.
+    const copies = hasSucceeded ? dataUnder(context, owner.plan.spec, id).flat() : [];
+    const migratedData = copies.map((copy) => raiseGeneration(context, copy));
+    context.state.haveBackupInputsChanged ||= copies.length > 0;
     for (const release of releases().filter((one) => one.number >= owner.number && hasJob(one, job))) {
       const updated = withStep(release, id, {
         ...(release.number === owner.number && (hasSucceeded || run.startedAt !== undefined) && { hasStarted: true }),
-        ...(hasSucceeded && { migration: 'succeeded' }),
+        ...(hasSucceeded && { migration: 'succeeded', migratedData }),
       });
       if (updated !== release) storeRelease(context, updated);
     }

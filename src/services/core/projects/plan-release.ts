@@ -2,10 +2,7 @@
 
 import type { DeployedService, Project, Release, ReleasePlan, ReleaseStep } from '../../api/records/projects.js';
 import { parentsFirst } from '../../spec/jobs/dependency-graph.js';
-import type { ProjectSpec } from '../../spec/project-spec.js';
-import { sharedVolumesOf } from '../../spec/shared-volumes.js';
-import { findService, isDeployedAs, needsOf, runsMigrations, targetOf } from '../model/releases.js';
-import { workloadOf } from '../read/project-definitions.js';
+import { findService, isDeployedAs, prerequisitesOf, runsMigrations, targetOf } from '../model/releases.js';
 import { currentServicesOf, deployedServiceOf } from '../read/projects.js';
 import type { ServicesContext } from '../step/context.js';
 import { findKeptServices, observeWriters } from './data-risk.js';
@@ -50,16 +47,14 @@ export function planRelease(
         : changeOfService(context, request, id, deployed);
     const service = findService(spec, id);
     const migration =
-      service?.kind === 'job'
-        ? migrationOf(project, request, service, { deployed, resetAt: lastResetOf(context, spec, steps, id) })
-        : undefined;
-    const isDue = migration === 'due' && runsMigrations(request);
+      service?.kind === 'job' ? migrationOf(context, project, request, service, { deployed, steps }) : undefined;
+    const isDue = migration?.migration === 'due' && runsMigrations(request);
     steps[id] = {
       change,
       state: kept?.has(id) ? 'kept' : change === 'none' && !isDue ? 'applied' : 'waiting',
       keptBecause: kept?.get(id),
       configId: change === 'none' ? deployed?.configId : target?.steps[id]?.configId,
-      migration,
+      ...migration,
     };
     if (change !== 'none' || isDue) before[id] = deployed ?? null;
   }
@@ -74,13 +69,6 @@ export function planRelease(
   const restore = previous?.restore ?? (at === undefined ? undefined : { at, release: 0, unverified: [] });
   const number = (previous?.number ?? 0) + 1;
   return { project: spec.name, number, plan, state: 'preparing', steps, writers, restore };
-}
-
-/** Returns the ids of the services that must be defined before `id`: its dependencies and, for a job, its parents. */
-export function prerequisitesOf(spec: ProjectSpec, id: string): readonly string[] {
-  const service = findService(spec, id);
-  const parents = service?.kind === 'job' ? (service.spec.dependencies ?? []) : [];
-  return [...needsOf(spec, id).map(([needed]) => needed), ...parents.filter((parent) => findService(spec, parent))];
 }
 
 /**
@@ -104,26 +92,6 @@ function inheritBaseline(context: ServicesContext, previous: Release): NonNullab
   return Object.fromEntries(
     Object.entries(plan.before ?? {}).filter(([id]) => steps[id]?.state !== 'restored' && !kept.has(id)),
   );
-}
-
-/**
- * Returns the last time that a shared volume of the job or its dependencies was created empty, in Unix ms. Returns
- * Infinity if this release creates such a volume, or an app that the job depends on.
- */
-function lastResetOf({ state }: ServicesContext, spec: ProjectSpec, steps: Release['steps'], id: string): number {
-  const needed = parentsFirst([id], (one) => prerequisitesOf(spec, one)).order;
-  if (needed.some((one) => one.startsWith('/') && steps[one]?.change === 'create')) return Number.POSITIVE_INFINITY;
-  const volumes = needed.flatMap((one) => {
-    const service = findService(spec, one);
-    return service === undefined || service.deferred !== undefined ? [] : sharedVolumesOf(workloadOf(service));
-  });
-  const times = volumes.flatMap((volume) => {
-    const { current, otherCopy } = state.sharedVolumeOf(volume);
-    // Skip volumes that did not start empty: another copy exists, or data was imported (which sets `usedUntil`).
-    if (otherCopy !== undefined || current?.usedUntil !== undefined) return [];
-    return current?.createdAt ?? Number.POSITIVE_INFINITY;
-  });
-  return Math.max(0, ...times);
 }
 
 function changeOfService(

@@ -31,6 +31,7 @@ export function appFactsOf(view: ServicesView, app: App, now: number): AppFacts 
     isDeleting,
     isUnproven: app.isUnproven === true,
     isFirstVersion: (app.number ?? view.versionsOf(spec.id).length) === 1,
+    orphanedCopy: view.orphanedCopyOf(app.spec),
     isHeldByRestore: isHeldByRestore(view, app),
     projectUndo: projectUndoOf(view, app),
     deployments: deploymentsOf(view, spec.id),

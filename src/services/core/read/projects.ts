@@ -166,3 +166,9 @@ function adoptionOf(view: ServicesView, jobs: JobsView, name: string, labelled: 
   const plan = { action: 'adopt', createdAt, by: {}, spec } as const;
   return { project: name, number: 0, plan, state: 'succeeded', steps: Object.fromEntries(steps), endedAt: createdAt };
 }
+
+/** Whether the app or job belongs to a project, including one that has yet to be adopted. */
+export function isProjectService(view: ServicesView, jobs: JobsView, id: string): boolean {
+  const name = projectNameOf(id);
+  return name !== undefined && findProject(view, jobs, name)?.[0].steps[id] !== undefined;
+}

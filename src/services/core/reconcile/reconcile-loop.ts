@@ -16,7 +16,7 @@ import { advanceDeployment, removeApp } from '../rollouts/deployments.js';
 import { advanceRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { ServicesContext } from '../step/context.js';
-import { queueResidentInstances, syncResidentInstances } from '../volumes/residents.js';
+import { queueResidentInstances, scaleDownByData, syncResidentInstances } from '../volumes/residents.js';
 import { changeVolumeKind } from '../volumes/volume-kinds.js';
 import { withHeldInstances } from './held-instances.js';
 import { reconcileAllAgentsApp } from './reconcile-all-agents.js';
@@ -71,6 +71,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   const phase = phaseOf(appEntry, context.state.secrets);
   const { launch, end } =
     transition ??
+    (isResident ? scaleDownByData(context, appEntry) : undefined) ??
     (appEntry.slots === undefined
       ? withHeldInstances(context, appEntry, (heldIds) =>
           reconcileApp({ app, phase, instanceIndex, heldIds, reservations }, MAX_ACTIONS_PER_APP),

@@ -1,15 +1,15 @@
 /** Index of all reservations, including those of deleted apps. Records are immutable. */
 
 import { uuidOf } from '../../api/records/instance-id.js';
-import type { AgentObstacle, Reservation } from '../../api/records/reservations.js';
+import { type AgentObstacle, dataVersionOf, type Reservation } from '../../api/records/reservations.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import { MAINTENANCE_LEAD_MS } from '../model/records.js';
 
 const NONE: ReadonlyMap<string, Reservation> = new Map();
 
 /** Whether the reservation still belongs to its app, for a current or future instance. */
-export function isReservationRetained({ state }: Reservation): boolean {
-  return state === 'creating' || state === 'created';
+export function isReservationRetained({ isAwaited, state }: Reservation): boolean {
+  return state === 'creating' || state === 'created' || (state === 'lost' && isAwaited === true);
 }
 
 /** Whether the reservation must be unreserved, which requires an offer. */
@@ -17,7 +17,7 @@ export function needsUnreserve({ state }: Reservation): boolean {
   return state === 'failed' || state === 'released';
 }
 
-/** Whether a task may start on the volumes, which is false for an unfinished import and for the old copy of a move. */
+/** Whether this is the copy that its service uses, rather than an unfinished import or the old copy of a move. */
 export function hasCurrentData({ isImporting, isOutdated }: Reservation): boolean {
   return isImporting !== true && isOutdated !== true;
 }
@@ -27,6 +27,12 @@ export function hasCurrentData({ isImporting, isOutdated }: Reservation): boolea
  */
 export function holdsData({ place }: Reservation): boolean {
   return place.volumes?.length !== 0;
+}
+
+/** Orders reservations by how long their data has been in service, longest first. */
+export function compareBySeniority(a: Reservation, b: Reservation): number {
+  const ageOrder = (a.joinedAt ?? a.createdAt) - (b.joinedAt ?? b.createdAt);
+  return ageOrder || (dataVersionOf(a).id + a.instanceId < dataVersionOf(b).id + b.instanceId ? -1 : 1);
 }
 
 /** Orders reservations in use before spares, and the most recently used spares first, so that a resumed app gets its latest data. */

@@ -9,6 +9,7 @@ import type { EndedTask, Instance, RecentAgent, TaskFailure } from '../../api/re
 import type { Project } from '../../api/records/projects.js';
 import type { FullAgents, LaunchQueueStatus } from '../../api/records/queues.js';
 import {
+  dataHoldOf,
   type Reservation,
   type ReservationStatus,
   type ResizeStatus,
@@ -20,6 +21,7 @@ import type { UnusedOffer } from '../../placement/placement.js';
 import { listReservedVolumes } from '../../placement/reservation-sizing.js';
 import type { SchedulerAgent } from '../../placement/scheduler-agent.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { RouteOwners } from '../../spec/network/route-owners.js';
 import { projectNameOf } from '../../spec/project-spec.js';
 import { formatAutoscale } from '../../spec/rules/autoscale-rules.js';
@@ -34,7 +36,13 @@ import { FixedHostPorts } from './fixed-host-ports.js';
 import { LaunchFailures, launchKeyOf } from './launch-failures.js';
 import { findOrphans } from './orphans.js';
 import { ProbedTasks } from './probed-tasks.js';
-import { agentBlockingReason, needsUnreserve, ReservationIndex } from './reservation-index.js';
+import {
+  agentBlockingReason,
+  holdsData,
+  isReservationRetained,
+  needsUnreserve,
+  ReservationIndex,
+} from './reservation-index.js';
 import { isInventoryConfirmed, ReservationInventory } from './reservation-inventory.js';
 import { ServicePorts } from './service-ports.js';
 
@@ -308,15 +316,32 @@ export class ServicesState implements ServicesView {
     const copy =
       known.map(({ instanceId, place }) => ({ instanceId, host: place.host }))[0] ??
       this.orphans().find(({ appId, volumes }) => appId === `/${volume}` && volumes.length > 0);
-    const otherCopy = copy && { name: `${volume}/${uuidOf(copy.instanceId).slice(0, 8)}`, host: copy.host };
-    return { volume, otherCopy, shortage };
+    return { volume, otherCopy: copy && nameCopy(volume, copy), shortage };
+  }
+
+  orphanedCopyOf(spec: AppSpec): SharedVolumeStatus['otherCopy'] {
+    const { id, role } = spec;
+    if (!hasPersistentVolumes(spec) || !this.projects.get(projectNameOf(id) ?? '')?.[0].steps[id]) return undefined;
+    if (this.reservations.of(id).some((one) => isReservationRetained(one) && holdsData(one))) return undefined;
+    const copy = this.orphans().find((one) => one.appId === id && one.role === role && one.volumes.length > 0);
+    return copy && nameCopy(id.slice(1), copy);
+  }
+
+  /** Whether a task may start on the reservation. Every launch on an existing volume requires this. */
+  mayLaunchOn(reservation: Reservation): boolean {
+    return isReservationRetained(reservation) && dataHoldOf(this.#statusOf(reservation)) === undefined;
   }
 
   #statusOf(reservation: Reservation): ReservationStatus {
     const entry = this.inventory.of(reservation);
     const agent = this.agents.get(reservation.place.agentId);
+    const spec = this.apps.get(reservation.appId)?.spec;
     return {
       ...reservation,
+      // A volume that the app has dropped since cannot be imported, and must not block the others.
+      unrestoredVolumes: reservation.unrestoredVolumes?.filter(
+        (name) => spec === undefined || persistentVolumesOf(spec).some(({ containerPath }) => containerPath === name),
+      ),
       obstacle: agentBlockingReason(agent, this.unixMs),
       full: agent?.full,
       volumes: entry && listReservedVolumes(entry.contents),
@@ -400,4 +425,8 @@ export class ServicesState implements ServicesView {
     if (count === 0) this.#roles.delete(role);
     else this.#roles.set(role, count);
   }
+}
+
+function nameCopy(owner: string, { host, instanceId }: Pick<OrphanedReservation, 'host' | 'instanceId'>) {
+  return { name: `${owner}/${uuidOf(instanceId).slice(0, 8)}`, host };
 }

@@ -8,8 +8,9 @@ import { taskIdOf } from '../../api/records/instances.js';
 import { type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
 import { parseOperationId, type ReservationOperationKind } from '../../placement/reserved-resources.js';
 import { recordVolumeEvent } from '../events/record-events.js';
+import { isProjectService } from '../read/projects.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { needsUnreserve } from '../state/reservation-index.js';
+import { hasCurrentData, holdsData, needsUnreserve } from '../state/reservation-index.js';
 import type { ServicesContext } from '../step/context.js';
 import { abandonReservation, deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
 import { ACCEPT_TIMEOUT_MS, IMPORT_RESERVATION_TIMEOUT_MS } from './volume-requests.js';
@@ -62,7 +63,9 @@ function markLost(context: ServicesContext, reservation: Reservation): void {
     host: place.host,
   });
   recordVolumeEvent(context, reservation, 'unreachable', 'its persistent volumes are lost with their agent');
-  abandonReservation(context, { ...reservation, state: 'lost' });
+  const hasData = reservation.state === 'created' && holdsData(reservation) && hasCurrentData(reservation);
+  const isAwaited = hasData && (reservation.isKept ?? isProjectService(context.state, context.jobs, reservation.appId));
+  abandonReservation(context, { ...reservation, state: 'lost', isAwaited: isAwaited || undefined });
 }
 
 function handleFreeing(

@@ -20,10 +20,11 @@ import {
 } from '../../placement/reserved-resources.js';
 import { findMountObstacle } from '../../plan/shared-volume-obstacle.js';
 import type { RunSpec } from '../../spec/job-spec.js';
+import { projectNameOf } from '../../spec/project-spec.js';
 import { sharedVolumesOf } from '../../spec/shared-volumes.js';
 import { requeueInstance } from '../instances/instances.js';
 import type { ServicesEvent } from '../protocol/protocol.js';
-import { holdsData, isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
+import { holdsData, needsUnreserve } from '../state/reservation-index.js';
 import { isInventoryConfirmed } from '../state/reservation-inventory.js';
 import type { ReservationHandler, ServicesContext } from '../step/context.js';
 import { findMountConflict } from '../validation/shared-volume-changes.js';
@@ -32,7 +33,7 @@ import { ReservationResizer } from './reservation-resizer.js';
 import { deleteReservationRecord, isVolumeMounted, putReservation, requestNewOffers } from './reservations.js';
 import { AGENT_RETURN_MS, reviewRestoredReservations } from './restored-reservations.js';
 import { SharedVolumeReconciler } from './shared-volume-reconciler.js';
-import { awaitsImportOffer, reserveForImport } from './volume-requests.js';
+import { awaitsImportOffer, deleteOrphan, reserveForImport } from './volume-requests.js';
 
 /** How long idle roles are revived to search offers for lost reservations. */
 const SEARCH_MS = 60_000;
@@ -85,6 +86,7 @@ export class ReservationReconciler implements ReservationHandler {
   run(context: ServicesContext): void {
     if (!this.#isDemandStale) return;
     reviewRestoredReservations(context);
+    freeEmptyOrphans(context);
     this.#isDemandStale = false;
     const { state, offerManager } = context;
     const all = [...state.reservations.all()];
@@ -239,6 +241,17 @@ export class ReservationReconciler implements ReservationHandler {
   }
 }
 
+/** Frees the orphans without volumes that a project's services leave on an agent that returns after it was marked gone. */
+function freeEmptyOrphans(context: ServicesContext): void {
+  const { state } = context;
+  for (const { agentId, appId, instanceId, role, volumes } of state.projects.size > 0 ? state.orphans() : []) {
+    const isOfProject = state.projects.get(projectNameOf(appId) ?? '')?.[0].plan.spec.role === role;
+    const isUnused = state.instance(instanceId) === undefined && isInventoryConfirmed(state.agents.get(agentId));
+    if (volumes.length === 0 && isOfProject && isUnused)
+      deleteOrphan(context, { type: 'delete-orphan', agentId, instanceId });
+  }
+}
+
 /** Updates the inventory and schedules the affected apps. Returns whether a released reservation may have been freed. */
 function updateInventory(
   context: ServicesContext,
@@ -348,8 +361,8 @@ function handleOfferedVolumes(
   const { state, outbox, volumes } = context;
   const place = { ...reservation.place, agentId: agent_id.value, host };
   const hasMoved = place.agentId !== reservation.place.agentId;
-  if (!isReservationRetained(reservation)) {
-    const { reason: _, until: __, ...rest } = reservation;
+  if (reservation.state === 'lost' || reservation.state === 'failed') {
+    const { isAwaited, reason: _, until: __, ...rest } = reservation;
     outbox.log('info', 'recovered persistent volumes that were considered lost or failed', {
       instance: rest.instanceId,
       host,
@@ -357,7 +370,9 @@ function handleOfferedVolumes(
     // A copy of a shared volume is outdated if another copy has become the current one in the meantime.
     const current = state.reservations.currentCopyOf(sharedVolumeIn(rest) ?? '') ?? reservation;
     const isOutdated = current === reservation ? rest.isOutdated : true;
-    putReservation(context, { ...rest, place, state: 'created', isSpare: true, isOutdated });
+    const rank = isAwaited ? undefined : { isSpare: true, joinedAt: context.now.unixMs };
+    putReservation(context, { ...rest, ...rank, place, state: 'created', isOutdated });
+    if (isAwaited) requestNewOffers(context, rest.appId);
     volumes.invalidateDemand();
     return;
   }

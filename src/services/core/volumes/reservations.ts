@@ -7,6 +7,8 @@
  */
 
 import { assertPresent } from '../../../base/assert.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import type { DataVersion } from '../../../wire/volume-transfer.js';
 import { formatInstanceId } from '../../api/records/instance-id.js';
 import type { Instance, InstancePlacement } from '../../api/records/instances.js';
 import { dataVersionOf, outlivesApp, type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
@@ -104,11 +106,36 @@ export function recordReservation(
   const known = context.state.reservations.get(id);
   const first = { instanceId: id, appId, role, state: 'creating', createdAt: context.now.unixMs } as const;
   const { restoreCount } = context.state;
-  putReservation(context, { ...(known ?? first), cpus: pod && cpus, incarnation, place, restoreCount });
+  const placed = { ...(known ?? first), cpus: pod && cpus, incarnation, place, restoreCount };
+  const data = holdsData(placed) ? nextVersionOf(context, placed) : undefined;
+  putReservation(context, { ...placed, data, unrestoredVolumes: undefined });
   if (known === undefined) context.volumes.scheduleReconciliation(context);
 }
 
-/** Stores a failed, lost or released reservation and stops its instance. A replacement gets new volumes. */
+/** Raises the generation of each shared volume that a newly placed task can write. */
+export function recordSharedWrites(context: ServicesContext, { resources = [] }: mesos.TaskInfo): void {
+  const { mountableVolumes, reservations } = context.state;
+  for (const { disk } of resources) {
+    const volume = disk?.volume?.mode === 'RW' ? mountableVolumes.get(disk.persistence?.id ?? '') : undefined;
+    const copy = volume === undefined ? undefined : reservations.currentCopyOf(volume);
+    if (copy !== undefined) raiseGeneration(context, copy);
+  }
+}
+
+/** Stores and returns the next version. Unlike `putReservation`, it starts no review of all volumes. */
+export function raiseGeneration(context: ServicesContext, before: Reservation): DataVersion {
+  const reservation = { ...before, data: nextVersionOf(context, before) };
+  context.state.reservations.set(reservation);
+  context.outbox.put({ kind: 'reservation', reservation });
+  return reservation.data;
+}
+
+function nextVersionOf({ now }: ServicesContext, reservation: Reservation): DataVersion {
+  const { generation, id } = dataVersionOf(reservation);
+  return { id, generation: Math.max(generation + 1, Math.floor(now.unixMs)) };
+}
+
+/** Stores a failed, lost or released reservation and stops its instance. A replacement gets new volumes, unless these are awaited. */
 export function abandonReservation(context: ServicesContext, reservation: Reservation): void {
   putReservation(context, reservation);
   const appEntry = context.state.appEntry(reservation.appId);

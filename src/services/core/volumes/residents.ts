@@ -11,8 +11,15 @@ import type { Reservation } from '../../api/records/reservations.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { ReconcileDecision } from '../model/records.js';
+import { isProjectService } from '../read/projects.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { compareByPreference, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
+import {
+  compareByPreference,
+  compareBySeniority,
+  hasCurrentData,
+  holdsData,
+  isReservationRetained,
+} from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import type { ServicesContext } from '../step/context.js';
 import { needsReservation, putReservation, releaseReservation } from './reservations.js';
@@ -84,6 +91,25 @@ export function queueResidentInstances(
   return added.length;
 }
 
+/**
+ * Scales a project's service down by the age of its data, and returns the instances to stop, if any. The state of the
+ * tasks must not decide, or a restart at the wrong moment would change the data in use.
+ */
+export function scaleDownByData(context: ServicesContext, appEntry: AppEntry): ReconcileDecision | undefined {
+  const { jobs, now, state } = context;
+  const { id, instances: wanted, killSelection } = appEntry.app.spec;
+  const used = retainedReservationsOf(state, appEntry).filter((one) => one.isSpare !== true && holdsData(one));
+  const added = instancesWithoutReservation(state, appEntry).slice(Math.max(0, wanted - used.length));
+  const surplus = (killSelection === 'OLDEST_FIRST' ? used.toReversed() : used).slice(wanted);
+  if (wanted === 0 || used.length === 0 || added.length + surplus.length === 0) return undefined;
+  if (!isProjectService(state, jobs, id)) return undefined;
+  for (const one of surplus) putReservation(context, { ...one, isSpare: true, usedUntil: now.unixMs });
+  const end = [...added, ...surplus.flatMap(({ instanceId }) => appEntry.instances.get(instanceId) ?? [])]
+    .filter(({ phase }) => phase !== 'stopping')
+    .map((instance) => ({ instance, why: 'surplus' as const }));
+  return end.length === 0 ? undefined : { launch: [], end };
+}
+
 /** Marks surplus reservations as spare, so that a task that fails during a scale-down restarts with its own data. */
 function setAsideSurplus(context: ServicesContext, appEntry: AppEntry): void {
   const needed = retainedReservationsOf(context.state, appEntry).filter(({ isSpare }) => isSpare !== true);
@@ -98,10 +124,7 @@ function setAsideSurplus(context: ServicesContext, appEntry: AppEntry): void {
 
 /** Returns the app's retained reservations, oldest first. */
 function retainedReservationsOf({ reservations }: ServicesState, { app }: AppEntry): readonly Reservation[] {
-  return reservations
-    .of(app.spec.id)
-    .filter(isReservationRetained)
-    .sort((a, b) => a.createdAt - b.createdAt || (a.instanceId < b.instanceId ? -1 : 1));
+  return reservations.of(app.spec.id).filter(isReservationRetained).sort(compareBySeniority);
 }
 
 /**

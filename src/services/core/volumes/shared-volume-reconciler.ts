@@ -40,7 +40,7 @@ export class SharedVolumeReconciler {
       const resources = isInventoryConfirmed(agent) ? (state.inventory.of(reservation)?.resources ?? []) : [];
       const size = Math.max(reservation.size ?? 0, sizeOf(resources));
       if (size !== reservation.size) putReservation(context, { ...reservation, size });
-      const isMountable = reservation.state === 'created' && !state.restoreHolds.has(instanceId);
+      const isMountable = reservation.state === 'created' && state.mayLaunchOn(reservation);
       for (const { id } of isMountable ? (place.volumes ?? []) : []) mountable.set(id, volume);
       const obstacle = agentBlockingReason(agent, context.now.unixMs);
       seen.set(volume, [instanceId, place.agentId, reservation.state, isMountable, obstacle, size].join());

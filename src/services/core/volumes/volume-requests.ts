@@ -7,9 +7,10 @@
 
 import { assertPresent } from '../../../base/assert.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { type ArchivedVersion, hasWritesBeyond } from '../../../wire/volume-transfer.js';
 import { describeAgentObstacle, formatShortage } from '../../api/messages/reservation-messages.js';
 import { uuidOf } from '../../api/records/instance-id.js';
-import { type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
+import { dataVersionOf, type Reservation, sharedVolumeIn } from '../../api/records/reservations.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
 import { assignReservedPorts, reservationContentsOf, shortfallOf } from '../../placement/reservation-sizing.js';
 import { buildReserveOperations, placedVolumesOf } from '../../placement/reserved-resources.js';
@@ -101,6 +102,7 @@ export function deleteOrphan(
     return refuse(
       `cannot delete ${instanceId}: another reservation has the same UUID. Use DESTROY_VOLUMES of the operator API`,
     );
+  requestNewOffers(context, appId);
   outbox.log('info', 'deleting orphaned volumes on request', {
     instance: instanceId,
     host,
@@ -250,7 +252,7 @@ function setUnrestored(context: ServicesContext, instanceId: string, name: strin
 
 export function finishImport(
   context: ServicesContext,
-  { appId, insteadOf: named, instanceId, isPartial, volume }: Request<'finish-import'>,
+  { appId, data, insteadOf: named, instanceId, isPartial, volume }: Request<'finish-import'>,
 ): AppChangeResult {
   const { state } = context;
   const reservation = state.reservations.get(instanceId);
@@ -262,7 +264,13 @@ export function finishImport(
     return { type: 'unknown', what: `${appId} has no such volumes` };
   if (reservation.state !== 'created')
     return refuse(`cannot import into the volumes of ${instanceId}: their state is ${reservation.state}`);
-  const missing = volume === undefined ? [] : recordImportedVolume(context, reservation, volume);
+  const missing = recordImportedVolume(
+    context,
+    { ...reservation, ...importedContentOf(context, replaced ?? reservation, data) },
+    volume,
+  );
+  if (replaced !== undefined && hasWritesBeyond(dataVersionOf(replaced), data))
+    putReservation(context, { ...replaced, hasNewerWrites: true });
   if (isPartial === true) return DONE;
   if (missing.length > 0)
     return refuse(
@@ -274,20 +282,39 @@ export function finishImport(
     );
   if (replaced?.state === 'created' && isVolumeMounted(context, replaced))
     return refuse(`cannot finish the import: a task may be using ${shared}. Stop its project first`);
-  preferReservation(context, reservation, replaced);
-  requestNewOffers(context, appId);
+  preferReservation(
+    context,
+    state.reservations.get(instanceId) ?? reservation,
+    replaced && state.reservations.get(replaced.instanceId),
+  );
   return DONE;
 }
 
-/** Stores the progress of an import. Returns the names of the app's volumes that are still empty or outdated. */
-function recordImportedVolume(context: ServicesContext, reservation: Reservation, volume: string): readonly string[] {
+/** Describes the content after an import that succeeds `previous`. An archive without a version counts as its copy. */
+function importedContentOf({ now }: ServicesContext, previous: Reservation, archive: ArchivedVersion | undefined) {
+  const before = dataVersionOf(previous);
+  const { generation, id } = archive ?? before;
+  const isSame = id === before.id && generation === before.generation;
+  const gap = isSame ? previous.gap : { after: generation, before: now.unixMs };
+  return { data: { id, generation }, gap, hasNewerWrites: undefined };
+}
+
+/**
+ * Stores the import of `volume`, or of all volumes if it is undefined. Returns the names of the app's volumes that are
+ * still empty or outdated.
+ */
+function recordImportedVolume(context: ServicesContext, reservation: Reservation, volume?: string): readonly string[] {
   const spec = context.state.apps.get(reservation.appId)?.spec;
   const isCurrent = hasCurrentData(reservation) && !context.state.restoreHolds.has(reservation.instanceId);
-  if (spec === undefined || isCurrent) return [];
-  const names = persistentVolumesOf(spec).map(({ containerPath }) => containerPath);
-  const importedVolumes = names.filter((name) => name === volume || reservation.importedVolumes?.includes(name));
-  putReservation(context, { ...reservation, importedVolumes });
-  return names.filter((name) => !importedVolumes.includes(name));
+  const names =
+    spec === undefined || isCurrent ? undefined : persistentVolumesOf(spec).map(({ containerPath }) => containerPath);
+  const isImported = (name: string) => name === (volume ?? name);
+  const importedVolumes = names?.filter((name) => isImported(name) || reservation.importedVolumes?.includes(name));
+  const unrestoredVolumes = reservation.unrestoredVolumes?.filter((name) => !isImported(name));
+  putReservation(context, { ...reservation, importedVolumes, unrestoredVolumes });
+  context.state.haveBackupInputsChanged = true;
+  requestNewOffers(context, reservation.appId);
+  return names?.filter((name) => !importedVolumes?.includes(name)) ?? [];
 }
 
 /** Marks `replaced` as outdated. `reservation` takes its rank if it was a usable spare, and otherwise becomes the first spare. */
@@ -297,9 +324,9 @@ function preferReservation(
   replaced: Reservation | undefined,
 ): void {
   const { now, state } = context;
-  const wasSpare = replaced?.state === 'created' && replaced.isSpare === true && hasCurrentData(replaced);
+  const wasSpare = replaced?.isSpare === true && isReservationRetained(replaced) && hasCurrentData(replaced);
   const usedUntil = wasSpare
-    ? (replaced.usedUntil ?? 0) + 1
+    ? (replaced.usedUntil ?? 0)
     : Math.max(now.unixMs, ...state.reservations.of(reservation.appId).map((one) => (one.usedUntil ?? 0) + 1));
   const { id, since } = lineageOf(replaced ?? reservation);
   // An outdated copy that is refilled without replacing another becomes a separate instance, with a new lineage.
@@ -315,6 +342,7 @@ function preferReservation(
     insteadOf: undefined,
     importedVolumes: undefined,
     lineage,
+    joinedAt: isSeparate ? now.unixMs : ((replaced ?? reservation).joinedAt ?? replaced?.createdAt),
     restoreCount: state.restoreCount,
     usedUntil,
   });
@@ -322,7 +350,14 @@ function preferReservation(
   if (replaced === undefined) return;
   const [appEntry, waiting] = [state.appEntry(replaced.appId), state.instance(replaced.instanceId)];
   if (appEntry !== undefined && waiting !== undefined) removeInstance(context, appEntry, waiting, 'Killed');
-  putReservation(context, { ...replaced, isSpare: true, isOutdated: true, usedUntil: SUPERSEDED });
+  putReservation(context, {
+    ...replaced,
+    isSpare: true,
+    isOutdated: true,
+    isAwaited: undefined,
+    unrestoredVolumes: undefined,
+    usedUntil: SUPERSEDED,
+  });
 }
 
 function refuse(message: string): AppChangeResult {

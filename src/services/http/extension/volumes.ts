@@ -89,6 +89,7 @@ function describeReservation(
     isKept,
     lineage: reservation.lineage?.id,
     data: dataVersionOf(reservation),
+    hasNewerWrites: reservation.isOutdated && reservation.hasNewerWrites,
     mayBeOutdated: (reservation.restoreHold?.otherCopies.length ?? 0) > 0 || undefined,
   };
   const named = (name: string) => ({ name, isUnrestored: reservation.unrestoredVolumes?.includes(name) || undefined });

@@ -6,8 +6,9 @@ import { type AppSpec, persistentVolumesOf } from '../../../services/api/definit
 import {
   describeAgentObstacle,
   describeResize,
-  describeRestoreWait,
+  describeVolumeWait,
 } from '../../../services/api/messages/reservation-messages.js';
+import { dataHoldOf } from '../../../services/api/records/reservations.js';
 import type { AppReport } from '../../../services/api/reports.js';
 import { type DetailSection, linkSpan, tableSection } from '../details/details.js';
 import { appDisplayName, instanceUuid } from './app-name.js';
@@ -50,7 +51,7 @@ export function volumeSection({ reservations = [] }: AppReport): DetailSection {
       const note =
         reason ??
         (reservation.isOutdated && 'the outdated copy of a move') ??
-        describeRestoreWait(reservation) ??
+        (reservation.state === 'lost' ? undefined : dataHoldOf(reservation) && describeVolumeWait(reservation)) ??
         (resize && describeResize(reservation, resize)) ??
         (obstacle === undefined ? '' : `the agent ${describeAgentObstacle(obstacle, reservation.full)}`);
       return [

@@ -1,16 +1,26 @@
 /** What the scheduler tells backups and exports after an agent is lost or a snapshot is restored. */
+
 import { expect, it } from 'vitest';
 import { lineageOf, listBackupPlans } from '../../../../src/services/core/state/backup-jobs.js';
 import type { ApiRequest } from '../../../../src/services/http/api-request.js';
 import { collectVolumes } from '../../../../src/services/http/extension/volumes.js';
-import { owning, project, sharing, VolumeScenario } from './volume-scenario.js';
+import { residentSpec } from '../resident-simulation.js';
+import { project, sharing, VolumeScenario } from './volume-scenario.js';
 
 it('gives an added instance no predecessor, and a replacement the lost one', () => {
   const scenario = new VolumeScenario();
   const { world } = scenario;
   for (const instances of [1, 2]) {
-    const db = owning('db', { own: 10 }, { instances, constraints: [['hostname', 'UNIQUE']] });
-    scenario.deploy({ ...project([db]), backup: { secret: 'shop/backup' } });
+    // A project's service would wait for its lost volume.
+    const spec = residentSpec('/shop/db', {
+      instances,
+      cmd: 'serve',
+      constraints: [['hostname', 'UNIQUE']],
+      backup: { secret: 'shop/backup' },
+    });
+    const basedOn = world.core.view.apps.get(spec.id)?.version ?? null;
+    scenario.ask({ type: 'apps', apps: [{ id: spec.id, spec, basedOn }], force: true });
+    scenario.rest();
   }
   const predecessors = () => Array.from(listBackupPlans(world.core.jobs), ([, plan]) => plan.predecessors);
   expect(predecessors()).toEqual([undefined, []]);
