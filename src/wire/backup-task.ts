@@ -11,6 +11,8 @@ export const BACKUP_PLAN_VARIABLE = 'MESOCTL_BACKUP_PLAN';
 export const BACKUP_SECRET_VARIABLE = 'MESOCTL_BACKUP_SECRET';
 /** The environment variable that lets a run create the restic repository. Only `volume backup --init` sets it. */
 export const BACKUP_INIT_VARIABLE = 'MESOCTL_BACKUP_INIT';
+/** The environment variable with which `volume backup --accept-shrink` accepts a collapse in a volume's size. */
+export const BACKUP_SHRINK_VARIABLE = 'MESOCTL_BACKUP_ACCEPT_SHRINK';
 
 export const KEEP_PERIODS = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const;
 

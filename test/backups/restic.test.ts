@@ -26,6 +26,7 @@ describe.each(isLong ? ['conda-forge', 'Debian'] : ['conda-forge'])('restic from
   const sizes = [0, 1].map(() => ({ entries: 2, bytes: 1 }));
   const filesIn = (name: string) => readdirSync(`${dir}/repo/${name}`).filter((one) => one.length === 64);
   let [clones, cutAt] = [0, -1];
+  let data = { id: 'x', generation: 7, isFinal: true as const };
   let close: () => void;
 
   const backUp = (overrides: Partial<BackupRun> = {}) =>
@@ -45,7 +46,10 @@ describe.each(isLong ? ['conda-forge', 'Debian'] : ['conda-forge'])('restic from
         instance: '7f3a21bc',
         lineage: 'a:b',
         since: 5,
+        data,
       })),
+      cluster: 'c',
+      rank: 0,
       clone: () => requestClone(dir, new AbortController().signal),
       ...overrides,
     });
@@ -111,7 +115,7 @@ describe.each(isLong ? ['conda-forge', 'Debian'] : ['conda-forge'])('restic from
     cutAt = 1;
     await expect(backUp()).rejects.toThrow('connection to the agent was lost');
     expect(await restic.snapshots()).toMatchObject([
-      { name: 'data', role: 'a,b&c', lineage: 'a:b', since: 5, isComplete: false },
+      { name: 'data', role: 'a,b&c', lineage: 'a:b', since: 5, data, cluster: 'c', rank: 0, isComplete: false },
     ]);
   });
 
@@ -131,10 +135,16 @@ describe.each(isLong ? ['conda-forge', 'Debian'] : ['conda-forge'])('restic from
     expect(await restic.snapshots()).toMatchObject([{ isComplete: true }, { isComplete: true }]);
   });
 
+  step('keeps the last backup of the data that an import has replaced', async () => {
+    data = { ...data, id: 'y' };
+    await backUp({ keep: { last: 1 } });
+    expect((await restic.snapshots()).map((one) => one.data?.id)).toEqual(['y', 'y', 'x', 'x']);
+  });
+
   step('reports the snapshots that restic skips as unreadable', async () => {
     writeFileSync(`${dir}/repo/snapshots/${'a'.repeat(64)}`, Buffer.alloc(100));
     const onUnreadable = vi.fn();
-    expect(await restic.snapshots(onUnreadable)).toHaveLength(2);
+    expect(await restic.snapshots(onUnreadable)).toHaveLength(4);
     expect(onUnreadable.mock.calls).toEqual([[['aaaaaaaa']]]);
   });
 

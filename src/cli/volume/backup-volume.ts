@@ -6,17 +6,21 @@ import type { Snapshot } from '../../runtime/volumes/backup/restic.js';
 import { isRunFinished } from '../../services/api/records/jobs.js';
 import { textColumn } from '../../views/fields/field.js';
 import type { VolumeRow } from '../../views/fields/services/volume-rows.js';
-import { BACKUP_INIT_VARIABLE } from '../../wire/backup-task.js';
+import { BACKUP_INIT_VARIABLE, BACKUP_SHRINK_VARIABLE } from '../../wire/backup-task.js';
 import { followNewRun, type JobRunFlags } from '../job/run-job.js';
 import { openConsole } from '../output/console.js';
 import { createListPrinter, type ServicesListFlags } from '../services/print-list.js';
 import { send, withServicesSession } from '../services/services-session.js';
 import { noBackupKeyError, openWithFile, openWithSecret, resolveBackupScope } from './backup-scope.js';
+import { isBackupOf } from './restore-plan.js';
 import { withVolumeCatalog } from './volume-catalog.js';
 import { isCurrent } from './volume-reference.js';
 
 /** Runs the backup jobs sequentially, and returns the first exit status other than 0. */
-export function backUpVolumes(reference: string, flags: JobRunFlags & { readonly init?: boolean }): Promise<number> {
+export function backUpVolumes(
+  reference: string,
+  flags: JobRunFlags & { readonly init?: boolean; readonly 'accept-shrink'?: boolean },
+): Promise<number> {
   return withServicesSession(flags, async (session) => {
     const { console, services } = session;
     const scope = await resolveBackupScope(reference, {
@@ -45,7 +49,9 @@ export function backUpVolumes(reference: string, flags: JobRunFlags & { readonly
       console.printMessage(`Warning: ${row.reference} (${row.state}) has no backup job, and is not backed up.`);
     let failure = 0;
     for (const [index, job] of [...jobs].entries()) {
-      const env = flags.init && index === 0 ? { [BACKUP_INIT_VARIABLE]: 'true' } : undefined;
+      const creates = flags.init && index === 0;
+      const variable = creates ? BACKUP_INIT_VARIABLE : flags['accept-shrink'] && BACKUP_SHRINK_VARIABLE;
+      const env = variable ? { [variable]: 'true' } : undefined;
       const status = await followNewRun(session, flags, async () => {
         const active = (await send(session, (signal) => services.job(job, signal)))?.runs.find(
           (run) => !isRunFinished(run),
@@ -55,7 +61,7 @@ export function backUpVolumes(reference: string, flags: JobRunFlags & { readonly
         console.printMessage(`${job} has already started, so its backup may lack the latest writes.`);
         return { name: active.id };
       });
-      if (status > 128 || (status !== 0 && env !== undefined)) return status;
+      if (status > 128 || (status !== 0 && creates)) return status;
       failure ||= status;
     }
     return failure;
@@ -82,6 +88,7 @@ export async function listBackups(
         textColumn('volume', 2, ({ name }) => name),
         textColumn('size', 3, ({ bytes }) => formatBytes(bytes)),
         textColumn('role', 4, ({ role }) => role),
+        textColumn('cluster', 4, ({ cluster }) => cluster?.slice(0, 8) ?? '-'),
       ],
       nameOf: ({ backup }) => backup,
       recordOf: backupToJson,
@@ -104,13 +111,23 @@ export async function listBackups(
     const scope = await resolveBackupScope(reference, catalog);
     const all = await (await openWithSecret(scope, catalog)).snapshots();
     await print(
-      rowsOf(all, (one) => one.role === scope.role && scope.owners.some(({ app }) => app === one.app)),
+      rowsOf(all, (one) => one.role === scope.role && scope.owners.some((owner) => isBackupOf(owner, one, scope))),
       catalog.cluster,
     );
   });
 }
 
-export function backupToJson({ app, backup, bytes, instance, name, role, snapshotId, timeMs }: Snapshot): object {
+export function backupToJson({
+  app,
+  backup,
+  bytes,
+  cluster,
+  instance,
+  name,
+  role,
+  snapshotId,
+  timeMs,
+}: Snapshot): object {
   return {
     id: backup,
     time: new Date(timeMs).toISOString(),
@@ -120,5 +137,6 @@ export function backupToJson({ app, backup, bytes, instance, name, role, snapsho
     bytes,
     role,
     snapshot: snapshotId,
+    cluster: cluster ?? null,
   };
 }

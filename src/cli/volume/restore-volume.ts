@@ -1,16 +1,24 @@
 /** Implements `volume restore`, which pipes `restic dump` into imports. */
 import { MesoError } from '../../base/error.js';
 import { formatLocalDateTime } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
 import { instanceReference, type VolumeRow, volumeToJson } from '../../views/fields/services/volume-rows.js';
 import { volumeInUseError } from '../../views/operations/volumes.js';
 import { withinTimeout } from '../cluster/session.js';
 import { AgentVolumes } from './agent-volumes.js';
-import { openWithFile, openWithSecret, resolveBackupScope, type VolumeOwner } from './backup-scope.js';
+import {
+  type BackupScope,
+  openWithFile,
+  openWithSecret,
+  resolveBackupScope,
+  type VolumeOwner,
+} from './backup-scope.js';
 import { backupToJson } from './backup-volume.js';
 import { withNewReservation } from './import-target.js';
 import { importArchive } from './import-volume.js';
-import { planRestore } from './restore-plan.js';
+import { planRestore, type RestoreStep } from './restore-plan.js';
 import { runTransfer } from './run-transfer.js';
+import { withUnfinishedRestore } from './unfinished-restore.js';
 import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
 import { requireOne } from './volume-reference.js';
 
@@ -22,53 +30,73 @@ interface RestoreFlags extends VolumeFlags {
 
 /** Restores the volumes from backup `id`, or from their newest backups. Returns the exit status. */
 export function restoreVolumes(reference: string, id: string | undefined, flags: RestoreFlags): Promise<number> {
-  const { agent, 'env-file': file, from, replace } = flags;
+  const { agent, 'env-file': file, replace } = flags;
   return withVolumeCatalog(flags, async (catalog) => {
     const scope = await resolveBackupScope(reference, catalog);
     const restic = await (file === undefined ? openWithSecret(scope, catalog) : openWithFile(file));
     const all = await restic.snapshots((unreadable) => {
       const message = `cannot find the newest backup, because the snapshots ${unreadable.join(', ')} are unreadable`;
-      if (id === undefined) throw new MesoError('REFUSED', `${message}: try again, or name the ID of a backup`);
+      if (id === undefined)
+        throw new MesoError('REFUSED', `${message}: try again, or name the ID of a backup`, {
+          suggestions: [sh`mesoctl volume backups ${reference}`],
+        });
     });
-    const steps = planRestore(scope, all, { agent, from, id });
+    const steps = planRestore(scope, all, { ...flags, id });
     for (const { snapshots, target } of steps)
       if (snapshots.size > 0 && target?.state === 'in-use') throw volumeInUseError(target);
     return runTransfer(`Restoring ${scope.name}`, catalog.cluster, async (transfer) => {
       const restored: object[] = [];
-      const warnings = scope.owners
-        .filter((owner) => id !== undefined && !steps.some((step) => step.owner === owner))
-        .map(({ app }) => `Warning: ${app} is not in backup ${id}, and was not restored.`);
-      for (const { omitted, owner, snapshots, target } of steps) {
-        if (omitted.length > 0)
-          warnings.push(
-            `Warning: the backups of other instances of ${owner.app} were not restored: ${omitted.join(', ')}. If you need them, start more instances, scale to 0, and restore with --replace.`,
-          );
-        if (snapshots.size === 0) {
-          warnings.push(
-            `Warning: ${target ? instanceReference(target) : `an instance of ${owner.app}`} has no backup, and was not restored.`,
-          );
-          continue;
-        }
-        const instance = instanceReference(target ?? (await createInstance(owner, agent, catalog, transfer.signal)));
-        for (const [index, [name, snapshot]] of [...snapshots].entries()) {
-          const { backup, bytes, snapshotId, timeMs } = snapshot;
-          const volume = owner.app.includes(':') ? `/${instance}` : `/${instance}:${name}`;
-          transfer.report(
-            `Restoring ${volume.slice(1)} from backup ${backup} of ${formatLocalDateTime(timeMs / 1000)}.`,
-          );
-          const archive = transfer.count(
-            restic.stream(['dump', '--no-lock', snapshotId, `/${snapshot.name}.tar`]),
-            bytes,
-          );
-          const options = { agent, replace, finish: index === snapshots.size - 1, signal: transfer.signal };
-          const { messages, row, summary } = await importArchive(volume, archive, options, catalog);
-          for (const line of [...summary, ...(options.finish ? messages : [])]) transfer.report(line);
-          restored.push({ volume: volumeToJson(row), backup: backupToJson(snapshot) });
-        }
+      const fills = new Map<string, RestoreStep>();
+      const rows: VolumeRow[] = [];
+      for (const step of steps.filter(({ snapshots }) => snapshots.size > 0)) {
+        const target = step.target ?? (await createInstance(step.owner, agent, catalog, transfer.signal));
+        const own = (await catalog.ofApp(`/${step.owner.app}`)).filter((row) => row.instanceId === target.instanceId);
+        rows.push(...own.filter(({ name, state }) => step.snapshots.has(name) && state !== 'orphaned'));
+        fills.set(instanceReference(target), step);
       }
-      return { messages: warnings, json: flags.json ? restored : undefined };
+      await withUnfinishedRestore(rows, catalog, async (watch) => {
+        for (const [instance, { owner, snapshots }] of fills)
+          for (const [index, [name, snapshot]] of [...snapshots].entries()) {
+            const { backup, bytes, data, snapshotId, timeMs } = snapshot;
+            const volume = owner.app.includes(':') ? `/${instance}` : `/${instance}:${name}`;
+            transfer.report(
+              `Restoring ${volume.slice(1)} from backup ${backup} of ${formatLocalDateTime(timeMs / 1000)}.`,
+            );
+            const archive = transfer.count(
+              restic.stream(['dump', '--no-lock', snapshotId, `/${snapshot.name}.tar`]),
+              bytes,
+            );
+            const options = { agent, data, replace, finish: index === snapshots.size - 1, signal: transfer.signal };
+            const { messages, row, summary } = await importArchive(volume, watch(archive), options, catalog);
+            for (const line of [...summary, ...(options.finish ? messages : [])]) transfer.report(line);
+            restored.push({ volume: volumeToJson(row), backup: backupToJson(snapshot) });
+          }
+      });
+      return {
+        messages: Array.from(listOmissions(scope, steps, id), (text) => `Warning: ${text}`),
+        json: flags.json ? restored : undefined,
+      };
     });
   });
+}
+
+/** Describes what the restore leaves out. */
+function* listOmissions(scope: BackupScope, steps: readonly RestoreStep[], id: string | undefined): Iterable<string> {
+  for (const owner of scope.owners) {
+    const own = steps.filter((step) => step.owner === owner);
+    if (own.length === 0) yield `${owner.app} is not in backup ${id}, and was not restored.`;
+    const spares = owner.rows.filter(
+      (row) => row.surplus && !own.some(({ target }) => target?.instanceId === row.instanceId),
+    );
+    for (const name of new Set(id === undefined ? spares.map(instanceReference) : []))
+      yield `the spare ${name} was not restored, because ${owner.app} would not start on it. Name it to restore it.`;
+    for (const { omitted, snapshots, target } of own) {
+      if (omitted.length > 0)
+        yield `the backups of other instances of ${owner.app} were not restored: ${omitted.join(', ')}. If you need them, start more instances, scale to 0, and restore with --replace.`;
+      if (snapshots.size === 0)
+        yield `${target ? instanceReference(target) : `an instance of ${owner.app}`} has no backup, and was not restored.`;
+    }
+  }
 }
 
 /**

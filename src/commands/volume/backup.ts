@@ -11,13 +11,14 @@ export default class VolumeBackup extends BaseCommand {
   static override examples = ['mesoctl volume backup shop', 'mesoctl volume backup db/7f3a --detach'];
   static override helpExtras = {
     next: 'mesoctl volume backups APP',
-    exits: '1 a backup failed · 3 no such volume · 6 no key "backup"',
+    exits: '1 a backup failed, or a volume has shrunk · 3 no such volume · 6 no key "backup"',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override args = backupArgs;
   static override flags = {
     init: Flags.boolean({ summary: 'create the repository first; only for a new one', exclusive: ['detach'] }),
+    'accept-shrink': Flags.boolean({ summary: 'accept that a volume has lost most of its data', exclusive: ['init'] }),
     detach: Flags.boolean({ char: 'd', summary: 'print the IDs of the runs, and do not wait' }),
   };
 

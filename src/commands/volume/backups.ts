@@ -11,7 +11,7 @@ export default class VolumeBackups extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl volume restore APP ID',
     exits: '0 even if the list is empty · 3 no such volume · 6 restic failed',
-    columns: ['id', 'time', 'app', 'instance', 'volume', 'size', 'role'],
+    columns: ['id', 'time', 'app', 'instance', 'volume', 'size', 'role', 'cluster'],
   };
   static override baseFlags = servicesFlags;
   static override args = backupArgs;

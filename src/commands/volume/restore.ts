@@ -22,7 +22,7 @@ export default class VolumeRestore extends BaseCommand {
   static override args = { ...backupArgs, id: Args.string({ description: 'backup to restore (default: the newest)' }) };
   static override flags = {
     ...repositoryFlag,
-    from: Flags.string({ summary: 'use the backups of the app or project with this full name', helpValue: 'APP' }),
+    from: Flags.string({ summary: 'use the backups of this full name: APP[:VOLUME] or PROJECT', helpValue: 'APP' }),
     replace: Flags.boolean({ summary: 'delete the files that the volumes hold now' }),
     agent: Flags.string({ summary: 'restore on this agent; data on another is kept', helpValue: 'AGENT' }),
   };

@@ -11,7 +11,7 @@ import {
   shareOf,
 } from '../../security/rules/shares.js';
 import { type Teams, teamOf } from '../../security/rules/teams.js';
-import { BACKUP_INIT_VARIABLE } from '../../wire/backup-task.js';
+import { BACKUP_INIT_VARIABLE, BACKUP_SHRINK_VARIABLE } from '../../wire/backup-task.js';
 import { isRunFinished, type Job, type Run } from '../api/records/jobs.js';
 import { manualRunId } from '../api/records/run-id.js';
 import { jobIdInChange, specsInChanges } from '../core/protocol/job-change.js';
@@ -110,8 +110,8 @@ export function checkJobChanges(
 
 /**
  * Refuses a client's change of a backup job, except to stop or retry a run, or to start one without overrides other
- * than `--init`. Also refuses a dependency on a backup job, and concurrent runs, which would prune each other's
- * snapshots.
+ * than the flags of `volume backup`. Also refuses a dependency on a backup job, and concurrent runs, which would prune
+ * each other's snapshots.
  */
 function protectBackupJobs(change: JobChange, { table }: JobRequestContext): JobChangeResult | undefined {
   if (change.isOwn || change.type === 'stop-run') return undefined;
@@ -125,7 +125,12 @@ function protectBackupJobs(change: JobChange, { table }: JobRequestContext): Job
     [
       change.spec,
       change.args,
-      ...Object.values({ ...change.env, ...change.settings, [BACKUP_INIT_VARIABLE]: undefined }),
+      ...Object.values({
+        ...change.env,
+        ...change.settings,
+        [BACKUP_INIT_VARIABLE]: undefined,
+        [BACKUP_SHRINK_VARIABLE]: undefined,
+      }),
     ].every((one) => one === undefined);
   if (!isPlainRun && change.type !== 'retry-run')
     return refuse(409, `cannot change the backup job "${id}": change the key "backup" of its app or project`);

@@ -22,7 +22,15 @@ import type * as mesos from '../../../src/wire/gen/mesos.js';
 
 /** The first letter of `backup` names the instance. */
 const snapshot = (backup: string, more = {}) =>
-  ({ backup, instance: backup[0], app: 'db', name: 'data', role: 'shop', isComplete: true, ...more }) as Snapshot;
+  ({
+    backup,
+    instance: `${backup[0]}0000000`,
+    app: 'db',
+    name: 'data',
+    role: 'shop',
+    isComplete: true,
+    ...more,
+  }) as Snapshot;
 
 it.each([
   { cron: '61 * * * *' },
@@ -174,7 +182,16 @@ it.each([
 describe('a run with an earlier backup', () => {
   /** Returns the commands that change the repository, and the error. */
   async function backUp(
-    { entries = 2, failing = '', timeMs = 0, unreadable = [] as string[], earlier = {}, restic = {} },
+    {
+      bytes = 0,
+      older = [] as Snapshot[],
+      entries = 2,
+      failing = '',
+      timeMs = 0,
+      unreadable = [] as string[],
+      earlier = {},
+      restic = {},
+    },
     more: Partial<BackupRun> = {},
   ) {
     const lines: string[] = [];
@@ -188,7 +205,7 @@ describe('a run with an earlier backup', () => {
       log: () => undefined,
       sleep: async () => undefined,
       clone: async () => ({
-        sizes: [{ entries, bytes: 0 }],
+        sizes: [{ entries, bytes }],
         pauseMs: 0,
         read: () => expect.unreachable(),
         close: () => undefined,
@@ -215,6 +232,7 @@ describe('a run with an earlier backup', () => {
               bytes: 1,
               ...earlier,
             },
+            ...older,
           ];
         },
         ...restic,
@@ -249,13 +267,50 @@ describe('a run with an earlier backup', () => {
   it('fails for an empty volume that was created after the last backup', async () => {
     const volumes = [{ id: 'w', app: 'db', instance: 'b', name: 'data', since: 5 }];
     expect(await backUp({ entries: 1 }, { volumes })).toMatch(/^the new volume of db is empty.*restore backup b$/);
-    expect(await backUp({ entries: 1, timeMs: 6 }, { volumes })).toBe('');
+    expect(await backUp({ entries: 1, timeMs: 6 }, { volumes })).toMatch(/^backup .*,blank=true$/);
   });
 
   it('compares an empty volume only with the instances that it may have replaced', async () => {
     const volumes = [{ id: 'w', app: 'db', instance: 'b', name: 'data', since: 5 }];
-    expect(await backUp({ entries: 1 }, { volumes, predecessors: [] })).toBe('');
+    expect(await backUp({ entries: 1 }, { volumes, predecessors: [] })).toMatch(/^backup .*,blank=true$/);
     expect(await backUp({ entries: 1 }, { volumes, predecessors: ['x'] })).toMatch(/restore backup b$/);
+  });
+
+  const MB = 2 ** 20;
+  const version = (id: string) => ({ data: { id, generation: 1 } });
+  const holding = (id: string) => ({ volumes: [{ id: 'v', app: 'db', instance: 'a', name: 'data', ...version(id) }] });
+
+  it('saves a volume whose size has collapsed, but fails and removes nothing', async () => {
+    const earlier = { bytes: 3 * MB, ...version('x') };
+    expect(await backUp({ bytes: 32, earlier }, holding('x'))).toMatch(
+      /^backup .*shrunkFrom=b\n.* shrunk .*restore db b --replace.*backup db --accept-shrink"$/,
+    );
+    expect(await backUp({ bytes: MB, earlier }, holding('x'))).toContain('\nforget');
+    expect(await backUp({ bytes: 32, earlier }, holding('other'))).toContain('\nforget');
+  });
+
+  it('keeps failing after a collapse, until the data is back or the size is accepted', async () => {
+    const collapsed = {
+      earlier: { bytes: 32, shrunkFrom: 'a1' },
+      older: [snapshot('a1', { instance: 'a', bytes: 3 * MB })],
+    };
+    expect(await backUp({ ...collapsed, bytes: MB })).toMatch(/^backup .*shrunkFrom=a1\n.* shrunk .*$/);
+    const resolved = /^backup (?!.*shrunkFrom).*\nprune\nforget/;
+    expect(await backUp({ ...collapsed, bytes: 2 * MB })).toMatch(resolved);
+    expect(await backUp({ ...collapsed, bytes: 32 }, { acceptsShrink: true })).toMatch(resolved);
+  });
+
+  it('keeps the last backup of data that an import has replaced, or whose volume has left the set', async () => {
+    const repository = { earlier: version('x'), older: [snapshot('a1', { instance: 'a', ...version('x') })] };
+    expect(await backUp(repository, holding('x'))).not.toContain('--keep-tag');
+    expect(await backUp(repository, holding('y'))).toMatch(/1d --keep-tag=backup=b$/);
+    expect(await backUp({ older: [snapshot('b', { name: 'wal' })] })).toMatch(/1d --keep-tag=backup=b$/);
+  });
+
+  it('names the mounts that it does not cover, and succeeds', async () => {
+    const log = vi.fn();
+    expect(await backUp({}, { log, uncovered: ['db:/pg'] })).toMatch(/\nforget .*$/);
+    expect(log).toHaveBeenCalledWith('Warning: no backup covers db:/pg.');
   });
 
   it('records the lineage of the copy', async () => {
@@ -282,7 +337,7 @@ describe('a run with an earlier backup', () => {
     async (earlier) => {
       const volumes = [{ id: 'w', app: 'db', instance: 'b', name: 'data', since: 5 }];
       expect(await backUp({ entries: 1 }, { volumes })).toMatch(/restore backup b$/);
-      expect(await backUp({ entries: 1, earlier }, { volumes })).toBe('');
+      expect(await backUp({ entries: 1, earlier }, { volumes })).toMatch(/^backup .*,blank=true$/);
     },
   );
 

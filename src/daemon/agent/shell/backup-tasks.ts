@@ -14,6 +14,7 @@ import {
   BACKUP_INIT_VARIABLE,
   BACKUP_PLAN_VARIABLE,
   BACKUP_SECRET_VARIABLE,
+  BACKUP_SHRINK_VARIABLE,
   type BackupPlan,
 } from '../../../wire/backup-task.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -69,6 +70,7 @@ export class BackupTasks {
       [BACKUP_PLAN_VARIABLE]: plan,
       [BACKUP_SECRET_VARIABLE]: secret,
       [BACKUP_INIT_VARIABLE]: spec.environment[BACKUP_INIT_VARIABLE] ?? '',
+      [BACKUP_SHRINK_VARIABLE]: spec.environment[BACKUP_SHRINK_VARIABLE] ?? '',
       PATH: process.env.PATH ?? '/usr/bin:/bin',
       HOME: SANDBOX,
       TMPDIR: SANDBOX,

@@ -3,7 +3,12 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage } from '../../../base/error.js';
-import { BACKUP_INIT_VARIABLE, BACKUP_PLAN_VARIABLE, BACKUP_SECRET_VARIABLE } from '../../../wire/backup-task.js';
+import {
+  BACKUP_INIT_VARIABLE,
+  BACKUP_PLAN_VARIABLE,
+  BACKUP_SECRET_VARIABLE,
+  BACKUP_SHRINK_VARIABLE,
+} from '../../../wire/backup-task.js';
 import { startProcessTiedToParent } from '../../process/tied-process.js';
 import { requestClone } from './clone-socket.js';
 import { Restic } from './restic.js';
@@ -22,6 +27,7 @@ async function main(signal: AbortSignal): Promise<void> {
     ...JSON.parse(plan),
     role,
     createsRepository: Boolean(process.env[BACKUP_INIT_VARIABLE]),
+    acceptsShrink: Boolean(process.env[BACKUP_SHRINK_VARIABLE]),
     // Kill restic when this process exits. Otherwise restic would see EOF on stdin and save a truncated archive.
     restic: new Restic(settings, { signal, start: startProcessTiedToParent }),
     clone: () => requestClone('.', signal),

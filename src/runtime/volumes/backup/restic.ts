@@ -5,18 +5,27 @@ import { text } from 'node:stream/consumers';
 import { MesoError } from '../../../base/error.js';
 import { groupBy } from '../../../base/group-by.js';
 import { formatElapsedMs } from '../../../base/text/format.js';
-import type { BackupVolume } from '../../../wire/backup-task.js';
+import type { BackupPlan, BackupVolume } from '../../../wire/backup-task.js';
+import { readArchivedVersion } from '../../../wire/volume-transfer.js';
 import { captureStderrTail, startProcess } from '../../process/start-process.js';
 import { type ResticSettings, redact } from './restic-settings.js';
 
+/** The copy and the data that a backup comes from. Releases before 0.4.0 record no `cluster`, `data` or `rank`. */
+export type BackupOrigin = Pick<BackupVolume, 'data' | 'instance' | 'lineage' | 'since'> &
+  Pick<BackupPlan, 'cluster' | 'rank'>;
+
 /** A restic snapshot, which holds the archive of one volume. */
-export interface Snapshot extends Pick<BackupVolume, 'app' | 'instance' | 'lineage' | 'name' | 'since'> {
+export interface Snapshot extends BackupOrigin, Pick<BackupVolume, 'app' | 'name'> {
   readonly snapshotId: string;
   /** The backup id, shared by the snapshots of all volumes that were cloned together. */
   readonly backup: string;
   readonly role: string;
   readonly timeMs: number;
   readonly bytes: number;
+  /** True if the clone's volumes have been empty at each of their backups. */
+  readonly isBlank?: boolean;
+  /** The id of the last backup before a collapse in size that is still unresolved. */
+  readonly shrunkFrom?: string | undefined;
   /** Whether the repository has every volume of the clone. */
   readonly isComplete: boolean;
 }
@@ -46,25 +55,45 @@ const WORK_TIMEOUT_MS = 24 * 3_600_000;
 const INTERRUPT_GRACE_MS = 10_000;
 
 /** Returns the argument of `--tag`. As a filter, it matches the snapshots that have all of these values. */
-export function formatTags(values: Readonly<Record<string, string | number>>): string {
-  const encode = (value: string | number) => String(value).replaceAll(/[%,&+\s]/g, encodeURIComponent);
-  return [TAG, ...Object.entries(values).map(([key, value]) => `${key}=${encode(value)}`)].join();
+export function formatTags(values: Readonly<Record<string, boolean | number | string | undefined>>): string {
+  const encode = (value: unknown) => String(value).replaceAll(/[%,&+\s]/g, encodeURIComponent);
+  const given = Object.entries(values).filter(([, value]) => value !== undefined && value !== false);
+  return [TAG, ...given.map(([key, value]) => `${key}=${encode(value)}`)].join();
 }
 
 function parseSnapshot({ id, tags = [], time }: ResticSnapshot) {
   const values = Object.fromEntries(new URLSearchParams(tags.join('&')));
-  const { app = '', backup = '', instance = '', lineage, name = '', role = '' } = values;
+  const { app = '', backup = '', cluster, instance = '', lineage, name = '', role = '', shrunkFrom } = values;
   const [bytes, parts, since] = [Number(values.bytes), Number(values.parts), Number(values.since ?? 0)];
-  return { app, backup, bytes, instance, lineage, name, parts, role, since, snapshotId: id, timeMs: Date.parse(time) };
+  const version = { id: values.data, generation: Number(values.generation), isFinal: 'final' in values };
+  const rank = values.rank === undefined ? undefined : Number(values.rank);
+  const origin = { app, cluster, data: readArchivedVersion(version), instance, lineage, name, rank, role, since };
+  const isBlank = 'blank' in values;
+  return { ...origin, backup, bytes, isBlank, parts, shrunkFrom, snapshotId: id, timeMs: Date.parse(time) };
+}
+
+/** Whether both values are known, and differ. */
+export function differ<T>(a: T | undefined, b: T | undefined): boolean {
+  return a !== undefined && b !== undefined && a !== b;
+}
+
+/** Whether both come from one copy, or from copies that have replaced each other within a cluster. */
+export function isSameLineage(a: BackupOrigin, b: BackupOrigin): boolean {
+  return a.instance === b.instance || (Boolean(a.lineage) && a.lineage === b.lineage && !differ(a.cluster, b.cluster));
+}
+
+/** Whether both are stages of the same data in one lineage. */
+export function isSameHistory(a: BackupOrigin, b: BackupOrigin): boolean {
+  return isSameLineage(a, b) && !differ(a.data?.id, b.data?.id);
 }
 
 /** Returns the newest backup of a copy that has replaced the given one. `all` must be newest first. */
 export function findSuccessor(
   all: readonly Snapshot[],
-  { instance, lineage, role, since = 0 }: Pick<Snapshot, 'instance' | 'lineage' | 'role' | 'since'>,
+  copy: BackupOrigin & Pick<Snapshot, 'role'>,
 ): Snapshot | undefined {
-  const related = lineage ? all.filter((one) => one.isComplete && one.role === role && one.lineage === lineage) : [];
-  return related.find((one) => one.instance !== instance && (one.since ?? 0) > since);
+  const related = all.filter((one) => one.isComplete && one.role === copy.role && isSameHistory(one, copy));
+  return related.find((one) => one.instance !== copy.instance && (one.since ?? 0) > (copy.since ?? 0));
 }
 
 export function resticStatusOf(error: unknown): unknown {

@@ -1,11 +1,13 @@
 /** The steps of a backup task: open the repository, save a clone, and apply the retention policy. See DESIGN.md. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { formatBytes, formatElapsedMs } from '../../../base/text/format.js';
-import { type BackupPlan, KEEP_PERIODS } from '../../../wire/backup-task.js';
+import { type BackupPlan, type BackupVolume, KEEP_PERIODS } from '../../../wire/backup-task.js';
 import type { RemoteClone } from './clone-socket.js';
 import {
+  differ,
   findSuccessor,
   formatTags,
+  isSameHistory,
   QUERY_TIMEOUT_MS,
   RESTIC_STATUS,
   type Restic,
@@ -16,6 +18,7 @@ import {
 export interface BackupRun extends BackupPlan {
   readonly role: string;
   readonly createsRepository: boolean;
+  readonly acceptsShrink?: boolean;
   readonly restic: Pick<Restic, 'list' | 'run' | 'save' | 'snapshots'>;
   clone(): Promise<RemoteClone>;
   sleep(ms: number): Promise<void>;
@@ -26,13 +29,15 @@ const RETRY_MS = 10_000;
 /** Maximum wait for a repository lock. It exceeds the 30 minutes after which restic considers a lock stale. */
 const LOCK_TIMEOUT_MS = 40 * 60_000;
 const PROGRESS_MS = 10_000;
+/** A volume of at least `minBytes` has collapsed below `share` of its last size, until it regains `recoveredShare`. */
+const COLLAPSE = { minBytes: 100 * 1024, share: 0.1, recoveredShare: 0.5 };
 const OPEN_ADVICE =
   'Check the server and the secret. Only if this repository has never existed, create it with "mesoctl volume backup APP --init".';
 
 class LockedError extends Error {}
 
 export async function runBackup(run: BackupRun): Promise<void> {
-  const { log, restic, role, volumes } = run;
+  const { cluster, log, restic, role, uncovered = [], volumes } = run;
   if (run.createsRepository) await createRepository(run);
   const unreadable: string[] = [];
   const all = await restic
@@ -43,44 +48,66 @@ export async function runBackup(run: BackupRun): Promise<void> {
   const earlier = all.filter(
     (one) => one.role === role && volumes.some(({ app, instance }) => one.app === app && one.instance === instance),
   );
-  for (const { app, backup } of volumes.flatMap((one) => findSuccessor(all, { ...one, role }) ?? []))
+  for (const { app, backup } of volumes.flatMap((one) => findSuccessor(all, { ...one, cluster, role }) ?? []))
     log(`Warning: this copy of ${app} may be outdated. Backup ${backup} is of a copy that had replaced it.`);
+  if (uncovered.length > 0) log(`Warning: no backup covers ${uncovered.join(', ')}.`);
+  const complete = all.filter((one) => one.isComplete && one.role === role);
   const clone = await run.clone();
   const isEmpty = clone.sizes.every(({ entries }) => entries === 1);
+  const isBlank = isEmpty && earlier.every((one) => one.isBlank);
+  const collapses = volumes.map((volume, index) => findCollapse(run, complete, volume, clone.sizes[index]?.bytes ?? 0));
   try {
-    // Skip an empty first backup. In a rebuilt cluster it would become the newest one before the data is restored.
-    if (isEmpty && earlier.length === 0) {
-      rejectEmptyReplacement(run, all);
-      return log('The volumes are still empty, so nothing was saved.');
-    }
+    if (isBlank) rejectEmptyReplacement(run, complete);
     log(`Cloned the volumes with a pause of ${formatElapsedMs(clone.pauseMs)}.`);
-    await saveClone(run, clone, earlier[0]?.timeMs ?? 0);
+    const marks = collapses.map((before) => ({ blank: isBlank, shrunkFrom: before?.backup }));
+    await saveClone(run, clone, earlier[0]?.timeMs ?? 0, marks);
   } finally {
     clone.close();
   }
+  const before = collapses.find(Boolean);
+  if (before !== undefined)
+    throw new Error(
+      `the volume "${before.name}" has shrunk from ${formatBytes(before.bytes)}, so no earlier backup was removed. Stop its services and run "mesoctl volume restore ${before.app.split(':')[0]} ${before.backup} --replace", or run "mesoctl volume backup ${before.app} --accept-shrink"`,
+    );
   // Skip retention if a snapshot is unreadable, because its backup would look incomplete and be removed.
   if (unreadable.length > 0)
     throw new Error(
       `cannot read the earlier snapshots ${unreadable.join(', ')}, so none was removed: run "restic check"`,
     );
-  if (isEmpty) return log('Warning: the volumes are empty, so no earlier backup was removed.');
-  await applyRetention(run, earlier).catch((error: unknown) => {
+  if (isEmpty && !isBlank) return log('Warning: the volumes are empty, so no earlier backup was removed.');
+  await applyRetention(run, earlier, complete).catch((error: unknown) => {
     if (!(error instanceof LockedError)) throw error;
     log(`Warning: old backups stay until the next run, because ${error.message}`);
   });
 }
 
+/** Returns the last backup before the volume's data collapsed to `bytes`, unless that is accepted or repaired. */
+function findCollapse(run: BackupRun, complete: readonly Snapshot[], volume: BackupVolume, bytes: number) {
+  // Without an id, a recreated shared volume cannot be told from a moved one.
+  const history = complete.filter(
+    (one) => (one.data || one.instance === volume.instance) && continues({ ...volume, cluster: run.cluster }, one),
+  );
+  const [last] = history;
+  const before = history.find(({ backup }) => backup === last?.shrunkFrom) ?? last;
+  if (run.acceptsShrink || before === undefined || before.bytes < COLLAPSE.minBytes) return undefined;
+  return bytes < before.bytes * (before === last ? COLLAPSE.share : COLLAPSE.recoveredShare) ? before : undefined;
+}
+
+function continues(later: Omit<BackupVolume, 'id'> & Pick<BackupPlan, 'cluster'>, earlier: Snapshot): boolean {
+  return later.app === earlier.app && later.name === earlier.name && isSameHistory(later, earlier);
+}
+
 /**
- * Throws if an empty volume had data in its last backup, and was created after it. A successful run would appear as a
- * fresh backup of the lost data.
+ * Throws if a new, empty volume may replace one whose last backup has data. A successful run would appear as a fresh
+ * backup of the lost data.
  */
-function rejectEmptyReplacement({ predecessors, role, volumes }: BackupRun, all: readonly Snapshot[]): void {
-  const former = all.filter(({ lineage = '' }) => predecessors?.includes(lineage) ?? true);
+function rejectEmptyReplacement({ cluster, predecessors, volumes }: BackupRun, complete: readonly Snapshot[]): void {
+  const former = complete.filter(({ isBlank, lineage = '' }) => !isBlank && (predecessors?.includes(lineage) ?? true));
   for (const { app, name, since = 0 } of volumes) {
-    const last = former.find((one) => one.isComplete && one.role === role && one.app === app && one.name === name);
-    if (last !== undefined && last.bytes > 0 && last.timeMs < since)
+    const last = former.find((one) => one.app === app && one.name === name);
+    if (last !== undefined && last.bytes > 0 && (last.timeMs < since || differ(last.cluster, cluster)))
       throw new Error(
-        `the new volume of ${app} is empty, so nothing was saved. If it replaces a lost one, restore backup ${last.backup}`,
+        `the new volume of ${app} is empty, so nothing was saved. If it replaces a lost one, use "mesoctl volume restore" to restore backup ${last.backup}`,
       );
   }
 }
@@ -98,16 +125,24 @@ async function createRepository({ log, restic }: BackupRun): Promise<void> {
   log('Created the repository.');
 }
 
-async function saveClone(run: BackupRun, clone: RemoteClone, previousMs: number): Promise<void> {
-  const { log, restic, role, volumes } = run;
+/** Saves the clone as one backup. `marks` has further tags for each volume. */
+async function saveClone(
+  run: BackupRun,
+  clone: RemoteClone,
+  previousMs: number,
+  marks: readonly object[],
+): Promise<void> {
+  const { cluster, log, rank, restic, role, volumes } = run;
   const backup = randomBytes(4).toString('hex');
   if (previousMs > Date.now())
     log("Warning: the previous backup is dated in the future, and so is this one. Check the agent's clock.");
   // Give all volumes one timestamp, later than the previous backup's, because retention and restores sort by it.
   const time = new Date(Math.max(Date.now(), previousMs + 1)).toISOString().replace('T', ' ').slice(0, -1);
-  for (const [index, { app, instance, lineage = '', name, since = 0 }] of volumes.entries()) {
+  for (const [index, { app, data, instance, lineage = '', name, since = 0 }] of volumes.entries()) {
     const bytes = clone.sizes[index]?.bytes ?? 0;
-    const tags = formatTags({ role, app, instance, lineage, since, name, backup, parts: volumes.length, bytes });
+    const origin = { role, app, instance, lineage, since, name, cluster, rank };
+    const version = { data: data?.id, generation: data?.generation, final: data?.isFinal };
+    const tags = formatTags({ ...origin, ...version, backup, parts: volumes.length, bytes, ...marks[index] });
     const label = app.includes(':') ? app : `${app}/${instance}:${name}`;
     async function* withProgress(): AsyncGenerator<Buffer> {
       let [sent, loggedMs] = [0, performance.now()];
@@ -126,12 +161,21 @@ async function saveClone(run: BackupRun, clone: RemoteClone, previousMs: number)
   log(`Backup ${backup} is complete.`);
 }
 
-async function applyRetention(run: BackupRun, earlier: readonly Snapshot[]): Promise<void> {
+async function applyRetention(
+  run: BackupRun,
+  earlier: readonly Snapshot[],
+  complete: readonly Snapshot[],
+): Promise<void> {
   const { keep, log, restic, role, volumes } = run;
   const policy = KEEP_PERIODS.flatMap((period) => (keep?.[period] ? `--keep-${period}=${keep[period]}` : []));
   if (policy.length === 0 || earlier.length === 0) return;
   // Keep everything from the last day, or a backup taken after data loss would replace that day's good one.
   if (KEEP_PERIODS.some((period) => period !== 'last' && keep?.[period])) policy.push('--keep-within=1d');
+  // Keep the last backup of data that this run has not saved: an import has replaced it, or its volume has left the set.
+  const backups = new Set(earlier.map(({ backup }) => backup));
+  for (const one of complete.filter(({ backup }) => backups.has(backup)))
+    if (!volumes.some((volume) => continues(volume, one)) && complete.find((last) => continues(last, one)) === one)
+      policy.push(`--keep-tag=backup=${one.backup}`);
   // Prune first, so that a damaged repository fails the run while it still has its earlier backups. DESIGN.md explains
   // why `forget --prune` is unsafe.
   await retryWhileLocked(run, () => restic.run(['prune']));

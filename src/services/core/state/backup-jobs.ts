@@ -34,7 +34,7 @@ import { expandNetwork } from '../../spec/network/scope.js';
 import { projectNameOf, serviceNameOf } from '../../spec/project-spec.js';
 import type { ServicesView } from '../model/view.js';
 import type { JobsView } from '../protocol/job-protocol.js';
-import { compareByPreference, hasCurrentData } from './reservation-index.js';
+import { compareByPreference, hasCurrentData, isReservationRetained } from './reservation-index.js';
 import { joinVolumes } from './volume-sets.js';
 
 /** A project, or an app outside a project, that has `backup`. */
@@ -106,7 +106,7 @@ export function planBackups(view: ServicesView, jobs: JobsView, subject: BackupS
   const gaps = new Map(services.map((spec) => [spec.id, new Set(warnOfUncoveredMounts(spec, settings))]));
   const specs = units.flatMap((unit) => {
     // A backup of an unfinished restore would combine volumes from different times.
-    if (unit.volumes.some(({ copy }) => copy.unrestoredVolumes !== undefined)) return [];
+    if (unit.volumes.some(({ copy }) => copy.unrestoredVolumes?.length)) return [];
     const isIdle = !unit.users.some((spec) => mayHaveTask(view, jobs, spec));
     const unsaved = unit.volumes.flatMap((one) =>
       lastBackupAt(one.copy, one.id) === undefined && (!isIdle || hasUnsavedWrites(one.copy)) ? one.name : [],
@@ -148,7 +148,7 @@ function* instanceUnitsOf(view: ServicesView, subject: BackupSubject): Iterable<
     const lost = all.flatMap((one) => (one.state === 'lost' && hasCurrentData(one) ? lineageOf(one).id : [])).sort();
     const oldestSince = Math.min(...all.filter(hasData).map((one) => lineageOf(one).since));
     for (const [rank, copy] of inStartOrder(all).entries()) {
-      if (copy.isSpare && view.apps.get(copy.appId)?.spec.instances !== 0) continue;
+      if (!hasData(copy) || (copy.isSpare && view.apps.get(copy.appId)?.spec.instances !== 0)) continue;
       // An instance that has joined older ones was added by scaling, unless it replaces a lost one.
       const predecessors = lineageOf(copy).since > oldestSince ? lost : undefined;
       const volumes = (copy.place.volumes ?? [])
@@ -175,7 +175,7 @@ function* sharedUnitsOf(view: ServicesView, subject: BackupSubject): Iterable<Ba
 
 function inStartOrder(copies: readonly ReservationStatus[]): readonly ReservationStatus[] {
   return copies
-    .filter(hasData)
+    .filter((one) => isReservationRetained(one) && hasCurrentData(one))
     .sort((a, b) => (a.isSpare || b.isSpare ? compareByPreference(a, b) : 0) || a.createdAt - b.createdAt);
 }
 

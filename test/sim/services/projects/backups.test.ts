@@ -369,3 +369,14 @@ it('schedules a backup when a job writes to a volume of a stopped project', () =
   world.settle();
   expect(scheduled()).toBe(1);
 });
+
+it('reports the copy that a stopped service would not start on', async () => {
+  const { scale, volumes } = start({ ...project([owning('db', { own: 10 })]), backup });
+  for (const instances of [2, 1, 0]) scale(instances);
+  const surplus = (await volumes()).filter((one) => one.surplus !== undefined);
+  expect(surplus).toHaveLength(1);
+  scale(1);
+  expect((await volumes()).filter(({ state }) => state === 'spare')).toMatchObject([{ id: surplus[0]?.id }]);
+  for (const instances of [2, 0]) scale(instances);
+  expect((await volumes()).map((one) => one.surplus)).toEqual([undefined, undefined]);
+});
