@@ -138,7 +138,7 @@ describe('in its own role', () => {
   const container = { type: 'MESOS', volumes: [{ containerPath: 'data', mode: 'RW', persistent: { size: 8 } }] };
   const volumeOf = async (app: string) => JSON.parse(await must('all', 'volume', 'show', app, '--json'));
   /** Calls the agent directly, without the user that the command would name. */
-  async function transfer(verb: 'export' | 'import', app: string): Promise<number> {
+  async function callAgent(verb: 'export' | 'import' | 'file', app: string, query = '') {
     const { id } = await volumeOf(app);
     const ticket = await secured.ticket(
       { principal: 'ann', level: 'operate', roles: ['a'], runAs: [String(ANN)] },
@@ -147,19 +147,19 @@ describe('in its own role', () => {
     const request = startHttpRequest(
       { host: agent.ip, port: agent.port },
       {
-        path: `/volumes/${verb}?role=a&replace=true&id=${encodeURIComponent(id)}`,
-        method: verb === 'export' ? 'POST' : 'PUT',
+        path: `/volumes/${verb}?role=a&replace=true&id=${encodeURIComponent(id)}${query}`,
+        method: ({ export: 'POST', import: 'PUT', file: 'GET' } as const)[verb],
         headers: { authorization: `Bearer ${ticket}` },
         trust: { authorities: secured.authorities, role: 'agent' },
       },
     );
-    request.end(verb === 'export' ? undefined : tar([{ path: 'script', data: 'new' }]));
+    request.end(verb !== 'import' ? undefined : tar([{ path: 'script', data: 'new' }]));
     const [response] = await once(request, 'response');
-    await response.toArray();
-    return response.statusCode;
+    return { status: response.statusCode, body: (await response.toArray()).join('') };
   }
+  const transfer = async (verb: 'export' | 'import', app: string) => (await callAgent(verb, app)).status;
   beforeAll(async () => {
-    const write = 'umask 077; echo data >data/file; ';
+    const write = 'umask 077; echo data >data/file; : >data/blank; ';
     for (const [id, user, prefix] of [
       ['/of-root', 'root', write],
       ['/of-ann', String(ANN), write],
@@ -188,6 +188,14 @@ describe('in its own role', () => {
     const containers = [{ name: 'main', resources: SIZE, exec: { command: { shell: 'echo in pod; exec sleep 600' } } }];
     expect(await deploy('ann', { id: '/pod', containers })).toMatchObject({ status: 0 });
     expect(await must('ann', 'app', 'logs', 'pod')).toContain('in pod');
+  });
+
+  it("it finds the files with content only in its own user's volumes", async () => {
+    const find = (app: string, file: string) => callAgent('file', app, `&path=${file}`);
+    for (const [file, has_data] of Object.entries({ file: true, blank: false, missing: false }))
+      expect(JSON.parse((await find('of-ann', file)).body), file).toEqual({ has_data });
+    expect((await find('of-root', 'file')).status).toBe(403);
+    expect((await find('of-ann', '..')).status).toBeGreaterThanOrEqual(400);
   });
 
   it("it transfers only its own user's volumes", async () => {

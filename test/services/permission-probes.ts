@@ -287,6 +287,7 @@ function routeDetails(server: Probe['server'], name: string, target: Target): Pa
     'GET /forward': { path: `/forward?container_id=${target.containerId}&port=80` },
     'GET /volumes': { shows: target.ids.ORPHAN },
     'GET /volumes/usage': { path: `/volumes/usage?role=${role}&id=none` },
+    'GET /volumes/file': { path: `/volumes/file?role=${role}&id=none&path=x` },
     'POST /volumes/export': { path: `/volumes/export?role=${role}&id=none` },
     'PUT /volumes/import': { path: `/volumes/import?role=${role}&id=none&replace=true` },
     'PUT /weights': { body: [{ role, weight: 2 }] },

@@ -82,6 +82,12 @@ export class AgentVolumes {
     return (await this.#json<{ used_bytes: number }>(`the measurement of ${reference}`, { path })).used_bytes;
   }
 
+  /** Whether the volume has a file with content at the relative path `file`. */
+  async hasData({ id, reference, role }: VolumeRow, file: string): Promise<boolean> {
+    const path = `/volumes/file?${new URLSearchParams({ role, id, path: file })}`;
+    return (await this.#json<{ has_data: boolean }>(`the lookup of ${file} in ${reference}`, { path })).has_data;
+  }
+
   /**
    * Starts a volume export. With `maxPauseMs`, the agent exports a clone of the live volume. The returned stream fails
    * if the export fails or stalls.

@@ -137,6 +137,7 @@ const AGENT_READ_ONLY_PATHS = [
   '/forward',
   '/monitor/statistics',
   '/volumes',
+  '/volumes/file',
   '/volumes/usage',
 ];
 

@@ -9,6 +9,7 @@ import { authorizedPerObject, FILTERED_ACCESS } from '../../../http/auth/access.
 import type { Exchange } from '../../../http/exchange.js';
 import type { Router } from '../../../http/router.js';
 import { OPERATOR_STREAM_LIMITS, type StreamWriter } from '../../../http/stream-writer.js';
+import { openBelow } from '../../../runtime/sandbox/opened-node.js';
 import type { ArchiveSink, ArchiveSource } from '../../../runtime/volumes/transfer/transfer-process.js';
 import { OtherUsersVolumeError, type TransferRequest } from '../../../runtime/volumes/transfer/volume-transfers.js';
 import {
@@ -57,6 +58,11 @@ export function addVolumeRoutes(router: Router, context: AgentHandlerContext): v
     access: { realm: 'readonly', permission: authorizedPerObject(...VOLUME_ACTIONS.view) },
     handle: (exchange) => measureVolume(context, exchange),
   });
+  router.add('/volumes/file', {
+    methods: ['GET'],
+    access: { realm: 'readonly', permission: authorizedPerObject(...VOLUME_ACTIONS.export) },
+    handle: (exchange) => inspectFile(context, exchange),
+  });
   // An export is a POST because it locks the volume.
   router.add('/volumes/export', {
     methods: ['POST'],
@@ -96,6 +102,22 @@ async function measureVolume(context: AgentHandlerContext, exchange: Exchange): 
   const bytes = isRejection(volume) ? volume : await context.transfers.measure(volume, untilAbandoned(exchange));
   if (isRejection(bytes)) exchange.reject(bytes);
   else exchange.sendJson(JSON.stringify({ used_bytes: bytes }));
+}
+
+/** Reports whether the volume has a file with content at `path`. The mount point of a task's file is empty. */
+async function inspectFile(context: AgentHandlerContext, exchange: Exchange): Promise<void> {
+  const volume = findVolume(context, exchange, 'export');
+  if (isRejection(volume)) return exchange.reject(volume);
+  const { caller, query } = exchange;
+  const file = await context.transfers
+    .packOptionsOf({ volume, user: undefined, runAs: mayActAsRoot(caller) ? undefined : caller.runAs })
+    .then(({ directory }) => openBelow(directory, (query.get('path') ?? '').split('/').filter(Boolean)))
+    .catch((error) =>
+      reject(error instanceof OtherUsersVolumeError ? 'forbidden' : 'conflict', getErrorMessage(error)),
+    );
+  if (isRejection(file) && file.code !== 'not-found') return exchange.reject(file);
+  const stats = isRejection(file) ? undefined : await file.stat().finally(() => file.close());
+  exchange.sendJson(JSON.stringify({ has_data: stats?.isFile() === true && stats.size > 0 }));
 }
 
 /** The response starts with the first chunk. A later failure closes the connection without completing the response. */
