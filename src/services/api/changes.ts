@@ -125,6 +125,15 @@ const plannedChangeSchema = appliedChangeSchema
 const release = z.int().min(0);
 const serviceNames = z.array(z.string());
 
+export const secretChanges = z
+  .array(
+    z
+      .object({ name: z.string(), from: z.int(), to: z.int() })
+      .meta({ id: 'SecretChange', description: 'The versions of a secret before and after a release.' }),
+  )
+  .optional()
+  .describe('The secrets of which a service gets another version. Absent if there are none.');
+
 const projectChangeSchema = z
   .object({
     name: z.string(),
@@ -155,10 +164,15 @@ const projectChangeSchema = z
           .meta({ id: 'VolumeChange', description: 'What a release does with one volume.' }),
       )
       .describe('The volumes of the document.'),
-    removed: serviceNames.describe('The services that `prune` removes.'),
+    secrets: secretChanges,
+    backup: z.string().optional().describe('The change of `backup` in words. Absent if there is none.'),
+    removed: serviceNames.describe('The services that `prune` or a rollback removes.'),
     left_over: serviceNames.describe('The services that stay, although neither the document nor `keep` has them.'),
   })
-  .meta({ id: 'ProjectChange', description: 'The release of a project document. `changes` is then empty.' });
+  .meta({
+    id: 'ProjectChange',
+    description: 'The release of a project document, for which `changes` is empty, or of the dry run of a rollback.',
+  });
 
 const warnings = z
   .array(z.object({ path: path.optional(), message: z.string() }).meta({ id: 'Warning' }))
@@ -224,6 +238,8 @@ export const actionRequestSchema = z.discriminatedUnion('kind', [
       ...projectAction,
       action: z.literal('rollback'),
       release: release.optional().describe("The default is the project's `rollback_to`."),
+      keep_secrets: z.boolean().optional().describe('Keeps the current versions of the secrets.'),
+      dry_run: z.boolean().optional().describe('Changes nothing, and returns the `plan` or the refusal.'),
       accept_data_risk: z
         .boolean()
         .optional()
@@ -279,6 +295,7 @@ export const changeResponseSchema = changedObjectSchema
     job: z.string().optional().describe('The job of a run.'),
     release: release.optional().describe('The release of a project to wait for.'),
     new: z.boolean().optional().describe('Whether the request has created that release.'),
+    plan: project,
     warnings: warnings.optional(),
   })
   .meta({

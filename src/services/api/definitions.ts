@@ -69,5 +69,6 @@ export {
 export { maxLatenessMs } from '../spec/schedule/job-due-time.js';
 export { hasFiles, MAX_FILE_CONTENT_BYTES, MAX_FILES, mapFiles, withoutContent } from '../spec/secrets/file-map.js';
 export { type SpecWithSecrets, secretReferencesOf, secretSourceOf } from '../spec/secrets/secret-references.js';
+export { keyOfDockerVolume } from '../spec/shared-volumes.js';
 export { type FieldError, type FieldPath, isSpecErrors, SpecErrors } from '../spec/spec-errors.js';
 export { formatWarning, isEmpty, type OnWarnings, withoutEmpty } from '../spec/warnings.js';

@@ -148,7 +148,7 @@ export class HttpNativeClient implements NativeClient {
   }
 
   act(json: ActionRequest, signal: AbortSignal): Promise<ChangeResponse> {
-    return this.#request({ path: 'actions', json }, signal);
+    return this.#request({ path: 'actions', json, isReadOnly: 'dry_run' in json && json.dry_run === true }, signal);
   }
 
   delete({ kind, name, volumes }: DeleteRequest, signal: AbortSignal): Promise<ChangeResponse> {

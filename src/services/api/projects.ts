@@ -1,6 +1,8 @@
 /** Schemas of the projects and releases that `/mesoctl/v2` returns (docs/api.md). Commands import only the types. */
+
 import { z } from 'zod';
 import { projectSchema, serviceSchemas } from '../spec/native/document-schema.js';
+import { secretChanges } from './changes.js';
 import { RELEASE_ACTIONS, RELEASE_STATES, STEP_CHANGES, STEP_STATES } from './records/projects.js';
 import { count, labels, listOf, pageOf, role, text, time, verdict } from './resources.js';
 
@@ -37,6 +39,7 @@ export const releaseResource = z
     created_at: time('When it was accepted.'),
     ended_at: time('When it ended.').optional(),
     services: listOf(releaseStep, 'Its services, each after those that it needs.'),
+    secrets: secretChanges,
     verdict,
   })
   .meta({ id: 'Release', description: 'One change of a project. A rollback does not change its verdict to `ok`.' });

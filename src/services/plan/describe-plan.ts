@@ -1,4 +1,5 @@
 /** Converts planned objects into the entries of the responses of `plan` and `apply`. Pure. */
+
 import type { ApplyResponse, PlanResponse } from '../api/changes.js';
 import { diffFiles } from '../api/messages/describe-files.js';
 import { isDeepEqual } from '../spec/configuration.js';
@@ -6,6 +7,7 @@ import { toNativeDocument } from '../spec/native/print-document.js';
 import { keepServicePorts } from '../spec/network/service-ports.js';
 import { listFiles } from '../spec/secrets/file-map.js';
 import type { SpecWarning } from '../spec/warnings.js';
+import { warnOfMountChanges } from './mount-changes.js';
 import type { PlannedObject } from './plan-state.js';
 import { nameOf } from './planner.js';
 
@@ -18,7 +20,8 @@ const MAX_DIFF_EDITS = 2_000;
  * the change is applied.
  */
 export function describeObject(planned: PlannedObject): Omit<ApplyResponse['changes'][number], 'version'> {
-  const { change, kind, restarts, spec, summary, warnings } = planned;
+  const { change, kind, restarts, spec, summary } = planned;
+  const warnings = [...planned.warnings, ...warnOfMountChanges(planned)];
   const keys = change === 'none' ? [] : changedKeysOf(planned);
   return { kind, name: nameOf(spec.id), change, keys, restarts, summary, warnings };
 }

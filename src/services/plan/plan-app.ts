@@ -1,5 +1,5 @@
 /** Plans the change of one app or pod, given the app as it is now. Pure. */
-import { canUpdateWithoutRestart, describeChange } from '../api/messages/describe-change.js';
+import { BACKUP_REMOVAL_WARNING, canUpdateWithoutRestart, describeChange } from '../api/messages/describe-change.js';
 import { fileEncodingWarnings } from '../api/messages/describe-files.js';
 import type { AppReport } from '../api/reports.js';
 import type { AppSpec } from '../spec/app-spec.js';
@@ -27,11 +27,15 @@ export function planApp(definition: Definition, state: PlanState): PlannedApp | 
   const spec = isNativeDocument(definition.json)
     ? (readNativeDocument(definition.json, options) as AppSpec | SpecErrors)
     : readOlderFormat(definition.json, options);
-  if (isSpecErrors(spec)) return spec;
+  return isSpecErrors(spec) ? spec : compareApp(definition, spec, before);
+}
+
+export function compareApp(definition: Definition, spec: AppSpec, before: PlannedApp['before']): PlannedApp {
   const { hasChanges, text: summary } = describeChange(before, spec);
   const change = hasChanges ? changeOf(before, spec) : 'none';
   const restarts = change === 'retry' ? (before?.outdated ?? 0) > 0 : change === 'restart' && before?.wanted !== 0;
   const warnings = [...fileEncodingWarnings(before?.spec, spec), ...warnOfUncoveredMounts(spec, spec.backup)];
+  if (before?.spec.backup && !spec.backup) warnings.push(BACKUP_REMOVAL_WARNING);
   return { kind: 'app', definition, spec, before, change, restarts, summary, warnings };
 }
 

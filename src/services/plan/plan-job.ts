@@ -26,12 +26,22 @@ export function planJob(definition: Definition, state: PlanState): PlannedJob | 
       ? (readNativeDocument(definition.json, { existing: before?.spec, defaults, nowMs }) as JobSpec | SpecErrors)
       : normalizeJobDefinition(json, nowMs, { before: before?.spec, defaults });
   if (isSpecErrors(spec)) return spec;
+  // Skip key warnings for a native document, because they were reported when it was read.
+  const ofKeys = json === undefined ? [] : jobWarnings(json, spec).map(formatWarning);
+  const planned = compareJob(definition, spec, before, nowMs);
+  return { ...planned, warnings: [...ofKeys, ...planned.warnings] };
+}
+
+export function compareJob(
+  definition: Definition,
+  spec: JobSpec,
+  before: PlannedJob['before'],
+  nowMs: number,
+): PlannedJob {
   const change = before === undefined ? 'create' : isDeepEqual(before.spec, spec) ? 'none' : 'update';
   const dueAt = change === 'none' ? before?.nextDueAt : nextJobDueTime(spec, nowMs, nextDue);
   const summary = `${WORDS[change]}${describeTrigger(spec, dueAt)}.`;
-  // Skip key warnings for a native document, because they were reported when it was read.
-  const ofKeys = json === undefined ? [] : jobWarnings(json, spec).map(formatWarning);
-  const warnings = [...ofKeys, ...fileEncodingWarnings(before?.spec.run, spec.run)];
+  const warnings = [...fileEncodingWarnings(before?.spec.run, spec.run)];
   return { kind: 'job', definition, spec, before, change, restarts: false, summary, warnings };
 }
 

@@ -1,12 +1,14 @@
 /** Compares a project document with the cluster, and produces the definition of its next release. Pure. */
 
+import { formatCountWithNoun } from '../../base/text/format.js';
 import type { ProjectChangeResponse } from '../api/changes.js';
 import { invalidFieldsError } from '../api/invalid-fields.js';
+import { BACKUP_REMOVAL_WARNING, describeBackupChange } from '../api/messages/describe-change.js';
 import type { Release } from '../api/records/projects.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { hasPrivatePorts, isPrivatePort, PRIVATE_PORT_LABEL } from '../spec/app-traits.js';
 import { validateBackupExclusions, warnOfUncoveredMounts } from '../spec/backup-coverage.js';
-import { isDeepEqual } from '../spec/configuration.js';
+import { isDeepEqual, withBackupOf } from '../spec/configuration.js';
 import { digestOf, type ImageDigests } from '../spec/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import type { NativeDocument, ProjectDocument, ServiceDocument } from '../spec/native/document-schema.js';
@@ -16,14 +18,17 @@ import { targetOfDocument } from '../spec/native/read-document.js';
 import { expandService, readProjectDocument, toProjectSpec } from '../spec/native/read-project.js';
 import { type Json, valueAt } from '../spec/native/request-draft.js';
 import { keepServicePorts } from '../spec/network/service-ports.js';
-import type { ProjectSpec, ServiceSpec } from '../spec/project-spec.js';
+import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../spec/project-spec.js';
+import { withAutoscaledCount } from '../spec/rules/autoscale-rules.js';
 import type { FieldError, FieldPath } from '../spec/spec-errors.js';
 import { prefixWarningPaths } from '../spec/warnings.js';
 import { isDeferred } from './adoption.js';
 import { describePlannedObject } from './describe-plan.js';
+import { compareApp } from './plan-app.js';
+import { compareJob } from './plan-job.js';
 import type { PlannedObject, PlanState } from './plan-state.js';
 import { type Plan, Planner } from './planner.js';
-import { type ExistingVolume, planVolumes, warnOfRenamedVolumes } from './project-volumes.js';
+import { describeVolume, type ExistingVolume, planVolumes, volumeReferenceOf } from './project-volumes.js';
 import { withPins } from './with-pins.js';
 
 export interface ProjectRequest {
@@ -33,6 +38,7 @@ export interface ProjectRequest {
   readonly prune?: boolean | undefined;
   /** The services that `prune` must not remove. */
   readonly keep?: readonly string[] | undefined;
+  readonly isStopped?: boolean | undefined;
 }
 
 export interface ProjectState extends PlanState {
@@ -73,7 +79,7 @@ export interface ServiceImages {
  */
 export interface ProjectPlan
   extends Plan,
-    Pick<ProjectChangeResponse, 'left_over' | 'removed' | 'services' | 'volumes'> {
+    Pick<ProjectChangeResponse, 'backup' | 'left_over' | 'removed' | 'services' | 'volumes'> {
   readonly spec: ProjectSpec;
   readonly images: readonly ServiceImages[];
 }
@@ -109,10 +115,12 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
   const steps = objects.map((unpinned, i) => {
     const { definition, spec } = unpinned;
     const own = existing.get(spec.id)?.imageDigests ?? {};
-    const step = planService(withPins(unpinned, resolved?.digests[i] ?? own), document, state.releases);
+    const step = planService(withPins(unpinned, resolved?.digests[i] ?? own), document, state);
     const [isUnchanged, lacksPorts] = [step.entry.change === 'none', withoutPorts.has(spec.id)];
     if (lacksPorts && resolved !== undefined) step.entry.warnings.push(UNKNOWN_PORTS_WARNING);
-    step.entry.warnings.push(...warnOfRenamedVolumes(existing.get(spec.id), step.service, changes));
+    const transition = describeStartOrStop(unpinned, state, request.isStopped === true);
+    if (transition)
+      step.entry.summary = `${step.entry.summary.replace(/^no changes/, 'same definition')} ${transition}`;
     if (unpinned.kind === 'app')
       step.entry.warnings.push(...warnOfOpenPorts(unpinned.spec, step.service, document.services[step.entry.name]));
     // An unchanged service keeps only its own digests, because inheriting another service's digest would restart it.
@@ -131,8 +139,10 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
   // An exclusion may belong to a service of an inactive profile, whose mounts are unknown until it is deployed.
   if (unmatched.length > 0 && keep.every((name) => current?.services[name])) throw invalidFieldsError(unmatched);
   const uncovered = deployed.flatMap((spec) => warnOfUncoveredMounts(spec, document.backup));
+  if (current?.backup && !document.backup) uncovered.push(BACKUP_REMOVAL_WARNING);
   return {
     objects,
+    backup: describeBackupChange(current?.backup, document.backup) || undefined,
     warnings: [...warnings, ...unmatched, ...uncovered.map((why) => ({ at: [...at, 'backup'], why }))],
     spec: toProjectSpec(document, Object.fromEntries(steps.map(({ entry, service }) => [entry.name, service]))),
     services: steps.map(({ entry }) => entry),
@@ -143,22 +153,85 @@ export function planProject(request: ProjectRequest, state: ProjectState, resolv
   };
 }
 
-function planService(planned: PlannedObject, { services }: ProjectDocument, releases: readonly Release[]) {
-  const name = String(planned.definition.at.at(-1));
+/** Describes the release that the core has prepared for a rollback, in the form of a deployment's plan. */
+export function planRollback({ plan, project, steps }: Release, state: ProjectState) {
+  const existing = new Map(Object.values(state.current?.services ?? {}).map((one) => [one.spec.id, one]));
+  const started = asIfStarted(state, existing);
+  const services = Object.entries(steps).flatMap(([id, { change, keptBecause }]): ProjectPlan['services'] => {
+    const name = serviceNameOf(id);
+    const service = plan.spec.services[name];
+    if (change === 'remove') return [];
+    if (change === 'none' || service === undefined) {
+      const summary = keptBecause ? `not rolled back without --accept-data-risk: ${keptBecause}.` : 'no changes.';
+      const nothing = { keys: [], restarts: false, files: [], warnings: [], deferred: [] };
+      return [{ kind: id.startsWith('/') ? 'app' : 'job', name, change: 'none', summary, ...nothing }];
+    }
+    const definition = { id, kind: service.kind, at: [name], json: {}, written: {} };
+    const app = existing.has(id) ? started.app(id) : undefined;
+    const restored = (spec: AppSpec) => (app ? withBackupOf(withAutoscaledCount(spec, app.spec), app.spec) : spec);
+    const planned =
+      service.kind === 'app'
+        ? compareApp(definition, restored(service.spec), app)
+        : compareJob(definition, service.spec, started.job(id), state.nowMs);
+    return [describeService(withPins(planned, service.imageDigests ?? {}), project, state)];
+  });
+  const stored = new Map(state.volumes.map((one) => [one.name, one]));
+  return {
+    services,
+    volumes: Object.entries(plan.spec.volumes).map(([name, { size }]) => describeVolume(name, size, stored.get(name))),
+    removed: [...existing.keys()].filter((id) => steps[id]?.change === 'remove').map(serviceNameOf),
+  };
+}
+
+function describeService(
+  planned: PlannedObject,
+  project: string,
+  state: ProjectState,
+): ProjectPlan['services'][number] {
+  const storedVolumes = new Set(state.volumes.map((one) => volumeReferenceOf(project, one)));
+  const { change, files, keys, kind, restarts, summary, warnings } = describePlannedObject({
+    ...planned,
+    storedVolumes,
+  });
+  return {
+    kind,
+    name: String(planned.definition.at.at(-1)),
+    change,
+    keys,
+    restarts,
+    summary,
+    files,
+    warnings,
+    deferred: [],
+  };
+}
+
+/** Says whether the release starts or stops an existing service. Its summary compares only the started definitions. */
+function describeStartOrStop({ kind, spec }: PlannedObject, state: PlanState, isStopped: boolean): string | undefined {
+  const isActive = (one: AppSpec | JobSpec) =>
+    'run' in one
+      ? !one.suspended && (one.dependencies !== undefined || one.schedules.some(({ enabled }) => enabled))
+      : one.instances > 0;
+  const stored = state[kind](spec.id)?.spec;
+  if (stored === undefined || !isActive(spec) || isActive(stored) !== isStopped) return undefined;
+  if (kind === 'job') return `${isStopped ? 'Suspends' : 'Enables'} its triggers.`;
+  if (isStopped) return 'Stops its instances.';
+  return `Starts ${formatCountWithNoun(spec.instances, 'instance')}${spec.allAgents ? ' on each agent' : ''}.`;
+}
+
+function planService(planned: PlannedObject, { name: project, services }: ProjectDocument, state: ProjectState) {
+  const entry = describeService(planned, project, state);
+  const { keys, kind, name } = entry;
   const { irreversible, needs = {} }: Pick<ServiceDocument, 'needs'> & { irreversible?: boolean | undefined } =
     services[name] ?? {};
-  const { change, files, keys, kind, restarts, summary, warnings } = describePlannedObject(planned);
-  const entry: ProjectPlan['services'][number] = {
-    ...{ kind, name, change, keys, restarts, summary, files },
-    ...{ warnings: [...warnings], deferred: [] },
-  };
   const { imageDigests, spec } = planned;
   const service = { kind, spec, imageDigests, needs, ...(irreversible && { isIrreversible: true }) } as ServiceSpec;
-  if (keys.length === 0 || !isDeferred(name, planned, releases)) return { service, entry };
+  if (keys.length === 0 || !isDeferred(name, planned, state.releases)) return { service, entry };
   const words = `no changes. At its next change or restart, these keys change too: ${keys.join(', ')}.`;
+  const unchanged = { keys: [], restarts: false, files: [], warnings: [...planned.warnings] };
   return {
     service: { ...service, deferred: keys },
-    entry: { ...entry, change: 'none' as const, keys: [], restarts: false, summary: words, files: [], deferred: keys },
+    entry: { ...entry, ...unchanged, change: 'none' as const, summary: words, deferred: keys },
   };
 }
 

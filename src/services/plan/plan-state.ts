@@ -8,10 +8,13 @@ import type { ImageDigests } from '../spec/image-digests.js';
 import type { JobSpec } from '../spec/job-spec.js';
 import type { Definition } from './read-documents.js';
 
+/** An app's report, with the image's VOLUME paths at which its tasks have no volume. */
+type CurrentApp = AppReport & { readonly unbackedVolumes?: readonly string[] };
+
 /** What the caller may see of the cluster. */
 export interface PlanState {
   /** Returns the report of an app, with the contents of its files. */
-  app(id: string): AppReport | undefined;
+  app(id: string): CurrentApp | undefined;
   /**
    * Returns a stored job. File contents are required only for the jobs in the request; of other jobs, only the
    * dependencies are read.
@@ -31,13 +34,15 @@ interface Planned extends Pick<PlanResponse['changes'][number], 'change' | 'rest
   readonly imageDigests?: ImageDigests | undefined;
   /** True if an image keeps its tag and gets another digest. */
   readonly isRepinned?: true | undefined;
+  /** The existing volumes of a service's project, such as `shop:data` and `shop/db:data`. */
+  readonly storedVolumes?: ReadonlySet<string>;
 }
 
 export interface PlannedApp extends Planned {
   readonly kind: 'app';
   readonly spec: AppSpec;
   /** The app's current report. Undefined if the app does not exist or is being deleted. */
-  readonly before: AppReport | undefined;
+  readonly before: CurrentApp | undefined;
 }
 
 export interface PlannedJob extends Planned {

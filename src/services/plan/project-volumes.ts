@@ -10,8 +10,8 @@ import type { PersistentVolume } from '../spec/common-spec.js';
 import type { ProjectDocument, ProjectVolumeKeys } from '../spec/native/document-schema.js';
 import { mountsOf, volumesOf } from '../spec/native/read-project.js';
 import { SIZE, wholeAmountOf } from '../spec/native/units.js';
-import type { ProjectSpec, ServiceSpec } from '../spec/project-spec.js';
-import { splitSharedVolume } from '../spec/shared-volumes.js';
+import type { ProjectSpec } from '../spec/project-spec.js';
+import { keyOfDockerVolume } from '../spec/shared-volumes.js';
 import type { FieldError } from '../spec/spec-errors.js';
 
 export interface ExistingVolume {
@@ -70,30 +70,32 @@ export function planVolumes(
       else if (sharesNone && keys.per_instance !== true && (kind === 'job' || service !== users[0]?.service))
         errors.push({ at: ['services', service, ...at], why: NO_SHARED_VOLUMES });
     }
-    const [size, before] = [wholeAmountOf(SIZE, keys.size) ?? 0, shared ?? owned[0]];
-    changes.push({
-      name,
-      change: before === undefined ? 'create' : size > before.size ? 'grow' : 'none',
-      size_mb: size,
-    });
+    changes.push(describeVolume(name, wholeAmountOf(SIZE, keys.size) ?? 0, shared ?? owned[0]));
     return isPerInstance ? { ...keys, per_instance: true, disk: keys.disk ?? owned[0]?.type, fill: true } : keys;
   });
   return { document: { ...project, volumes }, changes, errors };
 }
 
-/** Warns of each path at which a new shared volume replaces another one. */
-export function warnOfRenamedVolumes(
-  before: ServiceSpec | undefined,
-  after: ServiceSpec,
+export function describeVolume(name: string, size: number, before: ExistingVolume | undefined) {
+  const change = before === undefined ? 'create' : size > before.size ? 'grow' : 'none';
+  return { name, change, size_mb: size } as const;
+}
+
+/** Returns the name by which commands take a volume of the project. */
+export function volumeReferenceOf(project: string, { name, service }: ExistingVolume): string {
+  return `${project}${service === undefined ? '' : `/${service}`}:${name}`;
+}
+
+/** Warns of each new volume that has the name of one of `others`, as it does when a project is renamed. */
+export function warnOfRenamedProject(
   changes: ProjectChangeResponse['volumes'],
-): readonly string[] {
-  if (before?.kind !== 'app' || after.kind !== 'app') return [];
-  return (after.spec.sharedVolumes ?? []).flatMap(({ containerPath, volume }) => {
-    const old = before.spec.sharedVolumes?.find((one) => one.containerPath === containerPath)?.volume ?? volume;
-    const isNew = changes.some(({ change, name }) => change === 'create' && name === splitSharedVolume(volume).name);
-    return isNew && old !== volume
-      ? `${containerPath} starts empty, because the volume ${volume} is new. Its data stays in ${old}: to use it, keep that name`
-      : [];
+  others: readonly (ExistingVolume & { readonly project: string })[],
+): readonly FieldError[] {
+  return changes.flatMap(({ change, name }) => {
+    const namesakes = others.filter((one) => [name, keyOfDockerVolume(one.project, name)].includes(one.name));
+    const references = [...new Set(namesakes.map((one) => volumeReferenceOf(one.project, one)))];
+    const why = `this volume starts empty, because each project has its own. If you have renamed the project, its data stays in ${references.slice(0, 3).join(' or ')}: deploy under that project's name, or copy it with "mesoctl volume export"`;
+    return change === 'create' && references.length > 0 ? { at: ['volumes', name], why } : [];
   });
 }
 

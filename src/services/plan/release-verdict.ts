@@ -150,7 +150,14 @@ function judgeFailure(release: Release, failure: ReleaseFailure): Verdict {
   const canReturn = state === 'failed' && plan.before !== undefined && kept.length > 0;
   if (canReturn)
     commands.push(
-      [sh`mesoctl project rollback ${project}`, plan.restores ?? [], '--accept-data-risk'].flat().join(' '),
+      [
+        sh`mesoctl project rollback ${project}`,
+        plan.restores ?? [],
+        plan.keepsSecrets ? '--keep-secrets' : [],
+        '--accept-data-risk',
+      ]
+        .flat()
+        .join(' '),
     );
   const advice = canReturn
     ? 'Deploy a corrected definition. Roll back only if the earlier version can use the data as it is now.'

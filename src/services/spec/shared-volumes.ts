@@ -1,4 +1,5 @@
 /** The names of shared volumes, such as "shop:pgdata", and how tasks mount them. Pure. */
+import { toIdSegment } from './app-id.js';
 import type { AppSpec } from './app-spec.js';
 import type { SharedVolumeMount } from './common-spec.js';
 
@@ -7,6 +8,12 @@ type Workload = Pick<AppSpec, 'container' | 'sharedVolumes'>;
 export function splitSharedVolume(volume: string): { readonly project: string; readonly name: string } {
   const at = volume.indexOf(':');
   return { project: volume.slice(0, at), name: volume.slice(at + 1) };
+}
+
+/** Returns `data` for `shop_data`, which is Docker's name for that volume of the project `shop`. Otherwise undefined. */
+export function keyOfDockerVolume(project: string, name: string): string | undefined {
+  const separator = [...name.matchAll(/_/g)].find(({ index }) => toIdSegment(name.slice(0, index)) === project);
+  return separator && name.slice(separator.index + 1);
 }
 
 /** Returns the shared volumes that the workload mounts, each once. */

@@ -1,9 +1,12 @@
 import { expect, it } from 'vitest';
 import { describeApp, nextOf } from '../../../src/cli/app/show-app.js';
-import { describeChange, formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
+import { formatAppSpecDiff } from '../../../src/services/api/messages/describe-change.js';
 import type { ReservationStatus } from '../../../src/services/api/records/reservations.js';
 import type { AppReport } from '../../../src/services/api/reports.js';
 import { withAppVerdict } from '../../../src/services/compat/add-verdicts.js';
+import { describeObject } from '../../../src/services/plan/describe-plan.js';
+import { compareApp } from '../../../src/services/plan/plan-app.js';
+import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { explainAppState } from '../../../src/views/explain/explain-app.js';
 import { appRow } from '../../../src/views/fields/services/app-rows.js';
 import { unmountedVolumeWarnings } from '../../../src/views/fields/services/app-volumes.js';
@@ -99,6 +102,9 @@ it('suggests commands that end the wait at the outdated copy of a move', () => {
   });
 });
 
+const warningsOf = (spec: AppSpec, after: AppSpec) =>
+  describeObject(compareApp({} as never, after, reportOf({}, { spec }))).warnings.join();
+
 it.each([
   ['other:/data', true],
   ['other:/data/', true],
@@ -107,15 +113,15 @@ it.each([
   ['wal:/data/wal', false],
 ])('warns if --volume %s takes the place of a volume (%s)', (volume, warns) => {
   const spec = specOfAppRun('db', { words: [], env: [], image: 'postgres', role: 'db', volumes: ['pgdata:/data'] });
-  const { text } = describeChange(reportOf({}, { spec }), specOfAppSet(spec, { volumes: [volume] }));
-  expect(text.includes('replaces the volume pgdata at /data')).toBe(warns);
+  const text = warningsOf(spec, specOfAppSet(spec, { volumes: [volume] }));
+  expect(/^\/data starts on other data.* stays in the volume db:pgdata/.test(text)).toBe(warns);
 });
 
 it('warns if a shared volume is renamed', () => {
   const mounting = (volume: string) =>
     ({ ...residentSpec('/shop/db'), sharedVolumes: [{ volume, containerPath: '/files', mode: 'RW' }] }) as const;
-  const { text } = describeChange(reportOf({}, { spec: mounting('shop:old') }), mounting('shop:new'));
-  expect(text).toContain('shop:new replaces the volume shop:old at /files');
+  const text = warningsOf(mounting('shop:old'), mounting('shop:new'));
+  expect(text).toMatch(/^\/files starts on .* shop:new.* stays in the volume shop:old/);
 });
 
 it('warns of the volumes that a rollback has unmounted', () => {

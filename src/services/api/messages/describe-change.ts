@@ -1,6 +1,5 @@
 /** Summarizes a change to an app in one line, such as `mem 256 -> 512. Restarts 3 instances, new ones first.` */
 
-import { groupBy } from '../../../base/group-by.js';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { replaceControlChars } from '../../../base/text/sanitize.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -41,28 +40,23 @@ export function describeChange(report: AppReport | undefined, after: AppSpec, di
   if (words === '') return describeUnchanged(report);
   const restart =
     digests !== '' || needsNewTasks(before, wanted) ? restartText(report, wanted) : noRestartText(before, wanted);
-  const warnings = [ownershipWarning(before, wanted), ...replacedVolumeWarnings(before, wanted)];
-  return { text: [`${words}.`, restart, ...warnings].filter(Boolean).join(' '), hasChanges: true };
+  return { text: [`${words}.`, restart, ownershipWarning(before, wanted)].filter(Boolean).join(' '), hasChanges: true };
 }
 
-/** Returns a warning for each new mount at the path of a persistent or shared volume, whose data the app then misses. */
-function replacedVolumeWarnings(before: AppSpec, after: AppSpec): readonly string[] {
-  const old = groupBy(mountSourcesOf(before), ({ path }) => path);
-  return mountSourcesOf(after).flatMap(({ path, source }) => {
-    const sources = old.get(path)?.map((one) => one.source) ?? [];
-    const volume = sources.find((one) => !one.startsWith('/'));
-    if (volume === undefined || sources.includes(source)) return [];
-    return replaceControlChars(`Warning: ${source} replaces the volume ${volume} at ${path}, and no data is copied.`);
-  });
-}
+export const BACKUP_REMOVAL_WARNING =
+  'the backups end, because "backup" is removed. The existing ones stay in the repository. To continue them, deploy with that key';
 
-/** Lists the volume name or host path that each mount shows. */
-function mountSourcesOf({ container, sharedVolumes = [] }: AppSpec) {
-  const mount = (path: string, source: string) => ({ path: path.replace(/\/$/, ''), source });
-  return [
-    ...(container?.volumes ?? []).flatMap((one) => ('hostPath' in one ? mount(one.containerPath, one.hostPath) : [])),
-    ...sharedVolumes.map(({ containerPath, volume }) => mount(containerPath, volume)),
-  ];
+/** Lists the differences of two values of `backup`, such as `backup.keep.last 7 -> 2`. Returns '' if there are none. */
+export function describeBackupChange(before: unknown, after: unknown, key = 'backup'): string {
+  if (isDeepEqual(before, after)) return '';
+  if (key === 'backup' && !(before && after)) return `backup ${after ? 'added' : 'removed'}`;
+  if ([before, after].some((one) => one !== undefined && (isPlain(one) || Array.isArray(one))))
+    return replaceControlChars(`${key} ${JSON.stringify(before) ?? 'unset'} -> ${JSON.stringify(after) ?? 'unset'}`);
+  const [old, now] = [before, after] as (Record<string, unknown> | undefined)[];
+  const words = Object.keys({ ...old, ...now }).map((one) =>
+    describeBackupChange(old?.[one], now?.[one], `${key}.${one}`),
+  );
+  return words.filter(Boolean).join(', ') || key;
 }
 
 /** Returns a warning if an app with volumes changes its host user, which may lose access to the files. Otherwise ''. */
@@ -121,6 +115,8 @@ function comparedFieldsOf(spec: AppSpec): Readonly<Record<string, unknown>> {
   const toMap = (names: readonly string[] = []) => Object.fromEntries(names.map((one) => [one, true]));
   const { routes: _, ...foreign } = marathon ?? {};
   return {
+    // It comes first, so that it is never among the differences that are only counted.
+    backup: undefined,
     image: name,
     cmd: undefined,
     args: undefined,
@@ -160,6 +156,7 @@ function restartText({ wanted }: AppReport, spec: AppSpec): string {
 
 function describeField(key: string, before: unknown, after: unknown): string {
   if (MAPS.has(key)) return `${key} ${namesOf(before ?? {}, after ?? {})}`;
+  if (key === 'backup') return describeBackupChange(before, after);
   if (key === 'image') return `image ${imageText(before)} -> ${imageText(after)}`;
   const absent = key.startsWith('marathon.') ? 'default' : undefined;
   return isPlain(before) && isPlain(after) ? `${key} ${plain(before ?? absent)} -> ${plain(after ?? absent)}` : key;

@@ -56,6 +56,7 @@ export interface ReleasePlan {
   /** The number of the release that a rollback restores. */
   readonly restores?: number | undefined;
   readonly acceptsDataRisk?: true | undefined;
+  readonly keepsSecrets?: true | undefined;
   readonly createdAt: number;
   readonly by: ChangeAuthorAndMessage;
   readonly spec: ProjectSpec;

@@ -53,7 +53,8 @@ export function planRelease(
       change,
       state: kept?.has(id) ? 'kept' : change === 'none' && !isDue ? 'applied' : 'waiting',
       keptBecause: kept?.get(id),
-      configId: change === 'none' ? deployed?.configId : target?.steps[id]?.configId,
+      // An earlier configuration would bring back its secret versions.
+      configId: change === 'none' ? deployed?.configId : request.keepsSecrets ? undefined : target?.steps[id]?.configId,
       ...migration,
     };
     if (change !== 'none' || isDue) before[id] = deployed ?? null;

@@ -19,6 +19,7 @@ import {
   findProject,
   roleOfService,
 } from '../read/projects.js';
+import { withSecretsOf } from '../read/release-secrets.js';
 import type { ServicesContext } from '../step/context.js';
 import { declareProjectVolumes, deleteProjectVolumes, validateProjectVolumes } from '../volumes/shared-volumes.js';
 import { findKeptServices } from './data-risk.js';
@@ -140,10 +141,11 @@ function prepareRollback(
     return `cannot roll back ${change.name}: ${cause}. See: ${sh`mesoctl project history ${change.name}`}`;
   }
   const current = currentSpecOf(context.state, context.jobs, project);
+  const wanted = change.keepsSecrets ? withSecretsOf(target.plan.spec, current) : target.plan.spec;
   const isAdded = (id: string) => (target.steps[id]?.change ?? 'remove') === 'remove';
   const restored: Record<string, ServiceSpec | null> = {};
   for (const { spec } of Object.values(current.services)) if (isAdded(spec.id)) restored[spec.id] = null;
-  for (const service of Object.values(target.plan.spec.services))
+  for (const service of Object.values(wanted.services))
     if (!isDeepEqual(service, findService(current, service.spec.id)))
       restored[service.spec.id] = { ...service, deferred: undefined };
   const kept = change.acceptsDataRisk
@@ -152,23 +154,23 @@ function prepareRollback(
   const [first] = kept;
   if (first !== undefined && kept.size === Object.keys(restored).length)
     return `cannot roll back ${serviceNameOf(first[0])}: ${first[1]}. If release ${target.number} can use the data as it is now, add --accept-data-risk`;
-  const services = [
-    ...Object.keys(restored),
-    ...Object.values(target.plan.spec.services).map(({ spec }) => spec.id),
-  ].flatMap((id) => {
-    const service = id in restored && !kept.has(id) ? restored[id] : findService(current, id);
-    return service ? [[serviceNameOf(id), service] as const] : [];
-  });
+  const services = [...Object.keys(restored), ...Object.values(wanted.services).map(({ spec }) => spec.id)].flatMap(
+    (id) => {
+      const service = id in restored && !kept.has(id) ? restored[id] : findService(current, id);
+      return service ? [[serviceNameOf(id), service] as const] : [];
+    },
+  );
   return {
     spec: {
-      ...withBackupOf(target.plan.spec, current),
+      ...withBackupOf(wanted, current),
       services: Object.fromEntries(services),
-      volumes: { ...(kept.size > 0 && current.volumes), ...target.plan.spec.volumes },
+      volumes: { ...(kept.size > 0 && current.volumes), ...wanted.volumes },
     },
     removed: Object.keys(restored).filter((id) => restored[id] === null && !kept.has(id)),
     isStopped: currentReleaseOf(project).plan.isStopped,
     restores: target.number,
     acceptsDataRisk: change.acceptsDataRisk || undefined,
+    keepsSecrets: change.keepsSecrets || undefined,
     target,
     kept,
   };
@@ -200,7 +202,7 @@ function beginRelease(
     );
   const refusal = validateRelease(context, release, change);
   if (refusal !== undefined) return refusal;
-  if (change.action === 'deploy' && change.isDryRun === true) return { type: 'release', release, isNew: true };
+  if ('isDryRun' in change && change.isDryRun === true) return { type: 'release', release, isNew: true };
   if (project?.[0].number === 0) storeRelease(context, project[0]);
   if (active !== undefined) {
     const failure = active.failure ?? { code: 'superseded', reason: `Release ${release.number} replaced it.` };

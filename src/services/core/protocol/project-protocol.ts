@@ -22,7 +22,13 @@ export type ProjectChange = {
       readonly isStopped?: boolean | undefined;
       readonly isDryRun?: boolean | undefined;
     }
-  | { readonly action: 'rollback'; readonly release?: number | undefined; readonly acceptsDataRisk: boolean }
+  | {
+      readonly action: 'rollback';
+      readonly release?: number | undefined;
+      readonly acceptsDataRisk: boolean;
+      readonly keepsSecrets?: boolean | undefined;
+      readonly isDryRun?: boolean | undefined;
+    }
   | { readonly action: 'restart' | 'stop' | 'start' | 'promote' | 'abort' }
   | { readonly action: 'delete'; readonly deletesVolumes: boolean }
 );

@@ -34,7 +34,7 @@ export function toDefinitionChange(view: ServicesView, jobs: JobsView, change: S
       kind === 'job' ? { change: { type: 'put-job', spec }, basedOn: jobs.jobs.get(spec.id)?.version ?? null } : [],
     ),
     force: false,
-    isDryRun: change.action === 'deploy' && change.isDryRun,
+    isDryRun: 'isDryRun' in change && change.isDryRun,
     boundRoles: change.boundRoles,
   };
 }

@@ -14,6 +14,7 @@ import type { JobsView } from '../protocol/job-protocol.js';
 import { appFactsOf } from './app-facts.js';
 import { jobFactsOf } from './job-facts.js';
 import { currentReleaseOf, currentServicesOf } from './projects.js';
+import { secretChangesOf } from './release-secrets.js';
 
 /** Collects the inputs of a release's verdict, including the current verdict of each service. */
 export function releaseFactsOf(view: ServicesView, jobs: JobsView, release: Release, now: number): ReleaseFacts {
@@ -51,7 +52,7 @@ export function projectSummaryOf(view: ServicesView, jobs: JobsView, project: Pr
     labels: spec.labels,
     stopped: isStopped === true,
     modified: services.some(({ modified }) => modified),
-    release: toReleaseResource(facts),
+    release: toReleaseResource(view, facts),
     rollback_to: rollbackTargetOf(project)?.number,
     services,
     verdict: verdictOf({ kind: 'project', ...facts }),
@@ -60,10 +61,10 @@ export function projectSummaryOf(view: ServicesView, jobs: JobsView, project: Pr
 
 export function releaseResourceOf(view: ServicesView, jobs: JobsView, release: Release, now: number): ReleaseResource {
   const facts = isReleaseActive(release) ? releaseFactsOf(view, jobs, release, now) : undefined;
-  return toReleaseResource(facts ?? { release, services: new Map(), needsOf: () => [] });
+  return toReleaseResource(view, facts ?? { release, services: new Map(), needsOf: () => [] });
 }
 
-function toReleaseResource(facts: ReleaseFacts): ReleaseResource {
+function toReleaseResource(view: ServicesView, facts: ReleaseFacts): ReleaseResource {
   const { endedAt, number, plan, project, state, steps } = facts.release;
   return {
     project,
@@ -88,6 +89,7 @@ function toReleaseResource(facts: ReleaseFacts): ReleaseResource {
         message: step.keptBecause ?? describeProgress(facts, id, step),
       };
     }),
+    secrets: secretChangesOf(view, facts.release),
     verdict: verdictOf({ kind: 'release', ...facts }),
   };
 }

@@ -22,6 +22,7 @@ import { readsAllOutput } from '../extension/jobs.js';
 import { collectVolumes, findVolume } from '../extension/volumes.js';
 import type { Reply } from '../reply.js';
 import { planStateOf, resolveLocks } from './apply.js';
+import { describeRollback } from './apply-project.js';
 import { notFound } from './errors.js';
 import { requireRollbackImages } from './pin-images.js';
 import { describeNewRun } from './runs.js';
@@ -42,6 +43,7 @@ async function prepareProjectAction(request: ApiRequest, action: Action<'project
     ...changeOfProject(request, action.name, action.if_version),
     force: 'force' in action && action.force === true,
   };
+  const isDryRun = action.action === 'rollback' && action.dry_run === true;
   if (action.action === 'rollback') {
     const target = rollbackTargetOf(requireProject(request, action.name), action.release);
     await requireRollbackImages(request, Object.values(target?.plan.spec.services ?? {}));
@@ -49,12 +51,20 @@ async function prepareProjectAction(request: ApiRequest, action: Action<'project
   return {
     change:
       action.action === 'rollback'
-        ? { ...base, action: 'rollback', release: action.release, acceptsDataRisk: action.accept_data_risk === true }
+        ? {
+            ...base,
+            action: 'rollback',
+            release: action.release,
+            acceptsDataRisk: action.accept_data_risk === true,
+            keepsSecrets: action.keep_secrets,
+            isDryRun,
+          }
         : { ...base, action: action.action },
     respond: (result): ChangeResponse => ({
       kind: 'project',
       name: action.name,
       ...(result.type === 'release' && { release: result.release.number, new: result.isNew }),
+      ...(result.type === 'release' && isDryRun && { plan: describeRollback(request, result.release, result.isNew) }),
     }),
   };
 }

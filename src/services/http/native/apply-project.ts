@@ -1,20 +1,23 @@
 /** `POST plan` and `POST apply` for a project. */
+
 import { assert } from '../../../base/assert.js';
-import type { PlanRequest, PlanResponse } from '../../api/changes.js';
+import type { PlanRequest, PlanResponse, ProjectChangeResponse } from '../../api/changes.js';
 import { invalidFieldsError } from '../../api/invalid-fields.js';
-import type { Project } from '../../api/records/projects.js';
+import type { Project, Release } from '../../api/records/projects.js';
 import { findService } from '../../core/model/releases.js';
-import { currentSpecOf } from '../../core/read/projects.js';
+import { currentServicesOf, currentSpecOf } from '../../core/read/projects.js';
+import { secretChangesOf } from '../../core/read/release-secrets.js';
 import { hasCurrentData, needsUnreserve } from '../../core/state/reservation-index.js';
 import { describeWarnings } from '../../plan/describe-plan.js';
-import { type ProjectPlan, planProject } from '../../plan/plan-project.js';
+import { type ProjectPlan, planProject, planRollback } from '../../plan/plan-project.js';
 import { isTooLarge, nameOf, requireVersion } from '../../plan/planner.js';
-import type { ExistingVolume } from '../../plan/project-volumes.js';
+import { warnOfRenamedProject } from '../../plan/project-volumes.js';
 import { isProjectDocument } from '../../spec/native/parse-document.js';
 import { routesOf } from '../../spec/network/routes.js';
 import { type ProjectSpec, projectNameOf, serviceIdOf, serviceNameOf } from '../../spec/project-spec.js';
 import { splitSharedVolume } from '../../spec/shared-volumes.js';
 import type { FieldError } from '../../spec/spec-errors.js';
+import { prefixWarningPaths } from '../../spec/warnings.js';
 import type { ApiRequest } from '../api-request.js';
 import type { Reply } from '../reply.js';
 import { checkSecrets, planStateOf } from './apply.js';
@@ -34,7 +37,6 @@ export function submitProject(request: ApiRequest, body: PlanRequest, isPlan: bo
 }
 
 async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean): Promise<Submission> {
-  const { jobs, view } = request.services;
   const {
     documents: [document = {}],
     keep,
@@ -51,13 +53,8 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
   const name = String(document.name);
   // A project that the caller may not see is planned as if it were new. Authorization rejects the change later.
   const project = findVisibleProject(request, name);
-  const state = {
-    ...planStateOf(request),
-    current: project && currentSpecOf(view, jobs, project),
-    releases: project ?? [],
-    volumes: storedVolumesOf(request, name, project),
-  };
-  const wanted = { document, at, keep, prune, pull };
+  const state = projectStateOf(request, name, project);
+  const wanted = { document, at, keep, prune, pull, isStopped: body.no_start };
   const unpinned = planProject(wanted, state);
   requireVersion('project', name, project?.[0].number.toString(), body.if_version);
   const conflicts = findConflicts(request, unpinned, state.current, body.force === true);
@@ -70,7 +67,11 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
     pendingImages,
     pendingSecrets,
   });
-  const { left_over, removed, spec, volumes, warnings, ...plan } = planProject(wanted, state, pinned);
+  const { backup, left_over, removed, spec, volumes, warnings, ...plan } = planProject(wanted, state, pinned);
+  const ofRole = project
+    ? []
+    : storedVolumesOf(request).filter((one) => one.role === spec.role && one.project !== name);
+  const renamed = prefixWarningPaths(at, warnOfRenamedProject(volumes, ofRole));
   // `apply` omits the file diffs, because its response must fit into the stored idempotency receipt.
   const services = isPlan ? plan.services : plan.services.map((service) => ({ ...service, files: [] }));
   return {
@@ -91,12 +92,43 @@ async function prepare(request: ApiRequest, body: PlanRequest, isPlan: boolean):
       const migrations = Object.entries(release.steps).flatMap(([id, { migration }]) =>
         migration === 'due' && release.plan.isStopped !== true ? serviceNameOf(id) : [],
       );
+      const effects = { backup, secrets: secretChangesOf(request.services.view, release, state.deployed) };
       return {
         changes: [],
-        project: { name, release: release.number, new: isNew, services, migrations, volumes, removed, left_over },
-        warnings: describeWarnings([...warnings, ...pinned.warnings], others),
+        project: {
+          name,
+          release: release.number,
+          new: isNew,
+          services,
+          migrations,
+          volumes,
+          removed,
+          left_over,
+          ...effects,
+        },
+        warnings: describeWarnings([...warnings, ...renamed, ...pinned.warnings], others),
       };
     },
+  };
+}
+
+/** Returns the plan of a rollback whose release has not been stored. */
+export function describeRollback(request: ApiRequest, release: Release, isNew: boolean): ProjectChangeResponse {
+  const { number, project: name } = release;
+  const state = projectStateOf(request, name, findVisibleProject(request, name));
+  const secrets = secretChangesOf(request.services.view, release, state.deployed);
+  return { name, release: number, new: isNew, ...planRollback(release, state), secrets, migrations: [], left_over: [] };
+}
+
+function projectStateOf(request: ApiRequest, name: string, project: Project | undefined) {
+  const { jobs, view } = request.services;
+  const services = project ? currentServicesOf(view, jobs, project) : [];
+  return {
+    ...planStateOf(request),
+    current: project && currentSpecOf(view, jobs, project),
+    deployed: Object.fromEntries(services.map(({ deployed }) => [deployed.spec.id, deployed])),
+    releases: project ?? [],
+    volumes: storedVolumesOf(request, project).filter((one) => one.project === name),
   };
 }
 
@@ -133,18 +165,17 @@ function findConflicts(
   });
 }
 
-/** Lists the project's shared volumes, and those of its present and deleted apps. */
-function storedVolumesOf(
-  { permissions, services }: ApiRequest,
-  name: string,
-  project: Project | undefined,
-): ExistingVolume[] {
-  return services.view.allReservations().flatMap((one) => {
+/** Lists the visible volumes of all projects and their present and deleted apps. `own` need not be stored yet. */
+function storedVolumesOf({ permissions, services: { view } }: ApiRequest, own?: Project) {
+  return view.allReservations().flatMap((one) => {
     const { appId, isKept, place, role, size = 0, volumes = [] } = one;
     if (needsUnreserve(one) || !hasCurrentData(one) || !permissions.maySeeRole(role)) return [];
-    if (appId.startsWith(`/${name}:`)) return { name: splitSharedVolume(appId).name, size };
-    if (isKept ? projectNameOf(appId) !== name : project?.[0].steps[appId] === undefined) return [];
+    if (appId.includes(':')) return { ...splitSharedVolume(appId.slice(1)), role, size };
+    const project = projectNameOf(appId) ?? '';
+    if (!isKept && (own ?? view.projects.get(project))?.[0].steps[appId] === undefined) return [];
     return volumes.map(({ containerPath, size }) => ({
+      project,
+      role,
       name: containerPath,
       size,
       service: serviceNameOf(appId),

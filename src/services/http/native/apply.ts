@@ -95,7 +95,8 @@ export function planStateOf({ permissions, services: { jobs, view } }: ApiReques
     app(id) {
       const app = view.apps.get(id);
       if (app === undefined || !permissions.maySee(app.spec)) return undefined;
-      return { ...buildAppReport(view, app), spec: app.spec };
+      const paths = [...view.instancesOf(id).values()].flatMap(({ place }) => place?.unbackedVolumes ?? []);
+      return { ...buildAppReport(view, app), spec: app.spec, unbackedVolumes: [...new Set(paths)] };
     },
     job(id) {
       const job = jobs.jobs.get(id);

@@ -57,7 +57,7 @@ export async function handleNativeRequest(request: ApiRequest, path: string, ser
  * Adds the body's action and flags, such as `force`, to the audit log, which otherwise records only the path and query.
  */
 function auditBodyFlags({ exchange }: ApiRequest, body: JsonFields): void {
-  const flags = ['action', 'release', 'force', 'prune', 'accept_data_risk'].flatMap((key) =>
+  const flags = ['action', 'release', 'force', 'prune', 'accept_data_risk', 'keep_secrets', 'dry_run'].flatMap((key) =>
     body[key] === undefined || body[key] === false ? [] : `${key}=${body[key]}`,
   );
   if (flags.length > 0) exchange.extendAuditLine({ action: `${exchange.method} ${exchange.path}?${flags.join('&')}` });

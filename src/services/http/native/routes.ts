@@ -10,7 +10,7 @@ import { defineRoute, type NativeRoute } from './route.js';
 
 const INFO: InfoResource = {
   release: readProductVersion(),
-  features: ['apps', 'pods', 'jobs', 'runs', 'volumes', 'logs', 'events', 'pools'],
+  features: ['apps', 'pods', 'jobs', 'runs', 'volumes', 'logs', 'events', 'pools', 'rollback-plans'],
 };
 
 let description: Reply | undefined;

@@ -84,10 +84,14 @@ function changesOf({ release, rollback_to, services, stopped }: ProjectSummary):
 }
 
 export function releaseRow(release: ReleaseResource) {
-  const { number, services, verdict } = release;
+  const { number, secrets = [], services, verdict } = release;
   const changed = services.filter(({ change }) => change !== 'none').map(({ change, name }) => `${change} ${name}`);
-  const note = verdict.state === 'ok' ? changed.join(', ') : verdict.message;
+  const note = verdict.state === 'ok' ? [...changed, ...secrets.map(describeSecretChange)].join(', ') : verdict.message;
   return { ...release, key: String(number), severity: severityOfVerdict(verdict), note };
+}
+
+export function describeSecretChange({ from, name, to }: NonNullable<ReleaseResource['secrets']>[number]): string {
+  return `secret ${name}: version ${from} -> ${to}`;
 }
 
 export function describeReleaseAction({ action, restores }: ReleaseResource): string {

@@ -27,8 +27,6 @@ it.each([
   [`cmd: ${'a'.repeat(40)}`, `cmd: ${'a'.repeat(41)}`, /^cmd a{40} -> a{39}…\./],
   [`image: ${'a'.repeat(40)}`, `image: ${'a'.repeat(40)}b`, /^image a{40} -> \.{3}a{36}b\./],
   ['volumes: {/d: 1G}', 'volumes: {/d: 2G}', /^volume d 1024 -> 2048\. .*old ones first\.$/],
-  ['volumes: {/d: 1G}', HOST, /Warning: \/srv replaces the volume d at \/d, and no data is copied/],
-  ['volumes: {/d: {name: a}}', 'volumes: {/d: {name: b}}', /Warning: shop:b replaces the volume shop:a at \/d/],
   ['volumes: {/e: 1G}', HOST, /first\.$/],
   [HOST, 'volumes: {/d: {host: /opt}}', /first\.$/],
   [HOST, `${HOST}, host_user: ann`, /keep their owners/],

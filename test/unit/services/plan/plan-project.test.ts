@@ -316,7 +316,7 @@ describe('the volumes of a project', () => {
       cluster
         .plan(project({ a: { ...APP, volumes } }, { volumes: { data: '1G', other: '1G' } }))
         .services[0]?.warnings.join();
-    expect(warningsOf({ '/d': 'other' })).toMatch(/\/d starts empty.* stays in shop:data/);
+    expect(warningsOf({ '/d': 'other' })).toMatch(/\/d starts empty.* stays in the volume shop:data/);
     expect(warningsOf({ '/d': 'data', '/e': 'other' })).not.toContain('starts empty');
   });
 

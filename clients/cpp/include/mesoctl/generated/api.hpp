@@ -1134,7 +1134,17 @@ struct VolumeChange {
   static VolumeChange from_json(const Json& json);
 };
 
-/// The release of a project document. `changes` is then empty.
+/// The versions of a secret before and after a release.
+struct SecretChange {
+  std::string name{};
+  std::int64_t from{};
+  std::int64_t to{};
+  Json extra{};  ///< The fields that this release does not know.
+  [[nodiscard]] Json to_json() const;
+  static SecretChange from_json(const Json& json);
+};
+
+/// The release of a project document, for which `changes` is empty, or of the dry run of a rollback.
 struct ProjectChange {
   std::string name{};
   /// The number of the release to wait for.
@@ -1147,7 +1157,11 @@ struct ProjectChange {
   std::vector<std::string> migrations{};
   /// The volumes of the document.
   std::vector<VolumeChange> volumes{};
-  /// The services that `prune` removes.
+  /// The secrets of which a service gets another version. Absent if there are none.
+  Box<std::vector<SecretChange>> secrets{};
+  /// The change of `backup` in words. Absent if there is none.
+  std::optional<std::string> backup{};
+  /// The services that `prune` or a rollback removes.
   std::vector<std::string> removed{};
   /// The services that stay, although neither the document nor `keep` has them.
   std::vector<std::string> left_over{};
@@ -1199,6 +1213,7 @@ struct ChangeResponse {
   std::optional<std::int64_t> release{};
   /// Whether the request has created that release.
   std::optional<bool> new_{};
+  Box<ProjectChange> plan{};
   /// Warnings about a part of a document, which have a path, and about the request as a whole.
   Box<std::vector<Warning>> warnings{};
   Json extra{};  ///< The fields that this release does not know.
@@ -1519,6 +1534,10 @@ struct PerformActionRequest {
   std::optional<std::int64_t> attached_ranks{};
   /// The default is the project's `rollback_to`.
   std::optional<std::int64_t> release{};
+  /// Keeps the current versions of the secrets.
+  std::optional<bool> keep_secrets{};
+  /// Changes nothing, and returns the `plan` or the refusal.
+  std::optional<bool> dry_run{};
   /// Also restores the services whose data a later version may have upgraded.
   std::optional<bool> accept_data_risk{};
   Json extra{};  ///< The fields that this release does not know.
@@ -1747,6 +1766,8 @@ struct Release {
   std::optional<std::string> ended_at{};
   /// Its services, each after those that it needs.
   std::vector<ReleaseStep> services{};
+  /// The secrets of which a service gets another version. Absent if there are none.
+  Box<std::vector<SecretChange>> secrets{};
   Verdict verdict{};
   Json extra{};  ///< The fields that this release does not know.
   [[nodiscard]] Json to_json() const;

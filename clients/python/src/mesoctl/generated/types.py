@@ -884,8 +884,14 @@ class VolumeChange(TypedDict):
     size_mb: float
     """The size after the release."""
 
+_SecretChange = TypedDict("_SecretChange", {"from": int})
+class SecretChange(_SecretChange):
+    """The versions of a secret before and after a release."""
+    name: str
+    to: int
+
 class ProjectChange(TypedDict):
-    """The release of a project document. `changes` is then empty."""
+    """The release of a project document, for which `changes` is empty, or of the dry run of a rollback."""
     name: str
     release: int
     """The number of the release to wait for."""
@@ -897,8 +903,12 @@ class ProjectChange(TypedDict):
     """The jobs that the release runs."""
     volumes: list[VolumeChange]
     """The volumes of the document."""
+    secrets: NotRequired[list[SecretChange]]
+    """The secrets of which a service gets another version. Absent if there are none."""
+    backup: NotRequired[str]
+    """The change of `backup` in words. Absent if there is none."""
     removed: list[str]
-    """The services that `prune` removes."""
+    """The services that `prune` or a rollback removes."""
     left_over: list[str]
     """The services that stay, although neither the document nor `keep` has them."""
 
@@ -931,6 +941,7 @@ class ChangeResponse(TypedDict):
     """The release of a project to wait for."""
     new: NotRequired[bool]
     """Whether the request has created that release."""
+    plan: NotRequired[ProjectChange]
     warnings: NotRequired[list[Warning]]
     """Warnings about a part of a document, which have a path, and about the request as a whole."""
 
@@ -1113,6 +1124,10 @@ class PerformActionRequest(TypedDict):
     """The number of gang members whose output the client reads."""
     release: NotRequired[int]
     """The default is the project's `rollback_to`."""
+    keep_secrets: NotRequired[bool]
+    """Keeps the current versions of the secrets."""
+    dry_run: NotRequired[bool]
+    """Changes nothing, and returns the `plan` or the refusal."""
     accept_data_risk: NotRequired[bool]
     """Also restores the services whose data a later version may have upgraded."""
 
@@ -1259,6 +1274,8 @@ class Release(TypedDict):
     """When it ended."""
     services: list[ReleaseStep]
     """Its services, each after those that it needs."""
+    secrets: NotRequired[list[SecretChange]]
+    """The secrets of which a service gets another version. Absent if there are none."""
     verdict: Verdict
 
 ServiceKind: TypeAlias = Literal["app", "job"]

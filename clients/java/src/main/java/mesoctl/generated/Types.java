@@ -2022,7 +2022,16 @@ public final class Types {
     public double sizeMb() { return readField("size_mb", DOUBLE); }
   }
 
-  /** The release of a project document. <code>changes</code> is then empty. */
+  /** The versions of a secret before and after a release. */
+  public static final class SecretChange extends JsonObject {
+    public SecretChange() { }
+    public SecretChange(ObjectNode json) { super(json); }
+    public String name() { return readField("name", STRING); }
+    public long from() { return readField("from", LONG); }
+    public long to() { return readField("to", LONG); }
+  }
+
+  /** The release of a project document, for which <code>changes</code> is empty, or of the dry run of a rollback. */
   public static final class ProjectChange extends JsonObject {
     public ProjectChange() { }
     public ProjectChange(ObjectNode json) { super(json); }
@@ -2037,7 +2046,11 @@ public final class Types {
     public List<String> migrations() { return readField("migrations", listOf(STRING)); }
     /** The volumes of the document. */
     public List<VolumeChange> volumes() { return readField("volumes", listOf(objectOf(VolumeChange::new))); }
-    /** The services that <code>prune</code> removes. */
+    /** The secrets of which a service gets another version. Absent if there are none. */
+    public List<SecretChange> secrets() { return readField("secrets", listOf(objectOf(SecretChange::new))); }
+    /** The change of <code>backup</code> in words. Absent if there is none. */
+    public String backup() { return readField("backup", STRING); }
+    /** The services that <code>prune</code> or a rollback removes. */
     public List<String> removed() { return readField("removed", listOf(STRING)); }
     /** The services that stay, although neither the document nor <code>keep</code> has them. */
     public List<String> leftOver() { return readField("left_over", listOf(STRING)); }
@@ -2086,6 +2099,7 @@ public final class Types {
     public Long release() { return readField("release", LONG); }
     /** Whether the request has created that release. */
     public Boolean isNew() { return readField("new", BOOLEAN); }
+    public ProjectChange plan() { return readField("plan", objectOf(ProjectChange::new)); }
     /** Warnings about a part of a document, which have a path, and about the request as a whole. */
     public List<Warning> warnings() { return readField("warnings", listOf(objectOf(Warning::new))); }
   }
@@ -2364,6 +2378,14 @@ public final class Types {
     public Long release() { return readField("release", LONG); }
     /** The default is the project's <code>rollback_to</code>. */
     public PerformActionRequest release(long value) { set("release", value); return this; }
+    /** Keeps the current versions of the secrets. */
+    public Boolean keepSecrets() { return readField("keep_secrets", BOOLEAN); }
+    /** Keeps the current versions of the secrets. */
+    public PerformActionRequest keepSecrets(boolean value) { set("keep_secrets", value); return this; }
+    /** Changes nothing, and returns the <code>plan</code> or the refusal. */
+    public Boolean dryRun() { return readField("dry_run", BOOLEAN); }
+    /** Changes nothing, and returns the <code>plan</code> or the refusal. */
+    public PerformActionRequest dryRun(boolean value) { set("dry_run", value); return this; }
     /** Also restores the services whose data a later version may have upgraded. */
     public Boolean acceptDataRisk() { return readField("accept_data_risk", BOOLEAN); }
     /** Also restores the services whose data a later version may have upgraded. */
@@ -2632,6 +2654,8 @@ public final class Types {
     public String endedAt() { return readField("ended_at", STRING); }
     /** Its services, each after those that it needs. */
     public List<ReleaseStep> services() { return readField("services", listOf(objectOf(ReleaseStep::new))); }
+    /** The secrets of which a service gets another version. Absent if there are none. */
+    public List<SecretChange> secrets() { return readField("secrets", listOf(objectOf(SecretChange::new))); }
     public Verdict verdict() { return readField("verdict", objectOf(Verdict::new)); }
   }
 

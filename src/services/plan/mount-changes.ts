@@ -1,0 +1,80 @@
+/** Compares the data that an app or job has at each container path before and after a change. Pure. */
+import type { AppSpec } from '../spec/app-spec.js';
+import { dataHostPathsOf, persistentVolumesOf } from '../spec/app-traits.js';
+import type { PlannedObject } from './plan-state.js';
+import { nameOf } from './planner.js';
+
+interface Mount {
+  /** The container path. In a pod, it begins with the container's name and a colon. */
+  readonly path: string;
+  readonly kind: 'volume' | 'driver volume' | 'host path';
+  /** The host path, or the volume's name as commands take it. */
+  readonly source: string;
+  /** False for a host path that is read-only, or is a socket or the like. */
+  readonly holdsData: boolean;
+}
+
+/** Warns of each path that will start empty, on other data, or without its data. */
+export function* warnOfMountChanges(planned: PlannedObject): Iterable<string> {
+  if (planned.before === undefined) return;
+  const [before = [], after = []] = [planned.before.spec, planned.spec].map((spec) =>
+    listMounts(nameOf(spec.id), 'run' in spec ? spec.run : spec),
+  );
+  for (const path of new Set([...before, ...after].map((mount) => mount.path))) {
+    const [old, next] = [findMount(before, path), findMount(after, path)];
+    if (!old?.holdsData) continue;
+    const locationIn = (mount: Mount) => mount.source + path.slice(mount.path.length);
+    if (next !== undefined && locationIn(next) === locationIn(old)) continue;
+    const isEmpty = next?.kind === 'volume' && planned.storedVolumes?.has(next.source) === false;
+    const effect =
+      next === undefined
+        ? 'is no longer mounted'
+        : `starts ${isEmpty ? 'empty, on the new' : 'on other data, that of the'} ${next.kind} ${next.source}`;
+    const moved = after.find(({ source }) => source === old.source);
+    const copy = old.kind === 'volume' ? 'with "mesoctl volume export"' : 'on the agent';
+    yield `${path} ${effect}. Its data stays in the ${old.kind} ${old.source}${moved ? `, which is mounted at ${moved.path}` : ''}. To keep using it there, leave the mounts as they were, or copy it ${copy}`;
+  }
+  for (const path of planned.kind === 'app' && planned.restarts ? (planned.before.unbackedVolumes ?? []) : []) {
+    const inner = before.filter((mount) => mount.path.startsWith(`${path}/`)).map((mount) => mount.path);
+    yield `${path} loses its data${inner.length > 0 ? ` outside ${inner.join(', ')}` : ''}, because the running tasks have no volume at this VOLUME of the image. To keep the data, first copy it out with "mesoctl app exec", and import it into a volume`;
+  }
+}
+
+/** Returns the innermost mount that contains `path`. Of two mounts at one path, the later hides the earlier. */
+function findMount(mounts: readonly Mount[], path: string): Mount | undefined {
+  return mounts
+    .filter((one) => `${path}/`.startsWith(`${one.path}/`))
+    .sort((a, b) => a.path.length - b.path.length)
+    .at(-1);
+}
+
+/** Lists the mounts whose data outlives a task. */
+function listMounts(owner: string, spec: Pick<AppSpec, 'container' | 'pod' | 'sharedVolumes'>): readonly Mount[] {
+  const { container, pod, sharedVolumes = [] } = spec;
+  const trim = (path: string) => path.replace(/(?<=.)\/$/, '');
+  const hostData = new Set(dataHostPathsOf(spec).map(trim));
+  const mount = (path: string, kind: Mount['kind'], source: string): Mount[] => [
+    { path: trim(path), kind, source: trim(source), holdsData: kind !== 'host path' || hostData.has(trim(source)) },
+  ];
+  const own = new Set(persistentVolumesOf(spec).map(({ containerPath }) => containerPath));
+  const bind = (path: string, source: string) => {
+    if (source.startsWith('/')) return mount(path, 'host path', source);
+    return own.has(source.split('/')[0] ?? '') ? mount(path, 'volume', `${owner}:${source}`) : [];
+  };
+  if (pod !== undefined)
+    return pod.containers.flatMap(({ name: prefix, volumeMounts }) =>
+      volumeMounts.flatMap(({ mountPath, name }) =>
+        bind(`${prefix}:${mountPath}`, pod.volumes.find((one) => one.name === name)?.host ?? name),
+      ),
+    );
+  const volumes = container?.volumes ?? [];
+  const bound = new Set(volumes.flatMap((one) => ('hostPath' in one ? one.hostPath : [])));
+  return [
+    ...sharedVolumes.flatMap(({ containerPath, volume }) => mount(containerPath, 'volume', volume)),
+    ...[...own].flatMap((name) => (bound.has(name) ? [] : bind(name, name))),
+    ...volumes.flatMap((one) => {
+      if ('external' in one) return mount(one.containerPath, 'driver volume', one.external.name);
+      return 'hostPath' in one ? bind(one.containerPath, one.hostPath) : [];
+    }),
+  ];
+}

@@ -1,0 +1,170 @@
+/** What the plans of deployments and rollbacks say about data, backups and secrets. */
+import { describe, expect, it } from 'vitest';
+import { releaseRow } from '../../../../src/views/fields/services/project-rows.js';
+import { ROLE } from '../../../sim/services/reserving-cluster.js';
+import { startNativePort } from './native-fixture.js';
+
+const DB = { cmd: './db' };
+const UNCHECKED = { allow_missing_secrets: true };
+const shop = (db: object = {}, more = {}) => ({
+  kind: 'project',
+  name: 'shop',
+  role: ROLE,
+  services: { db: { ...DB, ...db } },
+  ...more,
+});
+
+async function start(...documents: readonly object[]) {
+  const fixture = await startNativePort({
+    resolveImage: async () => ({ outcome: 'FOUND', digest: `sha256:${'a'.repeat(64)}` }),
+  });
+  const deploy = async (document: object) => {
+    const { status, text } = await fixture.apply([document], UNCHECKED);
+    expect(status, text).toBe(200);
+    fixture.converge();
+  };
+  for (const document of documents) await deploy(document);
+  return {
+    ...fixture,
+    deploy,
+    rollBack: (more: object) => fixture.act('project', 'shop', 'rollback', more),
+    async planOf(document: object, more = {}) {
+      const { json, status, text } = await fixture.plan([document], { ...UNCHECKED, ...more });
+      expect(status, text).toBe(200);
+      return json;
+    },
+  };
+}
+
+describe.each(['project', 'external'])('after the rotation of a secret (%s)', (owner) => {
+  const version = (number: number, cmd = `./v${number}`) =>
+    shop(
+      { cmd, env: { KEY: { secret: 'shop/db' } }, files: { key: { secret: 'shop/db' } } },
+      owner === 'project' ? { secrets: { db: { version: number } } } : {},
+    );
+  async function rotate() {
+    const fixture = await start();
+    for (const number of [1, 2]) {
+      fixture.world.secrets.set('shop/db', `value ${number}`);
+      fixture.world.secrets.setRoles('shop/db', [ROLE]);
+      fixture.converge();
+      await fixture.deploy(version(number));
+    }
+    return fixture;
+  }
+
+  it('the dry run of a rollback names the versions and stores nothing, and the history repeats them', async () => {
+    const { ask, converge, machine, rollBack } = await rotate();
+    expect((await rollBack({ dry_run: true })).json.plan).toMatchObject({
+      secrets: [{ name: 'shop/db', from: 2, to: 1 }],
+      services: [{ name: 'db', restarts: true, summary: expect.stringContaining('cmd ./v2 -> ./v1') }],
+    });
+    expect(machine.view.projects.get('shop')).toHaveLength(2);
+    await rollBack({});
+    converge();
+    const [latest] = (await ask('GET', 'releases/shop')).json.items;
+    expect(releaseRow(latest).note).toBe('update db, secret shop/db: version 2 -> 1');
+  });
+
+  it('keep_secrets restores the definition with the current version', async () => {
+    const { converge, machine, planOf, rollBack } = await rotate();
+    expect((await rollBack({ keep_secrets: true, dry_run: true })).json.plan.secrets).toBeUndefined();
+    await rollBack({ keep_secrets: true });
+    converge();
+    expect((await planOf(version(2, './v1'))).project).toMatchObject({ new: false, services: [{ change: 'none' }] });
+    const versions = machine.view.apps.get('/shop/db')?.secretVersions;
+    expect(versions).toEqual(owner === 'external' ? { 'shop/db': 2 } : undefined);
+  });
+});
+
+it('the dry run of a rollback gives its refusal, and lists the services that it removes', async () => {
+  const { deploy, rollBack } = await start(shop());
+  const refusal = await rollBack({ dry_run: true });
+  expect([refusal.status, refusal.json]).toEqual([409, (await rollBack({})).json]);
+  await deploy(shop({}, { services: { db: DB, web: DB } }));
+  const { plan } = (await rollBack({ dry_run: true })).json;
+  expect(plan).toMatchObject({ removed: ['web'], services: [{ summary: 'no changes.' }] });
+});
+
+const BACKUP = { secret: 'shop/backup', keep: { last: 7 } };
+
+it.each([
+  [BACKUP, undefined],
+  [undefined, 'backup removed'],
+  [{ ...BACKUP, keep: { last: 2 } }, 'backup.keep.last 7 -> 2'],
+  [{ ...BACKUP, cron: '0 3 * * *' }, 'backup.cron unset -> "0 3 * * *"'],
+])('the plans of a project and an app describe the backup %j as %s', async (backup, words) => {
+  const app = { kind: 'app', name: 'solo', role: ROLE, ...DB, volumes: { data: '16M' } };
+  const project = shop({ volumes: { data: 'data' } }, { volumes: { data: '16M' } });
+  const { planOf } = await start({ ...project, backup: BACKUP }, { ...app, backup: BACKUP });
+  const ofProject = await planOf({ ...project, backup });
+  const [ofApp] = (await planOf({ ...app, backup })).changes;
+  expect([ofProject.project.backup, ofApp.summary]).toEqual([words, `${words ?? 'no changes'}.`]);
+  for (const { warnings } of [ofProject, ofApp])
+    expect(JSON.stringify(warnings).includes('the backups end')).toBe(backup === undefined);
+});
+
+describe('the data at a path', () => {
+  const own = { size: '16M', per_instance: true };
+  const mounting = (volumes: object, more = {}) =>
+    shop({ image: 'db', network: 'host', volumes }, { volumes: { a: '16M', x: own, y: own, ...more } });
+
+  it.each([
+    [{ '/d': 'a' }, { '/d': 'b' }, /^\/d starts empty, on the new volume shop:b\. .* stays in the volume shop:a\./],
+    [{ '/d': 'a' }, { '/d': 'a', '/d/wal': 'b' }, /^\/d\/wal starts empty/],
+    [{ '/d': 'a' }, { '/d': 'a', '/dd': 'b' }, /^$/],
+    [{ '/d': 'a' }, { '/e': 'a' }, /^\/d is no longer mounted.* which is mounted at \/e/],
+    [{ '/d': 'a' }, {}, /^\/d is no longer mounted\. Its data stays in the volume shop:a\./],
+    [{ '/d': 'x' }, { '/e': 'y' }, /^\/d is no longer mounted\. Its data stays in the volume shop\/db:x\./],
+    [{ '/d': 'x', '/e': 'y' }, { '/d': 'y', '/e': 'x' }, /^\/d starts on other data, that of the volume shop\/db:y/],
+    [{ '/d': { host: '/srv' } }, { '/d': 'b' }, /^\/d starts empty.* stays in the host path \/srv/],
+    [{ '/d': { host: '/srv', read_only: true } }, { '/d': 'b' }, /^$/],
+    [{ '/d/e': { host: '/srv/e' } }, { '/d': { host: '/srv' } }, /^$/],
+  ])('changes from %j to %j with the warning %s', async (before, after, warning) => {
+    const { planOf } = await start(mounting(before));
+    expect((await planOf(mounting(after, { b: '16M' }))).project.services[0].warnings.join()).toMatch(warning);
+  });
+
+  it('is compared in a rollback too', async () => {
+    const { rollBack } = await start(mounting({ '/d': 'a' }), mounting({ '/d': 'b' }, { b: '16M' }));
+    const { plan } = (await rollBack({ dry_run: true, accept_data_risk: true })).json;
+    expect(plan.services[0].warnings.join()).toMatch(/other data, that of the volume shop:a.* stays in .*shop:b/);
+  });
+
+  it("is lost in an image's VOLUME only if the tasks are replaced", async () => {
+    const { apply, converge, planOf, world } = await start();
+    await apply([shop()]);
+    world.advance(5_000);
+    const labels = { labels: [{ key: 'mesoctl.unbacked-volume', value: '/data' }] };
+    for (const id of [...world.cluster.tasks.keys()]) world.cluster.update(id, 'TASK_RUNNING', { labels });
+    converge();
+    expect((await planOf(shop({ cmd: './next' }))).project.services[0].warnings.join()).toMatch(/^\/data loses its/);
+    expect((await planOf(shop({ instances: 2 }))).project.services[0].warnings).toEqual([]);
+  });
+
+  it.each([
+    ['a', ROLE, true],
+    ['shop_a', ROLE, true],
+    ['b', ROLE, false],
+    ['a', 'other', false],
+  ])('of a new project with the volume %s in role %s is traced to another project: %s', async (name, role, warns) => {
+    const { planOf } = await start(mounting({ '/d': 'a' }));
+    const renamed = shop({ volumes: { d: name } }, { name: 'store', role, volumes: { [name]: '16M' } });
+    expect(JSON.stringify(await planOf(renamed)).includes('shop:a')).toBe(warns);
+  });
+});
+
+it('a plan says that an unchanged service starts or stops', async () => {
+  const { act, converge, planOf } = await start(shop());
+  const summaryOf = async (no_start: boolean) => (await planOf(shop(), { no_start })).project.services[0].summary;
+  expect([await summaryOf(false), await summaryOf(true)]).toEqual([
+    'no changes.',
+    'same definition. Stops its instances.',
+  ]);
+  await act('project', 'shop', 'stop');
+  converge();
+  expect([await summaryOf(false), await summaryOf(true)]).toEqual([
+    'same definition. Starts 1 instance.',
+    'no changes.',
+  ]);
+});
