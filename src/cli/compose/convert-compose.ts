@@ -60,7 +60,9 @@ export interface ComposeConversion {
   readonly earlierDocument?: () => SourceDocument['value'];
   readonly changedRules?: readonly ChangedRule[];
   /** Maps each volume that the document calls by its `name` to its key in the Compose file. */
-  readonly volumeKeys?: ReadonlyMap<string, string>;
+  readonly volumeKeys?: ReadonlyMap<string, string | undefined>;
+  /** See `MountConverter.localFiles`. */
+  readonly localFiles?: ReadonlySet<string>;
   readonly notes: readonly ComposeNote[];
   /** The base directory for relative paths in the services' `build` settings. */
   readonly directory: string;
@@ -112,7 +114,7 @@ export function convertCompose(
   const report = new Diagnostics();
   const project = readProject(sources, options, report);
   const { allServices, composeName, name, services } = project;
-  const { document, readValues, sourceOf, volumeKeys } = convertProject(project, flags.role, report);
+  const { document, localFiles, readValues, sourceOf, volumeKeys } = convertProject(project, flags.role, report);
   const secrets = readValues();
   // By the earlier rules, the services are validated as separate apps and jobs, which share no volumes.
   if (services.length > 0 && !hasEarlierRules) {
@@ -150,6 +152,7 @@ export function convertCompose(
         .document,
     changedRules: findChangedRules(project, document),
     volumeKeys,
+    localFiles,
     ports: new Map(
       services.map(({ key, keys: { expose, ports = [] } }) => [
         key,

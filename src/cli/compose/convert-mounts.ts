@@ -42,8 +42,10 @@ const BIND_REMEDY = 'Use a named volume for data, or an absolute path of the age
 export class MountConverter {
   /** The project's volumes by name. `source` identifies the data, and `report` is where it is declared. */
   readonly volumes = new Map<string, { readonly keys: Json; readonly source: string; readonly report: Diagnostics }>();
-  /** The keys of the volumes that have a `name`, by that name. It omits those that 0.2.0 cannot have created. */
-  readonly volumeKeys = new Map<string, string>();
+  /** The keys of the volumes that have a `name`, by that name. Undefined if 0.2.0 cannot have created the volume. */
+  readonly volumeKeys = new Map<string, string | undefined>();
+  /** The files that are in a volume only because its local directory has them, as `SERVICE:PATH`. */
+  readonly localFiles = new Set<string>();
   readonly #project: Project;
   readonly #mounts: ReadonlyMap<Service, readonly Mount[]>;
   /** The mounts of local directories, including those that do not exist. */
@@ -65,6 +67,7 @@ export class MountConverter {
     const addFiles = (entries: readonly FileEntry[] | undefined, report: Diagnostics, mode?: string) => {
       for (const [path, file] of entries ?? []) {
         files.set(path, { ...file, ...(mode && { mode }) });
+        this.localFiles.delete(`${service.key}:${path}`);
         origins.set(`files.${path}`, report.path);
       }
     };
@@ -76,7 +79,9 @@ export class MountConverter {
       const volume = this.#volumeOf(mount, context);
       if (volume !== undefined)
         volumes.set(target, withoutEmpty({ ...volume, read_only: mount.read_only || undefined }));
-      if (mount.local !== undefined) addFiles(this.#localEntries(mount, mount.local), mount.report);
+      const entries = mount.local === undefined ? undefined : this.#localEntries(mount, mount.local);
+      addFiles(entries, mount.report);
+      for (const [path] of (volume && entries) ?? []) this.localFiles.add(`${service.key}:${path}`);
       origins.set(`volumes.${target}`, mount.report.path);
     }
     for (const [key, references] of Object.entries({ configs, secrets }))
@@ -204,7 +209,7 @@ export class MountConverter {
       fill: mount.volume?.nocopy ? false : undefined,
       ...keys,
     };
-    if (name !== implied && !('per_instance' in keys)) this.volumeKeys.set(name, source);
+    if (name !== implied) this.volumeKeys.set(name, 'per_instance' in keys ? undefined : source);
     return this.#declare(name === implied ? source : name, name, own, context, definition);
   }
 

@@ -62,6 +62,7 @@ export function convertProject(project: Project, role: string | undefined, root:
   return {
     document,
     sourceOf,
+    localFiles: mounts.localFiles,
     volumeKeys: mounts.volumeKeys,
     readValues: () => readSecrets(own, Object.values(services), project, root),
   };

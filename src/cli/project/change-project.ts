@@ -1,7 +1,9 @@
 /** Implements `project promote`, `abort`, `restart`, `stop`, `start`, `rollback` and `delete`. */
-import { getErrorMessage } from '../../base/error.js';
+
+import { getErrorMessage, MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ActionRequest } from '../../services/api/changes.js';
+import type { ProjectDocument } from '../../services/api/documents.js';
 import { isRunFinished } from '../../services/api/records/jobs.js';
 import { sharedVolumeIn } from '../../services/api/records/reservations.js';
 import { callSecretsApi } from '../../views/operations/secrets.js';
@@ -11,17 +13,27 @@ import { withChangeSession } from '../app/change-session.js';
 import { waitForDeletions } from '../app/rollout/wait-for-changes.js';
 import { confirm, confirmByName } from '../input/confirm.js';
 import { type ServicesSession, send } from '../services/services-session.js';
+import { checkHiddenFiles } from './hidden-files.js';
+import { printPlan } from './print-plan.js';
 import { fetchProject } from './show-project.js';
 import { awaitRelease } from './wait-for-release.js';
 
 /** Sends a project action, waits for the resulting release, and returns the exit status. */
 export function actOnProject(
   request: Extract<ActionRequest, { kind: 'project' }>,
-  flags: RolloutControlFlags,
+  flags: RolloutControlFlags & { readonly 'dry-run'?: boolean },
 ): Promise<number> {
   return withChangeSession(flags, async (change) => {
     const { session } = change;
-    const response = await send(session, (signal) => session.services.native.act(request, signal));
+    const isDryRun = flags['dry-run'] === true;
+    const plan = request.action === 'rollback' ? await showRollbackPlan(request, isDryRun, session) : undefined;
+    if (isDryRun) {
+      if (flags.json) await session.console.print(`${JSON.stringify({ plan, release: null })}\n`);
+      return 0;
+    }
+    // Another release in between would make the printed plan wrong.
+    const guarded = plan?.new ? { ...request, if_version: String(plan.release - 1) } : request;
+    const response = await send(session, (signal) => session.services.native.act(guarded, signal));
     printWarnings(response, session);
     const { release, status } = await awaitRelease(change, response.name, response.release ?? 0, {
       detach: flags.detach,
@@ -38,6 +50,31 @@ export function actOnProject(
     if (status === 0 && flags.json) await session.console.print(`${JSON.stringify(release)}\n`);
     return status;
   });
+}
+
+/** Prints and returns the plan of a rollback, or throws its refusal. A scheduler before 0.4.0 has no such plan. */
+async function showRollbackPlan(
+  request: Extract<ActionRequest, { kind: 'project'; action: 'rollback' }>,
+  isDryRun: boolean,
+  session: ServicesSession,
+) {
+  const { console, services } = session;
+  const { features } = await send(session, (signal) => services.native.info(signal));
+  if (!features.includes('rollback-plans')) {
+    if (isDryRun || request.keep_secrets)
+      throw new MesoError('REFUSED', '--dry-run and --keep-secrets need the scheduler of 0.4.0: upgrade the masters');
+    console.printMessage('warning: the scheduler is too old to show a plan. A rollback also restores secret versions.');
+    return undefined;
+  }
+  const { plan } = await send(session, (signal) => services.native.act({ ...request, dry_run: true }, signal));
+  if (plan === undefined) return undefined;
+  printPlan(plan, session, isDryRun, 'Not in the restored release');
+  await checkHiddenFiles(plan, (await fetchProject(plan.name, session)).definition as ProjectDocument, session);
+  if (plan.secrets !== undefined && !request.keep_secrets)
+    console.printMessage(
+      `warning: the restored secret versions may have been revoked. ${isDryRun ? 'To keep the current ones, add' : 'If so, deploy the current ones again, and roll back with'} --keep-secrets.`,
+    );
+  return plan;
 }
 
 /** Names the jobs with active runs. These outlast a stop of their project, and keep its volumes in use. */

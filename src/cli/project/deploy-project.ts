@@ -4,7 +4,7 @@
  */
 
 import { MesoError } from '../../base/error.js';
-import { formatCountWithNoun, formatMegabytes } from '../../base/text/format.js';
+import { formatCountWithNoun } from '../../base/text/format.js';
 import type { PlanResponse, ProjectChangeResponse } from '../../services/api/changes.js';
 import { isPrivatePort } from '../../services/api/definitions.js';
 import { findBuilds, type ProjectDocument } from '../../services/api/documents.js';
@@ -13,7 +13,6 @@ import {
   type AppDeployFlags,
   applyDocuments,
   planDocuments,
-  printChanges,
   printRecords,
   printWarnings,
 } from '../app/apply-documents.js';
@@ -27,6 +26,8 @@ import { InterruptSignalListener } from '../input/interrupts.js';
 import { formatAppUrls } from '../route/route-messages.js';
 import { type ServicesSession, send, withServicesSession } from '../services/services-session.js';
 import { type BuildFlags, buildImages } from './build-images.js';
+import { checkHiddenFiles } from './hidden-files.js';
+import { changesOf, printPlan } from './print-plan.js';
 import { pendingSecretsOf, planSecrets, printSecretPlan, setSecrets } from './project-secrets.js';
 import {
   type LocalProject,
@@ -96,7 +97,7 @@ function withProjectHint(error: unknown, { composeName, name }: LocalProject): u
 
 async function release(project: LocalProject, session: ServicesSession, flags: ProjectDeployFlags): Promise<Outcome> {
   const { cluster, services } = session;
-  const { directory, inactiveServices, name, variables } = project;
+  const { directory, inactiveServices, localFiles, name, variables } = project;
   const current = await send(session, (signal) => services.native.project({ name }, signal));
   requireSameProject(project, Object.values((current?.definition as ProjectDocument | undefined)?.services ?? {}));
   const secrets = await planSecrets(await withStoredVolumeNames(project, session), current?.role, session);
@@ -110,14 +111,15 @@ async function release(project: LocalProject, session: ServicesSession, flags: P
     warnOfChangedRules(project, plan, session);
     printWarnings(response, session);
     printSecretPlan(secrets, session);
-    printPlan(plan, session, flags['dry-run']);
+    const unprinted = plan.secrets?.filter((one) => !secrets.changes.some(({ request }) => request.name === one.name));
+    printPlan({ ...plan, secrets: unprinted }, session, flags['dry-run']);
     return plan;
   };
   const asksToPrune = prune && cluster.context?.confirm === 'name';
-  // `apply` is atomic, so a separate plan is needed only for a dry run, or before storing secrets or prompting the
-  // user.
+  // `apply` is atomic, so a separate plan is needed only for a dry run, or before storing secrets, prompting the
+  // user or checking files.
   const planned =
-    flags['dry-run'] || asksToPrune || secrets.changes.length > 0
+    flags['dry-run'] || asksToPrune || secrets.changes.length > 0 || (localFiles?.size ?? 0) > 0
       ? await printPlanOf(
           planDocuments(
             documents,
@@ -126,6 +128,8 @@ async function release(project: LocalProject, session: ServicesSession, flags: P
           ),
         )
       : undefined;
+  if (planned !== undefined)
+    await checkHiddenFiles(planned, secrets.source.value as ProjectDocument, session, localFiles);
   if (planned !== undefined && flags['dry-run']) return { status: 0, plan: planned };
   if (asksToPrune && planned !== undefined && planned.removed.length > 0) {
     const question = {
@@ -179,26 +183,6 @@ function warnOfChangedRules(
     ({ rule, service }) => isCreated(service) || (plan.release === 1 && rule !== 'volume'),
   );
   if (plan.new && due.length > 0) console.printMessage(`warning: ${describeChangedRules(due)}`);
-}
-
-/** Returns the services' changes under their full names: `PROJECT/APP` or `PROJECT.JOB`. */
-function changesOf({ name, services }: ProjectChangeResponse) {
-  return services.map((service) => ({
-    ...service,
-    name: `${name}${service.kind === 'job' ? '.' : '/'}${service.name}`,
-  }));
-}
-
-function printPlan(plan: ProjectChangeResponse, session: ServicesSession, isDryRun: boolean): void {
-  const { left_over, migrations, name, removed, volumes } = plan;
-  const print = (message: string) => session.console.printMessage(message);
-  for (const { change, name: volume, size_mb } of volumes)
-    if (change !== 'none')
-      print(`volume ${name}:${volume}: ${change === 'grow' ? 'grows to' : 'new,'} ${formatMegabytes(size_mb)}.`);
-  printChanges(changesOf(plan), session, { showsDiff: isDryRun });
-  for (const job of migrations) print(`${name}.${job}: ${isDryRun ? 'would run' : 'runs'}.`);
-  for (const one of removed) print(`No longer in the file, and to be deleted: ${name}/${one}. Its data stays.`);
-  for (const one of left_over) print(`No longer in the file, and kept without --prune: ${name}/${one}.`);
 }
 
 /** Prints one ready instance's address for each published port, so that the user can connect without an ingress. */

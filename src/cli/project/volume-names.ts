@@ -1,6 +1,6 @@
 /** Finds the data of Compose volumes that have a `name`. Version 0.2.0 stored it under their key instead. */
 import { mapValues } from '../../base/map-values.js';
-import { persistentVolumesOf } from '../../services/api/definitions.js';
+import { keyOfDockerVolume, persistentVolumesOf } from '../../services/api/definitions.js';
 import type { AppDocument, ProjectDocument } from '../../services/api/documents.js';
 import type { DeployRules } from '../args/deploy-rules.js';
 import { type ServicesSession, send } from '../services/services-session.js';
@@ -8,7 +8,7 @@ import type { LocalProject } from './read-project.js';
 
 /**
  * Calls a volume by its key if the project has no volume of its name, and either an app has a volume of that key or
- * the earlier rules apply.
+ * the earlier rules apply. As under Docker, the name `shop_data` also finds an existing volume with the key `data`.
  */
 export async function withStoredVolumeNames(
   project: LocalProject,
@@ -17,7 +17,7 @@ export async function withStoredVolumeNames(
 ): Promise<LocalProject> {
   const { source, volumeKeys = [] } = project;
   const { services, volumes = {} } = source.value as ProjectDocument;
-  const candidates = [...volumeKeys].filter(([, key]) => !Object.hasOwn(volumes, key));
+  const candidates = [...volumeKeys];
   if (candidates.length === 0) return project;
   const [apps, report] = await send(session, (signal) =>
     Promise.all([session.services.apps(signal), session.services.volumes(signal)]),
@@ -29,7 +29,13 @@ export async function withStoredVolumeNames(
   const isOfApp = (name: string) =>
     stored.some((one) => one.appId.startsWith(`/${project.name}/`) && one.name === name);
   const exists = (name: string) => isOfApp(name) || stored.some(({ appId }) => appId === `/${project.name}:${name}`);
-  const keys = new Map(candidates.filter(([name, key]) => !exists(name) && (hasEarlierRules || isOfApp(key))));
+  const isUnused = (key: string | undefined): key is string => key !== undefined && !Object.hasOwn(volumes, key);
+  const keys = new Map<string, string>();
+  for (const [name, key] of candidates.filter(([name]) => !exists(name))) {
+    const formerKey = keyOfDockerVolume(project.name, name);
+    if (isUnused(key) && (hasEarlierRules || isOfApp(key))) keys.set(name, key);
+    else if (isUnused(formerKey) && exists(formerKey)) keys.set(name, formerKey);
+  }
   const rename = (name: string) => keys.get(name) ?? name;
   const renameMounts = ({ volumes: mounts }: AppDocument) =>
     mounts &&

@@ -11,13 +11,7 @@ import {
 import { MAX_MESSAGE_CHARS } from '../../services/api/headers.js';
 import { ServicesClient } from '../../services/api/services-client.js';
 import { invalidFlagError } from '../args/bad-flag.js';
-import {
-  type ClusterClient,
-  type ClusterSession,
-  type SessionFlags,
-  withinTimeout,
-  withSession,
-} from '../cluster/session.js';
+import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 
 export interface ServicesSessionFlags extends SessionFlags {
   readonly services?: string | undefined;
@@ -27,9 +21,7 @@ export interface ServicesSessionFlags extends SessionFlags {
 export interface ServicesSession {
   readonly services: ServicesClient;
   /** The session with the masters. */
-  readonly cluster: ClusterSession<
-    ClusterClient & Pick<OperatorClient, 'deleteSecret' | 'listSecrets' | 'readSecret' | 'setSecret' | 'why'>
-  >;
+  readonly cluster: ClusterSession<OperatorClient>;
   readonly console: ClusterSession['console'];
   readonly nowMs: () => number;
 }

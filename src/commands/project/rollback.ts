@@ -10,9 +10,12 @@ export default class ProjectRollback extends BaseCommand {
     'The rollback is a new release. It undoes no migration and deletes no volume. A service that may have upgraded',
     'the data on its volume, or that needs an irreversible job, stays as it is without --accept-data-risk.',
   ].join('\n');
-  static override examples = ['mesoctl project rollback shop', 'mesoctl project rollback shop 3'];
+  static override examples = [
+    'mesoctl project rollback shop',
+    'mesoctl project rollback shop 3 --keep-secrets --dry-run',
+  ];
   static override helpExtras = ProjectActionCommand.helpExtras;
-  static override changes = true as const;
+  static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;
   static override args = {
     ...projectArgs,
@@ -20,6 +23,8 @@ export default class ProjectRollback extends BaseCommand {
   };
   static override flags = {
     ...releaseFlags,
+    'dry-run': Flags.boolean({ summary: 'show the plan without making changes', default: false }),
+    'keep-secrets': Flags.boolean({ summary: 'keep the current versions of the secrets' }),
     'accept-data-risk': Flags.boolean({
       summary: 'also restore services whose data a later version may have upgraded',
     }),
@@ -30,7 +35,13 @@ export default class ProjectRollback extends BaseCommand {
     const { actOnProject } = await import('../../cli/project/change-project.js');
     const options = { release: args.release, force: flags.force, accept_data_risk: flags['accept-data-risk'] };
     process.exitCode = await actOnProject(
-      { kind: 'project', name: args.project, action: 'rollback', ...options },
+      {
+        kind: 'project',
+        name: args.project,
+        action: 'rollback',
+        ...options,
+        keep_secrets: flags['keep-secrets'] || undefined,
+      },
       flags,
     );
   }

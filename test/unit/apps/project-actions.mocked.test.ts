@@ -22,6 +22,7 @@ async function act(action: 'rollback' | 'stop', { isNew = true, runs = ['failed'
   });
   const pending = isNew ? [{ state: 'stabilizing', verdict: { state: 'pending' } }] : [];
   const native = {
+    info: async () => ({ features: [] }),
     act: async () => ({ name: 'shop', release: 2, new: isNew, warnings: [] }),
     project: async () => ({ services: [{ ...step, verdict: FAILURE }] }),
     release: async () => ({ action, services: [step], state: 'succeeded', verdict: { state: 'ok' }, ...pending.pop() }),
@@ -76,6 +77,17 @@ function scriptSession(services: object, client: object): string[] {
   vi.mocked(withChangeSession).mockImplementation((_, run) => run({ session, interrupts, timeoutMs } as never));
   return lines;
 }
+
+test.each([
+  [{ keep_secrets: true }, {}],
+  [{}, { 'dry-run': true }],
+])('a rollback with %j and %j sends nothing to a scheduler without plans', async (options, flags) => {
+  const native = { info: async () => ({ features: ['releases'] }), act: vi.fn() };
+  scriptSession({ native }, {});
+  const request = { kind: 'project', name: 'shop', action: 'rollback', ...options } as const;
+  await expect(actOnProject(request, flags as never)).rejects.toThrow('upgrade the masters');
+  expect(native.act).not.toHaveBeenCalled();
+});
 
 describe('project delete', () => {
   async function remove(flags: object, volume = {}) {

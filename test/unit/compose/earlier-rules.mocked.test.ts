@@ -1,7 +1,9 @@
 /** What the commands of scripts that were written for 0.2.0 do to the real scheduler, with a simulated agent. */
+
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { setApp } from '../../../src/cli/app/set-app.js';
 import { deployFiles } from '../../../src/cli/deploy/deploy-files.js';
+import { actOnProject } from '../../../src/cli/project/change-project.js';
 import { deployProjectFiles } from '../../../src/cli/project/deploy-project.js';
 import { withServicesSession } from '../../../src/cli/services/services-session.js';
 import { AgentVolumes } from '../../../src/cli/volume/agent-volumes.js';
@@ -12,7 +14,7 @@ import { ServicesClient } from '../../../src/services/api/services-client.js';
 import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
 import { toVolumeRows, volumeToJson } from '../../../src/views/fields/services/volume-rows.js';
 import { volumeDeletionPrompt } from '../../../src/views/operations/volumes.js';
-import { ROLE } from '../../sim/services/reserving-cluster.js';
+import { ROLE, resourcesOf } from '../../sim/services/reserving-cluster.js';
 import { startNativePort } from '../services/http/native-fixture.js';
 import { convertFile, writeProject } from './compose-directory.js';
 
@@ -29,7 +31,7 @@ const FLAGS = { detach: true, force: true };
 const compose = (services: object, pg = {}) => ({ services, volumes: { pg: { 'x-mesoctl': { size: '16m' }, ...pg } } });
 
 async function start() {
-  const { converge, machine, port } = await startNativePort({
+  const { converge, machine, port, world } = await startNativePort({
     resolveImage: async () => ({ outcome: 'FOUND', digest: `sha256:${'a'.repeat(64)}` }),
   });
   const services = new ServicesClient({ address: port.address, access: { authorization: () => 'ops' } });
@@ -47,7 +49,7 @@ async function start() {
   };
   const app = (id = '/shop/db') => machine.view.apps.get(id);
   return {
-    ...{ app, finish, port },
+    ...{ app, finish, port, world },
     catalog: new VolumeCatalog(session.cluster as never, services),
     ownVolumes: () => persistentVolumesOf(app()?.spec ?? {}).map(({ containerPath }) => containerPath),
     rows: async () => toVolumeRows((await services.volumes(new AbortController().signal)).volumes),
@@ -133,6 +135,53 @@ it('a release finds a volume with a name under its key', async () => {
   await deploy(compose({ db: DB }, { name: 'live' }), EARLIER);
   expect(await deploy(compose({ db: DB }, { name: 'live' }))).toContain('shop/db: no changes');
   expect(ownVolumes()).toEqual(['pg']);
+});
+
+it.each([
+  [[{}], 'shop:pg'],
+  [[], 'shop:shop_pg'],
+  [[{ name: 'shop_pg', key: 'old' }, {}], 'shop:shop_pg'],
+])("after the volumes %j, Docker's name shop_pg means %s", async (earlier, volume) => {
+  const { app, deploy } = await start();
+  for (const { key = 'pg', name } of [...earlier, { key: 'next', name: 'shop_pg' }] as {
+    key?: string;
+    name?: string;
+  }[])
+    await deploy({
+      services: { db: { ...PLAIN, volumes: [`${key}:/data`] } },
+      volumes: { [key]: compose({}, { name }).volumes.pg },
+    });
+  expect(app()?.spec.sharedVolumes).toMatchObject([{ volume }]);
+});
+
+it.each([true, false])('project rollback prints its plan, with --dry-run %s', async (isDryRun) => {
+  const { app, deploy, finish } = await start();
+  for (const MODE of ['old', 'new']) await deploy({ services: { db: { ...PLAIN, environment: { MODE } } } });
+  const flags = { ...FLAGS, 'dry-run': isDryRun };
+  const output = await finish(actOnProject({ kind: 'project', name: 'shop', action: 'rollback' }, flags as never));
+  expect(output).toContain('shop/db: env MODE. Restarts 1 instance');
+  expect(app()?.spec.env.MODE).toBe(isDryRun ? 'new' : 'old');
+});
+
+it.each([
+  ['is refused if it would hide data', [], async () => true, /^cannot deploy shop: .* has at \/data\/rows/],
+  ['may cover an empty mount point', [], async () => false, /^(?!.*hide).*files \+\/data\/rows/s],
+  ['hides data if it is mounted by name', ['./data/rows:/data/rows'], async () => true, /warning: .* would hide/],
+  ['gets a warning if the agent cannot answer', [], () => Promise.reject(new Error('down')), /may hide .*: down/],
+])('a new file in a local directory %s', async (_, more, answer, output) => {
+  const { finish, world } = await start();
+  world.addAgent('large');
+  world.cluster.totals.set('large', resourcesOf('cpus:4;mem:4096;disk:4096;ports:[31000-31099]'));
+  const deploy = (mounts: readonly string[], files: Record<string, string>) => {
+    const file = JSON.stringify({ services: { db: { ...PLAIN, volumes: ['./data:/data', ...mounts] } } });
+    const path = writeProject(file, { 'data/db.conf': 'x', ...files });
+    return finish(deployFiles([path], { ...FLAGS, role: ROLE } as never));
+  };
+  await deploy([], {});
+  const hasData = vi.fn(answer);
+  vi.spyOn(AgentVolumes, 'of').mockResolvedValueOnce({ hasData } as never);
+  expect(await deploy(more, { 'data/rows': 'local' }).catch((error) => error.message)).toMatch(output);
+  expect(hasData.mock.calls).toEqual([[expect.objectContaining({ reference: 'shop:local.data' }), 'rows']]);
 });
 
 describe('a shared volume', () => {
