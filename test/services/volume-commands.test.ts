@@ -152,6 +152,31 @@ step('backs up a stopped instance, and replaces its files only on request', asyn
   expect(readdirSync(first.directory).sort()).toEqual(['seen', 'value']);
 });
 
+step('warns when a move, an overwrite or a deletion drops the writes since an export', async () => {
+  const scaleTo = async (instances: number) => {
+    await api('/v2/apps/late?force=true', { instances }, 'PUT');
+    await untilStates('late', instances === 0 ? 'spare' : 'in-use');
+  };
+  await createApp('/late', 1, ['data']);
+  await untilStates('late', 'in-use');
+  await scaleTo(0);
+  const old = await show('late');
+  await json('export', 'late', path('late.tgz'));
+  const importWith = async (...flags: string[]) => (await run('import', 'late', path('late.tgz'), ...flags)).stderr;
+  // The instance starts again only if the import clears this mark.
+  expect((await api('/mesoctl/v1/volumes/restores', { ids: [old.id], isUnrestored: true })).ok).toBe(true);
+  expect(await importWith('--replace')).not.toContain('Warning');
+  for (const instances of [1, 0]) await scaleTo(instances);
+  expect(await importWith('--replace')).toMatch(/was used after the export.*were overwritten/);
+  for (const instances of [1, 0]) await scaleTo(instances);
+  const moved = await importWith('--agent', old.agent_id === otherAgentId ? first.agent_id : otherAgentId);
+  expect(moved).toContain('was used after the export, and has the only copy');
+  expect(moved).not.toContain('volume delete');
+  expect((await run('delete', old.name, '--confirm', 'late')).stderr).toContain('writes that no other volume has');
+  await api('/v2/apps/late?force=true', {}, 'DELETE');
+  await until('late has no volumes', async () => (await list()).length === 1, API_POLL);
+});
+
 step('gives a single task only the volume that it names, and names that task while the instance waits', async () => {
   const launch = async (name: string, ...more: mesos.Resource[]) => {
     const resources = Object.entries({ cpus: 0.01, mem: 32 }).map(([key, value]) => ({

@@ -72,17 +72,22 @@ export function restartApp(name: string, flags: AppChangeFlags): Promise<number>
  * Rolls an app back and keeps its instance count. `version` is a unique prefix of the target version, and defaults to
  * the last healthy release before the current one.
  */
-export function rollBackApp(name: string, version: string | undefined, flags: AppChangeFlags): Promise<number> {
+export function rollBackApp(
+  name: string,
+  version: string | undefined,
+  flags: AppChangeFlags & { readonly 'accept-data-risk'?: boolean },
+): Promise<number> {
   return changeAppAndWait(name, flags, async (report, { console, services }, signal) => {
     const target =
       version === undefined
         ? previousVersionOf(report, await services.history(report.id, signal))
         : versionFrom(report, version);
-    const options = { version: target, force: flags.force, if_version: report.version };
+    const accepted = flags['accept-data-risk'] ? { accept_data_risk: true } : undefined;
+    const options = { version: target, force: flags.force, if_version: report.version, ...accepted };
     const shown = appDisplayName(report.id);
     // The blocking deployment is usually the failed one, so waiting for it does not help.
     const suggestions = [
-      `roll back anyway: ${sh`mesoctl app rollback ${shown} ${target} --force`}`,
+      `roll back anyway: ${sh`mesoctl app rollback ${shown} ${target} --force`}${accepted ? ' --accept-data-risk' : ''}`,
       `see the deployment: ${sh`mesoctl app show ${shown}`}`,
     ];
     const sent = await services.native

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { Args } from '../../cli/oclif.js';
+import { Args, Flags } from '../../cli/oclif.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Rolls an app back to an earlier version. */
@@ -9,7 +9,7 @@ export default class AppRollback extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app show APP',
     exits:
-      '3 no such app or version · 5 no services · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
+      '3 no such app or version · 5 no services · 6 another rollout is in progress, or data is at risk · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
@@ -17,7 +17,12 @@ export default class AppRollback extends BaseCommand {
     ...appArgs,
     version: Args.string({ description: 'number, version or version prefix from app history' }),
   };
-  static override flags = rolloutFlags;
+  static override flags = {
+    ...rolloutFlags,
+    'accept-data-risk': Flags.boolean({
+      summary: "roll a project's service back even if that risks its data",
+    }),
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppRollback);

@@ -18,6 +18,7 @@ import { RunLimitTable } from './model/run-limits.js';
 import type { ServicesView } from './model/view.js';
 import { handleFailedAccept } from './offers/not-accepted.js';
 import { OfferManager } from './offers/offer-manager.js';
+import { findRollbackRisk } from './projects/data-risk.js';
 import { ReleaseRunner } from './projects/release-runner.js';
 import { handleProjectRequest } from './projects/requests.js';
 import type { JobsView } from './protocol/job-protocol.js';
@@ -44,7 +45,9 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
   #hasMore = false;
 
   constructor(options: ServicesCoreOptions) {
-    this.#context = new ServicesContext(options, new OfferManager(), new ReservationReconciler());
+    this.#context = new ServicesContext(options, new OfferManager(), new ReservationReconciler(), (old) =>
+      findRollbackRisk(this.#context, old),
+    );
     this.#scopes = new ScopeTracker(this.#context);
     this.#releases = new ReleaseRunner(this.#context);
     this.#stepBudget = options.stepBudget ?? DEFAULT_STEP_BUDGET;

@@ -24,6 +24,8 @@ export interface Release {
   readonly steps: Readonly<Record<string, ReleaseStep>>;
   /** For each volume, the images that last used it, in this release or an earlier one. */
   readonly writers?: readonly VolumeWriter[] | undefined;
+  /** For each app, the volumes that it last wrote, by mount path. */
+  readonly writtenMounts?: Readonly<Record<string, Readonly<Record<string, string>>>> | undefined;
   readonly restore?: ProjectRestore | undefined;
   /** Why the release cannot leave the `preparing` state yet. */
   readonly obstacle?: ReleaseFailure | undefined;

@@ -97,7 +97,9 @@ function tryChange(
   const { state } = context;
   if (request.apps.some(({ id, basedOn }) => (state.apps.get(id)?.version ?? null) !== basedOn))
     return { type: 'stale' };
-  const clash = request.apps.map((app) => clashOf(context, app)).find((why) => why !== undefined);
+  const clash = request.apps
+    .map((app) => clashOf(context, app) ?? dataRiskOf(context, app))
+    .find((why) => why !== undefined);
   if (clash !== undefined) return refuse(409, clash);
   const [refusal] = request.apps.flatMap(
     (app) => validateResidentAppChange(state, app) ?? validatePriority(context, app, by) ?? [],
@@ -195,6 +197,13 @@ function clashOf({ state }: ServicesContext, { id, spec }: AppChange): string | 
     return undefined;
   const kind = before.spec.pod === undefined ? 'an app' : 'a pod';
   return `${id} is ${kind}: ${before.isDeleting ? 'wait until its deletion has finished' : 'delete it first'}, or choose another id`;
+}
+
+function dataRiskOf(context: ServicesContext, change: AppChange): string | undefined {
+  const { acceptsDataRisk, id, isRollback, restores, spec } = change;
+  if (spec === null || acceptsDataRisk === true || (isRollback !== true && restores === undefined)) return undefined;
+  const imageDigests = change.imageDigests ?? context.state.appEntry(id)?.appOf(restores ?? '')?.imageDigests;
+  return context.findRollbackRisk({ spec, imageDigests });
 }
 
 /**

@@ -205,7 +205,11 @@ function controlRollout(context: ServicesContext, change: RolloutChange, by: Cha
     // A secret that was corrected since the failure may have caused it.
     if (reason !== undefined) addDueSecretUpdate(context, appEntry, rollout.deploymentId);
   } else if (action !== 'abort' || !['rolling', 'awaiting', 'paused'].includes(rollout.state)) return refusal;
-  else if (!beginRollback(context, appEntry, rollout, ABORTED, by.principal)) return refuseAbort(appId);
+  else if (!beginRollback(context, appEntry, rollout, ABORTED, by.principal)) {
+    const old = appEntry.appOf(rollout.from ?? '');
+    const risk = old && context.findRollbackRisk(old);
+    return risk === undefined ? refuseAbort(appId) : { type: 'refused', status: 409, message: `${risk} --force` };
+  }
   return { type: 'done' };
 }
 

@@ -1,8 +1,11 @@
-/** Decides which services a rollback leaves on their new version, because the old one might not understand their data. */
+/** Decides which services a rollback leaves on their new version, because the old one might not understand or mount their data. */
 
+import { sh } from '../../../base/text/shell-word.js';
+import type { App } from '../../api/records/apps.js';
 import type { Release, VolumeWriter } from '../../api/records/projects.js';
-import { isDeepEqual } from '../../spec/configuration.js';
-import { type ProjectSpec, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
+import { volumeMountPathOf } from '../../spec/app-traits.js';
+import { isDeepEqual, needsNewTasks } from '../../spec/configuration.js';
+import { type ProjectSpec, projectNameOf, type ServiceSpec, serviceNameOf } from '../../spec/project-spec.js';
 import { findService, hasImages, imagesOfService, isDeployedAs, needsOf, targetOf } from '../model/releases.js';
 import { deployedServiceOf } from '../read/projects.js';
 import type { ServicesContext } from '../step/context.js';
@@ -18,19 +21,21 @@ interface Rollback {
 }
 
 /**
- * Returns the release's `writers` (which images have written to volumes), updated with the apps whose status has the
- * `evidence` flag set.
+ * Returns the release's `writers` and `writtenMounts`, updated with the apps whose status has the `evidence` flag set.
  */
 export function observeWriters(
   context: ServicesContext,
   release: Release,
   evidence: 'hasRun' | 'mayHaveRun',
-): Release['writers'] {
+): Pick<Release, 'writers' | 'writtenMounts'> {
   const { jobs, state } = context;
-  let { writers } = release;
+  let { writers, writtenMounts } = release;
   for (const id of Object.keys(release.steps)) {
     const app = deployedServiceOf(state, jobs, id);
     if (app === undefined) continue;
+    const mounts = writableMountsOf(app);
+    if (mounts.some(([path, volume]) => writtenMounts?.[id]?.[path] !== volume) && appStatusOf(context, id)?.[evidence])
+      writtenMounts = { ...writtenMounts, [id]: Object.fromEntries(mounts) };
     for (const volume of writableVolumesOf(app, release.plan.spec)) {
       const writer = { id, volume, images: imagesOfService(app) };
       if (writers?.some((one) => isDeepEqual(one, writer)) || !appStatusOf(context, id)?.[evidence]) continue;
@@ -38,7 +43,7 @@ export function observeWriters(
       writers = [...(others ?? []), writer];
     }
   }
-  return writers;
+  return { writers, writtenMounts };
 }
 
 /**
@@ -51,7 +56,7 @@ export function findKeptServices(
   { restored, spec, target }: Rollback = { spec: latest.plan.spec, restored: latest.plan.before ?? {} },
 ): ReadonlyMap<string, string> {
   const deployedOf = (id: string) => deployedServiceOf(context.state, context.jobs, id);
-  const writers = observeWriters(context, latest, 'mayHaveRun') ?? [];
+  const { writers = [], writtenMounts } = observeWriters(context, latest, 'mayHaveRun');
   const added = Object.keys(restored).filter((id) => restored[id] === null);
   // Detect renames: an added service is the successor of an undeployed service with which it shares a volume.
   const successorsOf = (old: ServiceSpec) =>
@@ -62,6 +67,9 @@ export function findKeptServices(
   for (const old of returning) {
     const { id } = old.spec;
     const deployed = deployedOf(id);
+    const isRemounted = deployed === undefined || !isDeepEqual(writableMountsOf(old), writableMountsOf(deployed));
+    const switched = isRemounted ? describeVolumeSwitch(old, writtenMounts?.[id]) : undefined;
+    if (switched !== undefined) kept.set(id, switched);
     if (deployed !== undefined && hasImages(old, imagesOfService(deployed))) continue;
     const upgrade = writableVolumesOf(old, spec)
       .flatMap((volume) => {
@@ -84,6 +92,44 @@ export function findKeptServices(
     if (successor !== undefined) kept.set(old.spec.id, `${serviceNameOf(successor)} has taken over its volume`);
   }
   return new Map([...kept].filter(([id]) => id in restored));
+}
+
+/** Returns a clause if `old` would mount another volume in place of one that the service last wrote. */
+function describeVolumeSwitch(old: ServiceSpec, written: Readonly<Record<string, string>> = {}): string | undefined {
+  const mounts = writableMountsOf(old);
+  const left = Object.values(written).find((volume) => !mounts.some(([, one]) => one === volume));
+  for (const [path, volume] of mounts) {
+    const last = written[path] ?? (Object.values(written).includes(volume) ? volume : left);
+    if (last !== undefined && last !== volume)
+      return `it last wrote to the volume ${last}, and would start on the other data in ${volume}`;
+  }
+  return undefined;
+}
+
+/** Applies the rules of a project's rollback to the rollback of one of its apps. Returns the refusal's message, if any. */
+export function findRollbackRisk(
+  context: ServicesContext,
+  { imageDigests = {}, spec }: Pick<App, 'imageDigests' | 'spec'>,
+): string | undefined {
+  const { id } = spec;
+  const project = context.state.projects.get(projectNameOf(id) ?? '');
+  if (project?.[0].steps[id] === undefined) return undefined;
+  const old: ServiceSpec = { kind: 'app', spec, imageDigests, needs: {} };
+  const isOld = (one: ServiceSpec | undefined) =>
+    one?.kind === 'app' && !needsNewTasks(one.spec, spec) && hasImages(one, imagesOfService(old));
+  if (isOld(deployedServiceOf(context.state, context.jobs, id))) return undefined;
+  const [latest] = project;
+  const versions = context.state
+    .versionsOf(id)
+    .filter((one) => isOld({ ...old, spec: one.spec, imageDigests: one.imageDigests ?? {} }));
+  const hasDeployed = ({ state, steps }: Release) =>
+    state === 'succeeded' && versions.some((one) => one.lastConfigChangeAt === steps[id]?.configId);
+  const target = (project.find(hasDeployed) ?? latest).number;
+  const risk = findKeptServices(context, latest, { spec: latest.plan.spec, restored: { [id]: old }, target }).get(id);
+  const accept = sh`mesoctl app rollback ${id.slice(1)} ${versions[0]?.version ?? 'VERSION'} --accept-data-risk`;
+  return (
+    risk && `cannot roll back ${id.slice(1)}: ${risk}. If the old version can use the data as it is now, run: ${accept}`
+  );
 }
 
 /**
@@ -112,18 +158,22 @@ function* findIrreversibleNeeds({ jobs, state }: ServicesContext, { restored, sp
 
 /** Names the volumes to which an app writes, without those that have `rollback: allow`. */
 export function writableVolumesOf(service: ServiceSpec, { name, volumes }: ProjectSpec): readonly string[] {
-  if (service.kind !== 'app') return [];
-  const { container, sharedVolumes = [] } = service.spec;
   const allowed = Object.entries(volumes).flatMap(([key, { allowsRollback }]) =>
     allowsRollback ? [`${name}:${key}`, key] : [],
   );
-  const own = (container?.volumes ?? []).flatMap((volume) => {
-    if (!('mode' in volume) || volume.mode !== 'RW') return [];
-    if ('persistent' in volume) return volume.containerPath;
-    if ('external' in volume) return volume.external.name;
-    return 'hostPath' in volume && volume.hostPath.startsWith('/') ? volume.hostPath : [];
+  return writableMountsOf(service).flatMap(([, volume]) => (allowed.includes(volume) ? [] : volume));
+}
+
+type Mount = readonly [path: string, volume: string];
+
+function writableMountsOf({ kind, spec }: ServiceSpec): readonly Mount[] {
+  if (kind !== 'app') return [];
+  return [...(spec.sharedVolumes ?? []), ...(spec.container?.volumes ?? [])].flatMap((one): readonly Mount[] => {
+    if (!('mode' in one) || one.mode !== 'RW') return [];
+    const path = one.containerPath;
+    if ('volume' in one) return [[path, one.volume]];
+    if ('persistent' in one) return [[volumeMountPathOf(spec, path), path]];
+    if ('external' in one) return [[path, one.external.name]];
+    return 'hostPath' in one && one.hostPath.startsWith('/') ? [[path, one.hostPath]] : [];
   });
-  return [...sharedVolumes.flatMap(({ mode, volume }) => (mode === 'RW' ? volume : [])), ...own].filter(
-    (one) => !allowed.includes(one),
-  );
 }

@@ -69,7 +69,7 @@ export function planRelease(
   const at = context.origin.restoredAt;
   const restore = previous?.restore ?? (at === undefined ? undefined : { at, release: 0, unverified: [] });
   const number = (previous?.number ?? 0) + 1;
-  return { project: spec.name, number, plan, state: 'preparing', steps, writers, restore };
+  return { project: spec.name, number, plan, state: 'preparing', steps, ...writers, restore };
 }
 
 /**

@@ -63,7 +63,8 @@ export class ReleaseRunner {
       changedProjects.delete(name);
       const [before] = state.projects.get(name) ?? [];
       timers.cancel(this.#progress.get(name)?.timer);
-      const release = before !== undefined && isReleaseActive(before) ? this.#advance(before) : before;
+      const observed = before && this.#withWriters(before);
+      const release = observed !== undefined && isReleaseActive(observed) ? this.#advance(observed) : observed;
       if (release !== undefined && release !== before) storeRelease(this.#context, release);
       hasChanged ||= release !== before;
       if ((release === undefined || !isReleaseActive(release)) && this.#progress.delete(name))
@@ -87,6 +88,13 @@ export class ReleaseRunner {
     this.#context.projectChanged(name);
   }
 
+  /** Records what has run on the volumes. This continues after a release, because an app can be changed outside one. */
+  #withWriters(release: Release): Release {
+    const { writers, writtenMounts } = observeWriters(this.#context, release, 'hasRun');
+    const isSame = writers === release.writers && writtenMounts === release.writtenMounts;
+    return isSame ? release : { ...release, writers, writtenMounts };
+  }
+
   #advance(active: Release): Release {
     const context = this.#context;
     const progress = this.#progressOf(active);
@@ -97,8 +105,7 @@ export class ReleaseRunner {
       progress.clock.update(context.now.monotonicMs, false);
       return active;
     }
-    const writers = observeWriters(context, active, 'hasRun');
-    const [release, cause] = this.#step(writers === active.writers ? active : { ...active, writers }, progress);
+    const [release, cause] = this.#step(active, progress);
     const failure = cause ?? this.#findMissedDeadline(release, progress);
     if (failure === undefined) return release;
     if (failure.code === 'superseded') return endRelease(context, { ...release, failure }, 'superseded');

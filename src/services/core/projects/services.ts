@@ -96,6 +96,7 @@ export function changeOf(
     basedOn,
     imageDigests: service?.imageDigests ?? {},
     keepsVolumes: true,
+    acceptsDataRisk: true,
     ...options,
   };
   return { apps: [app], jobs: [] };

@@ -196,6 +196,8 @@ export interface AppChange {
   readonly restores?: ConfigId | undefined;
   /** True if `spec` comes from the app's history. It may then name smaller or fewer volumes than exist. `restores` implies it. */
   readonly isRollback?: boolean | undefined;
+  /** Skips the check that a rollback is safe for the data of a project's service. A release makes its own check. */
+  readonly acceptsDataRisk?: boolean | undefined;
   /**
    * Allows the app to add and drop volumes, and retains the data when a volume is dropped or the app is deleted. A
    * later app with the same id and role reuses the volumes. Set by releases, which validate the volumes of the whole

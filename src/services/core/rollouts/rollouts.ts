@@ -284,8 +284,8 @@ function fail(context: ServicesContext, appEntry: AppEntry, rollout: Rollout, fa
 }
 
 /**
- * Rolls back to the previous configuration, keeping its remaining tasks. Returns false if there is none. `principal` is
- * the requesting user.
+ * Rolls back to the previous configuration, keeping its remaining tasks. Returns false if there is none, or if it would
+ * risk a project's data. `principal` is the requesting user.
  */
 export function beginRollback(
   context: ServicesContext,
@@ -297,7 +297,7 @@ export function beginRollback(
   const { from, to } = rollout;
   const { reason } = cause;
   const before = from === undefined || from === to ? undefined : appEntry.appOf(from);
-  if (before === undefined || from === undefined) return false;
+  if (before === undefined || from === undefined || context.findRollbackRisk(before) !== undefined) return false;
   const version = context.newVersion();
   const spec = context.state.routeOwners.withoutConflicts(toRollbackSpec(before.spec, appEntry.app.spec));
   const lost = (before.spec.routes ?? []).filter((route) => !spec.routes?.includes(route)).map(formatRoute);

@@ -11,7 +11,7 @@ import { type TimerHandle, Timers } from '../../../base/timers.js';
 import { isSandboxFault } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { QuotaConfig } from '../../../wire/gen/quota.js';
-import type { Rollout } from '../../api/records/apps.js';
+import type { App, Rollout } from '../../api/records/apps.js';
 import type { InstancePlacement } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import { ClusterCapacity, type measureOffers } from '../../placement/capacity.js';
@@ -155,6 +155,8 @@ export class ServicesContext {
   readonly kills = new KillTracker();
   readonly offerManager: OfferHandler;
   readonly volumes: ReservationHandler;
+  /** Returns why an app must not return to this version, if it is a project's service and that would risk its data. */
+  readonly findRollbackRisk: (old: Pick<App, 'imageDigests' | 'spec'>) => string | undefined;
   readonly portCooldown = new PortCooldown();
   /** Ids of deployments that may be able to advance. */
   readonly checked = new Set<string>();
@@ -209,7 +211,13 @@ export class ServicesContext {
   #now: Instant = { monotonicMs: 0, unixMs: 0 };
 
   /** The handlers are injected, because their implementations depend on this class. */
-  constructor(options: ServicesCoreOptions, offerManager: OfferHandler, volumes: ReservationHandler) {
+  constructor(
+    options: ServicesCoreOptions,
+    offerManager: OfferHandler,
+    volumes: ReservationHandler,
+    findRollbackRisk: ServicesContext['findRollbackRisk'],
+  ) {
+    this.findRollbackRisk = findRollbackRisk;
     this.offerManager = offerManager;
     this.volumes = volumes;
     this.options = options;

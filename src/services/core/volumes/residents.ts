@@ -6,6 +6,7 @@
  * a stopping instance waits for that instance's reservation.
  */
 
+import { isRolloutActive } from '../../api/records/apps.js';
 import { type Instance, type InstancePlacement, isQueued } from '../../api/records/instances.js';
 import type { Reservation } from '../../api/records/reservations.js';
 import { constraintValuesOf } from '../../placement/field-value.js';
@@ -102,7 +103,8 @@ export function scaleDownByData(context: ServicesContext, appEntry: AppEntry): R
   const added = instancesWithoutReservation(state, appEntry).slice(Math.max(0, wanted - used.length));
   const surplus = (killSelection === 'OLDEST_FIRST' ? used.toReversed() : used).slice(wanted);
   if (wanted === 0 || used.length === 0 || added.length + surplus.length === 0) return undefined;
-  if (!isProjectService(state, jobs, id)) return undefined;
+  // A surplus without a rollout is a replacement that an earlier scheduler has started for a lost volume.
+  if (!isRolloutActive(appEntry.rollout) || !isProjectService(state, jobs, id)) return undefined;
   for (const one of surplus) putReservation(context, { ...one, isSpare: true, usedUntil: now.unixMs });
   const end = [...added, ...surplus.flatMap(({ instanceId }) => appEntry.instances.get(instanceId) ?? [])]
     .filter(({ phase }) => phase !== 'stopping')

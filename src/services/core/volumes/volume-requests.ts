@@ -103,7 +103,7 @@ export function deleteOrphan(
       `cannot delete ${instanceId}: another reservation has the same UUID. Use DESTROY_VOLUMES of the operator API`,
     );
   requestNewOffers(context, appId);
-  outbox.log('info', 'deleting orphaned volumes on request', {
+  outbox.log('info', volumes.length > 0 ? 'deleting orphaned volumes on request' : 'freeing an orphaned reservation', {
     instance: instanceId,
     host,
     volumes: volumes.map(({ id }) => id),
@@ -269,8 +269,13 @@ export function finishImport(
     { ...reservation, ...importedContentOf(context, replaced ?? reservation, data) },
     volume,
   );
-  if (replaced !== undefined && hasWritesBeyond(dataVersionOf(replaced), data))
-    putReservation(context, { ...replaced, hasNewerWrites: true });
+  if (replaced !== undefined) {
+    const ofEarlierVolume = reservation.importedVolumes && replaced.hasNewerWrites;
+    putReservation(context, {
+      ...replaced,
+      hasNewerWrites: hasWritesBeyond(dataVersionOf(replaced), data) || ofEarlierVolume,
+    });
+  }
   if (isPartial === true) return DONE;
   if (missing.length > 0)
     return refuse(

@@ -114,7 +114,11 @@ async function appChangeOf(request: ApiRequest, app: App, action: Action<'app'>)
     case 'rollback': {
       const { imageDigests = {}, spec } = rollbackTarget(app, versions, action.version);
       await requireRollbackImages(request, [{ imageDigests, spec }]);
-      return changeTo(toRollbackSpec(spec, app.spec), { isRollback: true, imageDigests });
+      return changeTo(toRollbackSpec(spec, app.spec), {
+        isRollback: true,
+        imageDigests,
+        acceptsDataRisk: action.accept_data_risk,
+      });
     }
     default:
       return { type: 'rollout', appId: id, action: action.action };
